@@ -54,11 +54,11 @@ enum tierkv_client_error {
     TIERKV_CLIENT_ERRORS(TIERKV_ENUMERATOR_)
 #undef TIERKV_ENUMERATOR_
 };
-/* The message for a TIERKV_ code, or for 0. A constant string, never NULL. */
+/* Returns the message for a TIERKV_ code, or for 0. The result is a constant string, never NULL. */
 const char *tierkv_strerror(int error);
 
-/* The version of the library that the program runs with, in the form of TIERKV_VERSION. A constant
- * string. */
+/* Returns the version of the library that the program runs with, as a constant string in the form
+ * of TIERKV_VERSION. */
 const char *tierkv_version(void);
 
 /* How recent the result of a read must be.
@@ -69,7 +69,7 @@ const char *tierkv_version(void);
  */
 enum tierkv_level { TIERKV_LEVEL_DEFAULT, TIERKV_LEVEL_CONSISTENT, TIERKV_LEVEL_STALE };
 
-/* The longest key of a client with `long_keys`. */
+/* Maximum length of a key, if the client was opened with the option `long_keys`. */
 #define TIERKV_LONG_KEY_BYTES_MAX 2048
 
 struct tierkv_client;
@@ -77,8 +77,9 @@ struct tierkv_client;
 struct tierkv_client_options {
     const char *endpoints; /* "[https://]host:port[,…]"; the default port is 8091 */
     uint32_t timeout_ms;   /* Limit for one call with all its redirects and retries; 0 means 5000 */
-    /* 1: keys have up to TIERKV_LONG_KEY_BYTES_MAX bytes. 0: up to 511. A longer key is then
-     * TIERKV_INVALID, and lists and watches omit it from their rows and prefixes. */
+    /* If 1, keys may have up to TIERKV_LONG_KEY_BYTES_MAX bytes. If 0, the limit is 511 bytes: a
+     * call with a longer key returns TIERKV_INVALID, and lists and watches omit longer keys and
+     * prefixes. */
     int long_keys;
 };
 
@@ -87,31 +88,44 @@ struct tierkv_client_options {
 int tierkv_client_open(const struct tierkv_client_options *options,
                        struct tierkv_client **ret_client);
 
-/* Whom the client trusts, and who it is. A text that is NULL or empty is not set. The files have the format
- * PEM, and are read for each new connection.
+/* The TLS settings and credentials of a client. A string that is NULL or empty counts as not set.
+ * The files are in PEM format, and are read for each new connection.
  *
- *     struct tierkv_security security = {.size = sizeof(security), .authority = "ca.pem", .token = token};
+ *     struct tierkv_security security = {
+ *         .size = sizeof(security), .authority = "ca.pem", .token = token};
  */
 struct tierkv_security {
-    size_t size;           /* sizeof(struct tierkv_security): later releases may add members */
-    const char *authority; /* File of those who sign the servers' certificates; else the system's */
+    /* Set this to sizeof(struct tierkv_security), so that later releases can add fields. */
+    size_t size;
+    /* File with the CA certificates that verify the servers. If not set, the system's CAs are used.
+     */
+    const char *authority;
     const char *certificate; /* File of the client's certificate, with its chain */
-    const char *key;         /* File of its key, without a passphrase; else `certificate` has it */
-    const char *token;       /* A user's token, or a login */
-    const char *user;        /* With `password`, in place of a token */
+    /* File with the client's private key, without a passphrase. If not set, the key is read from
+     * the file `certificate`. */
+    const char *key;
+    const char *token; /* A user's token, or a session token from a login */
+    const char *user;  /* User name. Give `user` and `password`, or else `token` */
     const char *password;
 };
 
-/* As tierkv_client_open(). The texts are copied; `security` may be NULL. Also returns TIERKV_INVALID for a key
- * without a certificate, a user without a password or with a colon, a password without a user, a token with
- * a user or a control character, and for members that this library does not know.
+/* Creates a client like tierkv_client_open(), with TLS settings and credentials. The strings are
+ * copied; `security` may be NULL. Also returns TIERKV_INVALID for:
  *
- * With an authority or a certificate, an endpoint without a scheme means https. A token or password goes to
- * the leader that a node names. After https the client never goes on without TLS.
+ * - a key without a certificate;
+ * - a user without a password, a password without a user, or a user name with a colon;
+ * - a token together with a user, or a token with a control character;
+ * - fields of `security` that this release of the library does not know.
  *
- * A call returns TIERKV_REFUSED at once if the identity is missing or wrong (tierkv_client_status() is 401),
- * lacks the right (403), or after too many wrong passwords (429). It returns TIERKV_TLS at once if TLS fails
- * with the leader or with all endpoints. tierkv_client_error_text() then names the cause and the remedy. */
+ * With an authority or a certificate, an endpoint without a scheme means https. If a node redirects
+ * to the leader, the client sends the token or password there too. The client never follows a
+ * redirect from https to plain HTTP.
+ *
+ * A call returns TIERKV_REFUSED at once if the credentials are missing or wrong
+ * (tierkv_client_status() is 401), if the user lacks the right (403), or after too many wrong
+ * passwords (429). It returns TIERKV_TLS at once if TLS fails with the leader or with all
+ * endpoints. tierkv_client_error_text() then names the cause and the remedy.
+ */
 int tierkv_client_open_secure(const struct tierkv_client_options *options,
                               const struct tierkv_security *security,
                               struct tierkv_client **ret_client);
@@ -125,28 +139,32 @@ void tierkv_client_cancel(struct tierkv_client *client);
 /* Describes the last failure in one sentence, with the server's own message if there is one. Valid
  * until the next call. */
 const char *tierkv_client_error_text(const struct tierkv_client *client);
-/* The server's `code` for that failure, such as "compacted"; empty if there is none. */
+/* Returns the server's error code for the last failure, such as "compacted", or "" if there is
+ * none. */
 const char *tierkv_client_error_code(const struct tierkv_client *client);
-/* The HTTP status of the last call's answer; 0 if there was none. */
+/* Returns the HTTP status of the last call's response, or 0 if no response came. */
 long tierkv_client_status(const struct tierkv_client *client);
 
 /* Reads and writes.
  *
- * A key has 1 to 511 bytes, or more with `long_keys`. `ret_revision` and `ret_mod_revision` may be NULL.
+ * A key has 1 to 511 bytes, or more with `long_keys`. `ret_revision` and `ret_mod_revision` may be
+ * NULL.
  *
- * The client repeats a write if the server did not carry it out, or if the connection broke.
- * All tries carry one Idempotency-Key, so the cluster carries the write out once. Only a server of
- * release 0.1 may do it twice.
+ * The client retries a write if the server did not execute it, or if the connection broke. All
+ * attempts carry the same Idempotency-Key header, so the cluster executes the write once. Only a
+ * server of release 0.1 may execute it twice.
  *
- * TIERKV_OUTCOME_UNKNOWN means that one try may have happened, and that no later try succeeded in
- * time. Read the key with TIERKV_LEVEL_CONSISTENT before you write again.
+ * TIERKV_OUTCOME_UNKNOWN means that one attempt may have been executed, and that no later attempt
+ * succeeded in time. Read the key with TIERKV_LEVEL_CONSISTENT before you write again.
  *
- * A rule's refusal is TIERKV_REFUSED, at once. tierkv_client_error_code() is then "rule_violated" or
- * "quota_exceeded", and the text names key, rule and place. At a rule's rate limit the client waits as long
- * as the server asks. If its time is too short for that, it returns TIERKV_UNAVAILABLE and "quota_exceeded".
+ * If a rule refuses a write, the call returns TIERKV_REFUSED at once. tierkv_client_error_code() is
+ * then "rule_violated" or "quota_exceeded", and the error text names the key, the rule and the
+ * place of the fault. At a rule's rate limit the client waits as long as the server asks. If the
+ * timeout is too short for that wait, the call returns TIERKV_UNAVAILABLE with the code
+ * "quota_exceeded".
  *
  * TIERKV_UNREACHABLE is returned at once if all endpoints refuse connections. If a server answered
- * recently, the client first waits for one to start again.
+ * recently, the client first waits for a server to restart.
  */
 
 /* Reads a key. The caller must free() *ret_value, which is never NULL on success. */
@@ -171,127 +189,138 @@ struct tierkv_key_version {
     void *value; /* Followed by a NUL; never NULL */
     size_t value_len;
     char *user; /* Who made the change; NULL: not known */
-    char *from; /* The address from which it came; NULL: not known */
-    char *note; /* What the writer has said about the change; NULL: nothing */
+    char *from; /* Address of the client that made the change; NULL: not known */
+    char *note; /* The writer's note on the change; NULL if there is none */
 };
 
 struct tierkv_versions {
-    struct tierkv_key_version *versions; /* The newest first */
+    struct tierkv_key_version *versions; /* Sorted from newest to oldest */
     size_t n;
-    uint64_t next;   /* There are older ones: pass this as `before`. 0: there are none */
+    uint64_t next;   /* Pass this as `before` to read older versions; 0 if there are none */
     uint64_t oldest; /* The node's history has all changes from this revision on */
-    char *json;      /* The server's answer, with a NUL at the end */
+    char *json;      /* The server's response body, NUL-terminated */
 };
 
-/* Reads the versions of a key before the revision `before`, or the newest ones if it is 0. Returns at
- * most `limit`, which the server allows to be up to 1000; 0 means 100. Large values make them fewer.
- * Returns TIERKV_NOT_FOUND if the history knows no version and the key does not exist, and
- * TIERKV_REFUSED if the node keeps no history. Call tierkv_versions_free() on *ret_versions. */
+/* Reads the versions of a key before the revision `before`, or the newest versions if `before` is
+ * 0. Returns at most `limit` versions, and fewer if the values are large. The server allows a limit
+ * of up to 1000; 0 means 100.
+ *
+ * Returns TIERKV_NOT_FOUND if the history has no version and the key does not exist, and
+ * TIERKV_REFUSED if the node keeps no history. Call tierkv_versions_free() on *ret_versions.
+ */
 int tierkv_history(struct tierkv_client *client, const void *key, size_t key_len,
                    enum tierkv_level level, uint64_t before, unsigned limit,
                    struct tierkv_versions **ret_versions);
-/* `versions` may be NULL. */
+/* Frees the result of tierkv_history(). `versions` may be NULL. */
 void tierkv_versions_free(struct tierkv_versions *versions);
 
 struct tierkv_erasure {
-    uint64_t serial;   /* The cluster counts its erasures from 1 on */
-    uint64_t revision; /* Versions that were replaced or deleted by then are erased */
-    char **
-        lagging; /* Names of the members that have not confirmed it. They erase when they catch up */
+    uint64_t serial;   /* Sequence number of this erasure in the cluster, starting at 1 */
+    uint64_t revision; /* Versions that were replaced or deleted up to this revision are erased */
+    /* Names of the members that have not confirmed the erasure. They erase when they catch up. */
+    char **lagging;
     size_t n_lagging;
 };
 
-/* Erases the earlier versions of a key on all members, for good. The current value stays. Needs the right admin.
- * `ret_erasure` may be NULL; else call tierkv_erasure_free() on *ret_erasure. */
+/* Permanently erases the earlier versions of a key on all members. The current value stays. Needs
+ * the right `admin`. `ret_erasure` may be NULL; otherwise call tierkv_erasure_free() on
+ * *ret_erasure. */
 int tierkv_erase(struct tierkv_client *client, const void *key, size_t key_len,
                  struct tierkv_erasure **ret_erasure);
-/* The same for all keys that begin with the prefix. An empty one is TIERKV_INVALID. */
+/* Like tierkv_erase(), for all keys that begin with the prefix. Returns TIERKV_INVALID if the
+ * prefix is empty. */
 int tierkv_erase_prefix(struct tierkv_client *client, const void *prefix, size_t prefix_len,
                         struct tierkv_erasure **ret_erasure);
-/* `erasure` may be NULL. */
+/* Frees the result of tierkv_erase() or tierkv_erase_prefix(). `erasure` may be NULL. */
 void tierkv_erasure_free(struct tierkv_erasure *erasure);
 
-/* A key with what is known of it. */
+/* A key with its value and metadata. */
 struct tierkv_row {
-    char *key; /* Followed by a NUL, as is the value */
+    char *key; /* Both `key` and `value` are followed by a NUL */
     size_t key_len;
-    char *value; /* NULL: it was not asked for, or the key was deleted */
+    char *value; /* NULL if values were not requested, or the key was deleted */
     size_t value_len;
-    uint64_t revision;   /* Of the last change */
+    uint64_t revision;   /* Revision of the key's last change */
     uint64_t created;    /* Revision that created the key; 0: not known */
-    uint64_t version;    /* How often it was set since then; 0: not known */
-    uint64_t flags;      /* The writer's own number */
-    uint64_t expires_ms; /* Unix time in milliseconds at which the key ends; 0: never */
-    uint64_t lease;      /* The key ends with this lease; 0: with none */
+    uint64_t version;    /* Number of puts since the key's creation; 0: not known */
+    uint64_t flags;      /* A number that the writer has stored with the key */
+    uint64_t expires_ms; /* Unix time in milliseconds at which the key expires; 0: never */
+    uint64_t lease;      /* The key is deleted when this lease ends; 0: no lease */
     uint64_t holder;     /* The lease that holds the key as a lock; 0: none */
-    uint64_t token;      /* Of the lock */
+    uint64_t token;      /* Fencing token of the lock */
     int deleted;         /* Only in tierkv_watch(): the key was deleted */
-    /* Only in tierkv_list() with `details`, as on the node that has answered */
+    /* The following fields are set only by tierkv_list() with `details`. They describe the key on
+     * the node that answered. */
     const char *tier; /* "hot", "warm" or "cold", a static string; NULL: not known */
     uint64_t size;    /* Bytes of the value */
     unsigned heat;    /* 0 to 15: about how often the key was accessed recently */
 };
 
-/* Reads a key with all that is known of it. `revision`: as it was then; 0: as it is. Call
- * tierkv_row_free() on *ret_row. TIERKV_GONE: the history does not reach back so far. */
+/* Reads a key with its value and metadata, as it was at `revision`; 0 means the current state. Call
+ * tierkv_row_free() on *ret_row. Returns TIERKV_GONE if the history no longer has that revision. */
 int tierkv_get_row(struct tierkv_client *client, const void *key, size_t key_len,
                    enum tierkv_level level, uint64_t revision, struct tierkv_row **ret_row);
-/* `row` may be NULL. */
+/* Frees the result of tierkv_get_row(). `row` may be NULL. */
 void tierkv_row_free(struct tierkv_row *row);
 
 struct tierkv_list_options {
-    const void *prefix; /* All keys that begin with it; NULL: all keys */
+    const void *prefix; /* Lists only keys with this prefix; NULL: all keys */
     size_t prefix_len;
     enum tierkv_level level;
-    unsigned limit; /* Keys in one answer; 0: as the server likes */
-    int keys_only;  /* 1: without values */
-    const char
-        *delimiter;    /* Not NULL: keys that have it behind the prefix are named once, up to it */
-    uint64_t revision; /* The keys as they were then; 0: as they are */
-    const char *next;  /* From the answer before, to go on; NULL: from the beginning */
+    unsigned limit; /* Maximum number of keys in one response; 0: the server's default */
+    int keys_only;  /* 1: the rows have no values */
+    /* If not NULL, groups keys like folders. Keys that contain this string after the prefix are
+     * omitted, and `prefixes` of the result names each group once. */
+    const char *delimiter;
+    uint64_t revision; /* Lists the state at this revision; 0: the current state */
+    const char *next;  /* `next` of the previous page; NULL for the first page */
     int peek;          /* 1: the read counts as no access, and moves no value to a faster tier */
     int details;       /* 1: rows have tier, size and heat. Implies `peek`. Needs release 0.3 */
 };
 
 struct tierkv_rows {
-    struct tierkv_row *rows; /* By key */
+    struct tierkv_row *rows; /* Sorted by key */
     size_t n;
-    uint64_t revision; /* All of this is the state at this revision */
-    char **prefixes;   /* With a delimiter: the beginnings of the keys that were not listed */
+    uint64_t revision; /* The rows show the state at this revision */
+    char **prefixes;   /* With a delimiter: the common prefixes of the omitted keys */
     size_t n_prefixes;
-    char *next; /* There is more: pass this to the next call. NULL: this is the end */
-    char *json; /* The server's answer, with a NUL at the end */
+    char *next; /* Cursor to pass as `next` for the following page; NULL on the last page */
+    char *json; /* The server's response body, NUL-terminated */
 };
 
-/* Reads keys in order. Call tierkv_rows_free() on *ret_rows. TIERKV_GONE: the state at that revision is
- * gone. */
+/* Reads one page of keys, in key order. Call tierkv_rows_free() on *ret_rows. Returns TIERKV_GONE
+ * if the server no longer has the state at the requested revision. */
 int tierkv_list(struct tierkv_client *client, const struct tierkv_list_options *options,
                 struct tierkv_rows **ret_rows);
-/* `rows` may be NULL. */
+/* Frees the result of tierkv_list(). `rows` may be NULL. */
 void tierkv_rows_free(struct tierkv_rows *rows);
 
-/* Sets a key to the value that it had at an earlier revision. TIERKV_NOT_FOUND: there was no such key
- * then. TIERKV_GONE: the history does not reach back so far. The key keeps its lease and its expiry;
- * one that has ended with them is refused. */
+/* Sets a key to the value that it had at an earlier revision. The key keeps its lease and its
+ * expiry. If the key is absent because its lease or TTL has ended, the server refuses.
+ *
+ * Returns TIERKV_NOT_FOUND if the key did not exist at that revision, and TIERKV_GONE if the
+ * history no longer has that revision.
+ */
 int tierkv_rollback(struct tierkv_client *client, const void *key, size_t key_len,
                     uint64_t revision, uint64_t *ret_revision);
 
 /* Transactions: several changes at once, if all conditions hold. */
 
 enum tierkv_field {
-    TIERKV_FIELD_REVISION, /* Of the last change; 0: the key does not exist */
+    TIERKV_FIELD_REVISION, /* Revision of the last change; 0: the key does not exist */
     TIERKV_FIELD_CREATED,
     TIERKV_FIELD_VERSION,
     TIERKV_FIELD_LEASE,
-    TIERKV_FIELD_TOKEN, /* Of a lock */
-    TIERKV_FIELD_VALUE  /* Compares `value`, all others `number` */
+    TIERKV_FIELD_TOKEN, /* Fencing token of a lock */
+    /* Compared with the condition's `value`. All other fields are compared with its `number`. */
+    TIERKV_FIELD_VALUE
 };
 
 struct tierkv_condition {
     const void *key;
     size_t key_len;
     enum tierkv_field field;
-    int differs; /* 1: the condition is that they are not equal */
+    int differs; /* 0: the field must equal `number` or `value`; 1: it must differ */
     uint64_t number;
     const void *value;
     size_t value_len;
@@ -303,55 +332,59 @@ struct tierkv_operation {
     enum tierkv_change change;
     const void *key;
     size_t key_len;
-    /* The rest is for a put */
+    /* Only a put uses the following fields. */
     const void *value;
     size_t value_len;
     uint64_t flags;
-    uint64_t ttl_ms; /* The key ends after this time; 0: never */
-    uint64_t lease;  /* The key ends with this lease; 0: with none */
+    uint64_t ttl_ms; /* The key expires after this time; 0: never */
+    uint64_t lease;  /* The key is deleted when this lease ends; 0: no lease */
 };
 
-/* Makes all changes, which get one revision, or none. Each list has at most 4096 members. It is carried
- * out once, even if the client has to repeat the request. TIERKV_CHANGED: a condition does not hold, and
- * nothing was changed. */
+/* Executes all operations atomically, with one revision, if all conditions hold. Each array has at
+ * most 4096 elements. The transaction is executed once, even if the client has to retry the
+ * request. Returns TIERKV_CHANGED, and changes nothing, if a condition does not hold. */
 int tierkv_txn(struct tierkv_client *client, const struct tierkv_condition *conditions,
                size_t n_conditions, const struct tierkv_operation *operations, size_t n_operations,
                uint64_t *ret_revision);
-/* POST /txn with a body as docs/reference/api.md describes it, which can do more. With `else`,
- * `get` or a condition on a value it is not repeated if it may have been carried out. *ret_json is the answer, with a
- * NUL at the end. The caller must free() it. */
+/* Sends a transaction as JSON to POST /txn (see docs/reference/api.md), which offers more than
+ * tierkv_txn(). A transaction with `else`, `get` or a condition on a value is not retried if it may
+ * have been executed. *ret_json is the NUL-terminated response. The caller must free() it. */
 int tierkv_txn_json(struct tierkv_client *client, const char *body, char **ret_json);
 
 /* Leases and locks. */
 
-/* Makes a lease, which ends if it is not renewed for this time. */
+/* Creates a lease, which expires if it is not renewed for `ttl_ms`. */
 int tierkv_lease_grant(struct tierkv_client *client, uint64_t ttl_ms, uint64_t *ret_lease);
-/* Gives the lease its whole time again. TIERKV_NOT_FOUND: it is over. */
+/* Renews the lease for its full TTL. Returns TIERKV_NOT_FOUND if the lease has already ended. */
 int tierkv_lease_renew(struct tierkv_client *client, uint64_t lease);
-/* Ends the lease, and with it its keys and locks. */
+/* Ends the lease, which deletes its keys and releases its locks. */
 int tierkv_lease_end(struct tierkv_client *client, uint64_t lease);
-/* The JSON body of GET /lease/ID: how much time is left, and its keys. It ends with a NUL. The caller
- * must free() it. */
+/* Reads the remaining time and the keys of a lease. *ret_json is the NUL-terminated response to GET
+ * /lease/ID. The caller must free() it. */
 int tierkv_lease_get(struct tierkv_client *client, uint64_t lease, char **ret_json);
 
 struct tierkv_lock_options {
     uint64_t ttl_ms;   /* The lock is lost if its lease is not renewed for this time; 0: 15 s */
-    uint64_t wait_ms;  /* How long to wait for it; 0: not at all; UINT64_MAX: for ever */
+    uint64_t wait_ms;  /* How long to wait for the lock; 0: not at all; UINT64_MAX: for ever */
     const void *value; /* The key's value while it is locked, such as who holds it; may be NULL */
     size_t value_len;
 };
 
 struct tierkv_holding {
-    uint64_t lease; /* Renew it, or the lock is lost. It belongs to the lock */
-    uint64_t token; /* Grows with each holder: others may refuse writes with an older one */
+    uint64_t lease; /* The lock's own lease. The caller must renew it, or the lock is lost */
+    /* Fencing token. It grows with each holder, so other systems can refuse writes with an older
+     * token. */
+    uint64_t token;
 };
 
-/* Locks a key. TIERKV_LOCKED: another client held it all the time. Once a server has been reached, the wait goes
- * on through failovers and outages, and keeps its place in the queue. Renew the lease before you rely on the
- * lock: it lasts for ttl_ms from the start of a successful renewal. */
+/* Locks a key. Returns TIERKV_LOCKED if another client held the lock during the whole wait. Once a
+ * server has been reached, the wait continues through failovers and outages, and keeps its place in
+ * the queue. Renew the lease before you rely on the lock: the lease lasts for ttl_ms from the start
+ * of a successful renewal. */
 int tierkv_lock(struct tierkv_client *client, const void *key, size_t key_len,
                 const struct tierkv_lock_options *options, struct tierkv_holding *ret_lock);
-/* Releases it, and ends its lease. TIERKV_NOT_FOUND or TIERKV_REFUSED: it was lost before. */
+/* Releases the lock, and ends its lease. Returns TIERKV_NOT_FOUND or TIERKV_REFUSED if the lock was
+ * already lost. */
 int tierkv_unlock(struct tierkv_client *client, const void *key, size_t key_len,
                   const struct tierkv_holding *lock);
 
@@ -365,65 +398,77 @@ struct tierkv_watch_options {
     uint32_t quiet_ms; /* `changed` is called after this time even if there is no change; 0: 30 s */
 };
 
-/* Gets changes in the order in which they happened. All changes of one revision come in one call, and
- * none comes twice. `revision`: pass it as `after` to go on later. `n` may be 0: nothing has changed up
- * to that revision. The rows are valid during the call. Returns 0 to go on. */
+/* Callback of a watch. It receives the changes in the order in which they happened. All changes of
+ * one revision come in one call, and no change comes twice. To resume the watch later, pass
+ * `revision` as `after`. If `n` is 0, nothing has changed up to `revision`. The rows are valid only
+ * during the call. Return 0 to continue the watch. */
 typedef int (*tierkv_changed)(void *context, const struct tierkv_row *rows, size_t n,
                               uint64_t revision);
 
-/* Waits for changes, and calls `changed` for them. Ends only if `changed` returns something else than 0,
- * which is the result; if the client is cancelled; or with TIERKV_GONE: changes after the last revision
- * are gone, so read the keys anew; or with TIERKV_REFUSED or TIERKV_TLS, such as when its right has ended.
- * If nodes fail, it goes on with others. Only if none has ever answered, it returns an error such as
- * TIERKV_UNREACHABLE. */
+/* Waits for changes, and calls `changed` for them. If nodes fail, the watch continues on other
+ * nodes. The function returns only in these cases:
+ *
+ * - `changed` returned a value other than 0. That value is the result.
+ * - The client was cancelled.
+ * - TIERKV_GONE: the server no longer has the changes after the last reported revision. Read the
+ *   keys again.
+ * - TIERKV_REFUSED or TIERKV_TLS, for example because the user has lost the right to watch.
+ * - No node has ever answered. The result is an error such as TIERKV_UNREACHABLE.
+ */
 int tierkv_watch(struct tierkv_client *client, const struct tierkv_watch_options *options,
                  tierkv_changed changed, void *context);
 
-/* The same on a thread of its own, which calls `changed`. If the watch ends by itself, the thread calls
- * `ended` with the result and a sentence that explains it; `ended` may be NULL. The options are copied.
- * Returns TIERKV_INVALID or TIERKV_NO_MEMORY if it cannot begin. */
+/* Runs tierkv_watch() on a new thread, which calls `changed`. If the watch ends by itself, the
+ * thread calls `ended` with the result and an error text; `ended` may be NULL. The options are
+ * copied. Returns TIERKV_INVALID or TIERKV_NO_MEMORY if the watch cannot start. */
 struct tierkv_watcher;
 int tierkv_watch_start(const struct tierkv_client_options *client_options,
                        const struct tierkv_watch_options *options, tierkv_changed changed,
                        void (*ended)(void *context, int result, const char *text), void *context,
                        struct tierkv_watcher **ret_watcher);
-/* The same with a client as from tierkv_client_open_secure(). */
+/* Like tierkv_watch_start(), with TLS settings and credentials: see tierkv_client_open_secure(). */
 int tierkv_watch_start_secure(const struct tierkv_client_options *client_options,
                               const struct tierkv_security *security,
                               const struct tierkv_watch_options *options, tierkv_changed changed,
                               void (*ended)(void *context, int result, const char *text),
                               void *context, struct tierkv_watcher **ret_watcher);
-/* Ends the watch, and waits until the thread has ended. Neither function is called afterwards. Not from
- * within them. `watcher` may be NULL. */
+/* Ends the watch, and waits until its thread has ended. Neither `changed` nor `ended` is called
+ * afterwards. Do not call this function from those callbacks. `watcher` may be NULL. */
 void tierkv_watch_stop(struct tierkv_watcher *watcher);
 
-/* GET /backup: the whole state of the cluster at one revision, as a file for `tierkvd --restore`.
+/* tierkv_backup() downloads the whole state of the cluster at one revision (GET /backup), as a file
+ * for `tierkvd --restore`.
  *
- * `sink` gets the bytes as they arrive, and returns 0 to go on. With TIERKV_LEVEL_STALE any node
- * answers, with what it has. The client's time limit counts until the first byte.
+ * `sink` receives the bytes as they arrive, and returns 0 to continue. With TIERKV_LEVEL_STALE any
+ * node may answer with its own state. The client's timeout applies only until the first byte.
  *
- * TIERKV_UNREACHABLE: the connection broke. The server keeps the snapshot for a while. To go on, give
- * the backup's id and the number of the next part; `tierkv backup` does that. TIERKV_GONE: no node has
- * that snapshot any more. TIERKV_CANCELLED: `sink` returned something else than 0. */
+ * - TIERKV_UNREACHABLE: the connection broke. The server keeps the snapshot for a while. To resume,
+ *   call again with the backup's id and the number of the next part, as `tierkv backup` does.
+ * - TIERKV_GONE: no node has that snapshot any more.
+ * - TIERKV_CANCELLED: `sink` returned a value other than 0.
+ */
 struct tierkv_backup_options {
     enum tierkv_level level;
-    uint64_t id;   /* 0: a new backup */
-    uint32_t part; /* 0 for a new backup */
+    uint64_t id;   /* Id of the backup to resume; 0 for a new backup */
+    uint32_t part; /* Number of the part at which to resume; 0 for a new backup */
     int (*sink)(void *context, const void *bytes, size_t n);
     void *context;
 };
 int tierkv_backup(struct tierkv_client *client, const struct tierkv_backup_options *backup);
-/* The same, with more choices. A backup fails with TIERKV_UNAVAILABLE and the code "backup_damaged" if no member has a good
- * copy of a value. If `skips_damaged` is not 0, it leaves such values out. */
+/* Like tierkv_backup(), but can skip damaged values. If no member has a good copy of a value, a
+ * backup normally fails with TIERKV_UNAVAILABLE and the code "backup_damaged". If `skips_damaged`
+ * is not 0, the backup omits such values instead. */
 int tierkv_backup_with(struct tierkv_client *client, const struct tierkv_backup_options *backup,
                        int skips_damaged);
-/* GET /backup/history: the history up to the revision of a backup. `sink` gets one whole piece at a time;
- * `tierkv backup --history` adds them to the file. After a failure it may be called again; the new pieces then follow. */
+/* Downloads the history up to the revision of a backup (GET /backup/history). The server sends it
+ * in pieces, and `sink` receives one whole piece in each call. `tierkv backup --history` appends
+ * the pieces to the backup file. After a failure you may call this function again, and append the
+ * new pieces after the earlier ones. */
 int tierkv_backup_history(struct tierkv_client *client, uint64_t revision,
                           int (*sink)(void *context, const void *bytes, size_t n), void *context);
 
-/* The JSON bodies of GET /status and GET /members, as any node answers them. They end with a NUL.
- * The caller must free() them. */
+/* These two functions read GET /status and GET /members from any node. *ret_json is the
+ * NUL-terminated response. The caller must free() it. */
 int tierkv_status(struct tierkv_client *client, char **ret_json);
 int tierkv_members(struct tierkv_client *client, char **ret_json);
 
@@ -432,8 +477,8 @@ struct tierkv_node {
     const char *name;
     const char *http_address;
     const char *raft_address;
-    const char *version;  /* NULL if not known */
-    uint64_t incarnation; /* Random number of its data directory; 0 if not known */
+    const char *version;  /* The node's release of TierKV; NULL if not known */
+    uint64_t incarnation; /* Random id of the node's data directory; 0 if not known */
 };
 
 /* POST /join: adds a node to the cluster. Returns when the node is a voter with these addresses. */

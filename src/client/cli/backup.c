@@ -1,11 +1,14 @@
-/* tierkv backup: fetches the state of the cluster into a file.
+/* tierkv backup: downloads the state of the cluster into a file.
  *
- * Only whole, checked parts are written, first to FILE.partial. At the end that is synced and gets its
- * name. If the connection breaks, or if the command is run again after an interruption, it goes on
- * with the next part, as long as the server has the snapshot.
+ * A backup consists of a header and numbered parts, each with a checksum. Only complete, verified
+ * parts are written, first to FILE.partial. At the end that file is synced and renamed to FILE. If
+ * the connection breaks, or if the command is run again after an interruption, the download resumes
+ * at the next part. That works as long as the server has the snapshot.
  *
- * The backups of a folder share one partial file, so that killed runs leave no more than that. They never go on
- * with it: its snapshot is older than the time in their name. */
+ * All backups into a folder use the same partial file, so that killed runs leave at most one file
+ * behind. They never resume from that file, because its snapshot would be older than the time in
+ * the new backup's name.
+ */
 #include "base/bytes.h"
 #include "base/file.h"
 #include "base/progress.h"
@@ -29,26 +32,30 @@
 #define MAGIC_BYTES  8
 #define BUFFER_BYTES (BACKUP_PART_HEAD_BYTES + ZSTD_COMPRESSBOUND(BACKUP_PART_BYTES))
 
-/* How often a backup begins, if the node gives its snapshot up. */
+/* Maximum number of attempts at a backup. A new attempt starts when the node has dropped its
+ * snapshot. */
 #define BEGINNINGS_MAX 5
 #define WAIT_MS_MAX    (24u * 60 * 60 * 1000)
 
 struct backup {
     struct cli *cli;
-    const char *name;      /* For messages */
-    const char *folder;    /* NULL: the user has named the file */
-    int fd;                /* Parts are written here */
-    unsigned char *buffer; /* What has come of the next part, or of the head */
+    const char *name;   /* Name of the output, for messages */
+    const char *folder; /* Target folder; NULL for a file or standard output */
+    int fd;             /* Parts are written here */
+    /* The `n` bytes received so far of the file header or of the next part. */
+    unsigned char *buffer;
     size_t n;
-    bool has_head, ended, fresh;        /* fresh: something came since the last try */
-    uint64_t waits_ms;                  /* Since when; 0: it has not waited */
-    struct backup_check_beside *beside; /* Gets a copy of all bytes; NULL: nobody */
+    /* `fresh` means that the current request has delivered a valid header or part. */
+    bool has_head, ended, fresh;
+    uint64_t waits_ms; /* Time at which the node first asked to wait; 0: never */
+    /* Thread that verifies a copy of all written bytes; may be NULL. */
+    struct backup_check_beside *beside;
     bool history_is_damaged;
     struct backup_head head;
     uint32_t parts;
     uint64_t bytes, plain_bytes;
-    const char *fault; /* Why the stream was ended here; NULL: it was not */
-    int cause;         /* errno of a write; 0: it is damaged */
+    const char *fault; /* Error text if this side has aborted the download, otherwise NULL */
+    int cause;         /* errno if `fault` is a failed write, otherwise 0 */
 };
 
 static int fault_report(const struct backup *backup)
@@ -63,7 +70,9 @@ static bool code_is(const struct backup *backup, const char *code)
     return strcmp(tierkv_client_error_code(backup->cli->client), code) == 0;
 }
 
-/* Whether the node has asked for patience, and there is some left. The call has then waited for its whole time limit. */
+/* Returns whether to retry a failed request: the node answered "backup_waits", and WAIT_MS_MAX has
+ * not passed yet. The caller need not sleep, because the failed call has already waited for its
+ * whole timeout. */
 static bool waits(struct backup *backup, int status)
 {
     const uint64_t now_ms = cli_now_ms(CLOCK_MONOTONIC) + 1;
@@ -95,7 +104,8 @@ static bool bytes_write(struct backup *backup, const unsigned char *bytes, size_
     return true;
 }
 
-/* The size of what the buffer begins with; 0: it is damaged. */
+/* Returns how many bytes the buffer must collect: the size of the file header, of a part's header,
+ * or of the whole part once its header is there. Returns 0 if the part's header is damaged. */
 static size_t piece_bytes(const struct backup *backup, struct backup_part_head *ret_part)
 {
     if (!backup->has_head) {
@@ -109,7 +119,8 @@ static size_t piece_bytes(const struct backup *backup, struct backup_part_head *
                : 0;
 }
 
-/* The buffer has a whole head or part. */
+/* Verifies the complete file header or part in the buffer, writes it to the output, and empties the
+ * buffer. On failure, sets backup->fault and returns false. */
 static bool piece_take(struct backup *backup, const struct backup_part_head *part)
 {
     bool good = true;
@@ -140,6 +151,8 @@ static bool piece_take(struct backup *backup, const struct backup_part_head *par
     return good;
 }
 
+/* Callback for the bytes of the download. Collects them in the buffer, and writes each header or
+ * part once it is complete. Returns -1 to abort the download. */
 static int stream_take(void *context, const void *bytes, size_t n)
 {
     struct backup *backup = context;
@@ -156,7 +169,8 @@ static int stream_take(void *context, const void *bytes, size_t n)
         backup->n += piece;
         from += piece;
         n -= piece;
-        /* With its head the part's size is known. */
+        /* Compute the size again: a part's header that has just become complete reveals the size of
+         * the whole part. */
         if (backup->n == wanted && piece_bytes(backup, &part) == wanted &&
             !piece_take(backup, &part)) {
             return -1;
@@ -165,7 +179,7 @@ static int stream_take(void *context, const void *bytes, size_t n)
     return 0;
 }
 
-/* ---- Behind the state: former keys, or the history ---- */
+/* ---- The appendix after the state: earlier versions of keys, or the history ---- */
 
 static int part_write(void *context, unsigned char *bytes, size_t n)
 {
@@ -175,7 +189,8 @@ static int part_write(void *context, unsigned char *bytes, size_t n)
     return good ? 0 : -1;
 }
 
-/* An exit code. Notes a failure that part_write has not noted. */
+/* Converts a result of the packer to an exit code. Records a lack of memory in backup->fault;
+ * part_write() has already recorded a write error. */
 static int packer_result(struct backup *backup, int error)
 {
     if (error == BACKUP_PACKER_NO_MEMORY) {
@@ -184,7 +199,8 @@ static int packer_result(struct backup *backup, int error)
     return error == 0 ? CLI_OK : CLI_FAILED;
 }
 
-/* Forgets a lease that has ended, so that the restore does not leave its key out. An exit code. */
+/* Sets *lease to 0 if that lease has ended, so that a restore does not omit its key. Returns an
+ * exit code. */
 static int ended_forget(struct cli *cli, uint64_t *lease)
 {
     char *text = NULL;
@@ -194,6 +210,8 @@ static int ended_forget(struct cli *cli, uint64_t *lease)
     return status == 0 || status == TIERKV_NOT_FOUND ? CLI_OK : cli_report(cli, status);
 }
 
+/* Callback of past_compare(). Appends a changed key to the backup as it was at --revision. `before`
+ * is NULL if the key did not exist then. Returns an exit code. */
 static int former_write(void *context, const struct tierkv_row *before,
                         const struct tierkv_row *after)
 {
@@ -239,7 +257,7 @@ static int history_piece_write(void *context, const void *bytes, size_t n)
     return packer_result(backup, error == 0 ? backup_packer_put(packer, bytes, n) : error);
 }
 
-/* Of the node that has answered last. */
+/* Returns whether the node that answered last reports damaged history files in its status. */
 static bool history_is_damaged(const struct cli *cli)
 {
     char *text = NULL;
@@ -250,7 +268,9 @@ static bool history_is_damaged(const struct cli *cli)
     return is_damaged;
 }
 
-/* A node leaves out what it cannot repair. It may find that only now. */
+/* Downloads the history and appends it to the backup. Returns an exit code. A node omits versions
+ * that it cannot repair, and may find the damage only during this download. So its status is
+ * checked afterwards. */
 static int history_write(struct backup *backup, struct backup_packer *packer)
 {
     int status;
@@ -270,7 +290,8 @@ static int history_write(struct backup *backup, struct backup_packer *packer)
                                    : cli_report(backup->cli, status);
 }
 
-/* Adds the history, or the keys that were changed after that revision, as they were then. */
+/* Writes the appendix, if the backup has one. With --history that is the history. With --revision
+ * it is the keys that changed after that revision, as they were then. Returns an exit code. */
 static int appendix_write(struct backup *backup)
 {
     const struct past_range range = {.prefix = "",
@@ -297,8 +318,8 @@ static int appendix_write(struct backup *backup)
 
 /* ---- Fetching ---- */
 
-/* Fetches the rest, as often as the connection breaks. 0, an exit code that was reported, or -1: the node has given up
- * the snapshot. */
+/* Downloads the rest of the backup and its appendix, and resumes whenever the connection breaks.
+ * Returns an exit code (failures are reported), or -1 if the node has dropped the snapshot. */
 static int backup_fetch(struct backup *backup)
 {
     struct cli *cli = backup->cli;
@@ -359,7 +380,8 @@ static int backup_done(const struct backup *backup)
 static int backup_to_output(struct backup *backup)
 {
     backup->fd = STDOUT_FILENO;
-    /* The head cannot be changed afterwards. */
+    /* Ask for damage of the history now, because a header on standard output cannot be corrected
+     * later. */
     backup->history_is_damaged = backup_options.history && history_is_damaged(backup->cli);
     if (backup_options.skip_damaged && (backup->beside = backup_check_beside_begin()) == NULL) {
         return cli_report_errno("the check of the backup");
@@ -381,7 +403,9 @@ static int backup_to_output(struct backup *backup)
 
 /* ---- The file ---- */
 
-/* Finds what an interrupted run has left, and removes what is not whole. */
+/* Prepares to resume from the partial file of an interrupted run. Keeps the complete parts and
+ * truncates the rest. A file that was made with other options is emptied. Returns false with errno
+ * set on failure. */
 static bool partial_take_up(struct backup *backup)
 {
     struct backup_reader reader;
@@ -405,7 +429,8 @@ static bool partial_take_up(struct backup *backup)
            lseek(backup->fd, (off_t)backup->bytes, SEEK_SET) >= 0;
 }
 
-/* Before older backups go, and to name what this one lacks. */
+/* Verifies the new backup, in two cases: with --keep, before older backups are removed; and with
+ * --skip-damaged, to name the missing values. Returns an exit code. */
 static int partial_verify(struct backup *backup, const char *partial)
 {
     uint64_t n_lost = 0;
@@ -419,7 +444,8 @@ static int partial_verify(struct backup *backup, const char *partial)
     return code;
 }
 
-/* Only now does the head know what the backup lacks. */
+/* Rewrites the header, syncs the partial file and renames it to `path`. The header records whether
+ * data is missing, which is known only at the end. */
 static int partial_finish(const struct backup *backup, const char *partial, const char *path)
 {
     unsigned char head[BACKUP_HEAD_BYTES];
@@ -430,7 +456,8 @@ static int partial_finish(const struct backup *backup, const char *partial, cons
     return file_publish(partial, path) == 0 ? CLI_OK : cli_report_errno(path);
 }
 
-/* The last holder of the lock may have made the file a finished backup since it was opened here. */
+/* Locks the partial file, and checks that it still has this name. The previous holder of the lock
+ * may have renamed it to a finished backup after `fd` was opened. */
 static bool partial_lock(int fd, const char *partial)
 {
     struct stat opened, named;
@@ -438,7 +465,8 @@ static bool partial_lock(int fd, const char *partial)
            stat(partial, &named) == 0 && opened.st_ino == named.st_ino;
 }
 
-/* Whether the file is new, or begins as a backup does. A power cut may have left zeros in place of that. */
+/* Returns whether the partial file may be overwritten: it is empty, or begins like a backup. Zeros
+ * are accepted too, because a power cut may leave them in place of the header. */
 static bool partial_is_own(int fd)
 {
     static const unsigned char zeros[BACKUP_HEAD_BYTES];
@@ -453,6 +481,9 @@ static bool partial_is_own(int fd)
                       memcmp(found, any, n < MAGIC_BYTES ? (size_t)n : MAGIC_BYTES) == 0);
 }
 
+/* Downloads the backup into the open partial file, and renames that file to `path`. After a failed
+ * download, the partial file is kept only if a later run can resume from it. Returns an exit code.
+ */
 static int backup_to_partial(struct backup *backup, const char *partial, const char *path)
 {
     if (!partial_lock(backup->fd, partial)) {
@@ -496,7 +527,8 @@ static int backup_to_file(struct backup *backup, const char *path)
 {
     struct stat status;
     char *partial = NULL;
-    /* At the end the backup takes the place of what has this name: never of a device or a pipe. */
+    /* The final rename replaces whatever is at `path`, so refuse anything but a regular file, such
+     * as a device or a pipe. */
     if (stat(path, &status) == 0 && !S_ISREG(status.st_mode)) {
         fprintf(stderr, "tierkv: %s is no regular file; %s\n", path,
                 S_ISDIR(status.st_mode) ? "end a folder with a slash"

@@ -1,5 +1,6 @@
-/* See backup_check.h. The engine checks the state (include/tiers/checkpoint.h). What follows it has only the
- * checksums of its parts. */
+/* Verifies a backup without restoring it. The storage engine verifies the saved state
+ * (include/tiers/checkpoint.h). For the data after the state, such as the history, only the
+ * checksums of the parts are verified. */
 #include "client/cli/backup_check.h"
 
 #include "base/file.h"
@@ -18,7 +19,7 @@
 
 struct check {
     const char *name;
-    bool is_quiet; /* Shows no progress */
+    bool is_quiet; /* If true, no progress line is shown */
     struct backup_reader reader;
     uint64_t n_lost, n_damaged;
 };
@@ -62,7 +63,9 @@ static int state_read(void *context, void *bytes, size_t n)
     return backup_reader_source(&check->reader, bytes, n);
 }
 
-/* $TMPDIR, or the first usual folder that can be written. /tmp comes late, since it may lie in memory. */
+/* Chooses a folder for temporary files: $TMPDIR, or else the first writable one of /var/tmp, the
+ * folder of `path`, and /tmp. /tmp is last because it may be in memory. The result may point into
+ * `own`. */
 static const char *temporary_folder(const char *path, char own[PATH_MAX])
 {
     const char *given = getenv("TMPDIR");
@@ -81,6 +84,8 @@ static bool fail(const struct check *check, const char *text, const char *reason
     return false;
 }
 
+/* Verifies the saved state, and that its log index and revision match the file header. Reports a
+ * failure and returns false. */
 static bool state_check(struct check *check)
 {
     struct backup_reader *reader = &check->reader;
@@ -204,7 +209,7 @@ int backup_check_new(int fd, const char *path, uint64_t *ret_n_lost)
     return code;
 }
 
-/* ---- Beside the writing ---- */
+/* ---- Verifying on a thread while the backup is written ---- */
 
 struct backup_check_beside {
     struct thread thread;
@@ -236,7 +241,8 @@ struct backup_check_beside *backup_check_beside_begin(void)
     return NULL;
 }
 
-/* After a failure the check finds the backup cut off. */
+/* Passes bytes to the verifying thread. A write error is ignored, because the thread then finds the
+ * backup truncated. */
 void backup_check_beside_put(struct backup_check_beside *beside, const void *bytes, size_t n)
 {
     (void)file_write(beside->pipe[1], bytes, n, FILE_STREAM);

@@ -6,13 +6,17 @@
 
 #include "client/cli/cli.h"
 
-/* tierkv backup --check */
+/* Runs `tierkv backup --check`: verifies the file at `path` ("-" is standard input), and prints the
+ * result. */
 int backup_check_run(const struct cli *cli, const char *path);
 
-/* Reads from the present offset of `fd`. *ret_n_lost: the values that the backup has left out on purpose. */
+/* Verifies a backup that was just written, from the current offset of `fd`. *ret_n_lost is the
+ * number of lost values that the backup omits on purpose. */
 int backup_check_new(int fd, const char *path, uint64_t *ret_n_lost);
 
-/* The same on another thread, for bytes that cannot be read again. NULL: see errno. */
+/* These functions verify a backup on another thread while it is written, for output that cannot be
+ * read back. _begin() starts the thread, or returns NULL with errno set. _put() passes it the next
+ * bytes. _end() waits for the result and frees `beside`. */
 struct backup_check_beside *backup_check_beside_begin(void);
 void backup_check_beside_put(struct backup_check_beside *beside, const void *bytes, size_t n);
 int backup_check_beside_end(struct backup_check_beside *beside);

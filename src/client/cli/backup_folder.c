@@ -1,4 +1,5 @@
-/* See backup_folder.h. The order of the names is the order of time. */
+/* Names new backups in a folder, and removes old ones. The names contain the time, so alphabetical
+ * order is chronological order. */
 #include "client/cli/backup_folder.h"
 
 #include "base/file.h"

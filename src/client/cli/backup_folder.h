@@ -8,10 +8,16 @@
 
 #include <limits.h>
 
-/* Creates the folder if it is missing, and names a backup that begins now. */
+/* Creates the folder if it is missing, and writes the path for a new backup with the current time
+ * to `ret_path`. */
 int backup_folder_prepare(const char *folder, char ret_path[PATH_MAX]);
-/* Removes the oldest backups of the cluster until `keep` are left, but never the newest one that lacks no value. All other
- * files stay, whatever their names. So does the new backup at `path`, which has this head, even if the clock was set back. */
+/* Removes the oldest backups of this cluster until `keep` are left. `path` and `head` are the path
+ * and header of the new backup. These files are never removed:
+ *
+ * - the new backup, even if the clock was set back;
+ * - the newest backup that lacks no value;
+ * - files that are not backups of this cluster, whatever their names.
+ */
 int backup_folder_prune(const char *folder, const char *path, const struct backup_head *head,
                         uint64_t keep);
 

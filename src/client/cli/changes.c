@@ -1,4 +1,5 @@
-/* See changes.h. */
+/* Collects puts and deletes, and sends them as transactions of bounded size. Each transaction is
+ * called a step. */
 #include "client/cli/changes.h"
 
 #include "base/progress.h"
@@ -35,19 +36,23 @@ int changes_fail(const struct cli *cli, int status, const struct tierkv_operatio
     return code;
 }
 
+/* Sends the collected changes in one request. With `keeps`, existing keys keep their lease and
+ * expiry. Returns 0 or a TIERKV_ code. */
 static int changes_send(struct changes *changes, bool keeps)
 {
     struct tierkv_client *client = changes->cli->client;
     const uint64_t *present = changes->n_conditions > 0 ? &changes->conditions[0].number : NULL;
     const unsigned options = keeps ? CALL_KEEPS : 0;
     for (bool is_first = true;; is_first = false) {
+        /* Only a single large value can exceed this limit. */
         const int status =
-            changes->bytes > CHANGES_BYTES_MAX /* It is one large value */
+            changes->bytes > CHANGES_BYTES_MAX
                 ? changes_put_alone(client, changes->operations, present, options,
                                     &changes->revision)
                 : call_txn(client, changes->conditions, changes->n_conditions, changes->operations,
                            changes->n, options, &changes->revision);
-        /* Once a step is written, a rate limit must not leave the others undone. */
+        /* Retry at a rate limit if an earlier transaction was already written, so that the command
+         * does not stop halfway. */
         if (status != TIERKV_UNAVAILABLE || changes->total == 0 ||
             strcmp(client->code, "quota_exceeded") != 0) {
             return status;
@@ -65,7 +70,9 @@ int changes_finish(struct changes *changes)
     if (changes->n == 0) {
         return CLI_OK;
     }
-    /* A key without a guard may have got an end meanwhile. But release 0.2 cannot keep one. */
+    /* A key that is written without a condition may have got a lease or TTL since it was read, so
+     * ask the server to keep those. Release 0.2 refuses that option. Then send again without it,
+     * unless a key is known to need it. */
     const bool must_keep = changes->transients.n_kept > 0;
     const bool keeps = must_keep || changes->n_conditions < changes->n;
     int status = changes_send(changes, keeps);

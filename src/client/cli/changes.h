@@ -5,8 +5,8 @@
 #include "client/cli/transient.h"
 
 #define CHANGES_MAX 1000
-/* Of keys and values in one transaction. The server takes 4 MiB of JSON, where bytes may need six
- * times their size. */
+/* Maximum bytes of keys and values in one transaction. The server accepts 4 MiB of JSON, and
+ * escaping may turn one byte into six. */
 #define CHANGES_BYTES_MAX (512u << 10)
 
 struct changes {
@@ -14,33 +14,40 @@ struct changes {
     struct tierkv_condition conditions[CHANGES_MAX];
     struct tierkv_operation operations[CHANGES_MAX];
     size_t n_conditions, n, bytes;
-    size_t total; /* Changes that were made */
+    size_t total; /* Number of changes that were written so far */
     uint64_t revision;
-    bool breaks_rule;   /* A dry run has found such a value */
-    bool deletes_first; /* A dry run has found that the steps only fit a quota in that order */
+    bool breaks_rule; /* A dry run has found a value that violates a rule */
+    /* The deletes must be sent before the puts, because otherwise a transaction would exceed a
+     * quota. */
+    bool deletes_first;
     struct transients transients;
 };
 
-/* Whether a transaction of `n` changes and `bytes` is too full for this one. */
+/* Returns whether a transaction that already has `n` changes and `bytes` bytes is too full to take
+ * `operation`. */
 bool changes_lack_room(size_t n, size_t bytes, const struct tierkv_operation *operation);
-/* Sets or deletes a key. A put keeps the lease and the expiry that the key has, unless it names another or is
- * CALL_PERMANENT.
- * `present` is not NULL: only if it still has that revision (0: is absent). Copies key and value.
- * An exit code; failures are reported. */
+/* Queues a put or a delete, and copies its key and value. If the current transaction is full, sends
+ * it first.
+ *
+ * A put keeps the key's lease and expiry, unless it sets new ones or its ttl_ms is CALL_PERMANENT.
+ * If `present` is not NULL, the key must still have the revision *present; 0 means that it must be
+ * absent. Returns an exit code; failures are reported.
+ */
 int changes_add(struct changes *changes, const struct tierkv_operation *operation,
                 const uint64_t *present);
-/* Sends the rest. */
+/* Sends the changes that are still queued. Returns an exit code. */
 int changes_finish(struct changes *changes);
-/* Sets one key, without JSON, which would make a large value too large for the server. `options` are as for
- * call_txn(). 0 or a TIERKV_ code. */
+/* Sets one key with a plain PUT request. This is for large values, which would exceed the server's
+ * limit as JSON. `options` are as for call_txn(). Returns 0 or a TIERKV_ code. */
 int changes_put_alone(struct tierkv_client *client, const struct tierkv_operation *operation,
                       const uint64_t *present, unsigned options, uint64_t *ret_revision);
-/* Reports the TIERKV_ code of a transaction with these operations. Returns the exit code. */
+/* Reports that a transaction with these operations failed with the TIERKV_ code `status`, and names
+ * the key at fault if it is known. Returns the exit code. */
 int changes_fail(const struct cli *cli, int status, const struct tierkv_operation *operations,
                  size_t n);
 /* Prints how many keys were changed, and how many were left out. */
 int changes_report(const struct changes *changes);
-/* Frees what was not sent. */
+/* Frees the changes that are still queued, without sending them. */
 void changes_close(struct changes *changes);
 
 #endif

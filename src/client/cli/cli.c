@@ -1,4 +1,5 @@
-/* What all verbs use: reports of failures, and their exit codes. Nothing here calls a verb. */
+/* Helpers for all subcommands (verbs) of tierkv: error messages, exit codes and the clock. Nothing
+ * here calls a subcommand. */
 #include "client/cli/cli.h"
 
 #include "base/progress.h"
@@ -16,10 +17,11 @@ int cli_report(const struct cli *cli, int error)
 
     progress_clear();
     snprintf(what, sizeof(what), "%s", tierkv_strerror(error));
-    /* Such as no_such_lease: not only keys can be absent. */
+    /* Not only keys can be missing. Take the noun from the server's code, such as no_such_lease or
+     * no_user. */
     if (error == TIERKV_NOT_FOUND && strncmp(code, "no_such_", 8) == 0) {
         snprintf(what, sizeof(what), "no such %s", code + 8);
-    } else if (error == TIERKV_NOT_FOUND && strncmp(code, "no_", 3) == 0) { /* Such as no_user */
+    } else if (error == TIERKV_NOT_FOUND && strncmp(code, "no_", 3) == 0) {
         snprintf(what, sizeof(what), "no such %s", code + 3);
     }
     const bool is_rate = error == TIERKV_UNAVAILABLE && strcmp(code, "quota_exceeded") == 0;

@@ -1,4 +1,5 @@
-/* The parts of the tierkv command line: options, verbs, printing. */
+/* Declarations that the whole tierkv command line shares: exit codes, options, verbs and printing.
+ * A verb is a subcommand, such as `get`. */
 #ifndef TIERKV_CLIENT_CLI_CLI_H
 #define TIERKV_CLIENT_CLI_CLI_H
 
@@ -10,7 +11,7 @@
 #include <stdio.h>
 #include <time.h>
 
-/* X(name, code, meaning). The numbers are part of the interface. */
+/* The exit codes: X(name, code, meaning). The numbers are part of the public interface. */
 #define CLI_EXITS(X)                                                                               \
     X(CLI_OK, 0, "done")                                                                           \
     X(CLI_NO, 1,                                                                                   \
@@ -31,10 +32,11 @@ enum cli_exit {
 
 #define CLI_ITEMS_MAX 64
 
-/* An option of user, role, rule or exec. Some may be repeated, and their order counts. */
+/* One occurrence of an option that has no field of its own, such as those of `tierkv user`, `role`,
+ * `rule` and `exec`. Some of these options may be repeated, and their order matters. */
 struct cli_item {
-    const char *option; /* Its name */
-    const char *text;   /* "" for an option without an argument */
+    const char *option; /* Name of the option, without "--" */
+    const char *text;   /* The option's argument; "" if it takes none */
 };
 
 /* The connection, and the options that unrelated verbs share. Numbers are 0 unless they are given. */
@@ -43,26 +45,30 @@ struct cli {
     uint64_t timeout_ms, before, limit, revision, ttl_ms;
     bool json, help, version, force, keys, prefix, wait, follow, delete;
     bool dry_run, allow_empty, show_secrets;
-    bool keep_ttl, include_transient, need_write; /* See transient.h, rehearsal.h */
+    /* transient.h explains the first two options, and rehearsal.h explains --need-write. */
+    bool keep_ttl, include_transient, need_write;
     struct cli_item items[CLI_ITEMS_MAX];
     size_t n_items;
-    bool compares_ttls; /* For input_compare(): a key that must lose its TTL differs */
-    bool was_unchecked; /* Rights were not checked before this command */
+    /* Makes input_compare() also report keys whose only change is that they lose their TTL. */
+    bool compares_ttls;
+    bool was_unchecked; /* The cluster's access control was off before this command */
     enum tierkv_level level;
-    struct tierkv_security security; /* See identity.h */
+    struct tierkv_security security; /* TLS files and credentials; identity_read() completes them */
     const char *token_file, *password_file;
-    char *secret; /* A password or token that was read, for `security` */
+    /* Owns the password or token that was read from a file or the terminal. `security` points to
+     * it. */
+    char *secret;
     struct tierkv_client *client;
-    struct json_t *rules; /* See rules/rulebook.h */
+    struct json_t *rules; /* Cache of the cluster's rules: see rules/rulebook.h */
     bool has_asked_rules;
 };
 
 /* The options of one verb, or of a few related ones. options.c sets them before the verb runs. */
-extern struct key_options { /* get, put, patch */
+extern struct key_options { /* Options of get, put and patch */
     const char *pointer, *if_revision;
     uint64_t lease;
 } key_options;
-extern struct list_options { /* list, export */
+extern struct list_options { /* Options of list and export */
     const char *delimiter;
     bool details, only_permanent;
 } list_options;
@@ -78,7 +84,7 @@ extern struct backup_options {
     uint64_t keep;
     bool check, history, skip_damaged;
 } backup_options;
-extern struct node_options { /* tiers, top, defragment */
+extern struct node_options { /* Options of tiers, top and defragment */
     const char *node;
     bool cluster;
 } node_options;
@@ -87,41 +93,45 @@ extern struct certificates_options {
     uint64_t days;
     bool renew;
 } certificates_options;
-extern struct import_options { /* import and diff of files */
+extern struct import_options { /* Options of import and diff with files */
     const char *into;
     bool in_steps;
 } import_options;
-extern struct copy_options { /* import and export between running stores */
+extern struct copy_options { /* Options of import and export between running stores */
     const char *from_etcd, *from_consul, *to_etcd, *only, *revisions;
     const char *etcd_user, *etcd_password_file;
     bool skip, abort, overwrite, source_gone, no_raise, no_ephemeral, keys_only, replace_transient;
 } copy_options;
-extern struct delivery_options { /* sync, render, exec */
+extern struct delivery_options { /* Options of sync, render and exec */
     const char *template, *check_command, *reload, *cache, *mode, *signal;
     uint64_t settle_ms;
 } delivery_options;
 
 struct cli_verb {
     const char *name;
-    const char *arguments; /* For the help */
+    const char *arguments; /* Synopsis of the arguments, shown in the help */
     const char *help;
-    int n_least, n_most; /* Arguments */
+    int n_least, n_most; /* Minimum and maximum number of arguments */
     int (*run)(struct cli *cli, char **arguments, int n);
-    const char *details; /* For its own help: paragraphs, after the options; may be NULL */
-    bool has_command;    /* Everything from the first argument on is taken as it stands */
-    bool is_local;       /* It needs no client, or opens it itself */
-    const char *actions; /* For completion: its first argument is one of these words. May be NULL */
+    const char *details; /* Text that the verb's --help prints after the options; may be NULL */
+    /* The arguments include another command line, so option parsing stops at the first argument. */
+    bool has_command;
+    bool is_local; /* The verb needs no client, or opens the client itself */
+    /* The possible first arguments, separated by spaces, for shell completion. May be NULL. */
+    const char *actions;
 };
-/* Ends with an entry whose name is NULL. Before that come those that nobody types: they have no help. */
+/* The table of all verbs. It ends with an entry whose name is NULL. Internal verbs come last, and
+ * their `help` is NULL. */
 extern const struct cli_verb cli_verbs[];
-/* NULL: there is none. */
+/* Returns the verb with this name, or NULL. */
 const struct cli_verb *cli_verb_find(const char *name);
 
 /* The exit code for a TIERKV_ code. */
 int cli_exit_of(int error);
-/* Says on standard error what a TIERKV_ code means here and returns the exit code for it. */
+/* Prints the message for a TIERKV_ code and the client's error text on standard error. Returns the
+ * matching exit code. */
 int cli_report(const struct cli *cli, int error);
-/* The same for errno after a call on this file. Returns CLI_FAILED. */
+/* Prints `path` and the message for errno on standard error. Returns CLI_FAILED. */
 int cli_report_errno(const char *path);
 
 int cli_run_auth(struct cli *cli, char **arguments, int n);
@@ -161,45 +171,52 @@ int cli_run_watch(struct cli *cli, char **arguments, int n);
 int cli_run_whoami(struct cli *cli, char **arguments, int n);
 int cli_run_complete(struct cli *cli, char **arguments, int n);
 
-/* Adds a slash to a prefix that ends with a letter or digit, so that app does not take in apple/. From malloc;
- * NULL: out of memory. */
+/* Returns a copy of the prefix, with a slash added if it ends with a letter or digit. So "app" does
+ * not match "apple/". The caller must free() the result. Returns NULL if out of memory. */
 char *cli_folder(const char *prefix);
 
-/* Says that there is no memory. Returns CLI_FAILED. */
+/* Prints "out of memory" on standard error. Returns CLI_FAILED. */
 int cli_no_memory(void);
 
-/* Of CLOCK_MONOTONIC or CLOCK_REALTIME. */
+/* Returns the time of a clock, such as CLOCK_MONOTONIC or CLOCK_REALTIME, in milliseconds. */
 uint64_t cli_now_ms(clockid_t clock);
 
-/* Printing. All return an exit code; failures of standard output are reported. */
+/* Printing. The functions of type int return an exit code, and report write errors of standard
+ * output. */
 
-/* Brings out what was printed to standard output. */
+/* Flushes standard output, and reports any write error. */
 int cli_print_finish(void);
 
-/* {"key":…,"value":…,"mod_revision":N}; what is not UTF-8 text goes as key_base64, value_base64. */
+/* Prints {"key":…,"value":…,"mod_revision":N}. A key or value that is not UTF-8 is printed as
+ * key_base64 or value_base64. */
 int cli_print_record(const void *key, size_t key_len, const void *value, size_t value_len,
                      uint64_t mod_revision);
-/* The exact bytes. A terminal gets them as screen.h says, and a newline. */
+/* Prints the bytes unchanged. On a terminal, control characters are escaped (see screen.h), and the
+ * output ends with a newline. */
 int cli_print_bytes(const void *bytes, size_t length);
-/* Columns of the terminal. SIZE_MAX: the output is none, and nothing is shortened. */
+/* Returns the width of the terminal in columns. Returns SIZE_MAX if standard output is not a
+ * terminal, so that nothing is truncated. */
 size_t cli_columns(void);
-/* As much of the bytes as fits, on one line, without a newline. Control characters are escaped. */
+/* Prints a value on one line, truncated to `columns`, without a newline. Control characters are
+ * escaped. */
 void cli_print_line(const void *value, size_t n, size_t columns);
 void cli_write_line(FILE *out, const void *value, size_t n, size_t columns);
-/* Such as "1.5 MiB". */
+/* A number of bytes as readable text, such as "1.5 MiB". */
 struct cli_size {
     char text[32];
 };
 struct cli_size cli_size(uint64_t bytes);
-/* "revision N" or {"revision":N}. */
+/* Prints "revision N", or {"revision":N} if `json` is set. */
 int cli_print_revision(uint64_t revision, bool json);
-/* Compact JSON whose numbers look as people wrote them. From malloc; NULL: out of memory. */
+/* Encodes compact JSON. Numbers that json_exact_load() has parsed keep all their digits. The caller
+ * must free() the result. Returns NULL if out of memory. */
 char *cli_json_text(const struct json_t *json);
-/* A JSON text as it came. */
+/* Prints a JSON text without reformatting it. */
 int cli_print_text(const char *text);
-/* A JSON object as lines "path.to.name  value", aligned. */
+/* Prints a JSON object as aligned lines of the form "path.to.name value". */
 int cli_print_properties(const char *json);
-/* The array of objects called `name` in a JSON object as a table with one row an object. */
+/* Prints the array `name` of a JSON object as a table, with one row for each object in the array.
+ */
 int cli_print_table(const char *json, const char *name);
 
 #endif

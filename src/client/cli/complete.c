@@ -1,7 +1,12 @@
-/* tierkv complete: what may stand at a place of a command line. Prints one candidate a line, quoted for bash.
+/* tierkv complete: shell completion. Prints the candidates for the word at the cursor, one on each
+ * line, quoted for bash.
  *
- * The arguments are "bash", the line up to the cursor, and the end of that line which a candidate replaces
- * (deploy/completion/tierkv). Or they are the number of a word, and all words. */
+ * The arguments have one of two forms:
+ *
+ * - "bash", the line up to the cursor, and the suffix of that line which a candidate replaces (see
+ *   deploy/completion/tierkv);
+ * - the index of the word to complete, followed by all words.
+ */
 #include "client/cli/access/access.h"
 #include "client/cli/identity.h"
 #include "client/cli/options.h"
@@ -16,8 +21,8 @@
 /* The word that is being typed. */
 struct place {
     const char *word;
-    size_t kept; /* So many of its bytes stay on the line */
-    char quote;  /* Open behind them; 0: none */
+    size_t kept; /* Number of leading bytes of `word` that the shell does not replace */
+    char quote;  /* The quote character that is open after those bytes; 0: none */
 };
 
 static bool begins(const char *text, const char *with)
@@ -25,8 +30,13 @@ static bool begins(const char *text, const char *with)
     return strncmp(text, with, strlen(with)) == 0;
 }
 
-/* A name that begins with a hyphen would become an option. Readline drops the opening quote before a candidate
- * that begins with that quote, and adds no closing quote to one that ends with it. */
+/* Prints `name` as a candidate if it begins with the typed word. Skips a name that begins with a
+ * hyphen, because it would be read as an option.
+ *
+ * Two habits of Readline need care. It drops the opening quote before a candidate that begins with
+ * that quote, so such a candidate is skipped. It adds no closing quote to a candidate that ends
+ * with that quote, so the quote is added here.
+ */
 static void name_print(const struct place *place, const char *name)
 {
     if (*name == '-' || !begins(name, place->word)) {
@@ -51,7 +61,8 @@ static void verbs_print(const char *word)
     }
 }
 
-/* Keys are named up to the next slash, as folders are. */
+/* Prints the keys that begin with the typed word. As with file paths, a candidate ends at the next
+ * slash. */
 static void keys_print(struct cli *cli, const struct place *place)
 {
     struct tierkv_client *client = NULL;
@@ -91,7 +102,8 @@ static void words_print(const char *words, const char *word)
     }
 }
 
-/* `kind` is "users", "roles" or "rules". */
+/* Asks the cluster for the names of `kind` ("users", "roles" or "rules"), and prints the matching
+ * ones as candidates. */
 static void names_print(struct cli *cli, const char *kind, const struct place *place)
 {
     json_t *answer = NULL;
@@ -124,7 +136,8 @@ static void members_print(struct cli *cli, const struct place *place)
     free(text);
 }
 
-/* `words` begins with the verb. The word to complete is number `at`. */
+/* Completes words[at] for a verb whose first argument is an action, as in `tierkv user add`.
+ * words[0] is the verb. */
 static void action_complete(struct cli *cli, const struct cli_verb *verb, char **words, int at,
                             const struct place *place)
 {
@@ -151,12 +164,14 @@ static void action_complete(struct cli *cli, const struct cli_verb *verb, char *
     }
 }
 
+/* Prints the candidates for words[at]: options, verbs, members, actions or keys, depending on the
+ * words before it. */
 static int word_complete(struct cli *cli, char **words, int at, const struct place *place)
 {
     const char *word = words[at];
     char *rest = words[at];
-    cli->timeout_ms = TIMEOUT_MS; /* Unless the line has --timeout */
-    /* What is being typed, and what follows, is not read as an option. */
+    cli->timeout_ms = TIMEOUT_MS; /* A --timeout on the line overrides this */
+    /* Parse only the options before the word that is being completed. */
     words[at] = NULL;
     int first = cli_options_read(cli, at, words, NULL, true);
     const struct cli_verb *verb = first > 0 && first < at ? cli_verb_find(words[first]) : NULL;
@@ -170,7 +185,7 @@ static int word_complete(struct cli *cli, char **words, int at, const struct pla
     } else if (verb->actions != NULL) {
         action_complete(cli, verb, words + first, at - first, place);
     } else if (strcmp(verb->name, "check") == 0 && at > first + 1 && *words[at - 1] != '-') {
-        /* A file, which the shell completes */
+        /* The argument is a file name. Print nothing, so that the shell completes it. */
     } else if (begins(verb->arguments, "KEY") || begins(verb->arguments, "[PREFIX]") ||
                begins(verb->arguments, "PREFIX")) {
         keys_print(cli, place);

@@ -1,11 +1,13 @@
-/* tierkv del: one key, or all keys with a prefix.
+/* tierkv del: deletes one key, or all keys with a prefix.
  *
- * The server limits the keys that one request deletes. If it refuses a prefix for that reason, the
- * prefix is divided by its next byte, and so on. That needs no list of the keys, so the right to write
- * is enough. Each part is visited once, so the command ends even while others write.
+ * The server limits the number of keys that one request deletes. If it refuses a prefix for that
+ * reason, the prefix is split into 256 longer prefixes by its next byte, recursively. That needs no
+ * list of the keys, so the right to write is enough. Each longer prefix is visited once, so the
+ * command ends even while other clients write.
  *
- * Each step is a transaction. If the leader changes, the client repeats it, and the cluster
- * answers with the counts of the first try. */
+ * Each request is a transaction. If the leader changes, the client retries the request, and the
+ * cluster answers with the counts of the first attempt.
+ */
 #include "client/cli/neighbours.h"
 #include "client/cli/options.h"
 
@@ -17,14 +19,17 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Parts in one request. With fewer there are more requests; with more, a refusal tells less. */
+/* Number of longer prefixes that one request deletes. A smaller number needs more requests. With a
+ * larger number, a refusal says less about which prefix has too many keys. */
 #define GROUP_N 16
-/* A result besides 0 and the TIERKV_ codes: the server refuses the request for its number of keys. */
+/* A status in addition to 0 and the TIERKV_ codes: the server refused the request because it would
+ * delete too many keys. */
 #define TOO_MANY 1
 
 struct deletion {
     struct tierkv_client *client;
-    /* The functions below take a length: their prefix is so many of these bytes. */
+    /* The current prefix. The functions below take a length `n`, and work on the first `n` bytes of
+     * this buffer. */
     unsigned char key[TIERKV_LONG_KEY_BYTES_MAX];
     bool cannot_list;
     uint64_t deleted, revision;
@@ -42,7 +47,8 @@ static json_t *operation_make(const void *key, size_t n, bool is_prefix)
     return operation;
 }
 
-/* Sends one transaction, and takes over its operations. NULL: there was no memory for them. */
+/* Sends `operations` as one transaction, and counts the deleted keys. Takes ownership of
+ * `operations`; NULL means that their allocation failed. Returns 0, TOO_MANY or a TIERKV_ code. */
 static int step_run(struct deletion *deletion, json_t *operations)
 {
     json_t *request = json_pack("{s:o}", "then", operations);
@@ -81,7 +87,8 @@ static int prefix_try(struct deletion *deletion, size_t n)
     return step_run(deletion, json_pack("[o]", operation_make(deletion->key, n, true)));
 }
 
-/* Tries the keys whose byte after the prefix is one of the GROUP_N from `first` on. */
+/* Tries to delete, in one request, all keys whose byte after the prefix is in the range [first,
+ * first + GROUP_N). */
 static int group_try(struct deletion *deletion, size_t n, unsigned first)
 {
     json_t *operations = json_array();
@@ -96,8 +103,10 @@ static int group_try(struct deletion *deletion, size_t n, unsigned first)
     return step_run(deletion, operations);
 }
 
-/* Keys often share many more bytes than the prefix, and dividing byte by byte would take long. This
- * searches the longest beginning of the first key that is still refused. *ret_n is its length, or `n`. */
+/* Finds the stem: the longest prefix of the first key that the server still refuses to delete. Keys
+ * often share many more bytes than the given prefix, so splitting byte by byte would be slow. The
+ * binary search really deletes each prefix that the server accepts. *ret_n is the length of the
+ * stem, or `n` if no longer prefix is refused. */
 static int stem_find(struct deletion *deletion, size_t n, size_t *ret_n)
 {
     const struct tierkv_list_options options = {
@@ -127,7 +136,8 @@ static int stem_find(struct deletion *deletion, size_t n, size_t *ret_n)
 
 static int refused_delete(struct deletion *deletion, size_t n);
 
-/* Deletes the key that equals the prefix, then the keys below each next byte. */
+/* Deletes a prefix in parts: first the key that equals the prefix, then the 256 prefixes that are
+ * one byte longer. */
 static int parts_delete(struct deletion *deletion, size_t n)
 {
     int status = step_run(deletion, json_pack("[o]", operation_make(deletion->key, n, false)));
@@ -135,7 +145,8 @@ static int parts_delete(struct deletion *deletion, size_t n)
     for (unsigned first = 0; first < 256 && n < sizeof(deletion->key) && status == 0;
          first += GROUP_N) {
         status = group_try(deletion, n, first);
-        /* Also if the server takes only small bodies. */
+        /* After status 413, delete the group's prefixes one by one. That status means too many
+         * keys, or a request body that is too large for the server. */
         if (status == 0 || tierkv_client_status(deletion->client) != 413) {
             continue;
         }
@@ -208,7 +219,7 @@ int cli_run_delete(struct cli *cli, char **arguments, int n)
     uint64_t revision;
 
     (void)n;
-    if (cli->prefix && key_len == 0) { /* It may be a variable that is not set */
+    if (cli->prefix && key_len == 0) { /* An empty prefix may come from an unset shell variable */
         return cli_usage_error("del --prefix needs a KEY that is not empty", "");
     }
     if (cli->prefix) {

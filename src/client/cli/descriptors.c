@@ -1,11 +1,15 @@
-/* See descriptors.h. The kernel hands out the lowest free number. So tierkv's own descriptors are among the first
- * numbers that were free at its start. This needs neither /proc nor a recent kernel. */
+/* Sets close-on-exec on the file descriptors that tierkv has opened itself.
+ *
+ * The kernel hands out the lowest free number. So tierkv's own descriptors are among the first
+ * numbers that were free at its start. This method needs neither /proc nor a recent kernel.
+ */
 #include "client/cli/descriptors.h"
 
 #include <fcntl.h>
 #include <stddef.h>
 
-/* The most are open in exec with 16 prefixes: 17 clients, each with fewer than 16. */
+/* Upper bound for the descriptors that tierkv opens. The worst case is `tierkv exec` with 16
+ * prefixes: 17 clients, each with fewer than 16 descriptors. */
 #define OWN_MAX 512
 
 static int own[OWN_MAX];

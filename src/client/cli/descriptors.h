@@ -1,11 +1,14 @@
-/* Keeps tierkv's own descriptors from the commands that it starts. libcurl opens some without close-on-exec.
- * Those that tierkv has inherited are passed on. */
+/* Prevents child processes from inheriting tierkv's own file descriptors. This is needed because
+ * libcurl opens some without close-on-exec. Descriptors that tierkv has itself inherited are passed
+ * on. */
 #ifndef TIERKV_CLIENT_CLI_DESCRIPTORS_H
 #define TIERKV_CLIENT_CLI_DESCRIPTORS_H
 
-/* Call it at the start, before anything is opened. */
+/* Records which descriptor numbers are free. Call this at program start, before anything is opened.
+ */
 void descriptors_note(void);
-/* Sets close-on-exec on all that were opened since. Call it after fork(), unless there is only one thread. */
+/* Sets close-on-exec on all descriptors that were opened since descriptors_note(). If the process
+ * has several threads, call this after fork(). */
 void descriptors_seal(void);
 
 #endif

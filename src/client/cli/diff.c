@@ -1,4 +1,4 @@
-/* tierkv diff: what differs between the keys and a file, or an earlier revision. */
+/* tierkv diff: shows how the stored keys differ from a file, or from an earlier revision. */
 #include "base/progress.h"
 #include "client/cli/files/input.h"
 #include "client/cli/files/notes.h"
@@ -11,7 +11,7 @@
 
 struct diff {
     struct cli *cli;
-    struct input input; /* Empty with --revision */
+    struct input input; /* The keys of the file; empty with --revision */
     bool differs;
 };
 
@@ -34,7 +34,9 @@ static int past_print(void *context, const struct tierkv_row *before,
                : difference_print(context, before, after);
 }
 
-/* An import would add format flags, but a key without them has no order that could differ. */
+/* Prints how a key of the file (`own`) differs from the stored key. Skips a stored key that only
+ * lacks the format flags, which record its position in the file. An import would add them, but
+ * without them the key has no position that could differ. */
 static int file_print(void *context, const struct tierkv_row *own, const struct tierkv_row *stored)
 {
     const struct diff *diff = context;

@@ -1,5 +1,6 @@
-/* tierkv edit: puts a value into a file of a private folder, runs the editor, and writes the result if the key has
- * not changed meanwhile. The file is removed only when the cluster has its text, or when it has nothing new. */
+/* tierkv edit: copies a value into a file in a private folder, and runs the editor on it. Then
+ * writes the result back, if the key has not changed meanwhile. The file is removed only if its
+ * text was stored in the cluster, or is unchanged. */
 #include "base/file.h"
 #include "base/utf8.h"
 #include "client/cli/descriptors.h"
@@ -28,11 +29,11 @@ struct draft {
     const char *key;
     const char *old;
     size_t old_len;
-    uint64_t revision; /* 0: the key is new */
+    uint64_t revision; /* The key's revision when it was read; 0: the key is new */
     uint64_t flags;
     char folder[PATH_MAX], path[PATH_MAX + NAME_BYTES_MAX + 8],
         old_path[PATH_MAX + NAME_BYTES_MAX + 16];
-    bool is_precious; /* The file may have text that is nowhere else */
+    bool is_precious; /* The file may hold unsaved edits, so it must not be removed */
 };
 
 static int old_save(const struct draft *draft, const char *path)
@@ -43,7 +44,9 @@ static int old_save(const struct draft *draft, const char *path)
                : cli_report_errno(path);
 }
 
-/* The file's name ends as the key does, so that the editor knows the syntax. */
+/* Creates a temporary folder with two copies of the value: one to edit, and one for the diff. The
+ * name of the file to edit ends like the key, so that the editor recognises the syntax. Returns an
+ * exit code. */
 static int draft_open(struct draft *draft)
 {
     const char *temporary = getenv("TMPDIR");
@@ -80,12 +83,13 @@ static void draft_close(const struct draft *draft)
     } else if (draft->path[0] != '\0') {
         (void)file_unlink(AT_FDCWD, draft->old_path);
         (void)file_unlink(AT_FDCWD, draft->path);
-        (void)file_folder_remove(
-            draft->folder); /* It stays if the editor has left a file for recovery */
+        /* Removing the folder fails, as intended, if the editor has left a recovery file in it. */
+        (void)file_folder_remove(draft->folder);
     }
 }
 
-/* Through a pipe, so that it passes the filter of screen.h. */
+/* Runs diff on the old and the edited file. Its output is copied through a pipe to `out`, so that
+ * control characters are escaped on a terminal (see screen.h). */
 static void diff_show(FILE *out)
 {
     descriptors_seal();
@@ -100,7 +104,9 @@ static void diff_show(FILE *out)
     }
 }
 
-/* Editors end the last line. A value of one line, such as a password, must not get that newline. */
+/* Returns the length of the edited text, without the final newline if the text is one line and the
+ * old value had no newline. Editors add that newline, but a value such as a password must not get
+ * it. */
 static size_t meant_length(const struct draft *draft, const char *text, size_t n)
 {
     if (n == 0 || memchr(text, '\n', n) != text + n - 1 ||
@@ -110,6 +116,8 @@ static size_t meant_length(const struct draft *draft, const char *text, size_t n
     return n - (n > 1 && text[n - 2] == '\r' ? 2 : 1);
 }
 
+/* Shows the diff and stores the edited text, if the key still has its old revision. Refuses an edit
+ * that turns a JSON document into invalid JSON. Returns an exit code. */
 static int draft_write(struct cli *cli, const struct draft *draft, const char *text, size_t n)
 {
     struct format_error error;
@@ -123,11 +131,12 @@ static int draft_write(struct cli *cli, const struct draft *draft, const char *t
                 error.message);
         return CLI_FAILED;
     }
-    if (truncate(draft->path, (off_t)n) != 0) { /* See meant_length() */
+    if (truncate(draft->path, (off_t)n) != 0) { /* Drop a newline that the editor added */
         return cli_report_errno(draft->path);
     }
     diff_show(cli->json ? stderr : stdout);
-    /* Some editors add a byte-order mark, which no diff shows. */
+    /* Drop a byte-order mark that the editor has added, because the user cannot see it in the diff.
+     * A mark that the old value had is dropped only if a rule would refuse it. */
     const bool had_mark = utf8_mark_bytes(draft->old, draft->old_len) > 0;
     const size_t added = had_mark ? rulebook_mark_drop(cli, draft->key, strlen(draft->key), text, n)
                                   : utf8_mark_bytes(text, strnlen(text, 3));
@@ -138,11 +147,13 @@ static int draft_write(struct cli *cli, const struct draft *draft, const char *t
                                         .body_len = n - added,
                                         .is_conditional = true,
                                         .revision = draft->revision};
-    /* A rule sees format flags only in the request. */
+    /* Send the key's flags explicitly, because a rule only sees the format flags that are in the
+     * request. */
     if (draft->flags != 0) {
         snprintf(note, sizeof(note), "?flags=%" PRIu64, draft->flags);
     }
-    /* The old type may not fit. */
+    /* The flags may record the type of the old value. Adjust them if the new value is empty, or if
+     * only one of the two values is a list. */
     const bool is_alike = n > added && (*draft->old == '[') == (text[added] == '[');
     const int code = is_alike ? CLI_OK : cli_key_shape_keep(cli, &write, note, sizeof(note));
     snprintf(query, sizeof(query), "%s%ckeep", note, *note == '\0' ? '?' : '&');

@@ -1,5 +1,6 @@
-/* tierkv erase: erases the earlier versions of a key or a prefix, and says what is left: current values, members that
- * have not confirmed it, and with --wait those whose files still have the bytes. */
+/* tierkv erase: erases the earlier versions of a key or a prefix. Then tells the user where data
+ * remains: in current values, and on members that have not confirmed the erasure. With --wait, it
+ * waits until the erased bytes have left the files of all members. */
 #include "client/cli/cluster/survey.h"
 #include "client/cli/neighbours.h"
 #include "client/cli/options.h"
@@ -43,7 +44,8 @@ static void lagging_tell(const struct tierkv_erasure *erasure)
     }
 }
 
-/* Whether the history surely has no change of these keys. The last one outlasts an erasure. */
+/* Returns true if the history certainly has no change of the key or prefix. This test also works
+ * after an erasure, because the history keeps the last change of a key. */
 static bool is_unknown(const struct cli *cli, const char *key)
 {
     struct tierkv_versions *versions = NULL;
@@ -65,7 +67,9 @@ static bool is_unknown(const struct cli *cli, const char *key)
     return is_empty;
 }
 
-/* The user may believe that the secret is gone. A key is the first of those that begin with it. */
+/* Warns if the key, or a key with the prefix, still exists: the user may believe that its current
+ * value is erased too. Listing one key is enough, because a key sorts before all other keys that
+ * begin with it. */
 static void current_tell(const struct cli *cli, const char *key)
 {
     const struct tierkv_list_options first = {
@@ -108,7 +112,8 @@ static enum progress progress_of(const struct survey_member *member, uint64_t se
                : PROGRESS_PENDING;
 }
 
-/* Returns how many members are that far. Names them after `text`, unless that is NULL. */
+/* Returns the number of members on which the erasure `serial` has the state `progress`. Unless
+ * `text` is NULL, prints `text` and their names. */
 static size_t members_count(const struct survey *survey, uint64_t serial, enum progress progress,
                             const char *text)
 {
@@ -128,7 +133,9 @@ static size_t members_count(const struct survey *survey, uint64_t serial, enum p
     return n;
 }
 
-/* Waits without a limit for members that answer, and then for --timeout for the others. */
+/* Waits until all members have removed the erased bytes from their files. There is no time limit
+ * for members that answer. Once these are done, silent members get the time of --timeout. Returns
+ * an exit code. */
 static int members_wait(const struct cli *cli, uint64_t serial)
 {
     static struct survey survey;
@@ -164,7 +171,9 @@ static int members_wait(const struct cli *cli, uint64_t serial)
     }
 }
 
-/* A rollout has written its values there, too. Most keys have had none, and a user may lack the rights. */
+/* Erases the earlier versions of the copy that a rollout stores for this key or prefix under
+ * .rollout/. It first looks in the history, because most keys never had a rollout. A failed erasure
+ * is only a warning, because the user may lack the rights there. */
 static int staged_erase(struct cli *cli, const char *key)
 {
     char *staged = stage_key(key);
@@ -195,7 +204,7 @@ int cli_run_erase(struct cli *cli, char **arguments, int n)
     struct tierkv_erasure *erasure = NULL;
 
     (void)n;
-    if (cli->prefix && *key == '\0') { /* It may be a variable that is not set */
+    if (cli->prefix && *key == '\0') { /* An empty prefix may come from an unset shell variable */
         return cli_usage_error("erase --prefix needs a KEY that is not empty", "");
     }
     struct neighbours neighbours = {.cli = cli, .prefix = key, .includes_past = true};

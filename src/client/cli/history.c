@@ -12,7 +12,8 @@
 
 #define VALUE_COLUMNS_MIN 12
 
-/* Widths of the columns of who made a change, from where, and why. 0: no version knows it. */
+/* Widths of the columns for the user, the client address and the note. A width of 0 omits the
+ * column, because no version has that field. */
 struct widths {
     int user, from, note;
 };
@@ -32,7 +33,8 @@ static int width_for(int width, const char *text)
     return characters_count(text) > width ? characters_count(text) : width;
 }
 
-/* The mark by which a copy from etcd or Consul knows its own writes. It names no person. */
+/* Returns whether `author` has the form "import SOURCE ID". An import from etcd or Consul sets this
+ * author to recognise its own writes, so it names no person. */
 static bool is_mark_of_copy(const char *author)
 {
     int n = 0;
@@ -40,12 +42,14 @@ static bool is_mark_of_copy(const char *author)
            author[n - 17] == ' ';
 }
 
-/* Escaped; a byte takes at most four. */
+/* The text "by AUTHOR: NOTE" of a version. It is escaped, which turns one byte into at most four.
+ */
 struct reason {
     char text[4 * (CALL_BY_BYTES_MAX + CALL_NOTE_BYTES_MAX) + sizeof("by : ")];
 };
 
-/* The author shares the column of the note, so that scripts find the other columns in their places. */
+/* Formats the author and the note of version `i` of the response. Both share one column, so that
+ * scripts find the other columns in their usual places. */
 static struct reason reason_of(const json_t *root, size_t i)
 {
     const json_t *version = json_array_get(json_object_get(root, "versions"), i);
@@ -66,7 +70,8 @@ static struct reason reason_of(const json_t *root, size_t i)
     return reason;
 }
 
-/* Returns the number of columns. */
+/* Prints a table cell padded to `width`, or nothing if `width` is 0. Returns the number of terminal
+ * columns used. */
 static int cell_print(const char *text, int width)
 {
     if (width == 0) {
@@ -95,7 +100,8 @@ static void version_print(const struct tierkv_key_version *version, const char *
         reason = *reason != '\0' ? reason : "-";
         printf("%s%*s  ", reason, widths.note - characters_count(reason), "");
         used += widths.note + 2;
-        /* After a long note, a line that wraps is better than one without the value. */
+        /* If a long note leaves too little room for the value, let the line wrap instead of
+         * omitting the value. */
         used = columns < (size_t)used + VALUE_COLUMNS_MIN ? 0 : used;
     }
     if (version->deleted) {
@@ -109,7 +115,8 @@ static void version_print(const struct tierkv_key_version *version, const char *
     }
 }
 
-/* As the server lists versions that it withholds. */
+/* Prints the JSON response with each value replaced by "secret":true. The server uses the same form
+ * for values that it withholds. */
 static int masked_print(const char *json)
 {
     json_t *root = row_json_load(json, strlen(json));

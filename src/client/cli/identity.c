@@ -1,5 +1,8 @@
-/* See identity.h. An option counts before the environment. A token and a user exclude each other, so that an
- * option for one of them also hides the variables of the other. */
+/* Collects the credentials and TLS files of the command line, and opens clients with them.
+ *
+ * An option takes precedence over an environment variable. A token and a user exclude each other,
+ * so an option for either one disables the environment variables of both.
+ */
 #include "client/cli/identity.h"
 
 #include "base/progress.h"
@@ -12,7 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* NULL if it is not set, or empty. */
+/* Returns the value of an environment variable, or NULL if it is unset or empty. */
 static const char *variable(const char *name)
 {
     const char *value = getenv(name);
@@ -38,12 +41,15 @@ static void names_complete(struct cli *cli)
     if (security->token == NULL && cli->token_file == NULL && security->user == NULL) {
         security->token = variable("TIERKV_TOKEN");
         cli->token_file = security->token == NULL ? variable("TIERKV_TOKEN_FILE") : NULL;
-        /* So the result of `tierkv login` takes over from the password. */
+        /* A token takes precedence over TIERKV_USER, so that the session token from `tierkv login`
+         * replaces the password. */
         security->user =
             security->token == NULL && cli->token_file == NULL ? variable("TIERKV_USER") : NULL;
     }
 }
 
+/* Gets the user's password from the first of: --password-file, TIERKV_PASSWORD,
+ * TIERKV_PASSWORD_FILE, and the terminal. Returns an exit code. */
 static int password_complete(struct cli *cli, bool may_ask)
 {
     struct tierkv_security *security = &cli->security;
@@ -70,7 +76,9 @@ static int password_complete(struct cli *cli, bool may_ask)
     return code;
 }
 
-/* A long text is cut, not refused: CI cannot change a commit that is merged. */
+/* Checks the text of --by or --note, and returns false if it is not UTF-8. A text that is too long
+ * only causes a warning, and is truncated later: a CI job cannot shorten the message of a merged
+ * commit. */
 static bool remark_check(const struct cli *cli, const char *option, size_t bytes_max)
 {
     const char *text = cli_item(cli, option);
@@ -100,7 +108,8 @@ static int remarks_check(const struct cli *cli)
                : CLI_USAGE;
 }
 
-/* Percent-encoding lets any text pass as one header, also one with line breaks. */
+/* Writes an HTTP header line of `name` and `text` to `header`, unless `text` is empty. The text is
+ * truncated to `bytes_max`, and percent-encoded so that it may even contain line breaks. */
 static void remark_encode(char *header, const char *name, const char *text, size_t bytes_max)
 {
     if (text == NULL || *text == '\0') {
@@ -131,8 +140,8 @@ int identity_read(struct cli *cli, bool may_ask)
         return cli_usage_error("give only one of --token, --token-file and --user", "");
     }
     if (security->token != NULL && *security->token == '\0') {
-        return cli_usage_error("--token is empty",
-                               ""); /* Or a certificate would count in its place */
+        /* An empty token would be ignored, and a client certificate would be used instead. */
+        return cli_usage_error("--token is empty", "");
     }
     files_complete(security);
     names_complete(cli);

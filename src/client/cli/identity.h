@@ -1,19 +1,22 @@
-/* Who the command line is, and whom it trusts: from its options, the environment, files and the terminal. */
+/* Reads the credentials and TLS settings of the command line from options, the environment, files
+ * and the terminal. */
 #ifndef TIERKV_CLIENT_CLI_IDENTITY_H
 #define TIERKV_CLIENT_CLI_IDENTITY_H
 
 #include "client/cli/cli.h"
 
-/* Completes cli->security. `may_ask`: a missing password is asked for at the terminal. An exit code;
- * failures are reported. Call identity_close() in any case. */
+/* Completes cli->security from the environment and from files. If `may_ask` is set, prompts for a
+ * missing password on the terminal. Returns an exit code; failures are reported. Call
+ * identity_close() even after a failure. */
 int identity_read(struct cli *cli, bool may_ask);
 void identity_close(struct cli *cli);
 
-/* identity_read(), and then opens cli->client. An exit code; failures are reported. */
+/* Calls identity_read(), and then opens cli->client. Returns an exit code; failures are reported.
+ */
 int identity_connect(struct cli *cli);
 
-/* Another client with the identity of the command line, and its --by and --note. It reads replaced files of
- * credentials again. Returns 0 or a TIERKV_ code. */
+/* Opens a client with the credentials of the command line, and with its --by and --note. The client
+ * reloads credential files when they are replaced. Returns 0 or a TIERKV_ code. */
 int identity_client_open(const struct cli *cli, const char *endpoints, uint64_t timeout_ms,
                          struct tierkv_client **ret_client);
 

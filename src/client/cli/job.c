@@ -1,4 +1,17 @@
-/* See job.h. The guard blocks all signals and takes them one by one. It prints nothing, since that may block. */
+/* Runs the command of `tierkv lock`, and ends it before the lock can be lost. Three processes take
+ * part:
+ *
+ * - tierkv renews the lock, and stores deadlines in shared memory;
+ * - its child, the guard, enforces the deadlines with SIGTERM and SIGKILL, even if tierkv hangs or
+ *   dies;
+ * - the guard's child executes the command.
+ *
+ * A pipe, the tripwire, makes the kernel kill the command's process group if the guard is killed:
+ * see tripwire_set().
+ *
+ * The guard blocks all signals and takes them one by one. It prints nothing while the command runs,
+ * since printing may block.
+ */
 #include "client/cli/job.h"
 
 #include "base/file.h"
@@ -19,11 +32,13 @@
 
 /* Tells the guard that the limits have changed, or that tierkv has died. */
 #define SIGNAL_LOOK SIGALRM
-/* Timeouts stand still while the machine is suspended. */
-#define SLEEP_MS_MAX  1000
-#define SIGNAL_STATUS 128 /* Plus the number of the signal */
+/* Longest single sleep. The timeout of sigtimedwait() does not advance while the machine is
+ * suspended, so the clock must be read again regularly. */
+#define SLEEP_MS_MAX 1000
+/* As in a shell, death by a signal gives this exit status plus the signal's number. */
+#define SIGNAL_STATUS 128
 
-/* Memory of both tierkv and the guard. */
+/* Memory that tierkv and the guard process share. */
 struct job_shared {
     _Atomic uint64_t term_ms, kill_ms;
     atomic_bool is_overdue;
@@ -70,14 +85,14 @@ struct guard {
     int tripwire[2];
     bool shares_group; /* The command stays in tierkv's process group */
     uint64_t grace_ms;
-    uint64_t kill_ms;    /* UINT64_MAX until the processes have got SIGTERM */
-    int code;            /* -1 while the command runs */
+    uint64_t kill_ms;    /* When to send SIGKILL; UINT64_MAX until guard_terminate() */
+    int code;            /* The command's exit status; -1 while it runs */
     bool is_interrupted; /* A signal has asked the job to end */
-    bool has_term;       /* guard_signal() has sent SIGTERM */
+    bool has_term;       /* A SIGTERM was already forwarded to the command */
 };
 
-/* When one end of the pipe closes, as by the guard's death, the other end sends SIGKILL to the group. With the
- * group 0 it sends nothing. */
+/* Arms the tripwire pipe: when one end is closed, for example by the guard's death, the kernel
+ * sends SIGKILL to the process group `group`. A `group` of 0 disarms the pipe. */
 static void tripwire_set(const int ends[2], pid_t group)
 {
     for (size_t i = 0; i < 2; i++) {
@@ -87,7 +102,8 @@ static void tripwire_set(const int ends[2], pid_t group)
     }
 }
 
-/* Returns whether processes are left. */
+/* Reaps all children that have ended, and records the command's exit status. Returns whether
+ * children are still running. */
 static bool guard_reap(struct guard *guard)
 {
     int status;
@@ -95,7 +111,9 @@ static bool guard_reap(struct guard *guard)
     while ((ended = waitpid(-1, &status, WNOHANG)) > 0) {
         if (ended == guard->command && guard->code < 0) {
             guard->code = code_of(status);
-            /* Ctrl-C does not come by here, and a shell reports a signal by its status. */
+            /* Infer an interruption from the exit status, because Ctrl-C reaches the command
+             * without passing through the guard. If the command is a shell, it reports a signal as
+             * 128 plus the signal's number. */
             guard->is_interrupted |=
                 WIFSIGNALED(status) ||
                 (guard->code > SIGNAL_STATUS && guard->code <= SIGNAL_STATUS + SIGTERM);
@@ -104,7 +122,8 @@ static bool guard_reap(struct guard *guard)
     return ended == 0;
 }
 
-/* To the command's group. A shared group has other members, such as a pager, so then to all descendants. */
+/* Sends a signal to the command's process group. If the command shares tierkv's group, sends it to
+ * all descendants instead, because that group may have other members, such as a pager. */
 static void guard_signal(const struct guard *guard, int number)
 {
     if (!guard->shares_group) {
@@ -125,7 +144,8 @@ static void guard_pass(struct guard *guard, int number)
     }
 }
 
-/* Many programs take a second SIGTERM as the order to skip their clean-up. */
+/* Asks all processes of the job to end, and starts the grace period before SIGKILL. The command
+ * gets no second SIGTERM, because many programs would then skip their clean-up. */
 static void guard_terminate(struct guard *guard, uint64_t now_ms)
 {
     guard->kill_ms = now_ms + guard->grace_ms;
@@ -138,6 +158,8 @@ static void guard_terminate(struct guard *guard, uint64_t now_ms)
     }
 }
 
+/* The guard's main loop. Forwards signals until the command ends by itself. If a deadline passes,
+ * tierkv dies or the command is interrupted, ends all processes of the job and waits for them. */
 static void guard_watch(struct guard *guard)
 {
     struct job_shared *shared = guard->shared;
@@ -162,11 +184,14 @@ static void guard_watch(struct guard *guard)
             guard_signal(guard, SIGKILL);
             offspring_signal(SIGKILL, 0);
         }
-        /* A process that was born during the search is found after its parent's SIGCHLD. */
+        /* Wait for a signal or the next deadline. offspring_signal() may have missed a newly forked
+         * process. The SIGCHLD for its parent then causes another round, which finds it. */
         guard_pass(guard, job_signal_wait(&all, next_ms > now_ms ? next_ms : UINT64_MAX));
     }
 }
 
+/* The body of the guard process: forks the command, watches it, and exits with the command's exit
+ * status. */
 static _Noreturn void guard_run(struct guard *guard, char **arguments, const sigset_t *mask)
 {
     prctl(PR_SET_NAME, "lock-guard");
@@ -186,7 +211,9 @@ static _Noreturn void guard_run(struct guard *guard, char **arguments, const sig
         if (!guard->shares_group) {
             setpgid(0, 0);
             tripwire_set(guard->tripwire, getpid());
-        } else if (getpgrp() == guard->parent) { /* Else the group is that of a calling script */
+        } else if (getpgrp() == guard->parent) {
+            /* Kill a shared group only if tierkv leads it. Otherwise it belongs to a calling
+             * script. */
             tripwire_set(guard->tripwire, guard->parent);
         }
         command_execute(arguments, mask, self);
@@ -194,24 +221,26 @@ static _Noreturn void guard_run(struct guard *guard, char **arguments, const sig
     if (!guard->shares_group) {
         setpgid(guard->command, guard->command);
     }
-    /* Whoever kills or stops tierkv by its process group or its name spares the guard. From another session it
-     * has no part in job control: the kernel can still tell that no shell looks after a group. */
+    /* Move the guard to a session of its own. A signal that is sent to tierkv by process group then
+     * misses the guard, as does one sent by process name. The guard also stays out of job control,
+     * so the kernel can still recognise an orphaned process group. */
     setsid();
     guard_watch(guard);
     tripwire_set(guard->tripwire, 0);
     _exit(guard->code);
 }
 
-/* ---- tierkv ---- */
+/* ---- The tierkv process ---- */
 
-/* For the handler, which may only use this. */
+/* The only state that the signal handler may use: the guard's process id, and whether Ctrl-C was
+ * typed. */
 static volatile sig_atomic_t signal_target, has_control_c;
 
 static void signal_pass(int number, siginfo_t *info, void *context)
 {
     (void)context;
     const int error = errno;
-    /* What was typed at the terminal has reached the command, too. */
+    /* Do not forward a signal that was typed at the terminal: the command has received it too. */
     if (info->si_code == SI_KERNEL && (number == SIGINT || number == SIGQUIT)) {
         has_control_c = number == SIGINT;
     } else if (signal_target > 0) {
@@ -264,7 +293,9 @@ bool job_start(char **arguments, struct job_limits limits, uint64_t grace_ms, st
     if (pid == 0) {
         guard_run(&guard, arguments, &mask);
     }
-    /* In a shared group the wire would hit tierkv, so it holds until both are dead. */
+    /* If the command shares tierkv's process group, the tripwire would kill tierkv too. So tierkv
+     * then keeps the pipe open, and the tripwire fires only when both tierkv and the guard are
+     * dead. */
     if (pid < 0 || !guard.shares_group) {
         tripwire_close(guard.tripwire);
     }
@@ -310,12 +341,12 @@ bool job_wait(const struct job *job, uint64_t until_ms, int *ret_code)
         job_signal_wait(&child, until_ms);
     }
     signal_target = 0;
-    /* The guard was killed, and this process has adopted its children. */
+    /* If the guard was killed, this process has adopted its children. Kill and reap them all. */
     while (WIFSIGNALED(status) && offspring_signal(SIGKILL, 0) > 0 && wait(NULL) > 0) {
     }
     *ret_code = code_of(status);
-    if (*ret_code !=
-        SIGNAL_STATUS + SIGINT) { /* The command has dealt with it, as an editor does */
+    if (*ret_code != SIGNAL_STATUS + SIGINT) {
+        /* The command has handled any Ctrl-C itself, as an editor does. */
         has_control_c = false;
     }
     return true;

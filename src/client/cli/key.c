@@ -1,4 +1,5 @@
-/* See key.h. */
+/* Requests on a single key that libtierkv does not offer: conditional puts, patches, and reads of a
+ * part of a JSON value. */
 #include "client/cli/key.h"
 
 #include "client/cli/formats/shape.h"
@@ -15,7 +16,8 @@ const char *cli_key_condition(uint64_t revision, char room[static CLI_CONDITION_
     return revision != 0 ? room : "If-None-Match: *";
 }
 
-/* A list, an empty value and any other value do not inherit each other's type. */
+/* Returns `flags` without the type bits (SHAPE_QUOTED, SHAPE_BARE) that do not fit the new value. A
+ * list, an empty value and any other value do not inherit each other's type. */
 static uint64_t flags_fit(uint64_t flags, const char *old, size_t old_len, const char *value,
                           size_t value_len)
 {
@@ -44,7 +46,8 @@ int cli_key_shape_keep(struct cli *cli, const struct cli_key_write *write, char 
         shape_is_in_flags(page->rows[0].flags) &&
         (page->rows[0].flags & (SHAPE_QUOTED | SHAPE_BARE)) != 0) {
         tierkv_rows_free(page);
-        options.keys_only = 0; /* The type belongs to the old value */
+        /* Read the old value too, to check whether its type fits the new value. */
+        options.keys_only = 0;
         status = tierkv_list(cli->client, &options, &page);
     }
     if (status != 0) {
@@ -63,7 +66,9 @@ int cli_key_shape_keep(struct cli *cli, const struct cli_key_write *write, char 
     if (shape_is_in_flags(flags)) {
         if (shape_flags_are_wide(flags) && (flags & SHAPE_REFERENCES) != 0 &&
             memmem(write->body, write->body_len, "${", 2) == NULL) {
-            flags &= ~(uint64_t)(SHAPE_REFERENCES | SHAPE_LOOSE_WORDS); /* As in pa$word */
+            /* The new value has no ${…} reference, so a dollar sign in it is literal, as in
+             * pa$word. */
+            flags &= ~(uint64_t)(SHAPE_REFERENCES | SHAPE_LOOSE_WORDS);
         }
         snprintf(query, capacity, "?flags=%" PRIu64, flags);
     }

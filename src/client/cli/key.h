@@ -4,29 +4,32 @@
 
 #include "client/cli/cli.h"
 
-/* No server takes a longer value (the largest max_value_bytes). */
+/* No server accepts a longer value: this is the upper bound of the setting max-value-bytes. */
 #define CLI_VALUE_BYTES_MAX ((size_t)16 << 20)
 
 struct cli_key_write {
-    const char *key, *query; /* The query is empty, or has its question mark */
+    const char *key, *query; /* `query` is empty, or begins with "?" */
     const char *body;
     size_t body_len;
     bool is_patch;
     bool is_conditional;
-    uint64_t revision; /* Which the key must then have; 0: it must be absent */
+    /* With is_conditional: the revision that the key must have; 0: the key must be absent. */
+    uint64_t revision;
 };
 
 #define CLI_CONDITION_BYTES 48
-/* Returns the header which demands that the key has this revision; 0: that it is absent. */
+/* Returns the HTTP header which requires that the key has this revision, or is absent if `revision`
+ * is 0. The result may point into `room`. */
 const char *cli_key_condition(uint64_t revision, char room[static CLI_CONDITION_BYTES]);
 
-/* A put would clear the flags in which an import has noted the key's place and shape. This gives them to the
- * write, in `query`. It leaves the query empty if there are none, or if the user may not read them. */
+/* Reads the key's format flags, and writes "?flags=N" to `query` so that a put preserves them. An
+ * import records the key's position and type in these flags, and a plain put would clear them.
+ * Leaves `query` unchanged if the key has no such flags, or if the user may not read it. */
 int cli_key_shape_keep(struct cli *cli, const struct cli_key_write *write, char *query,
                        size_t capacity);
-/* Prints the new revision. */
+/* Sends the put or patch, and prints the new revision. */
 int cli_key_write(struct cli *cli, const struct cli_key_write *write);
-/* Prints the part that --pointer names. */
+/* Reads and prints the part of the key's JSON value that --pointer selects. */
 int cli_key_print_part(struct cli *cli, const char *key);
 
 #endif

@@ -1,5 +1,12 @@
-/* See lines.h. The search is Myers' greedy algorithm. Where it reaches a limit, the result is still a true difference,
- * but may not be the shortest. */
+/* Computes and prints a line-by-line diff of two values:
+ *
+ * - Split both values into lines, and skip their common last lines.
+ * - Mark the changed lines with Myers' greedy algorithm. An edit deletes an old line or inserts a
+ *   new line, and a path is a sequence of edits and matching lines.
+ * - Print the changed lines with their context.
+ *
+ * If the search reaches one of its limits, the diff is still correct, but may not be the shortest.
+ */
 #include "client/cli/lines.h"
 
 #include "base/number.h"
@@ -13,13 +20,14 @@
 #define EDITS_MAX ((size_t)2048)
 /* After this many steps, all lines that are left count as changed. */
 #define STEPS_MAX 50000000
-/* A longer line is shortened: context at its end, and a changed line where it equals its counterpart. */
+/* Longer lines are shortened for printing. A context line loses its end. A changed line loses the
+ * start and end that its old and new versions share. */
 #define LINE_BYTES_MAX 200
 #define MARGIN_BYTES   40
 
 struct line {
     const char *at;
-    size_t n; /* Without its end */
+    size_t n; /* Length without the line ending */
     bool is_ended, is_changed;
 };
 
@@ -30,11 +38,11 @@ struct side {
 
 struct search {
     struct side old, new;
-    size_t x, y;         /* The lines before these are settled */
-    size_t x_end, y_end; /* So are those from here on */
+    size_t x, y;         /* First old line (x) and new line (y) that are still to be compared */
+    size_t x_end, y_end; /* Exclusive ends of the old and new lines to compare */
     uint64_t steps;
-    /* For d edits of which i are insertions, reach[d * (d + 1) / 2 + i] is how many old lines the best path passes.
-     * SIZE_MAX: there is no such path. */
+    /* reach[d * (d + 1) / 2 + i] is the number of old lines that the best path with d edits
+     * consumes, if i of the edits are insertions. It is SIZE_MAX if there is no such path. */
     size_t *reach;
 };
 
@@ -103,7 +111,9 @@ static bool lines_match(struct search *search, size_t x, size_t y)
     return a->n == b->n && a->is_ended == b->is_ended && memcmp(a->at, b->at, a->n) == 0;
 }
 
-/* Where the best path with d > 0 edits and i insertions stands right after its last edit. SIZE_MAX: nowhere. */
+/* Chooses the last edit of the best path with d > 0 edits, of which i are insertions. Returns the
+ * number of old lines consumed right after that edit, or SIZE_MAX if there is no such path.
+ * *ret_inserts says whether the edit is an insertion. */
 static size_t edit_find(const struct search *search, size_t d, size_t i, bool *ret_inserts)
 {
     const size_t *before = search->reach + d * (d - 1) / 2;
@@ -114,7 +124,8 @@ static size_t edit_find(const struct search *search, size_t d, size_t i, bool *r
     return *ret_inserts ? before[i - 1] : can_delete ? before[i] + 1 : SIZE_MAX;
 }
 
-/* Marks the edits of a path, and settles the lines that it passes. */
+/* Walks back along the best path with d edits and i insertions, and marks the edited lines as
+ * changed. Then advances search->x and search->y to the end of the path. */
 static void path_take(struct search *search, size_t d, size_t i)
 {
     const size_t n_old = search->reach[d * (d + 1) / 2 + i], n_new = n_old + 2 * i - d;
@@ -132,6 +143,8 @@ static void path_take(struct search *search, size_t d, size_t i)
     search->y += n_new;
 }
 
+/* Runs Myers' search from the current position until a path consumes all lines or a limit is
+ * reached. Then takes the path that got furthest. */
 static void search_advance(struct search *search)
 {
     const size_t n_old = search->x_end - search->x, n_new = search->y_end - search->y;
@@ -181,7 +194,7 @@ static void changes_mark(struct search *search)
 
 /* ---- Printing ---- */
 
-/* The start of the character in which this byte lies. */
+/* Returns the offset of the first byte of the UTF-8 character that contains the byte `at`. */
 static size_t character_begin(const struct line *line, size_t at)
 {
     while (at > 0 && at < line->n && (line->at[at] & 0xc0) == 0x80) {
@@ -190,7 +203,8 @@ static size_t character_begin(const struct line *line, size_t at)
     return at;
 }
 
-/* Of the first character. 0: it must be escaped. Tabs and backslashes stay, as in an editor. */
+/* Returns the length in bytes of the first character, or 0 if it must be escaped. Tabs and
+ * backslashes are printed unescaped, as in an editor. */
 static size_t printable_length(const char *bytes, size_t n)
 {
     unsigned char first[5] = {0};
@@ -198,7 +212,8 @@ static size_t printable_length(const char *bytes, size_t n)
     return *first == '\t' || !utf8_is_control(first) ? utf8_length(first) : 0;
 }
 
-/* `other` is the line that this one replaces or is replaced by, or NULL. No changed byte is left out. */
+/* Prints one line of the diff after `sign`. A long line is shortened, but no changed byte is
+ * omitted. `other` is the line that replaces `line` or is replaced by it, or NULL. */
 static void line_write(FILE *out, char sign, const struct line *line, const struct line *other)
 {
     size_t begin = 0, end = sign == ' ' ? number_least(line->n, LINE_BYTES_MAX) : line->n;
@@ -240,6 +255,8 @@ static size_t run_length(const struct side *side, size_t from, bool is_changed)
     return end - from;
 }
 
+/* Prints the marked lines as hunks, like a unified diff, with `n_context` unchanged lines around
+ * each change. */
 static void sides_write(FILE *out, size_t n_context, const struct side *old, const struct side *new)
 {
     for (size_t x = 0, y = 0; x < old->n || y < new->n;) {
@@ -284,7 +301,8 @@ bool lines_difference_write(FILE *out, size_t n_context, const char *before, siz
         return true;
     }
     const struct ends old = ends_count(before, before_len), new = ends_count(after, after_len);
-    /* If each value has one kind of line end, its summary says all about them. */
+    /* Ignore the CR of CRLF unless a value mixes both line endings. Otherwise lines_summary_write()
+     * already shows which ending each value uses. */
     const bool drops_cr = !ends_are_mixed(old) && !ends_are_mixed(new);
     const size_t n_edits = number_least(old.n + new.n + 2, EDITS_MAX);
     struct search search = {.reach = calloc((n_edits + 1) * (n_edits + 2) / 2, sizeof(size_t))};

@@ -1,4 +1,4 @@
-/* tierkv list and tierkv export: keys in order. */
+/* tierkv list and tierkv export: print the keys of a prefix in key order. */
 #include "client/cli/files/export.h"
 #include "client/cli/formats/formats.h"
 #include "client/cli/import/import.h"
@@ -14,7 +14,8 @@
 #include <string.h>
 #include <unistd.h>
 
-/* As the server has it: a text, or {"key_base64":…}. */
+/* Appends a common prefix of a list with a delimiter to the JSON array `context`. The form is the
+ * server's: a string, or {"key_base64":…} if the prefix is not UTF-8. */
 static void beginning_keep(void *context, const char *text)
 {
     json_t *one = json_string(text);
@@ -24,6 +25,8 @@ static void beginning_keep(void *context, const char *text)
     json_array_append_new(context, one);
 }
 
+/* Prints the start of the JSON document and all keys, but leaves the array "keys" open. Returns an
+ * exit code. */
 static int keys_print(struct rows *rows)
 {
     const struct tierkv_row *row = NULL;
@@ -38,7 +41,8 @@ static int keys_print(struct rows *rows)
         return cli_no_memory();
     }
     fputs(",\"keys\":[", stdout);
-    /* Only an export peeks. On a terminal its keys show the progress. */
+    /* Show a progress line only for an export, which is the only caller that sets `peek`. On a
+     * terminal the printed keys already show the progress. */
     const bool shows_progress = rows->options.peek && !isatty(STDOUT_FILENO);
     uint64_t n_keys = 0, bytes = 0;
     for (const char *between = "\n"; row != NULL && code == CLI_OK; between = ",\n") {
@@ -55,8 +59,8 @@ static int keys_print(struct rows *rows)
     return code;
 }
 
-/* What `import` reads: one key on each line, all at one revision. With a delimiter, the beginnings of the
- * other keys follow. */
+/* Prints the JSON document that `tierkv import` reads: one key on each line, all at one revision.
+ * With a delimiter, the common prefixes of the omitted keys follow. */
 static int document_print(struct rows *rows)
 {
     json_t *beginnings = json_array();
@@ -129,11 +133,13 @@ static int lines_print(struct rows *rows)
     return code == CLI_OK ? cli_print_finish() : code;
 }
 
-/* Follows the report of a failure. Returns `code`. */
+/* Adds advice to an error that was already reported, if damaged data made the list fail. Returns
+ * `code`. */
 static int damage_advise(const struct cli *cli, int code)
 {
     if (code != CLI_OK && strcmp(tierkv_client_error_code(cli->client), "corrupt") == 0) {
-        /* A damaged index hides the keys, too. The node has said what helps. */
+        /* Do not suggest --keys if the index is damaged, because then the keys are unreadable too.
+         * The node's error text already names the remedy. */
         fputs(strcmp(cli->client->reason, "index") == 0
                   ? "tierkv: the list is incomplete\n"
                   : "tierkv: the list is incomplete. tierkv health names the keys whose values are "

@@ -1,8 +1,10 @@
 /* tierkv lock: runs a command while it holds a lock.
  *
- * The lease lasts for its whole time from the start of its last successful renewal. The job (job.h) gets limits
- * within that time, and each renewal moves them. So the job has ended before another client can hold the lock,
- * whatever happens to this process. Only somebody who ends the lease or deletes the key can be faster. */
+ * The lease lasts for its full TTL from the start of its last successful renewal. The command runs
+ * as a job (job.h) with deadlines for SIGTERM and SIGKILL within that time, and each renewal
+ * postpones them. So the job has ended before another client can hold the lock, whatever happens to
+ * this process. The exception is if somebody ends the lease or deletes the key.
+ */
 #include "client/cli/job.h"
 #include "client/cli/options.h"
 
@@ -18,14 +20,14 @@
 #define TTL_MS_DEFAULT 15000
 #define LOSS_LATE      "its lease was not renewed in time"
 
-/* In percent of the lease's time. */
+/* Durations, in percent of the lease's TTL. */
 #define RENEW_PERCENT   25 /* From one renewal to the next */
-#define RETRY_PERCENT   3  /* After a failed renewal */
-#define REQUEST_PERCENT 33 /* For one request */
+#define RETRY_PERCENT   3  /* From a failed renewal to the retry */
+#define REQUEST_PERCENT 33 /* Timeout of one request */
 #define TERM_PERCENT    67 /* From the last renewal to SIGTERM */
-#define KILL_PERCENT    90 /* And to SIGKILL */
+#define KILL_PERCENT    90 /* From the last renewal to SIGKILL */
 #define GRACE_PERCENT   33 /* From SIGTERM to SIGKILL, while the lease lasts */
-#define HURRY_PERCENT   5  /* The same if the next holder may be running */
+#define HURRY_PERCENT   5  /* From SIGTERM to SIGKILL, if the lock is already lost */
 
 struct holding {
     struct cli *cli;
@@ -57,8 +59,9 @@ static int lease_renew(struct holding *holding)
     return status;
 }
 
-/* Whether somebody has deleted the key: that releases the lock, though its lease goes on. An old value
- * could lack the lock. */
+/* Returns whether somebody has deleted the key, which releases the lock although its lease
+ * continues. The read is consistent, because a stale read could show the key from before it was
+ * locked. */
 static bool is_taken_away(const struct holding *holding)
 {
     struct tierkv_row *row = NULL;
@@ -69,7 +72,8 @@ static bool is_taken_away(const struct holding *holding)
     return status == TIERKV_NOT_FOUND || (status == 0 && !is_ours);
 }
 
-/* Lets the next request end before the job's limit. False: that limit has passed. */
+/* Sets the client's timeout so that the next request ends before the job's SIGTERM deadline.
+ * Returns false if that deadline has passed. */
 static bool request_limit(const struct holding *holding)
 {
     const uint64_t now_ms = cli_now_ms(JOB_CLOCK);
@@ -82,7 +86,8 @@ static bool request_limit(const struct holding *holding)
     return true;
 }
 
-/* One renewal. `job` may be NULL. */
+/* Renews the lease once, and postpones the job's deadlines. If the lock is lost, sets
+ * holding->loss, and the job is terminated. `job` may be NULL. */
 static void lock_keep(struct holding *holding, const struct job *job)
 {
     if (!request_limit(holding)) {
@@ -111,9 +116,10 @@ static void loss_tell(const struct holding *holding)
             *detail != '\0' ? ": " : "", detail);
 }
 
-/* ---- Holding ---- */
+/* ---- Holding the lock ---- */
 
-/* Returns the command's exit status. */
+/* Runs the command, and renews the lock until the command has ended. Returns the command's exit
+ * status. */
 static int command_run(struct holding *holding, char **arguments)
 {
     char token[24];
@@ -139,7 +145,8 @@ static int command_run(struct holding *holding, char **arguments)
     return code;
 }
 
-/* Without a command the lock is held until a signal comes. */
+/* Prints the fencing token, and holds the lock until a signal arrives. This is used if no command
+ * was given. Returns an exit code. */
 static int signal_wait(struct holding *holding)
 {
     sigset_t ends;
@@ -167,10 +174,11 @@ static int signal_wait(struct holding *holding)
     return code;
 }
 
-/* ---- Taking ---- */
+/* ---- Acquiring the lock ---- */
 
-/* The answer may have lain unread for long, as while this process was stopped. Only a renewal tells how long
- * the lease lasts. If none succeeds in time, the wait goes on. */
+/* Waits for the lock, and then renews its lease at once. The response that granted the lock may be
+ * old, for example if this process was stopped. So only a renewal tells how long the lease lasts.
+ * If no renewal succeeds in time, waits for the lock again. Returns 0 or a TIERKV_ code. */
 static int lock_take(struct holding *holding)
 {
     const struct cli *cli = holding->cli;
@@ -198,7 +206,8 @@ static int lock_take(struct holding *holding)
 
 int cli_run_lock(struct cli *cli, char **arguments, int n)
 {
-    if (n > 1 && strcmp(arguments[1], "--") == 0) { /* As other programs want it before a command */
+    if (n > 1 && strcmp(arguments[1], "--") == 0) {
+        /* Skip a "--" before the command, which is customary with other programs. */
         arguments[1] = arguments[0];
         arguments++;
         n--;
@@ -210,7 +219,8 @@ int cli_run_lock(struct cli *cli, char **arguments, int n)
         .cli = cli, .key = arguments[0], .ttl_ms = cli->ttl_ms != 0 ? cli->ttl_ms : TTL_MS_DEFAULT};
     const int status = lock_take(&holding);
     if (status != 0) {
-        /* The command has not run, and a lock that nobody renews ends by itself. */
+        /* Report an unknown outcome as "unavailable". That is safe: the command has not run, and a
+         * lock that nobody renews expires. */
         return cli_report(cli, status == TIERKV_OUTCOME_UNKNOWN ? TIERKV_UNAVAILABLE : status);
     }
     const int code = n > 1 ? command_run(&holding, arguments + 1) : signal_wait(&holding);

@@ -1,5 +1,5 @@
-/* tierkv: the command line. Reads the options, finds the verb, runs it, and turns its result into
- * the exit code. */
+/* The entry point of the tierkv command line. Reads the options, finds the subcommand (the verb),
+ * runs it, and returns its exit code. */
 #include "client/cli/cli.h"
 
 #include "base/progress.h"
@@ -56,8 +56,8 @@ static int print_help(const struct cli_verb *verb)
     return cli_print_finish();
 }
 
-/* Takes the standard descriptors that are closed, lest a socket becomes one of them. Each is opened
- * the wrong way round, so that whoever needs it still fails. */
+/* Opens /dev/null on each standard descriptor that is closed, so that no socket gets that number.
+ * Input is opened write-only and output read-only, so that using them still fails. */
 static bool reserve_descriptors(void)
 {
     static const int flags[] = {
@@ -70,7 +70,9 @@ static bool reserve_descriptors(void)
     return true;
 }
 
-/* Where the verb's options end. If its usage has a --, that stays among its arguments. */
+/* Returns the index in `argv` at which option parsing must stop. That is `argc`, unless the verb's
+ * synopsis contains " -- ". Then it is the index of "--", so that the verb receives it as an
+ * argument. */
 static int options_end(const struct cli_verb *verb, int argc, char **argv)
 {
     int end = strstr(verb->arguments, " -- ") != NULL ? 1 : argc;
@@ -80,8 +82,8 @@ static int options_end(const struct cli_verb *verb, int argc, char **argv)
     return end;
 }
 
-/* Finds the verb and reads all options. -1: go on; else exit with this code. `argv` then has the
- * arguments behind *ret_first. */
+/* Finds the verb and reads all options. Returns -1 if the verb should run; its arguments then begin
+ * at argv[*ret_first]. Otherwise returns the exit code, as after --help or a usage error. */
 static int command_line_read(struct cli *cli, int argc, char **argv,
                              const struct cli_verb **ret_verb, int *ret_first)
 {
@@ -95,7 +97,7 @@ static int command_line_read(struct cli *cli, int argc, char **argv,
     *ret_verb = verb;
     *ret_first = at + 1;
     if (verb != NULL && !all_read) {
-        argv[at] = argv[0]; /* getopt_long begins its messages with it */
+        argv[at] = argv[0]; /* getopt_long() needs the program name for its messages */
         int first = cli_options_read(cli, options_end(verb, argc - at, argv + at), argv + at, verb,
                                      verb->has_command);
         if (first < 0) {
@@ -119,7 +121,8 @@ static int command_line_read(struct cli *cli, int argc, char **argv,
     if (verb == NULL) {
         return cli_usage_error("unknown command ", argv[at]);
     }
-    /* Before the verb, nobody knew whose option it was. */
+    /* Check the items that stood before the verb. When they were parsed, the verb was not yet
+     * known. */
     for (size_t i = 0; i < n_early; i++) {
         const char *option = cli->items[i].option;
         if (strcmp(option, "note") != 0 && strcmp(option, "by") != 0 &&
@@ -140,8 +143,9 @@ static int command_line_read(struct cli *cli, int argc, char **argv,
     return -1;
 }
 
-/* Runs the verb. CLI_UNAVAILABLE promises that nothing was written, so an outage after a write gets another code.
- * Exempt are verbs that pass on the code of a command, and copies between stores, which go on where they stopped. */
+/* Runs the verb. CLI_UNAVAILABLE promises that nothing was written, so after a write it becomes
+ * CLI_OUTCOME_UNKNOWN. There are two exceptions: verbs that return the exit status of another
+ * command, and copies between stores, which can resume where they stopped. */
 static int verb_run(struct cli *cli, const struct cli_verb *verb, char **arguments, int n)
 {
     const int code = verb->run(cli, arguments, n);

@@ -1,5 +1,10 @@
-/* See neighbours.h. A list with a delimiter skips the keys of each folder, and the history is asked for the changes
- * outside the prefix's own folder. So no answer grows with the number of keys. */
+/* Warns if a prefix without a final slash also matches neighbours of its folder: "shop" matches not
+ * only shop/, but also shopping/.
+ *
+ * Current neighbours are found by a list with a delimiter, which skips the keys inside each folder.
+ * Former neighbours are found by asking the history for changes outside the prefix's own folder. So
+ * no response grows with the number of keys.
+ */
 #include "client/cli/neighbours.h"
 
 #include "base/key.h"
@@ -18,7 +23,8 @@
 #define ANSWER_MS         60000
 #define NAME_COLUMNS      100
 
-/* From malloc. NULL: the prefix is a folder as it stands. */
+/* Returns the prefix with a slash appended; the caller must free() it. Returns NULL if the prefix
+ * needs no slash, or if out of memory. */
 static char *folder_make(const char *prefix)
 {
     char *folder = cli_folder(prefix);
@@ -61,7 +67,7 @@ void neighbours_note(struct neighbours *neighbours, const void *key, size_t key_
     }
 }
 
-/* ---- The past ---- */
+/* ---- Searching the history ---- */
 
 static void changes_note(struct neighbours *neighbours, const json_t *changes)
 {
@@ -75,7 +81,9 @@ static void changes_note(struct neighbours *neighbours, const json_t *changes)
     }
 }
 
-/* Sets *before to where the next page begins; 0: there is none. `except` may be NULL. 0 or a TIERKV_ code. */
+/* Reads one page of the history of `prefix` before the revision *before, and notes the changed
+ * keys. Skips keys with the prefix `except`, which may be NULL. Sets *before for the next page, or
+ * to 0 after the last page. Returns 0 or a TIERKV_ code. */
 static int page_recall(struct neighbours *neighbours, const char *prefix, const char *except,
                        uint64_t *before)
 {
@@ -101,7 +109,8 @@ static int page_recall(struct neighbours *neighbours, const char *prefix, const 
     return status;
 }
 
-/* False: the history goes on, and was not searched to its end. */
+/* Searches the history for neighbours of `folder`. Returns false if the search stopped at a limit
+ * before the end of the history. A failed request returns true. */
 static bool past_search(struct neighbours *neighbours, const char *folder)
 {
     uint64_t before = UINT64_MAX;
@@ -109,7 +118,8 @@ static bool past_search(struct neighbours *neighbours, const char *folder)
         if (page_recall(neighbours, neighbours->prefix, folder, &before) == 0) {
             continue;
         }
-        /* Releases before 0.5 lack `except`. */
+        /* Releases before 0.5 refuse the parameter `except`, so retry without it. Give up after any
+         * other error. */
         if (folder == NULL || strcmp(neighbours->cli->client->code, "invalid_query") != 0) {
             return true;
         }
@@ -118,9 +128,10 @@ static bool past_search(struct neighbours *neighbours, const char *folder)
     return before == 0;
 }
 
-/* ---- The present ---- */
+/* ---- Searching the current keys ---- */
 
-/* 0 or a TIERKV_ code. */
+/* Lists one page of the keys and folders that begin with `prefix`, and notes them. Returns 0 or a
+ * TIERKV_ code. */
 static int page_look(struct neighbours *neighbours, const char *prefix, unsigned limit,
                      bool *ret_has_more)
 {
@@ -145,7 +156,7 @@ static int page_look(struct neighbours *neighbours, const char *prefix, unsigned
     return 0;
 }
 
-/* ---- The user ---- */
+/* ---- Warning and asking the user ---- */
 
 static size_t names_write(const struct neighbour_names *names, size_t n_written)
 {
@@ -156,7 +167,8 @@ static size_t names_write(const struct neighbour_names *names, size_t n_written)
     return n_written;
 }
 
-/* Without that folder no slash can have been forgotten. */
+/* Returns whether the prefix's own folder exists or, with includes_past, occurs in the history. If
+ * not, the user cannot have meant that folder and forgotten its slash. */
 static bool folder_exists(struct neighbours *neighbours, const char *folder)
 {
     uint64_t before = neighbours->includes_past ? UINT64_MAX : 0;
@@ -168,8 +180,9 @@ static bool folder_exists(struct neighbours *neighbours, const char *folder)
     return neighbours->has_own_folder;
 }
 
-/* A command that was typed at a shell leads its process group, and one in a script does not. A job in the background
- * would be stopped when it reads. */
+/* Returns whether the command runs interactively, in the foreground of a terminal. A command that
+ * was typed at a shell leads its process group, unlike a command in a script. A background job
+ * would be stopped if it read the terminal. */
 static bool user_can_answer(void)
 {
     const pid_t foreground = tcgetpgrp(STDIN_FILENO);
@@ -177,7 +190,8 @@ static bool user_can_answer(void)
            isatty(STDERR_FILENO) && (foreground <= 0 || foreground == getpgrp());
 }
 
-/* Under ssh -t nobody may be there, so the wait ends. */
+/* Asks the user for confirmation, and returns CLI_OK or CLI_NO. The question times out, because a
+ * script under `ssh -t` looks interactive although nobody can answer. */
 static int user_ask(void)
 {
     char answer[16] = "";
@@ -195,7 +209,8 @@ static int user_ask(void)
     return CLI_NO;
 }
 
-/* False: there are none. */
+/* Prints a warning that names the neighbours. Returns false, and prints nothing, if there are none.
+ */
 static bool neighbours_tell(const struct neighbours *neighbours, const char *folder)
 {
     static const struct neighbour_names none;
@@ -228,7 +243,8 @@ int neighbours_confirm(struct neighbours *neighbours, bool may_ask)
         fputs("tierkv: note: only the recent history was searched for neighbouring folders\n",
               stderr);
     }
-    /* The command itself would wait as long again. */
+    /* Fail now if no server is reachable. Otherwise the command itself would wait for the same
+     * timeout again. */
     int code = status == TIERKV_UNREACHABLE ? cli_report(cli, status) : CLI_OK;
     if (code == CLI_OK && neighbours_tell(neighbours, folder) && may_ask && !cli->force &&
         user_can_answer() && folder_exists(neighbours, folder)) {

@@ -1,8 +1,11 @@
-/* A prefix without its slash matches more than its folder: shop also matches shopping/. A command that destroys names
- * such neighbours on standard error. At a terminal it asks first, if the folder shop/ exists.
+/* Protects against a forgotten slash. The prefix "shop" matches not only the folder shop/, but also
+ * its neighbour shopping/. A destructive command names such neighbours on standard error. On a
+ * terminal it also asks for confirmation, if the folder shop/ exists.
  *
- * Other folders are always neighbours. Single keys such as shopping-list are so only beside the folder shop/, since
- * user1 and user2 are what the prefix user means. A prefix that cli_folder() leaves as it is has no neighbours. */
+ * Other folders always count as neighbours. A single key such as shopping-list counts only if the
+ * folder shop/ exists, because the prefix "user" is usually meant to match user1 and user2. A
+ * prefix to which cli_folder() adds no slash has no neighbours.
+ */
 #ifndef TIERKV_CLIENT_CLI_NEIGHBOURS_H
 #define TIERKV_CLIENT_CLI_NEIGHBOURS_H
 
@@ -19,7 +22,7 @@ struct neighbour_names {
     bool has_more;
 };
 
-/* Begins as zeros but for the first three. */
+/* A search for neighbours. The caller sets the first three fields, and zeroes the rest. */
 struct neighbours {
     struct cli *cli;
     const char *prefix;
@@ -28,10 +31,12 @@ struct neighbours {
     bool has_own_folder;
 };
 
-/* Notes a key that begins with the prefix. */
+/* Records the key, or its folder, if it may be a neighbour. The key must begin with the prefix. */
 void neighbours_note(struct neighbours *neighbours, const void *key, size_t key_len);
-/* Looks for neighbours with a bounded number of requests, and names all that are known. A user who may not read is
- * shown none. `may_ask`: the command is about to change something. CLI_OK: go on. CLI_NO: the user has declined. */
+/* Searches for neighbours with a bounded number of requests, and warns of those found. A user
+ * without the right to read gets no warning. Set `may_ask` if the command is about to change
+ * something. Returns CLI_OK to continue, CLI_NO if the user has declined, or the exit code of a
+ * failure. */
 int neighbours_confirm(struct neighbours *neighbours, bool may_ask);
 
 #endif

@@ -1,4 +1,5 @@
-/* See offspring.h. */
+/* Sends a signal to all descendants of this process. They are found by following the parent of each
+ * process in /proc. */
 #include "client/cli/offspring.h"
 
 #include "base/file.h"
@@ -11,18 +12,21 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Numbers that are used again during the search could form a circle. */
+/* Limits the walk from a process to its ancestors. Process ids that are reused during the search
+ * could form a cycle. */
 #define GENERATIONS_MAX 4096
-/* So many get the signal only after the search. Else it would also find what they start to clean up. */
+/* Up to this many processes are signalled only after the search. Otherwise the search would also
+ * find, and signal, the children that they start for their clean-up. */
 #define DEFERRED_MAX 4096
 
-/* 0: the process is gone. */
+/* Returns the parent of a process, or 0 if the process no longer exists. */
 static pid_t parent_of(pid_t pid)
 {
     char path[32], text[256];
     snprintf(path, sizeof(path), "/proc/%d/stat", (int)pid);
     const ssize_t n = file_load(AT_FDCWD, path, text, sizeof(text));
-    /* "PID (NAME) STATE PARENT …", and NAME may have any byte. */
+    /* The format is "PID (NAME) STATE PARENT …". NAME may contain any byte, so search for the last
+     * ')'. */
     const char *name_end = n > 0 ? strrchr(text, ')') : NULL;
     return name_end != NULL && strlen(name_end) > 4 ? atoi(name_end + 4) : 0;
 }
@@ -38,7 +42,8 @@ static bool descends(pid_t pid, pid_t ancestor)
     return false;
 }
 
-/* In the /proc of another PID namespace the numbers mean other processes. */
+/* Returns whether /proc belongs to this process's PID namespace. If not, the ids in it mean other
+ * processes. */
 static bool proc_is_ours(void)
 {
     char self[16] = "";

@@ -5,8 +5,9 @@
 #include <stddef.h>
 #include <sys/types.h>
 
-/* Sends the signal to all of them but those of one process group (0: none). Returns how many it has found, with
- * the zombies. It may miss a process whose ancestor is born or dies meanwhile. Without /proc it finds none. */
+/* Sends the signal `number` to all descendants, except those in the process group `spared_group` (0
+ * spares none). Returns how many it has signalled, including zombies. It may miss a process whose
+ * ancestor starts or ends during the search. Without /proc it finds none. */
 size_t offspring_signal(int number, pid_t spared_group);
 
 #endif

@@ -1,4 +1,9 @@
-/* See options.h. One table says everything about an option. */
+/* Parses the options of tierkv, and prints their help. The table `options` defines each option: its
+ * name, type, destination and help, and the verbs (subcommands) that accept it.
+ *
+ * The command line is parsed in two passes: first the options before the verb, while the verb is
+ * still unknown, then those after it.
+ */
 #include "client/cli/options.h"
 
 #include "base/duration.h"
@@ -17,15 +22,16 @@
 
 /* How the text of an option becomes its value. */
 enum kind {
-    KIND_TEXT,   /* const char * */
-    KIND_FLAG,   /* bool */
-    KIND_NUMBER, /* uint64_t from 1 on */
-    KIND_TIME,   /* uint64_t, in milliseconds: at most a day */
-    KIND_TTL,    /* The same: at most a year */
-    KIND_WAIT,   /* The same: at most a day. 0 becomes a millisecond, since 0 means no limit */
-    KIND_ITEM,   /* One more of `items` */
-    KIND_COUNT,  /* The same, whose text is a number from 0 on */
-    KIND_FORMAT, /* const char *, which format_named() knows */
+    KIND_TEXT,   /* A string, stored as const char * */
+    KIND_FLAG,   /* No argument; sets a bool */
+    KIND_NUMBER, /* A positive integer, stored as uint64_t */
+    KIND_TIME,   /* A duration of at most a day, stored as uint64_t milliseconds */
+    KIND_TTL,    /* Like KIND_TIME, but at most a year */
+    /* Like KIND_TIME, but accepts 0. That is stored as 1 ms, because a stored 0 means no limit. */
+    KIND_WAIT,
+    KIND_ITEM,   /* Appended to cli->items */
+    KIND_COUNT,  /* Like KIND_ITEM, but the argument must be an integer >= 0 */
+    KIND_FORMAT, /* A string that format_named() knows */
     KIND_LEVEL,
     KIND_STALE,
     KIND_OUTPUT,
@@ -33,12 +39,12 @@ enum kind {
 
 struct cli_option {
     const char *name;
-    int letter; /* 0: none */
+    int letter; /* Letter of the short option; 0: none */
     const char *argument;
     enum kind kind;
-    void *own;         /* The member of a verb's own options, or NULL */
-    size_t at;         /* Else the offset in struct cli */
-    const char *verbs; /* Who takes it; "": all */
+    void *own;         /* Destination in a verb's own options, or NULL */
+    size_t at;         /* If `own` is NULL: offset of the destination in struct cli */
+    const char *verbs; /* Space-separated verbs that accept the option; "": all */
     const char *help;
 };
 
@@ -87,7 +93,8 @@ static const struct cli_option options[] = {
     {"level", 'l', "LEVEL", KIND_LEVEL, AT(level), "get list history backup export diff",
      "default (the leader answers), consistent (never stale, but slower) or stale (any node "
      "answers)."},
-    {"l", 0, "LEVEL", KIND_LEVEL, AT(level), NULL, NULL}, /* The abbreviation that 0.1 took */
+    /* Release 0.1 accepted --l as an abbreviation of --level. */
+    {"l", 0, "LEVEL", KIND_LEVEL, AT(level), NULL, NULL},
     {"stale", 0, NULL, KIND_STALE, AT(level), "get list history backup export diff",
      "The same as --level stale."},
     {"limit", 0, "N", KIND_NUMBER, AT(limit), "history",
@@ -325,7 +332,8 @@ static const struct cli_option options[] = {
 
 #define OPTIONS_N (sizeof(options) / sizeof(options[0]))
 
-/* How each option was given. Like the state of getopt_long, this is of the one command line. */
+/* For each row of `options`: whether and where the option was given. This is global, like the state
+ * of getopt_long(), because a process has only one command line. */
 static enum { GIVEN_NOT, GIVEN_AFTER_VERB, GIVEN_BEFORE_VERB } givens[OPTIONS_N];
 
 int cli_usage_error(const char *what, const char *subject)
@@ -386,6 +394,8 @@ static int value_error(const struct cli_option *option, const char *wanted, cons
     return CLI_USAGE;
 }
 
+/* Parses the argument `text` of an option, and stores the value. Returns an exit code; failures are
+ * reported. */
 static int option_take(struct cli *cli, const struct cli_option *option, const char *text)
 {
     void *to = option->own != NULL ? option->own : (char *)cli + option->at;
@@ -451,7 +461,8 @@ static bool has_word(const char *words, const char *word)
     return false;
 }
 
-/* Release 0.1 took its options with every command, and so do all later ones. */
+/* Returns whether the verb accepts the option. Release 0.1 accepted the options in `former` with
+ * every verb, so they stay accepted for compatibility. */
 static bool is_taken(const struct cli_option *option, const struct cli_verb *verb)
 {
     static const char *const former = "level l limit before force";
@@ -459,7 +470,9 @@ static bool is_taken(const struct cli_option *option, const struct cli_verb *ver
            has_word(former, option->name) || has_word(option->verbs, verb->name);
 }
 
-/* An option that means something else to another verb has a row for each. getopt_long would find the first. */
+/* Returns whether to hide this row from getopt_long(), because another row with the same name
+ * applies to the verb. An option whose meaning depends on the verb has several rows, and
+ * getopt_long() would always find the first. */
 static bool is_hidden(size_t row, const struct cli_verb *verb)
 {
     for (size_t i = 0; i < OPTIONS_N && !is_taken(&options[row], verb); i++) {
@@ -482,7 +495,9 @@ static bool taken_check(const struct cli_option *option, const struct cli_verb *
     return is_taken(option, verb) || option_refuse(option, verb);
 }
 
-/* Before the verb, the first row of a name is found. The verb's own row must have the same effect. */
+/* Checks an option that stood before the verb. It was parsed by the first row with its name, so the
+ * verb's own row must have the same type and destination. Prints an error and returns false if the
+ * option is not allowed there. */
 static bool early_check(const struct cli_option *option, const struct cli_verb *verb)
 {
     for (size_t i = 0; i < OPTIONS_N; i++) {
@@ -496,7 +511,8 @@ static bool early_check(const struct cli_option *option, const struct cli_verb *
         fprintf(stderr, "tierkv: --%s must stand after %s\n", option->name, verb->name);
         return false;
     }
-    /* Wrappers pass these to every command. Nobody expects them to hold a write back. */
+    /* Ignore these options even if the verb does not take them. Wrapper scripts pass them to every
+     * command, and no user expects them to prevent a write. */
     static const char *const harmless = "stale node folder days format in-steps allow-empty "
                                         "show-secrets etcd-user etcd-password-file settle cache";
     return has_word(harmless, option->name) || option_refuse(option, verb);
@@ -510,7 +526,9 @@ bool cli_options_hold(const struct cli *cli, const struct cli_verb *verb)
         (strcmp(verb->name, "export") == 0 && copy_options.to_etcd == NULL)) {
         return true;
     }
-    /* Release 0.1 had none of these, and nothing limits the keys that they change. */
+    /* Refuse --limit and --before for commands that change many keys, because these options would
+     * not limit the change. Release 0.1 had no such command, so compatibility does not require
+     * them. */
     const bool changes_many = cli->prefix || has_word("rollback import erase", verb->name);
     for (size_t i = 0; i < OPTIONS_N; i++) {
         if (givens[i] == GIVEN_BEFORE_VERB && !early_check(&options[i], verb)) {
@@ -551,7 +569,7 @@ int cli_options_read(struct cli *cli, int argc, char **argv, const struct cli_ve
         while (found < 256 && i < OPTIONS_N && options[i].letter != found) {
             i++;
         }
-        if (i == OPTIONS_N) { /* getopt_long has said why */
+        if (i == OPTIONS_N) { /* getopt_long() has printed the error */
             return -1;
         }
         if (!taken_check(&options[i], verb) || option_take(cli, &options[i], optarg) != 0) {
@@ -565,7 +583,8 @@ int cli_options_read(struct cli *cli, int argc, char **argv, const struct cli_ve
 
 /* ---- Help ---- */
 
-/* Breaks the text into lines, each but the first behind the column of the help. */
+/* Prints a help text, wrapped at HELP_WIDTH. All lines but the first are indented to HELP_COLUMN.
+ */
 static void help_wrap(FILE *out, const char *text)
 {
     while (*text != '\0') {

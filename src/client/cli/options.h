@@ -4,33 +4,37 @@
 
 #include "client/cli/cli.h"
 
-/* Reads options up to the end, or up to the first argument if `first_only`. Returns the index of the
- * first argument in argv, whose order may change. `verb` is NULL before it is known. Less than 0: the
- * command line is wrong, and the user was told. */
+/* Parses the options in `argv`, and may reorder `argv`. With `first_only`, stops at the first
+ * argument that is not an option. `verb` is the subcommand, or NULL if it is not known yet. Returns
+ * the index of the first non-option argument, or -1 after printing a usage error. */
 int cli_options_read(struct cli *cli, int argc, char **argv, const struct cli_verb *verb,
                      bool first_only);
 
-/* Options before the verb are read without knowing it. False: the verb writes or deletes, and would ignore an
- * option. The user was told. */
+/* Checks the parsed options once the verb is known. Prints an error and returns false if the verb
+ * writes or deletes, and would silently ignore one of the options. */
 bool cli_options_hold(const struct cli *cli, const struct cli_verb *verb);
 
-/* Prints the options that a command takes beside those that all take; verb NULL: the latter. */
+/* Prints the help for the verb's own options. If `verb` is NULL, prints the help for the options
+ * that all verbs accept. */
 void cli_options_print(FILE *out, const struct cli_verb *verb);
 
-/* The text of the last struct cli_item of this option; NULL: there is none. */
+/* Returns the argument of the last occurrence of this option in cli->items, or NULL if the option
+ * was not given. */
 const char *cli_item(const struct cli *cli, const char *option);
 
-/* For a wrong command line. Returns CLI_USAGE. */
+/* Prints a usage error that consists of `what` followed by `subject`. Returns CLI_USAGE. */
 int cli_usage_error(const char *what, const char *subject);
 
-/* A whole number from 1 on. */
+/* Parses a positive decimal integer. Returns false for any other text. */
 bool cli_number_read(const char *text, uint64_t *ret_number);
-/* A time such as 500ms, 5s, 5 or 1m, up to `most_ms`. */
 #define CLI_DAY_MS  UINT64_C(86400000)
 #define CLI_YEAR_MS (366 * CLI_DAY_MS)
+/* Parses a duration such as 500ms, 5s, 5 or 1m. Returns false if it is invalid, zero, or longer
+ * than `most_ms`. */
 bool cli_time_read(const char *text, uint64_t most_ms, uint64_t *ret_ms);
 
-/* Prints the options of a verb that begin so, one a line. verb NULL: those that all take. */
+/* Prints the verb's options that start with `beginning`, one on each line, for shell completion. If
+ * `verb` is NULL, considers only the options that all verbs accept. */
 void cli_options_list(FILE *out, const struct cli_verb *verb, const char *beginning);
 
 #endif

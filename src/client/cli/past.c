@@ -1,4 +1,15 @@
-/* See past.h. */
+/* Finds the keys that have changed since an earlier revision, with their old and new versions. The
+ * steps are:
+ *
+ * - Read all changes since that revision with a watch, and keep the last change of each key.
+ * - Read the old versions of these keys. Lists fetch keys that lie close together, and single
+ *   requests fetch the others.
+ * - Pass both versions of each key to the caller's callback, in key order. This is called reporting
+ *   the key.
+ *
+ * If the cluster no longer has the changes, the complete lists of both revisions are compared
+ * instead.
+ */
 #include "client/cli/past.h"
 
 #include "base/array.h"
@@ -13,14 +24,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Changes of the past come at once; nobody waits for more. */
+/* How long the watch waits for a change. Past changes arrive at once, and future changes are not
+ * needed. */
 #define QUIET_MS 1
-/* Fewer keys are read one by one. */
+/* Minimum number of changed keys for which a list is tried. Fewer keys are read one by one. */
 #define LISTED_MIN 8
-/* Pages grow from the first size to the last one. */
+/* A list begins with a page of PAGE_KEYS_MIN keys. Later pages grow, up to PAGE_KEYS_MAX. */
 #define PAGE_KEYS_MIN 64
 #define PAGE_KEYS_MAX 10000
-/* A request for one key costs about as much as so many rows of a page, and a row as much as so many bytes. */
+/* Cost model for choosing between lists and single reads. A request for one key costs about as much
+ * as REQUEST_ROWS rows of a list. ROW_BYTES bytes of a value cost as much as one more row. */
 #define REQUEST_ROWS 32
 #define ROW_BYTES    1024
 
@@ -29,16 +42,18 @@ struct past {
     const struct past_range *range;
     past_difference differs;
     void *context;
-    uint64_t seen, upto;     /* It has the changes up to `seen` */
-    struct tierkv_row *rows; /* Copies */
+    /* The changes are read up to the revision `seen`, and are needed up to `upto`. */
+    uint64_t seen, upto;
+    struct tierkv_row *rows; /* Copies of the changes that were read */
     size_t n, capacity;
     size_t n_reported;
-    bool avoids_lists; /* One was not answered */
-    bool failed;       /* Out of memory */
-    bool is_gone;      /* The cluster no longer has the changes */
+    /* A list has failed with TIERKV_UNAVAILABLE, so the remaining keys are read one by one. */
+    bool avoids_lists;
+    bool failed;  /* An allocation has failed */
+    bool is_gone; /* The cluster no longer has the changes */
 };
 
-/* The last change of a key comes first. */
+/* Comparator for qsort(): orders by key, and the changes of one key from newest to oldest. */
 static int by_key_newest_first(const void *a, const void *b)
 {
     const struct tierkv_row *x = a, *y = b;
@@ -46,7 +61,7 @@ static int by_key_newest_first(const void *a, const void *b)
     return order != 0 ? order : (x->revision < y->revision) - (x->revision > y->revision);
 }
 
-/* Leaves the last change of each key, by key. */
+/* Sorts the collected changes by key, and drops all but the last change of each key. */
 static void past_unite(struct past *past)
 {
     size_t kept = 0;
@@ -63,7 +78,8 @@ static void past_unite(struct past *past)
     past->n = kept;
 }
 
-/* Makes room for one more: the keys may have changed often. False: out of memory. */
+/* Makes room for one more row. Drops superseded changes before it grows the array, because the same
+ * keys may have changed often. Returns false if out of memory. */
 static bool room_make(struct past *past)
 {
     if (past->n < past->capacity) {
@@ -103,7 +119,8 @@ static int changes_take(void *context, const struct tierkv_row *rows, size_t n, 
     return 1;
 }
 
-/* One poll at a time: a watch would try for ever. An exit code. */
+/* Collects the changes up to the revision past->upto. Each watch ends after its first response,
+ * because tierkv_watch() would then retry for ever if the nodes failed. Returns an exit code. */
 static int changes_read(struct past *past)
 {
     struct cli *cli = past->cli;
@@ -146,7 +163,9 @@ static void list_open(struct cli *cli, const char *prefix, uint64_t revision, bo
     ret_rows->options.limit = 0;
 }
 
-/* Without the changes, the cluster may still list the keys of that revision. An exit code. */
+/* Reports the changed keys by comparing the lists of both revisions. This is the fallback if the
+ * cluster no longer has the changes: it may still be able to list the earlier revision. Returns an
+ * exit code. */
 static int lists_compare(const struct past *past)
 {
     const struct past_range *range = past->range;
@@ -190,7 +209,8 @@ static int secret_fail(const struct cli *cli, const struct tierkv_row *row, int 
     return code;
 }
 
-/* Reports the next changed key, which was `before` at the revision. */
+/* Reports the next changed key, unless it is absent at both revisions. `before` is its old version,
+ * or NULL if it did not exist. */
 static int key_report(struct past *past, const struct tierkv_row *before)
 {
     const struct tierkv_row *after = &past->rows[past->n_reported++];
@@ -198,6 +218,7 @@ static int key_report(struct past *past, const struct tierkv_row *before)
     return before != NULL || !after->deleted ? past->differs(past->context, before, after) : CLI_OK;
 }
 
+/* Reads the old version of the next changed key with a single request, and reports the key. */
 static int key_read(struct past *past)
 {
     struct cli *cli = past->cli;
@@ -219,7 +240,9 @@ static int key_read(struct past *past)
     return code;
 }
 
-/* Reports the changed keys before `end` that the page has or passes. *ret_waste: what its other rows have cost. */
+/* Reports the changed keys below the index `end` that this page of old versions covers. A key that
+ * the page skips did not exist then. *ret_waste is the cost, in rows, of the page's unchanged keys.
+ */
 static int page_report(struct past *past, const struct tierkv_rows *page, size_t end,
                        size_t *ret_waste)
 {
@@ -239,8 +262,9 @@ static int page_report(struct past *past, const struct tierkv_rows *page, size_t
     return code;
 }
 
-/* Lists the prefix that the keys before `end` share, while that is cheaper than asking for each. A failure only ends
- * the list: it may be the fault of another key. */
+/* Reports changed keys below the index `end` by listing their common prefix at the old revision.
+ * Stops when listing costs more than reading each key. A failed list is not an error, because an
+ * unchanged key may have caused it; the caller handles the remaining keys. */
 static int keys_list(struct past *past, size_t end, size_t prefix_len)
 {
     struct tierkv_list_options options = {.prefix = past->rows[past->n_reported].key,
@@ -273,7 +297,8 @@ static int keys_list(struct past *past, size_t end, size_t prefix_len)
     return code;
 }
 
-/* Reports the keys before `end`. Those that the list leaves are divided by their next byte. */
+/* Reports all changed keys below the index `end`. Tries a list of their common prefix first. Groups
+ * the remaining keys by their next byte, and calls itself for each group. */
 static int keys_report(struct past *past, size_t end)
 {
     const struct tierkv_row *first = &past->rows[past->n_reported], *last = &past->rows[end - 1];
@@ -299,7 +324,8 @@ static int keys_report(struct past *past, size_t end)
     return code;
 }
 
-/* The revision of the node that answers by the level. Any other may lack the latest changes. */
+/* Reads the current revision, using a list with the command's read level. An arbitrary node would
+ * not do, because it may lack the latest changes. Returns 0 or a TIERKV_ code. */
 static int revision_now(struct cli *cli, const struct past_range *range, uint64_t *ret_revision)
 {
     const struct tierkv_list_options options = {.prefix = range->prefix,

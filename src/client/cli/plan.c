@@ -1,4 +1,6 @@
-/* See plan.h. */
+/* Collects puts and deletes in a plan, and writes them in one transaction. If the plan is too large
+ * for that and allows it, the changes are written in several transactions (steps), after a dry run
+ * of all steps. */
 #include "client/cli/plan.h"
 
 #include "base/array.h"
@@ -13,7 +15,8 @@
 #include <string.h>
 
 #define TRANSACTION_KEYS_MAX 4096
-/* More is not worth encoding for one transaction, if steps are allowed. */
+/* If steps are allowed, a plan with more bytes goes in steps at once. Encoding it as one
+ * transaction is not worth the attempt. */
 #define ATTEMPT_BYTES_MAX (64u << 20)
 #define STEPS_ADVICE      "tierkv: nothing was written. --in-steps allows several transactions\n"
 
@@ -120,7 +123,8 @@ static int steps_write(const struct plan *plan, struct changes *changes)
     return code;
 }
 
-/* The server has named one value at most. A rehearsal names all. */
+/* Reports why the server refused the plan. Its error names at most one bad value, so dry runs are
+ * used to name all of them. If those find nothing, the original error is reported. */
 static int refusal_explain(const struct plan *plan, int status)
 {
     struct cli *cli = plan->changes->cli;

@@ -1,4 +1,4 @@
-/* How results look: raw bytes, JSON, aligned lines and tables. */
+/* Prints the results of commands: as raw bytes, JSON, aligned lines or tables. */
 #include "base/file.h"
 #include "base/json/exact.h"
 #include "client/cli/cli.h"
@@ -76,7 +76,8 @@ size_t cli_columns(void)
                : SIZE_MAX;
 }
 
-/* Writes the next character as the terminal may see it. Returns the number of its bytes. */
+/* Copies the first character of `bytes` to `out`, escaped unless it is printable. `is_text` says
+ * that the bytes are valid UTF-8. Returns the number of bytes consumed. */
 static size_t character_show(const unsigned char *bytes, size_t left, bool is_text, char out[8])
 {
     size_t n = 1;
@@ -97,7 +98,7 @@ static size_t character_show(const unsigned char *bytes, size_t left, bool is_te
     return n;
 }
 
-/* The width of what character_show() wrote. */
+/* Returns the number of terminal columns that an output of character_show() takes. */
 static size_t width_of(const char *shown)
 {
     return (unsigned char)shown[0] < 0x80 ? strlen(shown) : 1;
@@ -105,14 +106,14 @@ static size_t width_of(const char *shown)
 
 void cli_write_line(FILE *out, const void *value, size_t n, size_t columns)
 {
-    json_t *text = json_stringn(n > 0 ? value : "", n); /* NULL: it is not UTF-8 */
+    json_t *text = json_stringn(n > 0 ? value : "", n); /* NULL if the value is not UTF-8 */
     const unsigned char *bytes = value;
     size_t used = 0, fits = 0;
     char shown[8];
 
     for (size_t at = 0; at < n && used <= columns;) {
-        fits =
-            used < columns ? at : fits; /* The last column may be needed to say that more follows */
+        /* Remember where to cut the value so that one column is left for the ellipsis. */
+        fits = used < columns ? at : fits;
         at += character_show(bytes + at, n - at, text != NULL, shown);
         used += width_of(shown);
     }
@@ -166,7 +167,8 @@ int cli_print_text(const char *text)
     return cli_print_finish();
 }
 
-/* A value as a cell: strings without quotes, the rest as JSON. malloc'ed; NULL: out of memory. */
+/* Returns the text of a table cell: a string without its quotes, and any other value as JSON. The
+ * caller must free() it. Returns NULL if out of memory. */
 static char *cell_text(const json_t *value)
 {
     if (value == NULL || json_is_null(value)) {
@@ -178,8 +180,9 @@ static char *cell_text(const json_t *value)
     return json_dumps(value, JSON_COMPACT | JSON_ENCODE_ANY | JSON_REAL_PRECISION(6));
 }
 
-/* Calls itself for objects within; JSON's own depth limit in jansson bounds it. width 0: only
- * measures. */
+/* Prints a line for each member of the object, with its dotted path padded to `width`. If `width`
+ * is 0, only measures the longest path. Recurses into nested objects, whose depth Jansson's parser
+ * limits. Returns false if out of memory. */
 static bool walk_properties(json_t *object, const char *path, int width, int *ret_longest)
 {
     const char *name;
@@ -231,8 +234,8 @@ struct columns {
     int widths[COLUMNS_MAX];
 };
 
-/* The names that occur in the rows, in order of appearance; later ones than COLUMNS_MAX are left
- * out. */
+/* Collects the member names of all rows as columns, in order of appearance. Only the first
+ * COLUMNS_MAX names are used. */
 static void collect_columns(const json_t *rows, struct columns *columns)
 {
     size_t index;
@@ -256,7 +259,8 @@ static void collect_columns(const json_t *rows, struct columns *columns)
     }
 }
 
-/* One pass over all cells: measures them, or prints them. */
+/* Widens the columns to fit all cells, and also prints the cells if `print` is set. Returns false
+ * if out of memory. */
 static bool walk_rows(const json_t *rows, struct columns *columns, bool print)
 {
     size_t index;

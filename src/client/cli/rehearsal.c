@@ -1,8 +1,15 @@
-/* See rehearsal.h. The server names one bad value of a transaction. So a refused step is halved until each of its bad
- * values stands alone. Only the first step meets the present
- * usage of a quota, so the others are summed. Any other refusal ends the rehearsal.
+/* Checks a plan of changes with dry runs (a rehearsal), before anything is written.
  *
- * The server refuses the dry run of a user who may only read. Then the rules are checked here. */
+ * - Each transaction of the plan, called a step, is sent to the server as a dry run.
+ * - The server names only one bad value of a transaction. So a refused step is halved recursively
+ *   until each bad value is sent alone.
+ * - The server checks quotas against the current usage, which is right only for the first step. So
+ *   the client adds up the usage of all steps itself.
+ * - Any other refusal ends the rehearsal.
+ *
+ * The server refuses dry runs from a user who may only read. In that case the client checks the
+ * rules itself.
+ */
 #include "client/cli/rehearsal.h"
 
 #include "base/progress.h"
@@ -14,16 +21,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Then the rehearsal ends. */
+/* The rehearsal stops after this many refused values. */
 #define REFUSED_MAX 1000
 
 struct rehearsal {
     const struct plan *plan;
     struct cli *cli;
     size_t n_refused;
-    bool is_unknown; /* To the server */
+    bool is_unknown; /* The server is too old to support dry runs */
     bool lacks_right;
-    bool lacks_room; /* A part does by itself. Other changes may free the room */
+    /* A part of the plan, taken alone, exceeds a quota. Other changes of the plan may free enough
+     * room. */
+    bool lacks_room;
 };
 
 bool rehearsal_is_unknown(const struct tierkv_client *client)
@@ -37,7 +46,8 @@ bool rehearsal_lacks_right(const struct cli *cli)
     return cli->dry_run && !cli->need_write && strcmp(cli->client->code, "forbidden") == 0;
 }
 
-/* 0 or a TIERKV_ code. */
+/* Sends `n` operations of the plan, from the index `first`, as a dry run. Returns 0 or a TIERKV_
+ * code. */
 static int part_send(const struct rehearsal *rehearsal, size_t first, size_t n)
 {
     static struct tierkv_condition conditions[CHANGES_MAX];
@@ -66,7 +76,9 @@ static void size_tell(const struct tierkv_operation *put)
     fprintf(stderr, " has %zu bytes\n", put->value_len);
 }
 
-/* Refused values are counted, and are no failure yet. */
+/* Makes a dry run of `n` operations from the index `first`, and bisects them to find each refused
+ * value. Refused values are printed and counted, but the result is still CLI_OK. Other failures
+ * return their exit code. */
 static int part_try(struct rehearsal *rehearsal, size_t first, size_t n)
 {
     struct cli *cli = rehearsal->cli;
@@ -117,7 +129,9 @@ static int refusals_report(const struct plan *plan, size_t n_refused)
     return CLI_REFUSED;
 }
 
-/* Marks and names the values that break the rule's form. */
+/* Checks the plan's values against the format and schema of one rule, on the client. Prints each
+ * violation, marks it in `is_refused` and counts it. Returns an exit code, which is CLI_OK even
+ * after violations. */
 static int form_try(const struct plan *plan, const json_t *rule, bool *is_refused,
                     size_t *n_refused)
 {
@@ -195,7 +209,8 @@ int rehearsal_files_check(const struct plan *plan)
     return code == CLI_OK && n_refused > 0 ? refusals_report(plan, n_refused) : code;
 }
 
-/* In a transaction, the server looks at the sizes of values before it looks at the rights. */
+/* Checks the plan's largest value against the server's size limit, with a dry run. This works
+ * without the right to write, because in a transaction the server checks sizes before rights. */
 static int largest_try(const struct plan *plan)
 {
     struct cli *cli = plan->changes->cli;

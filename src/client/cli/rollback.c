@@ -1,5 +1,6 @@
-/* tierkv rollback: gives one key, or all keys with a prefix, the values of an earlier revision. Each write holds
- * only if its key is still as it was read, so a lease or a lock that comes meanwhile is safe. */
+/* tierkv rollback: gives one key, or all keys with a prefix, the values of an earlier revision.
+ * Each write has the condition that its key is unchanged since it was read. So a key that gets a
+ * lease or a lock meanwhile is not overwritten unseen. */
 #include "client/cli/neighbours.h"
 #include "client/cli/options.h"
 #include "client/cli/past.h"
@@ -20,7 +21,7 @@ static struct tierkv_row permanent_of(const struct tierkv_row *row)
     return permanent;
 }
 
-/* ---- A prefix ---- */
+/* ---- Rolling back a prefix ---- */
 
 static bool is_restored(const struct cli *cli, const struct tierkv_row *before,
                         const struct tierkv_row *stored)
@@ -29,6 +30,8 @@ static bool is_restored(const struct cli *cli, const struct tierkv_row *before,
            !transient_loses_ttl(cli, before, stored);
 }
 
+/* Callback of past_compare(). Adds to the plan the operation that restores the key to `before`,
+ * unless the key needs no change or must be left out. */
 static int difference_undo(void *context, const struct tierkv_row *before,
                            const struct tierkv_row *after)
 {
@@ -57,7 +60,9 @@ static int difference_undo(void *context, const struct tierkv_row *before,
     return plan_add(plan, operation, stored != NULL ? stored->revision : 0);
 }
 
-/* The plan also has the neighbours that come back. */
+/* Warns, and may ask for confirmation, if the prefix also matches neighbouring folders, as "shop"
+ * matches shopping/. The plan's keys count too, because they include deleted keys that the rollback
+ * brings back. */
 static int plan_confirm(const struct plan *plan, const char *prefix)
 {
     struct neighbours neighbours = {.cli = plan->changes->cli, .prefix = prefix};
@@ -88,9 +93,10 @@ static int prefix_rollback(struct cli *cli, const char *prefix, uint64_t revisio
     return code == CLI_OK ? changes_report(&changes) : code;
 }
 
-/* ---- One key ---- */
+/* ---- Rolling back one key ---- */
 
-/* `stored` NULL: the key is absent. An exit code, or a TIERKV_ code that was not reported. */
+/* Writes the old version `before`, provided that the key is still `stored` (NULL: absent), and
+ * prints the result. Returns an exit code, or a negative TIERKV_ code that was not reported yet. */
 static int key_write(struct cli *cli, const struct tierkv_row *before,
                      const struct tierkv_row *stored)
 {
@@ -129,7 +135,8 @@ static int key_write(struct cli *cli, const struct tierkv_row *before,
     return code == CLI_OK ? cli_print_finish() : code;
 }
 
-/* For a key whose value is lost. A list tells all that the write needs. */
+/* Rolls back a key whose current value is damaged and cannot be read. A list without values
+ * provides the metadata that key_write() needs. */
 static int key_mend(struct cli *cli, const struct tierkv_row *before)
 {
     const struct tierkv_list_options options = {
@@ -186,8 +193,8 @@ int cli_run_rollback(struct cli *cli, char **arguments, int n)
     if (!cli_number_read(arguments[1], &revision)) {
         return cli_usage_error("rollback needs a revision, not ", arguments[1]);
     }
-    if (cli->prefix && *arguments[0] == '\0' &&
-        !cli->force) { /* It may be a variable that is not set */
+    if (cli->prefix && *arguments[0] == '\0' && !cli->force) {
+        /* An empty prefix may come from an unset shell variable. */
         return cli_usage_error("rollback --prefix '' changes all keys, and needs --force", "");
     }
     if (transients_options_check(cli) != CLI_OK) {

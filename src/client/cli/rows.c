@@ -1,4 +1,5 @@
-/* See rows.h. */
+/* Reads the keys of a prefix page by page, and converts, compares and prints these rows. Also reads
+ * input files. */
 #include "client/cli/rows.h"
 
 #include "base/array.h"
@@ -19,7 +20,8 @@
 #include <string.h>
 #include <unistd.h>
 
-/* A longer value on the line of its key would bury the changed lines in the log of a review. */
+/* Limits for a value that a diff prints in full on the line of its key. A longer value would make
+ * the changed lines hard to find for a reviewer. */
 #define SHORT_LINES_MAX 100
 #define SHORT_BYTES_MAX 8192
 
@@ -52,7 +54,9 @@ static bool is_loss(const struct rows *rows, int status)
            strcmp(tierkv_client_error_code(rows->cli->client), "corrupt") == 0;
 }
 
-/* A key that was deleted meanwhile stays without a value, too. Its revision then fails as a condition. */
+/* Reads the value of a row that was listed without it. The value stays NULL if it is lost, or if
+ * the key was deleted meanwhile. In the second case, a later write that requires the row's revision
+ * fails. Returns 0 or a TIERKV_ code. */
 static int value_read(const struct rows *rows, struct tierkv_row *row)
 {
     struct tierkv_row *whole = NULL;
@@ -68,6 +72,8 @@ static int value_read(const struct rows *rows, struct tierkv_row *row)
     return 0;
 }
 
+/* Reads the next page. If a lost value makes the list fail and `takes_lost` is set, lists only the
+ * keys from then on, and reads each value separately. Returns 0 or a TIERKV_ code. */
 static int page_read(struct rows *rows, struct tierkv_rows **ret_page)
 {
     if (!rows->reads_singly) {
@@ -137,7 +143,9 @@ bool row_to_setting(const struct tierkv_row *row, size_t skip, struct settings *
         setting->revision = row->revision;
         setting->shape = shape_of_key(row->flags, setting->name, setting->name_len);
         setting->place = shape_place_of_flags(row->flags);
-        /* With format flags, an array is a list in any spacing. Release 0.3 knows only those without blanks. */
+        /* Decide whether a value that begins with '[' is a list. With format flags it is a list
+         * whatever its spacing. Without them, only an array without spaces is a list, as in release
+         * 0.3. */
         if (*setting->value == '[' && !shape_is_in_flags(row->flags)) {
             setting->shape &= ~SHAPE_BARE;
         } else if (*setting->value == '[' && (setting->shape & SHAPE_QUOTED) == 0 &&
@@ -148,7 +156,9 @@ bool row_to_setting(const struct tierkv_row *row, size_t skip, struct settings *
     return setting != NULL;
 }
 
-/* Consul's tools make such keys. One from a file is an empty value whose name ends with a slash. */
+/* Returns whether the row only marks a folder, as Consul's tools do: its key ends with a slash and
+ * its value is empty. If such a key below the prefix has format flags, it came from a file and is a
+ * real setting. */
 static bool is_folder_marker(const struct tierkv_row *row, size_t skip)
 {
     return row->value_len == 0 && row->key[row->key_len - 1] == '/' &&
@@ -250,7 +260,8 @@ int cli_file_read(const char *path, size_t bytes_max, char **ret_text, size_t *r
 
 /* ---- Printing ---- */
 
-/* Scripts search the line of a key for its value. */
+/* Prints a multi-line value, escaped, on the line of its key, because scripts search that line for
+ * it. Omits a long or binary value, and tells the user so once. */
 static void short_value_print(const struct tierkv_row *row)
 {
     static bool has_told;
@@ -269,6 +280,8 @@ static void short_value_print(const struct tierkv_row *row)
     }
 }
 
+/* Prints the "-" or "+" line of a diff: the key, and its value, a mask or a summary of the value.
+ * Prints nothing if `row` is NULL. */
 static void side_print(const struct cli *cli, char sign, const struct tierkv_row *row,
                        bool is_hidden, bool is_summed_up)
 {
@@ -303,7 +316,8 @@ void row_difference_print(struct cli *cli, const struct tierkv_row *before,
     const bool is_hidden = named != &absent && rulebook_hides(cli, named->key, named->key_len);
     const char *context = cli_item(cli, "context");
     const size_t n_context = context != NULL ? strtoul(context, NULL, 10) : CONTEXT_LINES;
-    /* --json is for scripts, which get whole values unless they ask for less. */
+    /* Show a line-by-line diff for multi-line values. With --json, which is for scripts, print
+     * whole values instead, unless --context is given. */
     const bool has_lines = !is_hidden && (!cli->json || context != NULL) &&
                            (lines_are_several(old->value, old->value_len) ||
                             lines_are_several(new->value, new->value_len));
@@ -334,14 +348,16 @@ bool row_print(FILE *out, const struct tierkv_row *row, const char *type)
     if (text == NULL) {
         return false;
     }
-    fprintf(out, "%.*s", (int)strlen(text) - 1, text); /* Without the closing brace */
+    /* Omit the closing brace, since more members follow. */
+    fprintf(out, "%.*s", (int)strlen(text) - 1, text);
     free(text);
     number_print(out, "revision", row->revision);
     number_print(out, "created", row->created);
     number_print(out, "version", row->version);
     number_print(out, "flags", row->flags);
     number_print(out, "expires_ms", row->expires_ms);
-    if (row->lease != 0) { /* Ids are texts: JavaScript would round them */
+    if (row->lease != 0) {
+        /* Lease ids are printed as strings, because JavaScript would round such large numbers. */
         fprintf(out, ",\"lease\":\"%" PRIu64 "\"", row->lease);
     }
     if (row->holder != 0) {

@@ -1,4 +1,5 @@
-/* Sequences of keys in order, from the cluster, page by page. */
+/* An iterator over the keys of a prefix, which reads them from the cluster page by page. A row is a
+ * key with its value and metadata. This file also has helpers to compare and print rows. */
 #ifndef TIERKV_CLIENT_CLI_ROWS_H
 #define TIERKV_CLIENT_CLI_ROWS_H
 
@@ -11,55 +12,68 @@
 struct rows {
     struct cli *cli;
     struct tierkv_list_options options;
-    struct tierkv_rows *page; /* Freed by rows_close */
-    char *next;               /* Cursor of the page after it */
+    struct tierkv_rows *page; /* The current page; rows_close() frees it */
+    char *next;               /* Cursor of the next page; NULL at the end */
     size_t at;
-    uint64_t revision; /* Of the state; known after the first rows_next */
+    uint64_t revision; /* Revision of the listed state; set by the first rows_next() */
     bool silent; /* Failures of the cluster are not reported. The next rows_next tries again */
-    /* A lost value is no failure: its row has the value NULL. Later rows may then be newer than `revision` */
+    /* If set, a value that was lost to damage is not an error: its row has the value NULL. Later
+     * rows may then be newer than `revision`. */
     bool takes_lost;
     bool reads_singly; /* A page had a lost value, so each value takes a request */
     int status;        /* TIERKV_ code of the last failure */
-    /* With a delimiter: rows_next calls this for each beginning of keys that are not listed. NULL: they
-     * are left out */
+    /* With a delimiter, rows_next() calls this for each common prefix of the omitted keys. If NULL,
+     * these prefixes are ignored. */
     void (*beginning)(void *context, const char *text);
     void *context;
 };
 
-/* Keys of the cluster that begin with the prefix, as they were at that revision; 0: as they are. No I/O
- * yet. The reading is a peek, unless the caller changes the options. */
+/* Initialises an iterator over the keys with this prefix, as they were at `revision`; 0 means the
+ * current state. Sends no request yet. By default the reads do not count as accesses for the
+ * placement in tiers; the caller may clear rows->options.peek. */
 void rows_open(struct rows *rows, struct cli *cli, const char *prefix, size_t prefix_len,
                uint64_t revision);
 void rows_close(struct rows *rows);
 
-/* *ret_row is valid until the next call; NULL: there are no more. An exit code; failures are reported. */
+/* Sets *ret_row to the next row, or to NULL at the end. The row is valid until the next call.
+ * Returns an exit code; failures are reported. */
 int rows_next(struct rows *rows, const struct tierkv_row **ret_row);
 
-/* Adds the keys below a folder, without Consul's markers of folders. Sets *revision if it is 0. Unless `transients`
- * is NULL, expiring keys are counted and get their transient_kind() as `loss`, or with --only-permanent are left
- * out and named. Returns 0 or a TIERKV_ code, and reports no failure. For a file with types, the rules' schemas
- * correct the shapes. `peeks`: the reading counts as no access. */
+/* Reads the keys below `prefix` at *revision, and adds them to `settings`. If *revision is 0, reads
+ * the current state and sets *revision. Skips the empty keys with which Consul marks folders. If
+ * the output format has types, the schemas of the rules correct the types of the values. With
+ * `peeks`, the reads do not count as accesses.
+ *
+ * Unless `transients` is NULL, keys with a lease, lock or TTL are counted there, and their setting
+ * gets transient_kind() as its `loss`. With --only-permanent they are named and left out instead.
+ *
+ * Returns 0 or a TIERKV_ code, and reports no failure.
+ */
 int rows_to_settings(struct cli *cli, const char *prefix, bool peeks, uint64_t *revision,
                      struct transients *transients, struct settings *settings);
-/* Adds the row without the first bytes of its key. False: out of memory. */
+/* Adds the row to `settings`, named by its key without the first `skip` bytes. Returns false if out
+ * of memory. */
 bool row_to_setting(const struct tierkv_row *row, size_t skip, struct settings *settings);
 
-/* Reads a file; "-": standard input. *ret_text comes from malloc, with a NUL behind it. An exit code:
- * CLI_REFUSED if there are more bytes than `bytes_max`. */
+/* Reads a whole file, or standard input if `path` is "-". *ret_text is NUL-terminated, and the
+ * caller must free() it. Returns an exit code, which is CLI_REFUSED if the file has more than
+ * `bytes_max` bytes. */
 int cli_file_read(const char *path, size_t bytes_max, char **ret_text, size_t *ret_n);
-/* Says what is wrong with a file. Returns CLI_FAILED. */
+/* Prints an error message about a file on standard error. Returns CLI_FAILED. */
 int cli_file_fail(const char *path, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-/* By the order of keys: less than 0, 0 or more than 0. */
+/* Compares two rows by key. The result is negative, 0 or positive, as with memcmp(). */
 int row_compare(const struct tierkv_row *a, const struct tierkv_row *b);
-/* Whether they have the same value. A lost one equals none. */
+/* Returns whether both rows have the same value and, if `with_flags` is set, the same flags. A lost
+ * value (NULL) is never equal to anything. */
 bool row_equal(const struct tierkv_row *a, const struct tierkv_row *b, bool with_flags);
 
-/* Prints a line with - and one with +, and below them the changed lines of a value that has several. The rows have the
- * same key; either may be NULL. Secret values are masked. */
+/* Prints the diff of one key: a "-" line for `before` and a "+" line for `after`. For a multi-line
+ * value, the changed lines follow. Either row may be NULL. Secret values are masked. */
 void row_difference_print(struct cli *cli, const struct tierkv_row *before,
                           const struct tierkv_row *after);
-/* Prints a row as a JSON object, with `type` before all else if it is not NULL. False: out of memory. */
+/* Prints a row as a JSON object. Unless `type` is NULL, it becomes the first member. Returns false
+ * if out of memory. */
 bool row_print(FILE *out, const struct tierkv_row *row, const char *type);
 
 #endif

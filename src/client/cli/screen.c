@@ -1,4 +1,5 @@
-/* See screen.h. */
+/* Replaces stdout and stderr with streams that escape control characters and invalid UTF-8. So
+ * stored data cannot send escape sequences to the user's terminal. */
 #include "client/cli/screen.h"
 
 #include "base/file.h"
@@ -15,14 +16,16 @@
 struct filter {
     int fd;
     bool is_terminal;
-    /* The start of a character, or a CR, whose rest is still to come */
+    /* Bytes that wait for more input: an incomplete UTF-8 character, or a CR that an LF may follow.
+     */
     unsigned char held[CHARACTER_BYTES_MAX];
     size_t n_held;
     char out[BUFSIZ];
     size_t n_out;
 };
 
-/* The length of the character that begins so, which may be more than n. 0: no character begins so. */
+/* Returns the length of the UTF-8 character that begins with these `n` bytes; the length may exceed
+ * `n`. Returns 0 if no valid character begins with them. */
 static size_t character_length(const unsigned char *bytes, size_t n)
 {
     const unsigned char first = bytes[0];
@@ -52,7 +55,8 @@ size_t screen_printable(const void *bytes, size_t n)
                : length;
 }
 
-/* Shows the first character of the held bytes. Returns its length; 0: it is not complete. */
+/* Appends the first character of filter->held to the output buffer, escaped if necessary. Returns
+ * the number of bytes consumed, or 0 if the character is still incomplete. */
 static size_t held_show(struct filter *filter)
 {
     const unsigned char *held = filter->held;

@@ -9,10 +9,12 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* Replaces stdout and stderr. Call it before anything is printed. False: out of memory. */
+/* Replaces stdout and stderr with filtering streams. Call this before anything is printed. Returns
+ * false if out of memory. */
 bool screen_open(void);
 
-/* The length of the printable character of UTF-8 at the start of n > 0 bytes. 0: there is none. */
+/* Returns the length of the UTF-8 character at the start of n > 0 bytes, or 0 if it is invalid or
+ * not printable. */
 size_t screen_printable(const void *bytes, size_t n);
 
 #endif

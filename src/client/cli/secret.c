@@ -1,4 +1,5 @@
-/* See secret.h. */
+/* Reads passwords and tokens from files, standard input or the terminal, and wipes them from memory
+ * after use. */
 #include "client/cli/secret.h"
 
 #include "base/file.h"
@@ -24,7 +25,9 @@ void secret_free(char *secret)
     free(secret);
 }
 
-/* Byte by byte, so that it takes no more than its line. `source` NULL: faults are not reported. */
+/* Reads one line as a secret. Reads byte by byte, so that the input after that line stays unread.
+ * `source` names the input in error messages; if it is NULL, bad input is not reported. Returns an
+ * exit code. */
 static int line_read(int fd, const char *source, char **ret_secret)
 {
     char line[SECRET_BYTES_MAX + 1];
@@ -96,7 +99,8 @@ char *secret_reload(const char *path, bool is_token)
 
 /* ---- The terminal ---- */
 
-/* For the handler, which gives the terminal its echo back. */
+/* The terminal and its original settings. They are global so that the signal handler can restore
+ * the echo. */
 static int terminal_fd;
 static struct termios terminal_before;
 
@@ -121,7 +125,8 @@ static int unseen_read(const char *question, const char *name, char **ret_secret
     struct termios silent = terminal_before;
     silent.c_lflag &= ~(tcflag_t)ECHO;
     silent.c_lflag |= ECHONL;
-    silent.c_cc[VSUSP] = _POSIX_VDISABLE; /* A shell would turn the echo on again */
+    /* Disable Ctrl-Z: if this process were suspended, the shell would turn the echo on again. */
+    silent.c_cc[VSUSP] = _POSIX_VDISABLE;
     if (tcsetattr(terminal_fd, TCSAFLUSH, &silent) != 0) {
         fprintf(stderr, "tierkv: " TERMINAL ": %s\n", strerror(errno));
         return CLI_FAILED;

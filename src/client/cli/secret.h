@@ -6,19 +6,20 @@
 
 #include <stdbool.h>
 
-/* The first line of a file; "-": standard input, whose other lines stay unread. */
+/* Reads the first line of a file. The path "-" means standard input, whose other lines stay unread.
+ */
 int secret_read(const char *path, char **ret_secret);
-/* The first line of a regular file, once more. NULL: there is none now, which is not reported. Any thread may
- * call it. */
+/* Reads the secret from a regular file again, and returns it. Returns NULL, without a message, if
+ * the file has no usable secret now. Any thread may call this. */
 char *secret_reload(const char *path, bool is_token);
-/* Removes the blanks at the end. */
+/* Removes trailing spaces and tabs from the token. */
 void secret_token_trim(char *token);
 
 bool secret_has_terminal(void);
-/* Asks "QUESTION NAME: " at the terminal, which does not show what is typed. */
+/* Prompts with "QUESTION NAME: " on the terminal, and reads a secret with the echo turned off. */
 int secret_ask(const char *question, const char *name, char **ret_secret);
 
-/* Overwrites it first. `secret` may be NULL. */
+/* Overwrites the secret with zeros, and frees it. `secret` may be NULL. */
 void secret_free(char *secret);
 
 #endif

@@ -1,4 +1,4 @@
-/* See shell.h. */
+/* Parses and writes the quoting of bash, for shell completion. */
 #include "client/cli/shell.h"
 
 #include "client/cli/screen.h"
@@ -12,7 +12,8 @@
 
 /* ---- Reading ---- */
 
-/* Reads a byte in CODE_FORMAT. -1: the text begins otherwise. */
+/* Decodes an escape of the form $'\xNN' at the start of `text`. Returns the byte, or -1 if there is
+ * no such escape. */
 static int code_read(const char *text, size_t n)
 {
     return n >= CODE_BYTES && memcmp(text, "$'\\x", 4) == 0 && isxdigit((unsigned char)text[4]) &&
@@ -69,7 +70,8 @@ bool shell_line_read(const char *text, size_t n, struct shell_line *ret_line)
 
 /* ---- Writing ---- */
 
-/* No backslash protects ` and \ within backquotes, or ! within double quotes. */
+/* Returns whether the first byte must be written as $'\xNN'. This also applies to some printable
+ * characters: a backslash does not protect ` and \ inside backquotes, or ! inside double quotes. */
 static bool needs_code(const char *bytes, size_t n, char quote)
 {
     return screen_printable(bytes, n) == 0 || bytes[0] == '`' || bytes[0] == '\\' ||

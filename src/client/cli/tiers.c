@@ -8,10 +8,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* In the windows of GET /tiers. */
+/* Index of the last minute in the array reads.recent of GET /tiers. */
 #define LAST_MINUTE 1
 
-/* Takes over the target, which has a query and may be NULL. An exit code; failures are reported. */
+/* Sends a GET for `target`, with --node added, and parses the JSON response. `target` must contain
+ * a query, and is freed here; NULL means that its allocation failed. Returns an exit code; failures
+ * are reported. */
 static int page_ask(const struct cli *cli, char *target, json_t **ret_page)
 {
     if (node_options.node != NULL) {
@@ -27,7 +29,8 @@ static int page_ask(const struct cli *cli, char *target, json_t **ret_page)
     return status == 0 ? CLI_OK : cli_report(cli, status);
 }
 
-/* Prints the page unless `code` is a failure, and frees it. */
+/* Prints the response `page` as JSON or with `table_print`, unless the exit code `code` is a
+ * failure. Always frees `page`. */
 static int page_print(const struct cli *cli, int code, json_t *page,
                       void (*table_print)(const json_t *page))
 {
@@ -51,7 +54,7 @@ static void size_print(const json_t *bytes)
     printf("  %10s", bytes != NULL ? cli_size((uint64_t)json_integer_value(bytes)).text : "-");
 }
 
-/* ---- tiers ---- */
+/* ---- tierkv tiers ---- */
 
 #define CONTENT_HEADING "TIER        KEYS        SIZE"
 
@@ -74,7 +77,7 @@ static void placement_print(const json_t *page)
 {
     const char *name = row_text(json_object_get(page, "placement"), "rule");
 
-    /* An older node does not tell the name. */
+    /* A node of an older release does not report its placement policy. */
     if (*name == '\0') {
         return;
     }
@@ -90,7 +93,9 @@ static void limit_print(const char *medium, const json_t *fit)
            cli_size(row_number(fit, "bytes")).text);
 }
 
-/* These lines avoid the words hot, warm and cold, by which scripts find the rows of the table. */
+/* If all data fits into memory or on the SSD, says so, and at which size values will begin to move.
+ * The text avoids the words hot, warm and cold, because scripts find the rows of the table by them.
+ */
 static void fits_print(const json_t *fits)
 {
     const json_t *hot = json_object_get(fits, "hot"), *warm = json_object_get(fits, "warm");
@@ -157,7 +162,8 @@ static void usage_add(json_t *page, const json_t *before, const char *name)
     }
 }
 
-/* Asks for all pages. *sums, which begins as NULL, is the caller's also after a failure. */
+/* Reads all pages of GET /tiers/usage, and adds up the keys and bytes of each tier in *sums. *sums
+ * must be NULL at first. The caller must release it, even after a failure. */
 static int usage_ask(const struct cli *cli, const char *prefix, json_t **sums)
 {
     const char *next = "";
@@ -190,7 +196,7 @@ int cli_run_tiers(struct cli *cli, char **arguments, int n)
     return page_print(cli, code, page, n > 0 ? usage_print : tiers_print);
 }
 
-/* ---- top ---- */
+/* ---- tierkv top ---- */
 
 static void top_print(const json_t *page)
 {

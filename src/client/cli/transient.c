@@ -1,4 +1,6 @@
-/* See transient.h. */
+/* Decides how import and rollback treat transient keys, which have a lease, a lock or a TTL.
+ * `wanted` is the key in the source (a file or an earlier revision), and `stored` is the key in the
+ * cluster. transient.h states the policy. */
 #include "client/cli/transient.h"
 
 #include "base/progress.h"
@@ -42,7 +44,8 @@ bool transient_loses_ttl(const struct cli *cli, const struct tierkv_row *wanted,
            transient_kind(wanted) == NULL;
 }
 
-/* `n` counts the keys that were named in this way. */
+/* Counts a transient key in *n, and prints a message such as "left out: KEY has a lease". Only the
+ * first NAMED_MAX keys of each counter are printed. */
 static void key_name(size_t *n, const char *before, const struct tierkv_row *row, const char *verb)
 {
     if (++*n <= NAMED_MAX) {
@@ -58,7 +61,8 @@ void transients_leave(struct transients *transients, const struct tierkv_row *st
     key_name(&transients->n_left_out, "left out: ", stored, "has");
 }
 
-/* The ttl_ms of the put. 0: the key keeps the end that it has. */
+/* Returns the ttl_ms for the put of `wanted`. With 0 the key keeps its lease and expiry, and with
+ * CALL_PERMANENT it loses them. */
 static uint64_t ttl_choose(const struct cli *cli, const struct tierkv_row *wanted,
                            const struct tierkv_row *stored)
 {

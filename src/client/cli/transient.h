@@ -1,45 +1,55 @@
-/* Transient keys end by themselves: they have a lease, a lock or a TTL. A command that changes many keys has not
- * been told about each of them. So it leaves keys with a lease or a lock alone, deletes no transient key, and brings
- * no key back without its end. A key that it writes ends no earlier than its source does.
+/* A transient key has a lease, a lock or a TTL. Commands such as import and rollback change many
+ * keys that the user has not named, so they treat transient keys with care:
  *
- * With --keep-ttl the end of no key changes. With --include-transient the source alone decides. */
+ * - They do not change a key that has a lease or a lock.
+ * - They do not delete a transient key.
+ * - They do not recreate a transient key as a permanent one.
+ * - A written key expires no earlier than it does in the source (the file or the earlier revision).
+ *
+ * With --keep-ttl no key's expiry changes. With --include-transient the source alone decides.
+ *
+ * Below, `wanted` is the key in the source, and `stored` is the key in the cluster.
+ */
 #ifndef TIERKV_CLIENT_CLI_TRANSIENT_H
 #define TIERKV_CLIENT_CLI_TRANSIENT_H
 
 #include "client/cli/cli.h"
 
-/* What a command has met. Begins as zeros. */
+/* Counts the transient keys that a command has met. Initialise it with zeros. */
 struct transients {
     size_t n_left_out;
-    size_t n_kept;  /* Keys whose put must keep their end */
+    size_t n_kept;  /* Keys whose put must preserve their lease or expiry */
     size_t n_freed; /* Keys that become permanent */
 };
 
-/* "a lock", "a lease" or "a TTL". NULL: the key is permanent, or `row` is NULL. */
+/* Returns what makes the key transient: "a lock", "a lease" or "a TTL". Returns NULL if the key is
+ * permanent, or if `row` is NULL. */
 const char *transient_kind(const struct tierkv_row *row);
-/* What is left of the TTL. 0: it is over, or there is none. */
+/* Returns the remaining TTL of the key, or 0 if it has expired or has no TTL. */
 uint64_t transient_left_ms(const struct tierkv_row *row);
-/* Whether the key has a lease or a lock, or a TTL that is over. */
+/* Returns whether this version of a key cannot be recreated as it was: it has a lease or a lock, or
+ * its TTL has expired. */
 bool transient_cannot_return(const struct tierkv_row *row);
 /* Whether `stored` loses its TTL, so that it needs a put even if it has the value of `wanted`. */
 bool transient_loses_ttl(const struct cli *cli, const struct tierkv_row *wanted,
                          const struct tierkv_row *stored);
 
-/* Makes the put of `wanted`, whose bytes it borrows. `stored` NULL: the key is absent. Send it with CALL_KEEPS if
- * n_kept is not 0. */
+/* Returns the put that writes `wanted`; it borrows the key and the value. `stored` is NULL if the
+ * key is absent. Send the put with CALL_KEEPS if transients->n_kept is not 0. */
 struct tierkv_operation transients_put(const struct cli *cli, struct transients *transients,
                                        const struct tierkv_row *wanted,
                                        const struct tierkv_row *stored);
-/* The same for a key that the user has not named. `wanted` NULL: it is a delete. False: the key is left out, and
- * the user was told. */
+/* Builds the operation for a key that the user has not named: a put as by transients_put(), or a
+ * delete if `wanted` is NULL. Returns false, and tells the user, if the key must be left out. */
 bool transients_plan(const struct cli *cli, struct transients *transients,
                      const struct tierkv_row *wanted, const struct tierkv_row *stored,
                      struct tierkv_operation *ret_operation);
-/* Names a transient key as left out. */
+/* Counts a transient key as left out, and tells the user its name. */
 void transients_leave(struct transients *transients, const struct tierkv_row *stored);
 /* Says how many keys were left out, if any. */
 void transients_report(const struct transients *transients);
-/* CLI_USAGE if the options contradict each other. */
+/* Reports a usage error and returns CLI_USAGE if both --keep-ttl and --include-transient are given.
+ * Otherwise returns CLI_OK. */
 int transients_options_check(const struct cli *cli);
 
 #endif

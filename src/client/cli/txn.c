@@ -1,4 +1,4 @@
-/* tierkv txn and tierkv lease: requests of which the server's answer says it all. */
+/* tierkv txn and tierkv lease. Each command sends one request, and prints its result. */
 #include "client/cli/options.h"
 #include "client/cli/rows.h"
 
@@ -25,7 +25,7 @@ int cli_run_txn(struct cli *cli, char **arguments, int n)
     return code == CLI_OK && !succeeded ? CLI_NO : code;
 }
 
-/* ---- lease ---- */
+/* ---- tierkv lease ---- */
 
 static int lease_grant(struct cli *cli, const char *ttl)
 {

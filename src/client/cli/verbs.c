@@ -1,4 +1,5 @@
-/* What each verb does: one call of libtierkv and one way of printing its result. */
+/* The basic subcommands of tierkv: put, patch, get, status and members. Most of them make one call
+ * of libtierkv, and print its result. */
 #include "client/cli/cluster/replace.h"
 #include "client/cli/cluster/survey.h"
 #include "client/cli/identity.h"
@@ -30,7 +31,8 @@ static int put_plain(struct cli *cli, const struct cli_key_write *write)
     return status == 0 ? cli_print_revision(revision, cli->json) : cli_report(cli, status);
 }
 
-/* KEY [BODY], for put and patch. */
+/* Runs `tierkv put` or `tierkv patch` with the arguments KEY [BODY]. If BODY is missing or "-",
+ * reads it from standard input. */
 static int write_run(struct cli *cli, char **arguments, int n, bool is_patch)
 {
     char query[80] = "", *end = query, *input = NULL;
@@ -136,8 +138,9 @@ int cli_run_status(struct cli *cli, char **arguments, int n)
     return code;
 }
 
-/* Only the leader knows how far the others are, and when it last heard of them. This field
- * of the leader if a list is not its own; empty: it is, or there is none. */
+/* Copies the leader's `field` from the JSON member list to `ret_value`, so that the caller can ask
+ * the leader. Only the leader's own list has each member's progress and last contact. The result is
+ * empty if the list already comes from the leader, or if there is no leader. */
 static void leader_elsewhere(const char *members, const char *field, char *ret_value, size_t size)
 {
     json_t *root = json_loads(members, 0, NULL);
@@ -159,6 +162,8 @@ static void leader_elsewhere(const char *members, const char *field, char *ret_v
     json_decref(root);
 }
 
+/* Replaces the member list *text by the leader's list, which an endpoint fetches for this client.
+ * Leaves *text unchanged on failure. */
 static void leader_ask_relayed(const struct cli *cli, char **text)
 {
     char name[SURVEY_NAME_BYTES], target[SURVEY_NAME_BYTES + 16];
@@ -176,14 +181,16 @@ static void leader_ask_relayed(const struct cli *cli, char **text)
     }
 }
 
-/* Releases before 0.3 pass no requests on. */
+/* Replaces the member list *text by the leader's list, over a direct connection. This is the
+ * fallback for releases before 0.3, which do not relay requests. */
 static void leader_ask(const struct cli *cli, char **text)
 {
     char address[256], endpoint[ENDPOINT_BYTES_MAX + 8], *answer;
     struct tierkv_client *client;
 
     leader_elsewhere(*text, "httpAddr", address, sizeof(address));
-    /* In the same way as the node that has answered: credentials never go on without TLS. */
+    /* Use the same scheme as for the node that has answered, so that credentials never move from
+     * TLS to plain HTTP. */
     const bool is_tls = endpoint_is_tls(cli->client->endpoints.texts[cli->client->cursor]);
     snprintf(endpoint, sizeof(endpoint), "%s%s", is_tls ? ENDPOINT_TLS : "http://", address);
     if (*address == '\0' || identity_client_open(cli, endpoint, cli->timeout_ms, &client) != 0) {
@@ -211,7 +218,8 @@ static int members_list(struct cli *cli)
     return code;
 }
 
-/* ID HTTP-ADDRESS RAFT-ADDRESS [INCARNATION]. False: the last is not a hexadecimal number. */
+/* Parses the arguments ID HTTP-ADDRESS RAFT-ADDRESS [INCARNATION]. Returns false if INCARNATION is
+ * not a non-zero hexadecimal number. */
 static bool node_read(char **arguments, int n, struct tierkv_node *ret_node)
 {
     char *end = NULL;
@@ -257,7 +265,7 @@ static int members_transfer(struct cli *cli, char **arguments, int n)
 
 static const struct members_verb {
     const char *name;
-    int n_min, n_max; /* Arguments behind the name */
+    int n_min, n_max; /* Allowed number of arguments after the name */
     int (*run)(struct cli *cli, char **arguments, int n);
 } members_verbs[] = {
     {"add", 3, 4, members_add},           {"remove", 1, 1, members_remove},
@@ -265,7 +273,8 @@ static const struct members_verb {
     {"demote", 1, 1, members_demote},
 };
 
-/* NAME alone, or OLD and a node. An exit code. */
+/* Runs `tierkv members replace`. The arguments are either NAME, or OLD NAME HTTP RAFT
+ * [INCARNATION]. Returns an exit code. */
 static int members_replace(struct cli *cli, char **arguments, int n)
 {
     struct tierkv_node node = {.name = arguments[0]};

@@ -22,10 +22,10 @@
 
 struct watch {
     struct cli *cli;
-    int code; /* CLI_OK: goes on */
+    int code; /* Exit code; the watch continues while it is CLI_OK */
 };
 
-/* ---- The command ---- */
+/* ---- Running the command of --exec ---- */
 
 static void environment_set(const struct tierkv_row *row, const char *event)
 {
@@ -35,7 +35,8 @@ static void environment_set(const struct tierkv_row *row, const char *event)
     setenv("TIERKV_REVISION", revision, 1);
     unsetenv("TIERKV_KEY");
     unsetenv("TIERKV_KEY_BASE64");
-    /* A variable ends at a zero byte. */
+    /* An environment variable cannot hold a zero byte, so a key that has one is passed in base64.
+     */
     if (memchr(row->key, '\0', row->key_len) == NULL) {
         setenv("TIERKV_KEY", row->key, 1);
         return;
@@ -47,7 +48,8 @@ static void environment_set(const struct tierkv_row *row, const char *event)
     free(coded);
 }
 
-/* The input is a file in memory. From a pipe the command would read half a value if tierkv were killed. */
+/* Runs the shell command for one change, and waits for it. Its standard input is an in-memory file
+ * with the value. From a pipe, the command would read a truncated value if tierkv were killed. */
 static int command_run(const char *command, const struct tierkv_row *row, const char *event)
 {
     int status = 0;
@@ -119,7 +121,8 @@ static int changed(void *context, const struct tierkv_row *rows, size_t n, uint6
     return watch->code;
 }
 
-/* Tells of what is there. *ret_revision: what follows comes after it. */
+/* Handles --initial: treats each existing key as a put event. *ret_revision is the revision of that
+ * state, after which the watch must begin. */
 static int initial_tell(struct cli *cli, const char *key, uint64_t *ret_revision)
 {
     const struct tierkv_row *row;
@@ -132,7 +135,9 @@ static int initial_tell(struct cli *cli, const char *key, uint64_t *ret_revision
         if (cli->prefix || strlen(key) == row->key_len) {
             code = event_tell(cli, row);
         }
-        if (code != CLI_OK || !cli->prefix) { /* The key itself comes first */
+        if (code != CLI_OK || !cli->prefix) {
+            /* Without --prefix only the first row matters, because a key sorts before all other
+             * keys that begin with it. */
             break;
         }
     }

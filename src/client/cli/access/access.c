@@ -1,4 +1,5 @@
-/* See access.h. */
+/* Shared code of the commands for users, roles and rules: chooses the action, sends its JSON
+ * request, and prints the response. */
 #include "client/cli/access/access.h"
 
 #include "base/json/exact.h"
@@ -10,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* ---- Texts ---- */
+/* ---- Comma-separated lists ---- */
 
 int access_list_print(FILE *out, const json_t *texts)
 {
@@ -42,7 +43,9 @@ bool access_list_split(json_t *array, const char *text)
 
 /* ---- Requests ---- */
 
-/* From malloc; NULL: out of memory. A name may have any character, also a slash. */
+/* Builds the path and query of the request. The segments are percent-encoded, because a name may
+ * contain any character, even a slash. The caller must free() the result. Returns NULL if out of
+ * memory. */
 static char *target_make(const struct access_request *request)
 {
     const char *const parts[] = {request->kind, request->name, request->part, request->item, NULL};
@@ -136,6 +139,8 @@ int access_show(struct cli *cli, struct access_request request, int (*print)(jso
     return code;
 }
 
+/* After a change, tells the user if access control is off or has just been turned on, and which
+ * members have not applied the change yet. */
 static void consequences_tell(const struct cli *cli, const json_t *answer)
 {
     const bool enabled = json_is_true(json_object_get(answer, "enabled"));
@@ -219,7 +224,8 @@ int access_run(struct cli *cli, const char *verb, const struct access_action *ac
         fprintf(stderr, "tierkv: it is: tierkv %s %s %s\n", verb, action->name, action->usage);
         return CLI_USAGE;
     }
-    /* Who may not make the change learns it here, before anybody types a new password. */
+    /* Before a change, ask whether access control is on. A user who may not make the change already
+     * fails here, before typing a new password. */
     json_t *before = NULL;
     const int code = action->changes
                          ? access_ask(cli, (struct access_request){.kind = "auth"}, &before)

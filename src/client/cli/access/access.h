@@ -7,45 +7,51 @@
 
 #include <jansson.h>
 
-/* A request for /KIND/NAME/PART/ITEM, which ends at the first of them that is NULL. */
+/* A request for the path /KIND/NAME/PART/ITEM. The path ends before the first segment that is NULL.
+ */
 struct access_request {
-    const char *method; /* NULL: GET */
+    const char *method; /* HTTP method; NULL means GET */
     const char *kind, *name, *part, *item;
-    const char *query;  /* Of a dry run, with its question mark. May be NULL */
-    const char *header; /* May be NULL */
-    json_t *body;       /* Is released by the call. May be NULL */
-    bool fragile;       /* A repetition would get another answer */
+    const char *query;  /* Query string with its "?", only for dry runs; otherwise NULL */
+    const char *header; /* One more HTTP header line, or NULL */
+    json_t *body;       /* JSON body, or NULL. Sending the request releases it */
+    /* The request is not idempotent, so it is not retried if it may have been executed. */
+    bool fragile;
 };
 
-/* As call_write(), with a tree of base/json/exact.h, since a schema may have any number. It reports nothing. */
 struct call;
+/* Sends a request, and parses the JSON response. Unlike call_write(), it keeps numbers exact
+ * (base/json/exact.h), because a schema may contain any number. Returns 0 or a TIERKV_ code, and
+ * reports no failure. */
 int access_call(struct cli *cli, const struct call *call, json_t **ret_answer);
-/* Call json_decref() on *ret_answer. */
+/* Sends the request, and parses the response. Call json_decref() on *ret_answer. */
 int access_ask(struct cli *cli, struct access_request request, json_t **ret_answer);
-/* Asks, and prints the answer: as JSON, or by `print`. */
+/* Sends the request, and prints the response: as JSON with --json, otherwise by calling `print`. */
 int access_show(struct cli *cli, struct access_request request, int (*print)(json_t *answer));
-/* Makes a change. Prints the token that it has made, and tells what follows from it. */
+/* Sends a request that makes a change, and prints the new token if it creates one. Tells the user
+ * if access control is off or has just been turned on, or if members lag. */
 int access_change(struct cli *cli, struct access_request request);
 
 int access_json_print(const json_t *answer);
-/* Prints the texts of an array with commas between them, or "-". Returns the number of bytes. With `out`
- * NULL it only counts. */
+/* Prints the strings of a JSON array separated by commas, or "-" if the array is empty. Returns the
+ * number of bytes. If `out` is NULL, only counts them. */
 int access_list_print(FILE *out, const json_t *texts);
-/* Appends the parts of a text between commas. False: one is empty or not UTF-8. */
+/* Splits `text` at commas, and appends the parts to the JSON array. Returns false if a part is
+ * empty or not UTF-8. */
 bool access_list_split(json_t *array, const char *text);
 
-/* What follows the verb. */
+/* An action of a subcommand, such as `add` in `tierkv user add`. */
 struct access_action {
     const char *name;
     const char *usage;
-    int n_least, n_most; /* Arguments behind the name */
-    bool changes;        /* It calls access_change() as an administrator */
-    /* `arguments` ends with NULL */
+    int n_least, n_most; /* Allowed number of arguments after the name */
+    bool changes;        /* The action calls access_change(), and needs the right admin */
+    /* Runs the action. `arguments` is terminated by NULL. */
     int (*run)(struct cli *cli, char **arguments);
 };
 
-/* Runs the action that the first argument names. It may have the options that its usage names. `actions`
- * ends with an entry without a name. */
+/* Runs the action that the first argument names. Refuses options that the action's `usage` does not
+ * mention. `actions` ends with an entry whose name is NULL. */
 int access_run(struct cli *cli, const char *verb, const struct access_action *actions,
                char **arguments, int n);
 

@@ -1,4 +1,5 @@
-/* tierkv auth, tierkv login and tierkv whoami: see docs/operating/security.md. */
+/* tierkv auth turns access control on or off, tierkv login prints a session token, and tierkv
+ * whoami shows the client's user and roles. See docs/operating/security.md. */
 #include "client/cli/access/access.h"
 #include "client/cli/identity.h"
 #include "client/cli/options.h"
@@ -49,7 +50,8 @@ static int login_print(json_t *answer)
     return cli_print_text(row_text(answer, "token"));
 }
 
-/* The user counts here, even if the environment still has the last login. */
+/* Logs in with a password, and prints the session token. The user is set before connecting, so that
+ * an earlier token in the environment is ignored. */
 int cli_run_login(struct cli *cli, char **arguments, int n)
 {
     struct tierkv_security *security = &cli->security;

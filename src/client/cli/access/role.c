@@ -1,4 +1,5 @@
-/* tierkv role: see docs/operating/security.md. */
+/* tierkv role: shows and changes roles. A role has rights on the whole cluster, and grants. A grant
+ * is a set of rights on a range of keys or services. See docs/operating/security.md. */
 #include "client/cli/access/access.h"
 #include "client/cli/options.h"
 #include "client/library/row.h"
@@ -8,7 +9,7 @@
 
 #define RIGHTS_WIDTH ((int)strlen("read,write,watch,lock"))
 
-/* How a grant names its range, as an option and in JSON. */
+/* The ways to specify the range of a grant: each command-line option with its JSON member. */
 static const struct {
     const char *option, *member;
 } forms[] = {
@@ -19,7 +20,7 @@ static const struct {
 
 /* ---- Showing ---- */
 
-/* As the options that would make it. */
+/* Prints the range of a grant as the options that would create it, such as "--prefix app/". */
 static void range_print(const json_t *grant)
 {
     for (size_t i = 0; i < FORMS_N; i++) {
@@ -34,7 +35,7 @@ static void range_print(const json_t *grant)
     putchar('\n');
 }
 
-/* One line for the rights on the cluster, and one for each grant. */
+/* Prints a role: one line for its rights on the cluster, and one line for each grant. */
 static void role_lines_print(const json_t *role, int name_width)
 {
     const json_t *allow = json_object_get(role, "allow"), *grants = json_object_get(role, "grants");
@@ -84,7 +85,7 @@ static int role_show(struct cli *cli, char **arguments)
                        role_print);
 }
 
-/* ---- Bodies ---- */
+/* ---- Building request bodies ---- */
 
 static bool is_among(const char *word, const char *const *words)
 {
@@ -94,7 +95,8 @@ static bool is_among(const char *word, const char *const *words)
     return *words != NULL;
 }
 
-/* `text` may be NULL. */
+/* Splits the comma-separated rights in `text` into rights on the cluster and rights on ranges.
+ * `text` may be NULL. Returns an exit code. */
 static int rights_sort(const char *text, json_t *on_cluster, json_t *on_ranges)
 {
     static const char *const of_cluster[] = {"monitor", "join", "admin", NULL};
@@ -115,7 +117,8 @@ static int rights_sort(const char *text, json_t *on_cluster, json_t *on_ranges)
                                   text);
 }
 
-/* Adds a grant for each range among the options. */
+/* Appends to `grants` one grant with these `rights` for each range that the options specify.
+ * Returns an exit code. */
 static int ranges_collect(const struct cli *cli, json_t *rights, json_t *grants)
 {
     for (size_t i = 0; i < cli->n_items; i++) {

@@ -1,5 +1,6 @@
-/* tierkv user: see docs/operating/security.md. A password is never an argument, which other users
- * of the machine could see. */
+/* tierkv user: manages users, with their passwords, roles and tokens (see
+ * docs/operating/security.md). A password is never passed as an argument, because other users of
+ * the machine could see it. */
 #include "client/cli/access/access.h"
 #include "client/cli/options.h"
 #include "client/cli/secret.h"
@@ -57,7 +58,7 @@ static int user_show(struct cli *cli, char **arguments)
                        user_print);
 }
 
-/* ---- Bodies ---- */
+/* ---- Building request bodies ---- */
 
 static int password_ask(const char *name, char **ret_password)
 {
@@ -86,7 +87,9 @@ static int text_set(json_t *body, const char *member, const char *text)
     return CLI_OK;
 }
 
-/* `asks`: at the terminal, if no option says what becomes of the password. */
+/* Sets the password in the request body, according to --no-password or --password-stdin. Without
+ * these options, prompts on the terminal if `asks` is set, and otherwise leaves the body unchanged.
+ */
 static int password_set(const struct cli *cli, const char *name, bool asks, json_t *body)
 {
     const bool from_input = cli_item(cli, "password-stdin") != NULL;
@@ -154,7 +157,8 @@ static int user_set(struct cli *cli, char **arguments)
                     (struct access_request){.kind = "users", .name = arguments[0]});
 }
 
-/* Users change their own password without being administrators. */
+/* Runs `tierkv user password`. A user's own password is changed through /whoami/password, which
+ * does not need the right admin. */
 static int user_password(struct cli *cli, char **arguments)
 {
     json_t *self = NULL;
