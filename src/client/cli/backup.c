@@ -143,7 +143,9 @@ static bool piece_take(struct backup *backup, const struct backup_part_head *par
         backup->parts += backup->ended ? 0 : 1;
         backup->plain_bytes += part->plain_bytes;
     }
-    good = good && bytes_write(backup, backup->buffer, backup->n);
+    if (good) {
+        good = bytes_write(backup, backup->buffer, backup->n);
+    }
     backup->n = 0;
     backup->fresh = backup->fresh || good;
     progress_show(backup->plain_bytes, backup->head.expected_bytes, "backup: %.1f MiB",
@@ -204,10 +206,17 @@ static int packer_result(struct backup *backup, int error)
 static int ended_forget(struct cli *cli, uint64_t *lease)
 {
     char *text = NULL;
-    const int status = *lease != 0 ? tierkv_lease_get(cli->client, *lease, &text) : 0;
+    if (*lease == 0) {
+        return CLI_OK;
+    }
+    const int status = tierkv_lease_get(cli->client, *lease, &text);
     free(text);
-    *lease = status == TIERKV_NOT_FOUND ? 0 : *lease;
-    return status == 0 || status == TIERKV_NOT_FOUND ? CLI_OK : cli_report(cli, status);
+    if (status == TIERKV_NOT_FOUND) {
+        *lease = 0;
+    } else if (status != 0) {
+        return cli_report(cli, status);
+    }
+    return CLI_OK;
 }
 
 /* Callback of past_compare(). Appends a changed key to the backup as it was at --revision. `before`
@@ -233,7 +242,10 @@ static int former_write(void *context, const struct tierkv_row *before,
     struct cli *cli = ((struct backup *)packer->context)->cli;
     if (cli->include_transient) {
         int code = ended_forget(cli, &former.lease);
-        code = code == CLI_OK ? ended_forget(cli, &former.holder) : code;
+        if (code != CLI_OK) {
+            return code;
+        }
+        code = ended_forget(cli, &former.holder);
         if (code != CLI_OK) {
             return code;
         }
@@ -241,8 +253,14 @@ static int former_write(void *context, const struct tierkv_row *before,
     }
     backup_former_encode(&former, head);
     int error = backup_packer_put(packer, head, sizeof(head));
-    error = error == 0 ? backup_packer_put(packer, after->key, after->key_len) : error;
-    error = error == 0 ? backup_packer_put(packer, former.value, former.value_len) : error;
+    if (error != 0) {
+        return packer_result(packer->context, error);
+    }
+    error = backup_packer_put(packer, after->key, after->key_len);
+    if (error != 0) {
+        return packer_result(packer->context, error);
+    }
+    error = backup_packer_put(packer, former.value, former.value_len);
     return packer_result(packer->context, error);
 }
 
@@ -254,14 +272,20 @@ static int history_piece_write(void *context, const void *bytes, size_t n)
     little_endian_put(head, n, sizeof(head));
     const int error = backup_packer_put(packer, head, sizeof(head));
     progress_show(0, 0, "backup: %.1f MiB with the history", PROGRESS_MIB(backup->bytes));
-    return packer_result(backup, error == 0 ? backup_packer_put(packer, bytes, n) : error);
+    if (error != 0) {
+        return packer_result(backup, error);
+    }
+    return packer_result(backup, backup_packer_put(packer, bytes, n));
 }
 
 /* Returns whether the node that answered last reports damaged history files in its status. */
 static bool history_is_damaged(const struct cli *cli)
 {
     char *text = NULL;
-    json_t *status = tierkv_status(cli->client, &text) == 0 ? json_loads(text, 0, NULL) : NULL;
+    json_t *status = NULL;
+    if (tierkv_status(cli->client, &text) == 0) {
+        status = json_loads(text, 0, NULL);
+    }
     const bool is_damaged = row_number(json_object_get(status, "damage"), "history_files") > 0;
     json_decref(status);
     free(text);
@@ -285,9 +309,13 @@ static int history_write(struct backup *backup, struct backup_packer *packer)
                 "damaged. See tierkv health\n",
                 backup->name);
     }
-    return status == 0             ? CLI_OK
-           : backup->fault != NULL ? CLI_FAILED
-                                   : cli_report(backup->cli, status);
+    if (status == 0) {
+        return CLI_OK;
+    }
+    if (backup->fault != NULL) {
+        return CLI_FAILED;
+    }
+    return cli_report(backup->cli, status);
 }
 
 /* Writes the appendix, if the backup has one. With --history that is the history. With --revision
@@ -304,11 +332,19 @@ static int appendix_write(struct backup *backup)
     }
     int code = packer_result(backup, backup_packer_open(&packer, backup->head.id, backup->parts + 1,
                                                         part_write, backup));
-    if (code == CLI_OK) {
-        code = backup->head.has_history ? history_write(backup, &packer)
-                                        : past_compare(backup->cli, &range, former_write, &packer);
+    if (code != CLI_OK) {
+        goto done;
     }
-    code = code == CLI_OK ? packer_result(backup, backup_packer_end(&packer)) : code;
+    if (backup->head.has_history) {
+        code = history_write(backup, &packer);
+    } else {
+        code = past_compare(backup->cli, &range, former_write, &packer);
+    }
+    if (code != CLI_OK) {
+        goto done;
+    }
+    code = packer_result(backup, backup_packer_end(&packer));
+done:
     backup_packer_close(&packer);
     if (backup->fault != NULL) {
         fault_report(backup);
@@ -397,7 +433,10 @@ static int backup_to_output(struct backup *backup)
                     : "it was interrupted, and the server no longer has its snapshot");
         code = CLI_UNAVAILABLE;
     }
-    const int checked = backup->beside != NULL ? backup_check_beside_end(backup->beside) : CLI_OK;
+    int checked = CLI_OK;
+    if (backup->beside != NULL) {
+        checked = backup_check_beside_end(backup->beside);
+    }
     return code != CLI_OK ? code : checked;
 }
 
@@ -437,9 +476,12 @@ static int partial_verify(struct backup *backup, const char *partial)
     if (backup_options.keep == 0 && !backup_options.skip_damaged) {
         return CLI_OK;
     }
-    const int code = lseek(backup->fd, 0, SEEK_SET) == 0
-                         ? backup_check_new(backup->fd, backup->name, &n_lost)
-                         : cli_report_errno(partial);
+    int code;
+    if (lseek(backup->fd, 0, SEEK_SET) == 0) {
+        code = backup_check_new(backup->fd, backup->name, &n_lost);
+    } else {
+        code = cli_report_errno(partial);
+    }
     backup->head.may_lack_values = n_lost > 0 || backup->head.lacks_hidden;
     return code;
 }
@@ -453,7 +495,10 @@ static int partial_finish(const struct backup *backup, const char *partial, cons
     if (file_write(backup->fd, head, sizeof(head), 0) != 0 || file_sync(backup->fd) != 0) {
         return cli_report_errno(partial);
     }
-    return file_publish(partial, path) == 0 ? CLI_OK : cli_report_errno(path);
+    if (file_publish(partial, path) != 0) {
+        return cli_report_errno(path);
+    }
+    return CLI_OK;
 }
 
 /* Locks the partial file, and checks that it still has this name. The previous holder of the lock
@@ -495,16 +540,29 @@ static int backup_to_partial(struct backup *backup, const char *partial, const c
                 partial);
         return CLI_FAILED;
     }
-    if (backup->folder != NULL ? file_truncate(backup->fd, 0) != 0 : !partial_take_up(backup)) {
+    bool is_ready;
+    if (backup->folder != NULL) {
+        is_ready = file_truncate(backup->fd, 0) == 0;
+    } else {
+        is_ready = partial_take_up(backup);
+    }
+    if (!is_ready) {
         return cli_report_errno(partial);
     }
-    int code = backup->ended ? appendix_write(backup) : backup_fetch(backup);
+    int code;
+    if (backup->ended) {
+        code = appendix_write(backup);
+    } else {
+        code = backup_fetch(backup);
+    }
     for (int n = 1; code < 0 && n < BEGINNINGS_MAX; n++) {
         fprintf(stderr, "tierkv: %s: it begins again\n", loss_cause(backup));
         backup_forget(backup);
-        code = file_truncate(backup->fd, 0) == 0 && lseek(backup->fd, 0, SEEK_SET) == 0
-                   ? backup_fetch(backup)
-                   : cli_report_errno(partial);
+        if (file_truncate(backup->fd, 0) == 0 && lseek(backup->fd, 0, SEEK_SET) == 0) {
+            code = backup_fetch(backup);
+        } else {
+            code = cli_report_errno(partial);
+        }
     }
     if (code < 0) {
         fprintf(stderr, "tierkv: %s: it is given up\n", loss_cause(backup));
@@ -520,7 +578,10 @@ static int backup_to_partial(struct backup *backup, const char *partial, const c
     } else {
         fprintf(stderr, "tierkv: %s is kept: the same command goes on there\n", partial);
     }
-    return code == CLI_OK ? backup_done(backup) : code < 0 ? CLI_UNAVAILABLE : code;
+    if (code != CLI_OK) {
+        return code < 0 ? CLI_UNAVAILABLE : code;
+    }
+    return backup_done(backup);
 }
 
 static int backup_to_file(struct backup *backup, const char *path)
@@ -555,10 +616,14 @@ static int backup_to_folder(struct backup *backup)
     static char path[PATH_MAX];
     backup->name = path;
     int code = backup_folder_prepare(backup->folder, path);
-    code = code == CLI_OK ? backup_to_file(backup, path) : code;
-    return code == CLI_OK && backup_options.keep != 0
-               ? backup_folder_prune(backup->folder, path, &backup->head, backup_options.keep)
-               : code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = backup_to_file(backup, path);
+    if (code != CLI_OK || backup_options.keep == 0) {
+        return code;
+    }
+    return backup_folder_prune(backup->folder, path, &backup->head, backup_options.keep);
 }
 
 int cli_run_backup(struct cli *cli, char **arguments, int n)

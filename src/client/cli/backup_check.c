@@ -110,8 +110,10 @@ static bool state_check(struct check *check)
                                              : "cannot be checked: ",
                     reason);
     }
-    return (position.index == reader->head.index && position.revision == reader->head.revision) ||
-           fail(check, "is damaged: ", "its state is not the one that it names");
+    if (position.index != reader->head.index || position.revision != reader->head.revision) {
+        return fail(check, "is damaged: ", "its state is not the one that it names");
+    }
+    return true;
 }
 
 static bool rest_check(struct check *check)
@@ -123,15 +125,20 @@ static bool rest_check(struct check *check)
     while (backup_reader_next(reader) > 0) {
         progress_tell(check);
     }
-    return (reader->ended && backup_reader_finish(reader) == 0) ||
-           fail(check, reader->error_text, "");
+    if (!reader->ended || backup_reader_finish(reader) != 0) {
+        return fail(check, reader->error_text, "");
+    }
+    return true;
 }
 
 static int backup_check(struct check *check, int fd)
 {
-    const bool is_good = backup_reader_open(&check->reader, fd) == 0
-                             ? state_check(check) && rest_check(check)
-                             : fail(check, check->reader.error_text, "");
+    bool is_good;
+    if (backup_reader_open(&check->reader, fd) == 0) {
+        is_good = state_check(check) && rest_check(check);
+    } else {
+        is_good = fail(check, check->reader.error_text, "");
+    }
     backup_reader_close(&check->reader);
     return is_good ? CLI_OK : CLI_FAILED;
 }
@@ -184,7 +191,10 @@ int backup_check_run(const struct cli *cli, const char *path)
 {
     const bool is_input = strcmp(path, "-") == 0;
     struct check check = {.name = is_input ? "standard input" : path};
-    const int fd = is_input ? STDIN_FILENO : file_open(AT_FDCWD, path, O_RDONLY, 0);
+    int fd = STDIN_FILENO;
+    if (!is_input) {
+        fd = file_open(AT_FDCWD, path, O_RDONLY, 0);
+    }
     if (fd < 0) {
         return cli_report_errno(path);
     }
@@ -192,7 +202,10 @@ int backup_check_run(const struct cli *cli, const char *path)
     if (!is_input) {
         close(fd);
     }
-    return code == CLI_OK ? verdict_print(cli, &check) : code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    return verdict_print(cli, &check);
 }
 
 int backup_check_new(int fd, const char *path, uint64_t *ret_n_lost)

@@ -25,9 +25,10 @@ int backup_folder_prepare(const char *folder, char ret_path[PATH_MAX])
         errno = ENAMETOOLONG;
         return cli_report_errno(folder);
     }
-    return file_folder_make(AT_FDCWD, folder, 0700) == 0 || errno == EEXIST
-               ? CLI_OK
-               : cli_report_errno(folder);
+    if (file_folder_make(AT_FDCWD, folder, 0700) != 0 && errno != EEXIST) {
+        return cli_report_errno(folder);
+    }
+    return CLI_OK;
 }
 
 static int is_backup(const struct dirent *entry)

@@ -44,13 +44,15 @@ static int changes_send(struct changes *changes, bool keeps)
     const uint64_t *present = changes->n_conditions > 0 ? &changes->conditions[0].number : NULL;
     const unsigned options = keeps ? CALL_KEEPS : 0;
     for (bool is_first = true;; is_first = false) {
-        /* Only a single large value can exceed this limit. */
-        const int status =
-            changes->bytes > CHANGES_BYTES_MAX
-                ? changes_put_alone(client, changes->operations, present, options,
-                                    &changes->revision)
-                : call_txn(client, changes->conditions, changes->n_conditions, changes->operations,
-                           changes->n, options, &changes->revision);
+        int status;
+        if (changes->bytes > CHANGES_BYTES_MAX) {
+            /* Only a single large value can exceed this limit. */
+            status = changes_put_alone(client, changes->operations, present, options,
+                                       &changes->revision);
+        } else {
+            status = call_txn(client, changes->conditions, changes->n_conditions,
+                              changes->operations, changes->n, options, &changes->revision);
+        }
         /* Retry at a rate limit if an earlier transaction was already written, so that the command
          * does not stop halfway. */
         if (status != TIERKV_UNAVAILABLE || changes->total == 0 ||
@@ -76,13 +78,18 @@ int changes_finish(struct changes *changes)
     const bool must_keep = changes->transients.n_kept > 0;
     const bool keeps = must_keep || changes->n_conditions < changes->n;
     int status = changes_send(changes, keeps);
-    const long answer = status != 0 ? tierkv_client_status(changes->cli->client) : 0;
-    if (keeps && !must_keep && (answer == 400 || answer == 501)) {
-        status = changes_send(changes, false);
+    if (status != 0 && keeps && !must_keep) {
+        const long answer = tierkv_client_status(changes->cli->client);
+        if (answer == 400 || answer == 501) {
+            status = changes_send(changes, false);
+        }
     }
-    changes->total += status == 0 ? changes->n : 0;
-    const int code =
-        status == 0 ? CLI_OK : changes_fail(changes->cli, status, changes->operations, changes->n);
+    int code = CLI_OK;
+    if (status == 0) {
+        changes->total += changes->n;
+    } else {
+        code = changes_fail(changes->cli, status, changes->operations, changes->n);
+    }
     changes_close(changes);
     if (code != CLI_OK && changes->total > 0) {
         fprintf(stderr, "tierkv: %zu keys were changed before that\n", changes->total);
@@ -138,11 +145,15 @@ int changes_add(struct changes *changes, const struct tierkv_operation *operatio
                 const uint64_t *present)
 {
     size_t bytes = operation->key_len + operation->value_len;
-    int code =
-        changes_lack_room(changes->n, changes->bytes, operation) ? changes_finish(changes) : CLI_OK;
-    char *copy = code == CLI_OK ? malloc(bytes + 1) : NULL;
+    if (changes_lack_room(changes->n, changes->bytes, operation)) {
+        const int code = changes_finish(changes);
+        if (code != CLI_OK) {
+            return code;
+        }
+    }
+    char *copy = malloc(bytes + 1);
     if (copy == NULL) {
-        return code == CLI_OK ? cli_no_memory() : code;
+        return cli_no_memory();
     }
     memcpy(copy, operation->key, operation->key_len);
     if (operation->value_len > 0) {

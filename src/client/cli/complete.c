@@ -215,6 +215,8 @@ int cli_run_complete(struct cli *cli, char **arguments, int n)
     }
     const int at = atoi(arguments[0]);
     char **words = arguments + 1;
-    return at >= 1 && at < n - 1 ? word_complete(cli, words, at, &(struct place){.word = words[at]})
-                                 : CLI_USAGE;
+    if (at < 1 || at >= n - 1) {
+        return CLI_USAGE;
+    }
+    return word_complete(cli, words, at, &(struct place){.word = words[at]});
 }

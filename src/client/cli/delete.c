@@ -53,8 +53,12 @@ static int step_run(struct deletion *deletion, json_t *operations)
 {
     json_t *request = json_pack("{s:o}", "then", operations);
     char *body = json_dumps(request, JSON_COMPACT), *response = NULL;
-    int status = body != NULL ? tierkv_txn_json(deletion->client, body, &response)
-                              : call_fail(deletion->client, TIERKV_NO_MEMORY, "");
+    int status;
+    if (body != NULL) {
+        status = tierkv_txn_json(deletion->client, body, &response);
+    } else {
+        status = call_fail(deletion->client, TIERKV_NO_MEMORY, "");
+    }
 
     json_decref(request);
     free(body);
@@ -128,7 +132,11 @@ static int stem_find(struct deletion *deletion, size_t n, size_t *ret_n)
         if (status < 0) {
             return status;
         }
-        *(status == TOO_MANY ? &n : &accepted) = middle;
+        if (status == TOO_MANY) {
+            n = middle;
+        } else {
+            accepted = middle;
+        }
     }
     *ret_n = n;
     return 0;
@@ -154,7 +162,9 @@ static int parts_delete(struct deletion *deletion, size_t n)
         for (unsigned byte = first; byte < first + GROUP_N && status == 0; byte++) {
             deletion->key[n] = (unsigned char)byte;
             status = prefix_try(deletion, n + 1);
-            status = status == TOO_MANY ? refused_delete(deletion, n + 1) : status;
+            if (status == TOO_MANY) {
+                status = refused_delete(deletion, n + 1);
+            }
         }
     }
     return status == TOO_MANY ? TIERKV_REFUSED : status;
@@ -167,15 +177,19 @@ static int refused_delete(struct deletion *deletion, size_t n)
     int status = stem_find(deletion, n, &stem_len);
 
     assert(stem_len >= n && stem_len <= sizeof(deletion->key));
-    if (status == 0 && stem_len > n) {
+    if (status != 0) {
+        return status;
+    }
+    if (stem_len > n) {
         status = parts_delete(deletion, stem_len);
-        status = status == 0 ? prefix_try(deletion, n) : status;
+        if (status == 0) {
+            status = prefix_try(deletion, n);
+        }
         if (status != TOO_MANY) {
             return status;
         }
-        status = 0;
     }
-    return status == 0 ? parts_delete(deletion, n) : status;
+    return parts_delete(deletion, n);
 }
 
 static int prefix_delete(struct cli *cli, const char *prefix, size_t n)
@@ -225,8 +239,14 @@ int cli_run_delete(struct cli *cli, char **arguments, int n)
     if (cli->prefix) {
         const int code =
             neighbours_confirm(&(struct neighbours){.cli = cli, .prefix = arguments[0]}, true);
-        return code == CLI_OK ? prefix_delete(cli, arguments[0], key_len) : code;
+        if (code != CLI_OK) {
+            return code;
+        }
+        return prefix_delete(cli, arguments[0], key_len);
     }
     int status = tierkv_delete(cli->client, arguments[0], key_len, &revision);
-    return status != 0 ? cli_report(cli, status) : cli_print_revision(revision, cli->json);
+    if (status != 0) {
+        return cli_report(cli, status);
+    }
+    return cli_print_revision(revision, cli->json);
 }

@@ -29,9 +29,10 @@ static int past_print(void *context, const struct tierkv_row *before,
                       const struct tierkv_row *after)
 {
     after = after->deleted ? NULL : after;
-    return before != NULL && after != NULL && row_equal(before, after, true)
-               ? CLI_OK
-               : difference_print(context, before, after);
+    if (before != NULL && after != NULL && row_equal(before, after, true)) {
+        return CLI_OK;
+    }
+    return difference_print(context, before, after);
 }
 
 /* Prints how a key of the file (`own`) differs from the stored key. Skips a stored key that only
@@ -40,10 +41,11 @@ static int past_print(void *context, const struct tierkv_row *before,
 static int file_print(void *context, const struct tierkv_row *own, const struct tierkv_row *stored)
 {
     const struct diff *diff = context;
-    return own != NULL && stored != NULL && diff->input.has_shapes &&
-                   cli_item(diff->cli, "for-release") == NULL && notes_lack_only(own, stored)
-               ? CLI_OK
-               : difference_print(context, own, stored);
+    if (own != NULL && stored != NULL && diff->input.has_shapes &&
+        cli_item(diff->cli, "for-release") == NULL && notes_lack_only(own, stored)) {
+        return CLI_OK;
+    }
+    return difference_print(context, own, stored);
 }
 
 static int file_diff(struct cli *cli, const char *path, struct diff *diff)
@@ -77,8 +79,12 @@ int cli_run_diff(struct cli *cli, char **arguments, int n)
     }
     const struct past_range range = {
         .prefix = n > 0 ? arguments[0] : "", .revision = cli->revision, .masks = true};
-    int code = cli->revision != 0 ? past_compare(cli, &range, past_print, &diff)
-                                  : file_diff(cli, arguments[0], &diff);
+    int code;
+    if (cli->revision != 0) {
+        code = past_compare(cli, &range, past_print, &diff);
+    } else {
+        code = file_diff(cli, arguments[0], &diff);
+    }
     if (code == CLI_OK) {
         code = cli_print_finish();
     }

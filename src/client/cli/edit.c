@@ -39,9 +39,10 @@ struct draft {
 static int old_save(const struct draft *draft, const char *path)
 {
     const int fd = file_open(AT_FDCWD, path, O_WRONLY | O_CREAT | O_EXCL, 0600);
-    return fd >= 0 && file_close(fd, file_write(fd, draft->old, draft->old_len, 0)) == 0
-               ? CLI_OK
-               : cli_report_errno(path);
+    if (fd < 0 || file_close(fd, file_write(fd, draft->old, draft->old_len, 0)) != 0) {
+        return cli_report_errno(path);
+    }
+    return CLI_OK;
 }
 
 /* Creates a temporary folder with two copies of the value: one to edit, and one for the diff. The
@@ -71,7 +72,10 @@ static int draft_open(struct draft *draft)
         return cli_no_memory();
     }
     const int code = old_save(draft, draft->old_path);
-    return code == CLI_OK ? old_save(draft, draft->path) : code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    return old_save(draft, draft->path);
 }
 
 static void draft_close(const struct draft *draft)
@@ -138,8 +142,12 @@ static int draft_write(struct cli *cli, const struct draft *draft, const char *t
     /* Drop a byte-order mark that the editor has added, because the user cannot see it in the diff.
      * A mark that the old value had is dropped only if a rule would refuse it. */
     const bool had_mark = utf8_mark_bytes(draft->old, draft->old_len) > 0;
-    const size_t added = had_mark ? rulebook_mark_drop(cli, draft->key, strlen(draft->key), text, n)
-                                  : utf8_mark_bytes(text, strnlen(text, 3));
+    size_t added;
+    if (had_mark) {
+        added = rulebook_mark_drop(cli, draft->key, strlen(draft->key), text, n);
+    } else {
+        added = utf8_mark_bytes(text, strnlen(text, 3));
+    }
     char note[64] = "", query[80];
     const struct cli_key_write write = {.key = draft->key,
                                         .query = query,
@@ -155,9 +163,14 @@ static int draft_write(struct cli *cli, const struct draft *draft, const char *t
     /* The flags may record the type of the old value. Adjust them if the new value is empty, or if
      * only one of the two values is a list. */
     const bool is_alike = n > added && (*draft->old == '[') == (text[added] == '[');
-    const int code = is_alike ? CLI_OK : cli_key_shape_keep(cli, &write, note, sizeof(note));
+    if (!is_alike) {
+        const int code = cli_key_shape_keep(cli, &write, note, sizeof(note));
+        if (code != CLI_OK) {
+            return code;
+        }
+    }
     snprintf(query, sizeof(query), "%s%ckeep", note, *note == '\0' ? '?' : '&');
-    return code == CLI_OK ? cli_key_write(cli, &write) : code;
+    return cli_key_write(cli, &write);
 }
 
 static int draft_edit(struct cli *cli, struct draft *draft)

@@ -19,7 +19,10 @@ static int erasure_print(const struct cli *cli, const struct tierkv_erasure *era
     if (!cli->json) {
         return cli_print_revision(erasure->revision, false);
     }
-    json_t *lagging = erasure->n_lagging > 0 ? json_array() : NULL;
+    json_t *lagging = NULL;
+    if (erasure->n_lagging > 0) {
+        lagging = json_array();
+    }
     for (size_t i = 0; i < erasure->n_lagging; i++) {
         json_array_append_new(lagging, json_string(erasure->lagging[i]));
     }
@@ -57,7 +60,10 @@ static bool is_unknown(const struct cli *cli, const char *key)
         return status == TIERKV_NOT_FOUND;
     }
     char *target = strdup("/history?limit=1");
-    target = target != NULL ? endpoint_parameter_add(target, "prefix", key, strlen(key)) : NULL;
+    if (target == NULL) {
+        return false;
+    }
+    target = endpoint_parameter_add(target, "prefix", key, strlen(key));
     const bool is_empty =
         target != NULL &&
         call_write(cli->client, &(struct call){.method = "GET", .target = target}, &page) == 0 &&
@@ -147,7 +153,9 @@ static int members_wait(const struct cli *cli, uint64_t serial)
         int code = survey_take(cli, &survey);
         const size_t n_pending = members_count(&survey, serial, PROGRESS_PENDING, NULL);
         const size_t n_silent = members_count(&survey, serial, PROGRESS_SILENT, NULL);
-        pending_ms = n_pending > 0 ? exchange_now_ms() : pending_ms;
+        if (n_pending > 0) {
+            pending_ms = exchange_now_ms();
+        }
         if (n_pending != n_told) {
             n_told = members_count(&survey, serial, PROGRESS_PENDING,
                                    "tierkv: waiting until the bytes have left the files of ");
@@ -171,26 +179,39 @@ static int members_wait(const struct cli *cli, uint64_t serial)
     }
 }
 
+/* Erases the earlier versions of the key or, with --prefix, of all keys that begin with it. */
+static int erasure_send(const struct cli *cli, const char *key, struct tierkv_erasure **ret_erasure)
+{
+    if (cli->prefix) {
+        return tierkv_erase_prefix(cli->client, key, strlen(key), ret_erasure);
+    }
+    return tierkv_erase(cli->client, key, strlen(key), ret_erasure);
+}
+
 /* Erases the earlier versions of the copy that a rollout stores for this key or prefix under
  * .rollout/. It first looks in the history, because most keys never had a rollout. A failed erasure
  * is only a warning, because the user may lack the rights there. */
 static int staged_erase(struct cli *cli, const char *key)
 {
     char *staged = stage_key(key);
-    char *target = staged != NULL
-                       ? endpoint_key_target("/history?prefix=", staged, strlen(staged), "&limit=1")
-                       : NULL;
+    if (staged == NULL) {
+        return cli_no_memory();
+    }
+    char *target = endpoint_key_target("/history?prefix=", staged, strlen(staged), "&limit=1");
     struct tierkv_erasure *erasure = NULL;
     json_t *root = NULL;
-    const int code = target != NULL ? CLI_OK : cli_no_memory();
-    if (target != NULL &&
-        call_write(cli->client, &(struct call){.method = "GET", .target = target}, &root) == 0 &&
+    int code = CLI_OK;
+    if (target == NULL) {
+        code = cli_no_memory();
+        goto done;
+    }
+    if (call_write(cli->client, &(struct call){.method = "GET", .target = target}, &root) == 0 &&
         json_array_size(json_object_get(root, "revisions")) > 0 &&
-        (cli->prefix ? tierkv_erase_prefix : tierkv_erase)(cli->client, staged, strlen(staged),
-                                                           &erasure) != 0) {
+        erasure_send(cli, staged, &erasure) != 0) {
         fprintf(stderr, "tierkv: warning: rollouts may have left values in %s: %s\n", staged,
                 tierkv_client_error_text(cli->client));
     }
+done:
     tierkv_erasure_free(erasure);
     json_decref(root);
     free(target);
@@ -208,12 +229,18 @@ int cli_run_erase(struct cli *cli, char **arguments, int n)
         return cli_usage_error("erase --prefix needs a KEY that is not empty", "");
     }
     struct neighbours neighbours = {.cli = cli, .prefix = key, .includes_past = true};
-    int code = cli->prefix ? neighbours_confirm(&neighbours, true) : CLI_OK;
-    if (code != CLI_OK || (code = staged_erase(cli, key)) != CLI_OK) {
+    int code;
+    if (cli->prefix) {
+        code = neighbours_confirm(&neighbours, true);
+        if (code != CLI_OK) {
+            return code;
+        }
+    }
+    code = staged_erase(cli, key);
+    if (code != CLI_OK) {
         return code;
     }
-    const int status = cli->prefix ? tierkv_erase_prefix(cli->client, key, strlen(key), &erasure)
-                                   : tierkv_erase(cli->client, key, strlen(key), &erasure);
+    const int status = erasure_send(cli, key, &erasure);
     if (status != 0) {
         return cli_report(cli, status);
     }

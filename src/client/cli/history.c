@@ -130,7 +130,12 @@ static int masked_print(const char *json)
         }
     }
     char *text = json_dumps(root, JSON_COMPACT);
-    const int code = text != NULL ? cli_print_text(text) : cli_no_memory();
+    int code;
+    if (text != NULL) {
+        code = cli_print_text(text);
+    } else {
+        code = cli_no_memory();
+    }
     free(text);
     json_decref(root);
     return code;
@@ -153,7 +158,11 @@ int cli_run_history(struct cli *cli, char **arguments, int n)
     const bool is_hidden = rulebook_hides(cli, arguments[0], strlen(arguments[0]));
     int code;
     if (cli->json) {
-        code = is_hidden ? masked_print(versions->json) : cli_print_text(versions->json);
+        if (is_hidden) {
+            code = masked_print(versions->json);
+        } else {
+            code = cli_print_text(versions->json);
+        }
     } else {
         json_t *root = row_json_load(versions->json, strlen(versions->json));
         struct widths widths = {0};

@@ -69,8 +69,12 @@ static int password_complete(struct cli *cli, bool may_ask)
                                "--password-file",
                                "");
     }
-    const int code = file != NULL ? secret_read(file, &cli->secret)
-                                  : secret_ask("Password of", security->user, &cli->secret);
+    int code;
+    if (file != NULL) {
+        code = secret_read(file, &cli->secret);
+    } else {
+        code = secret_ask("Password of", security->user, &cli->secret);
+    }
     security->password = cli->secret;
     cli->password_file = file;
     return code;
@@ -216,5 +220,8 @@ int identity_connect(struct cli *cli)
         return cli_usage_error("--endpoints must be HOST:PORT[,HOST:PORT]..., not ",
                                cli->endpoints);
     }
-    return status == 0 ? CLI_OK : cli_report(cli, status);
+    if (status != 0) {
+        return cli_report(cli, status);
+    }
+    return CLI_OK;
 }

@@ -289,7 +289,10 @@ bool job_start(char **arguments, struct job_limits limits, uint64_t grace_ms, st
     sigprocmask(SIG_SETMASK, &all, &mask);
     signal(SIGCHLD, SIG_DFL);
     prctl(PR_SET_CHILD_SUBREAPER, 1);
-    const pid_t pid = pipe2(guard.tripwire, O_CLOEXEC) == 0 ? fork() : -1;
+    pid_t pid = -1;
+    if (pipe2(guard.tripwire, O_CLOEXEC) == 0) {
+        pid = fork();
+    }
     if (pid == 0) {
         guard_run(&guard, arguments, &mask);
     }

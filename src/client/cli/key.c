@@ -52,9 +52,10 @@ int cli_key_shape_keep(struct cli *cli, const struct cli_key_write *write, char 
     }
     if (status != 0) {
         const bool is_damaged = strcmp(tierkv_client_error_code(cli->client), "corrupt") == 0;
-        return status == TIERKV_UNREACHABLE || (status == TIERKV_UNAVAILABLE && !is_damaged)
-                   ? cli_report(cli, status)
-                   : CLI_OK;
+        if (status == TIERKV_UNREACHABLE || (status == TIERKV_UNAVAILABLE && !is_damaged)) {
+            return cli_report(cli, status);
+        }
+        return CLI_OK;
     }
     uint64_t flags =
         page->n > 0 && page->rows[0].key_len == options.prefix_len ? page->rows[0].flags : 0;
@@ -95,8 +96,12 @@ int cli_key_write(struct cli *cli, const struct cli_key_write *write)
             .write = true};
         status = call_write(cli->client, &call, &root);
     }
-    const int code = status == 0 ? cli_print_revision(row_number(root, "revision"), cli->json)
-                                 : cli_report(cli, status);
+    int code;
+    if (status == 0) {
+        code = cli_print_revision(row_number(root, "revision"), cli->json);
+    } else {
+        code = cli_report(cli, status);
+    }
     json_decref(root);
     free(target);
     return code;
@@ -126,9 +131,12 @@ int cli_key_print_part(struct cli *cli, const char *key)
     if (status != 0) {
         return cli_report(cli, status);
     }
-    const int code =
-        cli->json ? cli_print_record(key, strlen(key), answer.body, answer.body_len, answer.etag)
-                  : cli_print_bytes(answer.body, answer.body_len);
+    int code;
+    if (cli->json) {
+        code = cli_print_record(key, strlen(key), answer.body, answer.body_len, answer.etag);
+    } else {
+        code = cli_print_bytes(answer.body, answer.body_len);
+    }
     exchange_answer_free(&answer);
     return code;
 }

@@ -78,7 +78,10 @@ static int document_print(struct rows *rows)
         puts("\n]}");
     }
     json_decref(beginnings);
-    return code == CLI_OK ? cli_print_finish() : code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    return cli_print_finish();
 }
 
 static void row_line(const struct tierkv_row *row, size_t columns)
@@ -88,10 +91,10 @@ static void row_line(const struct tierkv_row *row, size_t columns)
         putchar('\t');
         /* The tab takes at most 8 columns. */
         size_t used = row->key_len + 8;
-        cli_print_line(row->value, row->value_len,
-                       columns == SIZE_MAX ? SIZE_MAX
-                       : columns > used    ? columns - used
-                                           : 1);
+        if (columns != SIZE_MAX) {
+            columns = columns > used ? columns - used : 1;
+        }
+        cli_print_line(row->value, row->value_len, columns);
     }
     putchar('\n');
 }
@@ -130,7 +133,10 @@ static int lines_print(struct rows *rows)
         }
         row_line(row, columns);
     }
-    return code == CLI_OK ? cli_print_finish() : code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    return cli_print_finish();
 }
 
 /* Adds advice to an error that was already reported, if damaged data made the list fail. Returns
@@ -156,7 +162,12 @@ static int list_print(struct cli *cli, char **arguments, int n, bool peeks)
     const char *prefix = n > 0 ? arguments[0] : "";
     rows_open(&rows, cli, prefix, strlen(prefix), cli->revision);
     rows.options.peek = peeks;
-    int code = cli->json ? document_print(&rows) : lines_print(&rows);
+    int code;
+    if (cli->json) {
+        code = document_print(&rows);
+    } else {
+        code = lines_print(&rows);
+    }
     rows_close(&rows);
     return damage_advise(cli, code);
 }

@@ -53,9 +53,10 @@ static int lease_renew(struct holding *holding)
     if (status == 0) {
         holding->limits = (struct job_limits){began_ms + share_ms(holding, TERM_PERCENT),
                                               began_ms + share_ms(holding, KILL_PERCENT)};
+        holding->renew_ms = began_ms + share_ms(holding, RENEW_PERCENT);
+    } else {
+        holding->renew_ms = cli_now_ms(JOB_CLOCK) + share_ms(holding, RETRY_PERCENT);
     }
-    holding->renew_ms = status == 0 ? began_ms + share_ms(holding, RENEW_PERCENT)
-                                    : cli_now_ms(JOB_CLOCK) + share_ms(holding, RETRY_PERCENT);
     return status;
 }
 
@@ -223,7 +224,12 @@ int cli_run_lock(struct cli *cli, char **arguments, int n)
          * lock that nobody renews expires. */
         return cli_report(cli, status == TIERKV_OUTCOME_UNKNOWN ? TIERKV_UNAVAILABLE : status);
     }
-    const int code = n > 1 ? command_run(&holding, arguments + 1) : signal_wait(&holding);
+    int code;
+    if (n > 1) {
+        code = command_run(&holding, arguments + 1);
+    } else {
+        code = signal_wait(&holding);
+    }
     if (holding.loss == NULL) {
         cli->client->timeout_ms = (uint32_t)cli->timeout_ms;
         tierkv_unlock(cli->client, holding.key, strlen(holding.key), &holding.lock);

@@ -177,10 +177,14 @@ int main(int argc, char **argv)
     if (code >= 0 || verb == NULL) {
         return code;
     }
-    code = verb->is_local ? CLI_OK : identity_connect(&cli);
-    if (code == CLI_OK) {
-        code = verb_run(&cli, verb, argv + first, argc - first);
+    if (!verb->is_local) {
+        code = identity_connect(&cli);
+        if (code != CLI_OK) {
+            goto done;
+        }
     }
+    code = verb_run(&cli, verb, argv + first, argc - first);
+done:
     progress_clear();
     json_decref(cli.rules);
     tierkv_client_close(cli.client);

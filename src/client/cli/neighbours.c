@@ -91,19 +91,24 @@ static int page_recall(struct neighbours *neighbours, const char *prefix, const 
     json_t *page = NULL;
     snprintf(start, sizeof(start), "/history?values=false&before=%" PRIu64, *before);
     char *target = strdup(start);
-    target =
-        target != NULL ? endpoint_parameter_add(target, "prefix", prefix, strlen(prefix)) : NULL;
+    if (target != NULL) {
+        target = endpoint_parameter_add(target, "prefix", prefix, strlen(prefix));
+    }
     if (target != NULL && except != NULL) {
         target = endpoint_parameter_add(target, "except", except, strlen(except));
     }
+    if (target == NULL) {
+        return TIERKV_NO_MEMORY;
+    }
     const struct call call = {.method = "GET", .target = target};
-    const int status =
-        target != NULL ? call_write(neighbours->cli->client, &call, &page) : TIERKV_NO_MEMORY;
+    const int status = call_write(neighbours->cli->client, &call, &page);
     const json_t *revisions = json_object_get(page, "revisions");
     for (size_t i = 0; i < json_array_size(revisions); i++) {
         changes_note(neighbours, json_object_get(json_array_get(revisions, i), "changes"));
     }
-    *before = status == 0 ? row_number(page, "next") : *before;
+    if (status == 0) {
+        *before = row_number(page, "next");
+    }
     json_decref(page);
     free(target);
     return status;
@@ -243,11 +248,13 @@ int neighbours_confirm(struct neighbours *neighbours, bool may_ask)
         fputs("tierkv: note: only the recent history was searched for neighbouring folders\n",
               stderr);
     }
-    /* Fail now if no server is reachable. Otherwise the command itself would wait for the same
-     * timeout again. */
-    int code = status == TIERKV_UNREACHABLE ? cli_report(cli, status) : CLI_OK;
-    if (code == CLI_OK && neighbours_tell(neighbours, folder) && may_ask && !cli->force &&
-        user_can_answer() && folder_exists(neighbours, folder)) {
+    int code = CLI_OK;
+    if (status == TIERKV_UNREACHABLE) {
+        /* Fail now if no server is reachable. Otherwise the command itself would wait for the same
+         * timeout again. */
+        code = cli_report(cli, status);
+    } else if (neighbours_tell(neighbours, folder) && may_ask && !cli->force && user_can_answer() &&
+               folder_exists(neighbours, folder)) {
         code = user_ask();
     }
     free(folder);

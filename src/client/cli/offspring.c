@@ -52,7 +52,10 @@ static bool proc_is_ours(void)
 
 size_t offspring_signal(int number, pid_t spared_group)
 {
-    DIR *folder = proc_is_ours() ? opendir("/proc") : NULL;
+    if (!proc_is_ours()) {
+        return 0;
+    }
+    DIR *folder = opendir("/proc");
     if (folder == NULL) {
         return 0;
     }

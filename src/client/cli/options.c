@@ -408,19 +408,24 @@ static int option_take(struct cli *cli, const struct cli_option *option, const c
         *(bool *)to = true;
         return 0;
     case KIND_NUMBER:
-        return cli_number_read(text, to) ? 0 : value_error(option, "a number from 1 on", text);
+        if (!cli_number_read(text, to)) {
+            return value_error(option, "a number from 1 on", text);
+        }
+        return 0;
     case KIND_TTL:
-        return cli_time_read(text, CLI_YEAR_MS, to)
-                   ? 0
-                   : value_error(option, "a time such as 30s, 5m or 48h, at most a year", text);
+        if (!cli_time_read(text, CLI_YEAR_MS, to)) {
+            return value_error(option, "a time such as 30s, 5m or 48h, at most a year", text);
+        }
+        return 0;
     case KIND_WAIT:
     case KIND_TIME:
         if (option->kind == KIND_WAIT && (strcmp(text, "0") == 0 || strcmp(text, "0s") == 0)) {
             text = "1ms";
         }
-        return cli_time_read(text, CLI_DAY_MS, to)
-                   ? 0
-                   : value_error(option, "a time such as 500ms, 5s or 1m, at most a day", text);
+        if (!cli_time_read(text, CLI_DAY_MS, to)) {
+            return value_error(option, "a time such as 500ms, 5s or 1m, at most a day", text);
+        }
+        return 0;
     case KIND_COUNT:
     case KIND_ITEM:
         if (option->kind == KIND_COUNT && strcmp(text, "0") != 0 &&
@@ -434,16 +439,24 @@ static int option_take(struct cli *cli, const struct cli_option *option, const c
         return 0;
     case KIND_FORMAT:
         *(const char **)to = text;
-        return format_named(text) != NULL ? 0 : value_error(option, FORMAT_NAMES, text);
+        if (format_named(text) == NULL) {
+            return value_error(option, FORMAT_NAMES, text);
+        }
+        return 0;
     case KIND_LEVEL:
-        return level_read(text, to) ? 0 : value_error(option, "default, consistent or stale", text);
+        if (!level_read(text, to)) {
+            return value_error(option, "default, consistent or stale", text);
+        }
+        return 0;
     case KIND_STALE:
         cli->level = TIERKV_LEVEL_STALE;
         return 0;
     case KIND_OUTPUT:
         cli->json = strcmp(text, "json") == 0;
-        return cli->json || strcmp(text, "text") == 0 ? 0
-                                                      : value_error(option, "text or json", text);
+        if (!cli->json && strcmp(text, "text") != 0) {
+            return value_error(option, "text or json", text);
+        }
+        return 0;
     }
     return CLI_FAILED;
 }
@@ -594,7 +607,9 @@ static void help_wrap(FILE *out, const char *text)
             while (n > 0 && text[n] != ' ') {
                 n--;
             }
-            n = n == 0 ? strcspn(text, " ") : n;
+            if (n == 0) {
+                n = strcspn(text, " ");
+            }
         }
         fprintf(out, "%.*s\n", (int)n, text);
         text += n + strspn(text + n, " ");
@@ -613,8 +628,12 @@ void cli_options_print(FILE *out, const struct cli_verb *verb)
             continue;
         }
         char name[64];
-        int n = option->letter != 0 ? snprintf(name, sizeof(name), "-%c, ", option->letter)
-                                    : snprintf(name, sizeof(name), "    ");
+        int n;
+        if (option->letter != 0) {
+            n = snprintf(name, sizeof(name), "-%c, ", option->letter);
+        } else {
+            n = snprintf(name, sizeof(name), "    ");
+        }
         snprintf(name + n, sizeof(name) - (size_t)n, "--%s%s%s", option->name,
                  option->argument != NULL ? " " : "",
                  option->argument != NULL ? option->argument : "");

@@ -93,7 +93,10 @@ static bool row_keep(struct past *past, const struct tierkv_row *row)
 {
     bool has_value = row->value != NULL && !past->range->keys_only;
     size_t value_len = has_value ? row->value_len : 0;
-    char *copy = room_make(past) ? malloc(row->key_len + value_len + 2) : NULL;
+    if (!room_make(past)) {
+        return false;
+    }
+    char *copy = malloc(row->key_len + value_len + 2);
     if (copy == NULL) {
         return false;
     }
@@ -120,7 +123,7 @@ static int changes_take(void *context, const struct tierkv_row *rows, size_t n, 
 }
 
 /* Collects the changes up to the revision past->upto. Each watch ends after its first response,
- * because tierkv_watch() would then retry for ever if the nodes failed. Returns an exit code. */
+ * because a continuing watch would retry for ever if the nodes failed. Returns an exit code. */
 static int changes_read(struct past *past)
 {
     struct cli *cli = past->cli;
@@ -138,10 +141,15 @@ static int changes_read(struct past *past)
             past->is_gone = true;
             return CLI_OK;
         }
-        if (status < 0 || past->failed) {
-            return past->failed ? cli_no_memory() : cli_report(cli, status);
+        if (past->failed) {
+            return cli_no_memory();
         }
-        moved_ms = past->seen > options.after ? cli_now_ms(CLOCK_MONOTONIC) : moved_ms;
+        if (status < 0) {
+            return cli_report(cli, status);
+        }
+        if (past->seen > options.after) {
+            moved_ms = cli_now_ms(CLOCK_MONOTONIC);
+        }
         if (cli_now_ms(CLOCK_MONOTONIC) - moved_ms >= cli->timeout_ms) {
             progress_clear();
             fprintf(stderr,
@@ -174,7 +182,10 @@ static int lists_compare(const struct past *past)
     list_open(past->cli, range->prefix, range->revision, false, &then);
     list_open(past->cli, range->prefix, past->upto, range->keys_only, &now);
     int code = rows_next(&then, &before);
-    code = code == CLI_OK ? rows_next(&now, &after) : code;
+    if (code != CLI_OK) {
+        goto done;
+    }
+    code = rows_next(&now, &after);
     for (size_t n = 0; code == CLI_OK && (before != NULL || after != NULL); n++) {
         progress_show(0, 0, "comparing: key %zu", n);
         const int order = before == NULL ? 1 : after == NULL ? -1 : row_compare(before, after);
@@ -187,9 +198,20 @@ static int lists_compare(const struct past *past)
         } else if (after->revision > range->revision) {
             code = past->differs(past->context, order == 0 ? before : NULL, after);
         }
-        code = code == CLI_OK && order <= 0 ? rows_next(&then, &before) : code;
-        code = code == CLI_OK && order >= 0 ? rows_next(&now, &after) : code;
+        if (code != CLI_OK) {
+            goto done;
+        }
+        if (order <= 0) {
+            code = rows_next(&then, &before);
+            if (code != CLI_OK) {
+                goto done;
+            }
+        }
+        if (order >= 0) {
+            code = rows_next(&now, &after);
+        }
     }
+done:
     rows_close(&then);
     rows_close(&now);
     return code;
@@ -215,7 +237,10 @@ static int key_report(struct past *past, const struct tierkv_row *before)
 {
     const struct tierkv_row *after = &past->rows[past->n_reported++];
     progress_show(past->n_reported, past->n, "reading: key %zu of %zu", past->n_reported, past->n);
-    return before != NULL || !after->deleted ? past->differs(past->context, before, after) : CLI_OK;
+    if (before == NULL && after->deleted) {
+        return CLI_OK;
+    }
+    return past->differs(past->context, before, after);
 }
 
 /* Reads the old version of the next changed key with a single request, and reports the key. */
@@ -230,7 +255,10 @@ static int key_read(struct past *past)
         char mask[] = RULEBOOK_MASK;
         const struct tierkv_row masked = {
             .key = after->key, .key_len = after->key_len, .value = mask, .value_len = strlen(mask)};
-        return past->range->masks ? key_report(past, &masked) : secret_fail(cli, after, status);
+        if (!past->range->masks) {
+            return secret_fail(cli, after, status);
+        }
+        return key_report(past, &masked);
     }
     if (status != 0 && status != TIERKV_NOT_FOUND) {
         return cli_report(cli, status);
@@ -349,17 +377,31 @@ int past_compare(struct cli *cli, const struct past_range *range, past_differenc
                         .context = context,
                         .seen = range->revision,
                         .upto = range->upto};
-    int status = past.upto != 0 ? 0 : revision_now(cli, range, &past.upto);
+    int status = 0;
+    if (past.upto == 0) {
+        status = revision_now(cli, range, &past.upto);
+    }
     if (status == 0 && past.upto < range->revision) {
         fprintf(stderr, "tierkv: the cluster has not reached that revision: it is at %" PRIu64 "\n",
                 past.upto);
         return CLI_REFUSED;
     }
-    int code = status == 0 ? changes_read(&past) : cli_report(cli, status);
-    past_unite(&past);
-    if (code == CLI_OK && (past.is_gone || past.n > 0)) {
-        code = past.is_gone ? lists_compare(&past) : keys_report(&past, past.n);
+    int code;
+    if (status == 0) {
+        code = changes_read(&past);
+    } else {
+        code = cli_report(cli, status);
     }
+    past_unite(&past);
+    if (code != CLI_OK) {
+        goto done;
+    }
+    if (past.is_gone) {
+        code = lists_compare(&past);
+    } else if (past.n > 0) {
+        code = keys_report(&past, past.n);
+    }
+done:
     progress_clear();
     for (size_t i = 0; i < past.n; i++) {
         free(past.rows[i].key);

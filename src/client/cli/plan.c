@@ -27,7 +27,10 @@ int plan_add(struct plan *plan, struct tierkv_operation operation, uint64_t pres
     const bool has_room =
         array_reserve(&plan->conditions, &plan->conditions_capacity, plan->n + 1) &&
         array_reserve(&plan->operations, &plan->operations_capacity, plan->n + 1);
-    char *key = has_room ? malloc(key_len + 1 + copied) : NULL;
+    if (!has_room) {
+        return cli_no_memory();
+    }
+    char *key = malloc(key_len + 1 + copied);
     if (key == NULL) {
         return cli_no_memory();
     }
@@ -106,21 +109,28 @@ int plan_round(const struct plan *plan, size_t i)
 static int steps_write(const struct plan *plan, struct changes *changes)
 {
     int code = rehearsal_run(plan);
-    if (changes->cli->dry_run) {
+    if (code != CLI_OK || changes->cli->dry_run) {
         return code;
     }
     size_t n = 0;
-    for (int round = 0; round < 2 && code == CLI_OK; round++) {
-        for (size_t i = 0; i < plan->n && code == CLI_OK; i++) {
-            if (plan_round(plan, i) == round) {
-                n++;
-                progress_show(n, plan->n, "key %zu of %zu", n, plan->n);
-                code = changes_add(changes, &plan->operations[i], &plan->conditions[i].number);
+    for (int round = 0; round < 2; round++) {
+        for (size_t i = 0; i < plan->n; i++) {
+            if (plan_round(plan, i) != round) {
+                continue;
+            }
+            n++;
+            progress_show(n, plan->n, "key %zu of %zu", n, plan->n);
+            code = changes_add(changes, &plan->operations[i], &plan->conditions[i].number);
+            if (code != CLI_OK) {
+                return code;
             }
         }
-        code = code == CLI_OK ? changes_finish(changes) : code;
+        code = changes_finish(changes);
+        if (code != CLI_OK) {
+            return code;
+        }
     }
-    return code;
+    return CLI_OK;
 }
 
 /* Reports why the server refused the plan. Its error names at most one bad value, so dry runs are
@@ -174,9 +184,10 @@ int plan_write(const struct plan *plan)
     if (answer == 413 && plan->in_steps) {
         return steps_write(plan, changes);
     }
-    return status == TIERKV_REFUSED && (answer == 413 || answer == 422)
-               ? refusal_explain(plan, status)
-               : changes_fail(cli, status, plan->operations, plan->n);
+    if (status == TIERKV_REFUSED && (answer == 413 || answer == 422)) {
+        return refusal_explain(plan, status);
+    }
+    return changes_fail(cli, status, plan->operations, plan->n);
 }
 
 int plan_rehearse(const struct plan *plan)

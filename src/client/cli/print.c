@@ -24,7 +24,10 @@ static int report_output_failure(void)
 
 int cli_print_finish(void)
 {
-    return fflush(stdout) == 0 && !ferror(stdout) ? CLI_OK : report_output_failure();
+    if (fflush(stdout) != 0 || ferror(stdout)) {
+        return report_output_failure();
+    }
+    return CLI_OK;
 }
 
 static int report_not_understood(void)
@@ -59,8 +62,10 @@ int cli_print_record(const void *key, size_t key_len, const void *value, size_t 
 int cli_print_bytes(const void *bytes, size_t length)
 {
     if (!isatty(STDOUT_FILENO)) {
-        return file_write(STDOUT_FILENO, bytes, length, FILE_STREAM) == 0 ? CLI_OK
-                                                                          : report_output_failure();
+        if (file_write(STDOUT_FILENO, bytes, length, FILE_STREAM) != 0) {
+            return report_output_failure();
+        }
+        return CLI_OK;
     }
     fwrite(bytes, 1, length, stdout);
     putchar('\n');
@@ -214,18 +219,25 @@ static bool walk_properties(json_t *object, const char *path, int width, int *re
     return true;
 }
 
-int cli_print_properties(const char *json)
+static int properties_print(json_t *root)
 {
     int longest = 0;
-    json_t *root = json_loads(json, 0, NULL);
     if (!json_is_object(root)) {
-        json_decref(root);
         return report_not_understood();
     }
     walk_properties(root, "", 0, &longest);
-    bool good = walk_properties(root, "", longest, &longest);
+    if (!walk_properties(root, "", longest, &longest)) {
+        return cli_no_memory();
+    }
+    return cli_print_finish();
+}
+
+int cli_print_properties(const char *json)
+{
+    json_t *root = json_loads(json, 0, NULL);
+    const int code = properties_print(root);
     json_decref(root);
-    return good ? cli_print_finish() : cli_no_memory();
+    return code;
 }
 
 struct columns {
@@ -287,23 +299,31 @@ static bool walk_rows(const json_t *rows, struct columns *columns, bool print)
     return true;
 }
 
-int cli_print_table(const char *json, const char *name)
+static int table_print(const json_t *rows)
 {
     struct columns columns = {.n = 0};
-    json_t *root = json_loads(json, 0, NULL);
-    const json_t *rows = json_object_get(root, name);
 
     if (!json_is_array(rows)) {
-        json_decref(root);
         return report_not_understood();
     }
     collect_columns(rows, &columns);
-    bool good = walk_rows(rows, &columns, false);
-    for (size_t i = 0; good && i < columns.n; i++) {
+    if (!walk_rows(rows, &columns, false)) {
+        return cli_no_memory();
+    }
+    for (size_t i = 0; i < columns.n; i++) {
         printf("%-*s%s", i + 1 < columns.n ? columns.widths[i] : 0, columns.names[i],
                i + 1 < columns.n ? "  " : "\n");
     }
-    good = good && walk_rows(rows, &columns, true);
+    if (!walk_rows(rows, &columns, true)) {
+        return cli_no_memory();
+    }
+    return cli_print_finish();
+}
+
+int cli_print_table(const char *json, const char *name)
+{
+    json_t *root = json_loads(json, 0, NULL);
+    const int code = table_print(json_object_get(root, name));
     json_decref(root);
-    return good ? cli_print_finish() : cli_no_memory();
+    return code;
 }

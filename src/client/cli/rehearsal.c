@@ -61,12 +61,12 @@ static int part_send(const struct rehearsal *rehearsal, size_t first, size_t n)
             conditions[n_conditions++] = plan->conditions[i];
         }
     }
-    return operations->key_len + operations->value_len > CHANGES_BYTES_MAX
-               ? changes_put_alone(rehearsal->cli->client, operations,
-                                   n_conditions > 0 ? &conditions->number : NULL, options,
-                                   &revision)
-               : call_txn(rehearsal->cli->client, conditions, n_conditions, operations, n, options,
-                          &revision);
+    if (operations->key_len + operations->value_len > CHANGES_BYTES_MAX) {
+        return changes_put_alone(rehearsal->cli->client, operations,
+                                 n_conditions > 0 ? &conditions->number : NULL, options, &revision);
+    }
+    return call_txn(rehearsal->cli->client, conditions, n_conditions, operations, n, options,
+                    &revision);
 }
 
 static void size_tell(const struct tierkv_operation *put)
@@ -83,7 +83,10 @@ static int part_try(struct rehearsal *rehearsal, size_t first, size_t n)
 {
     struct cli *cli = rehearsal->cli;
     const struct tierkv_operation *operations = &rehearsal->plan->operations[first];
-    const int status = rehearsal->n_refused < REFUSED_MAX ? part_send(rehearsal, first, n) : 0;
+    if (rehearsal->n_refused >= REFUSED_MAX) {
+        return CLI_OK;
+    }
+    const int status = part_send(rehearsal, first, n);
     if (status == 0) {
         return CLI_OK;
     }
@@ -110,7 +113,10 @@ static int part_try(struct rehearsal *rehearsal, size_t first, size_t n)
     }
     if (n > 1) {
         const int code = part_try(rehearsal, first, n / 2);
-        return code == CLI_OK ? part_try(rehearsal, first + n / 2, n - n / 2) : code;
+        if (code != CLI_OK) {
+            return code;
+        }
+        return part_try(rehearsal, first + n / 2, n - n / 2);
     }
     if (is_too_large) {
         size_tell(operations);
@@ -150,13 +156,18 @@ static int form_try(const struct plan *plan, const json_t *rule, bool *is_refuse
             !rulebook_may_check(rule, put->key, put->key_len)) {
             continue;
         }
-        code = form.syntax == FORM_NONE ? rulebook_form_read(rule, &form) : CLI_OK;
+        if (form.syntax == FORM_NONE) {
+            code = rulebook_form_read(rule, &form);
+        }
         form.takes_files = store.cli->client->writes_files;
         rulebook_store_attach(&store, &form);
-        const enum form_result result =
-            code == CLI_OK ? form_rule_check(&form, &key, &fault) : FORM_FITS;
-        code = result == FORM_NO_MEMORY ? cli_no_memory() : code;
-        if (result == FORM_BROKEN) {
+        if (code != CLI_OK) {
+            break;
+        }
+        const enum form_result result = form_rule_check(&form, &key, &fault);
+        if (result == FORM_NO_MEMORY) {
+            code = cli_no_memory();
+        } else if (result == FORM_BROKEN) {
             fputs("tierkv: key \"", stderr);
             cli_write_line(stderr, put->key, put->key_len, SIZE_MAX);
             fprintf(stderr, "\" breaks rule \"%s\"", row_text(rule, "name"));
@@ -202,11 +213,15 @@ int rehearsal_files_check(const struct plan *plan)
     }
     for (size_t i = 0; i < json_array_size(rules) && code == CLI_OK; i++) {
         const json_t *rule = json_array_get(rules, i);
-        code = may_take_for_setting(plan, rule) ? form_try(plan, rule, is_refused, &n_refused)
-                                                : CLI_OK;
+        if (may_take_for_setting(plan, rule)) {
+            code = form_try(plan, rule, is_refused, &n_refused);
+        }
     }
     free(is_refused);
-    return code == CLI_OK && n_refused > 0 ? refusals_report(plan, n_refused) : code;
+    if (code == CLI_OK && n_refused > 0) {
+        return refusals_report(plan, n_refused);
+    }
+    return code;
 }
 
 /* Checks the plan's largest value against the server's size limit, with a dry run. This works
@@ -250,9 +265,13 @@ int rehearsal_run_alone(const struct plan *plan)
         }
     }
     free(is_refused);
-    return code != CLI_OK  ? code
-           : n_refused > 0 ? refusals_report(plan, n_refused)
-                           : quota_check(plan, false);
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (n_refused > 0) {
+        return refusals_report(plan, n_refused);
+    }
+    return quota_check(plan, false);
 }
 
 int rehearsal_run(const struct plan *plan)
@@ -273,9 +292,9 @@ int rehearsal_run(const struct plan *plan)
     if (rehearsal.lacks_right) {
         return rehearsal_run_alone(plan);
     }
-    code = code == CLI_OK && plan_step_end(plan, 0) < plan->n
-               ? quota_check(plan, rehearsal.lacks_room)
-               : code;
+    if (code == CLI_OK && plan_step_end(plan, 0) < plan->n) {
+        code = quota_check(plan, rehearsal.lacks_room);
+    }
     if (code != CLI_OK) {
         fputs("tierkv: nothing was written\n", stderr);
     }

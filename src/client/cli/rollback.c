@@ -80,17 +80,30 @@ static int prefix_rollback(struct cli *cli, const char *prefix, uint64_t revisio
     const struct past_range range = {.prefix = prefix, .revision = revision};
     struct rivals rivals = {.cli = cli, .scope.prefix = prefix};
     int code = rivals_read(&rivals);
-    code = code == CLI_OK ? past_compare(cli, &range, difference_undo, &plan) : code;
-    code = code == CLI_OK ? plan_confirm(&plan, prefix) : code;
-    code = code == CLI_OK ? rivals_overrule(&rivals, &plan) : code;
+    if (code != CLI_OK) {
+        goto done;
+    }
+    code = past_compare(cli, &range, difference_undo, &plan);
+    if (code != CLI_OK) {
+        goto done;
+    }
+    code = plan_confirm(&plan, prefix);
+    if (code != CLI_OK) {
+        goto done;
+    }
+    code = rivals_overrule(&rivals, &plan);
+done:
     rivals_free(&rivals);
     plan_free(&plan);
     changes_close(&changes);
-    if (code == CLI_OK && cli->dry_run) {
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (cli->dry_run) {
         transients_report(&changes.transients);
         return cli_print_finish();
     }
-    return code == CLI_OK ? changes_report(&changes) : code;
+    return changes_report(&changes);
 }
 
 /* ---- Rolling back one key ---- */
@@ -120,10 +133,10 @@ static int key_write(struct cli *cli, const struct tierkv_row *before,
     if (status != 0 && !rehearsal_lacks_right(cli)) {
         return status;
     }
-    const int code =
-        status != 0
-            ? rehearsal_run_alone(&(struct plan){.changes = &changes, .operations = &put, .n = 1})
-            : CLI_OK;
+    int code = CLI_OK;
+    if (status != 0) {
+        code = rehearsal_run_alone(&(struct plan){.changes = &changes, .operations = &put, .n = 1});
+    }
     if (has_ended && !is_forced) {
         fprintf(stderr, "tierkv: warning: the key had %s, and comes back as a permanent key\n",
                 transient_kind(before));
@@ -132,7 +145,10 @@ static int key_write(struct cli *cli, const struct tierkv_row *before,
         return cli_print_revision(changes.revision, cli->json);
     }
     plan_change_print(cli, stored != NULL && stored->value != NULL ? stored : NULL, before, &put);
-    return code == CLI_OK ? cli_print_finish() : code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    return cli_print_finish();
 }
 
 /* Rolls back a key whose current value is damaged and cannot be read. A list without values
@@ -183,7 +199,10 @@ static int key_rollback(struct cli *cli, const char *key, uint64_t revision)
         status = key_try(cli, &wanted);
     } while (status == TIERKV_CHANGED && cli_now_ms(CLOCK_MONOTONIC) < until_ms);
     tierkv_row_free(before);
-    return status < 0 ? cli_report(cli, status) : status;
+    if (status < 0) {
+        return cli_report(cli, status);
+    }
+    return status;
 }
 
 int cli_run_rollback(struct cli *cli, char **arguments, int n)
@@ -202,8 +221,11 @@ int cli_run_rollback(struct cli *cli, char **arguments, int n)
     }
     int code;
     do {
-        code = cli->prefix ? prefix_rollback(cli, arguments[0], revision)
-                           : key_rollback(cli, arguments[0], revision);
+        if (cli->prefix) {
+            code = prefix_rollback(cli, arguments[0], revision);
+        } else {
+            code = key_rollback(cli, arguments[0], revision);
+        }
     } while (code == RIVALS_AGAIN);
     return code;
 }

@@ -104,7 +104,10 @@ static int page_next(struct rows *rows)
     int status = page_read(rows, &page);
     if (status != 0) {
         rows->status = status;
-        return rows->silent ? CLI_UNAVAILABLE : cli_report(rows->cli, status);
+        if (rows->silent) {
+            return CLI_UNAVAILABLE;
+        }
+        return cli_report(rows->cli, status);
     }
     tierkv_rows_free(rows->page);
     free(rows->next);
@@ -228,7 +231,10 @@ int cli_file_fail(const char *path, const char *format, ...)
 
 int cli_file_read(const char *path, size_t bytes_max, char **ret_text, size_t *ret_n)
 {
-    FILE *in = strcmp(path, "-") == 0 ? stdin : fopen(path, "re");
+    FILE *in = stdin;
+    if (strcmp(path, "-") != 0) {
+        in = fopen(path, "re");
+    }
     size_t capacity = 0, n = 0;
     char *text = NULL;
     bool has_room = false;
@@ -237,25 +243,31 @@ int cli_file_read(const char *path, size_t bytes_max, char **ret_text, size_t *r
     }
     do {
         has_room = array_reserve(&text, &capacity, n + (1 << 16));
-        n += has_room ? fread(text + n, 1, capacity - 1 - n, in) : 0;
+        if (has_room) {
+            n += fread(text + n, 1, capacity - 1 - n, in);
+        }
     } while (has_room && n == capacity - 1 && n <= bytes_max);
     int cause = !has_room ? ENOMEM : ferror(in) ? errno : 0;
     if (in != stdin) {
         fclose(in);
     }
+    int code = CLI_OK;
     if (cause != 0) {
-        free(text);
-        return cli_file_fail(path, "%s", strerror(cause));
+        code = cli_file_fail(path, "%s", strerror(cause));
+        goto done;
     }
     if (n > bytes_max) {
-        free(text);
         (void)cli_file_fail(path, "has more than %zu bytes", bytes_max);
-        return CLI_REFUSED;
+        code = CLI_REFUSED;
+        goto done;
     }
     text[n] = '\0';
     *ret_text = text;
     *ret_n = n;
-    return CLI_OK;
+    text = NULL;
+done:
+    free(text);
+    return code;
 }
 
 /* ---- Printing ---- */
@@ -343,7 +355,10 @@ bool row_print(FILE *out, const struct tierkv_row *row, const char *type)
                 (type == NULL || json_object_set_new(object, "type", json_string(type)) == 0) &&
                 row_bytes_set(object, "key", row->key, row->key_len) &&
                 (row->value == NULL || row_bytes_set(object, "value", row->value, row->value_len));
-    char *text = good ? json_dumps(object, JSON_COMPACT) : NULL;
+    char *text = NULL;
+    if (good) {
+        text = json_dumps(object, JSON_COMPACT);
+    }
     json_decref(object);
     if (text == NULL) {
         return false;

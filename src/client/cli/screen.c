@@ -24,17 +24,30 @@ struct filter {
     size_t n_out;
 };
 
+/* Returns the length of a UTF-8 character by its first byte, or 0 for an invalid first byte. */
+static size_t length_of_first(unsigned char first)
+{
+    if (first < 0x80) {
+        return 1;
+    }
+    if (first < 0xc2) {
+        return 0;
+    }
+    if (first < 0xe0) {
+        return 2;
+    }
+    if (first < 0xf0) {
+        return 3;
+    }
+    return first < 0xf5 ? 4 : 0;
+}
+
 /* Returns the length of the UTF-8 character that begins with these `n` bytes; the length may exceed
  * `n`. Returns 0 if no valid character begins with them. */
 static size_t character_length(const unsigned char *bytes, size_t n)
 {
     const unsigned char first = bytes[0];
-    const size_t length = first < 0x80   ? 1
-                          : first < 0xc2 ? 0
-                          : first < 0xe0 ? 2
-                          : first < 0xf0 ? 3
-                          : first < 0xf5 ? 4
-                                         : 0;
+    const size_t length = length_of_first(first);
     unsigned char low = first == 0xe0 ? 0xa0 : first == 0xf0 ? 0x90 : 0x80;
     unsigned char high = first == 0xed ? 0x9f : first == 0xf4 ? 0x8f : 0xbf;
     for (size_t i = 1; i < length && i < n; i++, low = 0x80, high = 0xbf) {

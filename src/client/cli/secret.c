@@ -41,13 +41,21 @@ static int line_read(int fd, const char *source, char **ret_secret)
     const bool is_wide =
         n >= 2 && (memcmp(line, "\xff\xfe", 2) == 0 || memcmp(line, "\xfe\xff", 2) == 0);
     const size_t mark = utf8_mark_bytes(line, n);
-    const char *fault = got < 0                         ? strerror(errno)
-                        : too_long                      ? "the line is too long for a secret"
-                        : is_wide                       ? "it is UTF-16: save it as UTF-8"
-                        : n == mark                     ? "the line is empty"
-                        : memchr(line, '\0', n) != NULL ? "the line has a zero byte"
-                                                        : NULL;
-    char *secret = fault == NULL ? strndup(line + mark, n - mark) : NULL;
+    const char *fault = NULL;
+    char *secret = NULL;
+    if (got < 0) {
+        fault = strerror(errno);
+    } else if (too_long) {
+        fault = "the line is too long for a secret";
+    } else if (is_wide) {
+        fault = "it is UTF-16: save it as UTF-8";
+    } else if (n == mark) {
+        fault = "the line is empty";
+    } else if (memchr(line, '\0', n) != NULL) {
+        fault = "the line has a zero byte";
+    } else {
+        secret = strndup(line + mark, n - mark);
+    }
     explicit_bzero(line, sizeof(line));
     if (fault != NULL) {
         if (source != NULL) {
@@ -56,7 +64,10 @@ static int line_read(int fd, const char *source, char **ret_secret)
         return CLI_FAILED;
     }
     *ret_secret = secret;
-    return secret != NULL ? CLI_OK : cli_no_memory();
+    if (secret == NULL) {
+        return cli_no_memory();
+    }
+    return CLI_OK;
 }
 
 int secret_read(const char *path, char **ret_secret)
@@ -85,15 +96,17 @@ char *secret_reload(const char *path, bool is_token)
 {
     struct stat status;
     char *secret = NULL;
-    const int fd = strcmp(path, "-") != 0 && stat(path, &status) == 0 && S_ISREG(status.st_mode)
-                       ? file_open(AT_FDCWD, path, O_RDONLY | O_NONBLOCK, 0)
-                       : -1;
-    if (fd >= 0) {
-        if (line_read(fd, NULL, &secret) == CLI_OK && secret != NULL && is_token) {
-            secret_token_trim(secret);
-        }
-        close(fd);
+    if (strcmp(path, "-") == 0 || stat(path, &status) != 0 || !S_ISREG(status.st_mode)) {
+        return NULL;
     }
+    const int fd = file_open(AT_FDCWD, path, O_RDONLY | O_NONBLOCK, 0);
+    if (fd < 0) {
+        return NULL;
+    }
+    if (line_read(fd, NULL, &secret) == CLI_OK && secret != NULL && is_token) {
+        secret_token_trim(secret);
+    }
+    close(fd);
     return secret;
 }
 

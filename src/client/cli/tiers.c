@@ -26,7 +26,10 @@ static int page_ask(const struct cli *cli, char *target, json_t **ret_page)
     const int status = call_write(
         cli->client, &(struct call){.method = "GET", .target = target, .anywhere = true}, ret_page);
     free(target);
-    return status == 0 ? CLI_OK : cli_report(cli, status);
+    if (status != 0) {
+        return cli_report(cli, status);
+    }
+    return CLI_OK;
 }
 
 /* Prints the response `page` as JSON or with `table_print`, unless the exit code `code` is a
@@ -41,7 +44,10 @@ static int page_print(const struct cli *cli, int code, json_t *page,
         table_print(page);
     }
     json_decref(page);
-    return code == CLI_OK ? cli_print_finish() : code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    return cli_print_finish();
 }
 
 static double figure(const json_t *object, const char *name)
@@ -190,8 +196,12 @@ static int usage_ask(const struct cli *cli, const char *prefix, json_t **sums)
 int cli_run_tiers(struct cli *cli, char **arguments, int n)
 {
     json_t *page = NULL;
-    const int code =
-        n > 0 ? usage_ask(cli, arguments[0], &page) : page_ask(cli, strdup("/tiers?"), &page);
+    int code;
+    if (n > 0) {
+        code = usage_ask(cli, arguments[0], &page);
+    } else {
+        code = page_ask(cli, strdup("/tiers?"), &page);
+    }
 
     return page_print(cli, code, page, n > 0 ? usage_print : tiers_print);
 }

@@ -14,11 +14,16 @@
 
 const char *transient_kind(const struct tierkv_row *row)
 {
-    return row == NULL            ? NULL
-           : row->holder != 0     ? "a lock"
-           : row->lease != 0      ? "a lease"
-           : row->expires_ms != 0 ? "a TTL"
-                                  : NULL;
+    if (row == NULL) {
+        return NULL;
+    }
+    if (row->holder != 0) {
+        return "a lock";
+    }
+    if (row->lease != 0) {
+        return "a lease";
+    }
+    return row->expires_ms != 0 ? "a TTL" : NULL;
 }
 
 uint64_t transient_left_ms(const struct tierkv_row *row)
@@ -136,7 +141,8 @@ void transients_report(const struct transients *transients)
 
 int transients_options_check(const struct cli *cli)
 {
-    return cli->keep_ttl && cli->include_transient
-               ? cli_usage_error("--keep-ttl and --include-transient contradict each other", "")
-               : CLI_OK;
+    if (cli->keep_ttl && cli->include_transient) {
+        return cli_usage_error("--keep-ttl and --include-transient contradict each other", "");
+    }
+    return CLI_OK;
 }

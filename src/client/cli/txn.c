@@ -48,7 +48,12 @@ static int lease_get(struct cli *cli, uint64_t lease)
     if (status != 0) {
         return cli_report(cli, status);
     }
-    int code = cli->json ? cli_print_text(text) : cli_print_properties(text);
+    int code;
+    if (cli->json) {
+        code = cli_print_text(text);
+    } else {
+        code = cli_print_properties(text);
+    }
     free(text);
     return code;
 }
@@ -74,5 +79,8 @@ int cli_run_lease(struct cli *cli, char **arguments, int n)
     } else {
         return cli_usage_error("lease knows grant, renew, get and end, not ", arguments[0]);
     }
-    return status == 0 ? CLI_OK : cli_report(cli, status);
+    if (status != 0) {
+        return cli_report(cli, status);
+    }
+    return CLI_OK;
 }

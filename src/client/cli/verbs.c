@@ -24,11 +24,17 @@ static int put_plain(struct cli *cli, const struct cli_key_write *write)
                                                .lease = key_options.lease};
     uint64_t revision;
 
-    const int status = cli->ttl_ms != 0 || key_options.lease != 0
-                           ? tierkv_txn(cli->client, NULL, 0, &operation, 1, &revision)
-                           : tierkv_put(cli->client, operation.key, operation.key_len, write->body,
-                                        write->body_len, &revision);
-    return status == 0 ? cli_print_revision(revision, cli->json) : cli_report(cli, status);
+    int status;
+    if (cli->ttl_ms != 0 || key_options.lease != 0) {
+        status = tierkv_txn(cli->client, NULL, 0, &operation, 1, &revision);
+    } else {
+        status = tierkv_put(cli->client, operation.key, operation.key_len, write->body,
+                            write->body_len, &revision);
+    }
+    if (status != 0) {
+        return cli_report(cli, status);
+    }
+    return cli_print_revision(revision, cli->json);
 }
 
 /* Runs `tierkv put` or `tierkv patch` with the arguments KEY [BODY]. If BODY is missing or "-",
@@ -59,19 +65,26 @@ static int write_run(struct cli *cli, char **arguments, int n, bool is_patch)
         write.body_len = strlen(arguments[1]);
     } else {
         code = cli_file_read("-", CLI_VALUE_BYTES_MAX, &input, &write.body_len);
+        if (code != CLI_OK) {
+            goto done;
+        }
         write.body = input;
     }
     const char *text = write.body;
-    if (code == CLI_OK && is_patch && text[strspn(text, " \t\r\n\xef\xbb\xbf")] == '[') {
+    if (is_patch && text[strspn(text, " \t\r\n\xef\xbb\xbf")] == '[') {
         code = cli_usage_error("patch takes a merge patch such as {\"port\":80}, not a JSON Patch. "
                                "An array would replace the whole value, as put does",
                                "");
+        goto done;
     }
     const bool is_permanent = *query == '\0';
-    if (code == CLI_OK && !is_patch && is_permanent) {
+    if (!is_patch && is_permanent) {
         code = cli_key_shape_keep(cli, &write, query, sizeof(query));
+        if (code != CLI_OK) {
+            goto done;
+        }
     }
-    if (code == CLI_OK && rollout_is_asked(cli)) {
+    if (rollout_is_asked(cli)) {
         const struct tierkv_operation put = {
             .key = write.key,
             .key_len = strlen(write.key),
@@ -82,11 +95,12 @@ static int write_run(struct cli *cli, char **arguments, int n, bool is_patch)
             .ttl_ms = cli->ttl_ms,
             .lease = key_options.lease};
         code = rollout_put(cli, put, write.is_conditional ? &write.revision : NULL);
-    } else if (code == CLI_OK) {
-        code = is_patch || write.is_conditional || (is_permanent && *query != '\0')
-                   ? cli_key_write(cli, &write)
-                   : put_plain(cli, &write);
+    } else if (is_patch || write.is_conditional || (is_permanent && *query != '\0')) {
+        code = cli_key_write(cli, &write);
+    } else {
+        code = put_plain(cli, &write);
     }
+done:
     free(input);
     return code;
 }
@@ -117,8 +131,12 @@ int cli_run_get(struct cli *cli, char **arguments, int n)
     if (status != 0) {
         return cli_report(cli, status);
     }
-    int code = cli->json ? cli_print_record(arguments[0], key_len, value, length, mod_revision)
-                         : cli_print_bytes(value, length);
+    int code;
+    if (cli->json) {
+        code = cli_print_record(arguments[0], key_len, value, length, mod_revision);
+    } else {
+        code = cli_print_bytes(value, length);
+    }
     free(value);
     return code;
 }
@@ -133,7 +151,12 @@ int cli_run_status(struct cli *cli, char **arguments, int n)
     if (status != 0) {
         return cli_report(cli, status);
     }
-    int code = cli->json ? cli_print_text(text) : cli_print_properties(text);
+    int code;
+    if (cli->json) {
+        code = cli_print_text(text);
+    } else {
+        code = cli_print_properties(text);
+    }
     free(text);
     return code;
 }
@@ -213,7 +236,12 @@ static int members_list(struct cli *cli)
     }
     leader_ask_relayed(cli, &text);
     leader_ask(cli, &text);
-    int code = cli->json ? cli_print_text(text) : cli_print_table(text, "members");
+    int code;
+    if (cli->json) {
+        code = cli_print_text(text);
+    } else {
+        code = cli_print_table(text, "members");
+    }
     free(text);
     return code;
 }
@@ -237,7 +265,10 @@ static int members_add(struct cli *cli, char **arguments, int n)
 {
     struct tierkv_node node;
 
-    return node_read(arguments, n, &node) ? tierkv_join(cli->client, &node) : TIERKV_INVALID;
+    if (!node_read(arguments, n, &node)) {
+        return TIERKV_INVALID;
+    }
+    return tierkv_join(cli->client, &node);
 }
 
 static int members_remove(struct cli *cli, char **arguments, int n)
@@ -279,9 +310,10 @@ static int members_replace(struct cli *cli, char **arguments, int n)
 {
     struct tierkv_node node = {.name = arguments[0]};
 
-    return n == 1 || node_read(arguments + 1, n - 1, &node)
-               ? replace_member(cli, arguments[0], &node)
-               : cli_usage_error("INCARNATION is a hexadecimal number, not ", arguments[4]);
+    if (n != 1 && !node_read(arguments + 1, n - 1, &node)) {
+        return cli_usage_error("INCARNATION is a hexadecimal number, not ", arguments[4]);
+    }
+    return replace_member(cli, arguments[0], &node);
 }
 
 int cli_run_members(struct cli *cli, char **arguments, int n)
@@ -301,7 +333,10 @@ int cli_run_members(struct cli *cli, char **arguments, int n)
         if (status != 0) {
             return cli_report(cli, status);
         }
-        return cli->json ? cli_print_text(tierkv_client_change(cli->client)) : CLI_OK;
+        if (cli->json) {
+            return cli_print_text(tierkv_client_change(cli->client));
+        }
+        return CLI_OK;
     }
     fputs("tierkv: wrong arguments for members; see tierkv members --help\n", stderr);
     return CLI_USAGE;

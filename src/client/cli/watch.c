@@ -55,11 +55,11 @@ static int command_run(const char *command, const struct tierkv_row *row, const 
     int status = 0;
     const int input = memfd_create("value", MFD_CLOEXEC);
     environment_set(row, event);
-    const pid_t pid = input >= 0 &&
-                              file_write(input, row->value, row->value_len, FILE_STREAM) == 0 &&
-                              lseek(input, 0, SEEK_SET) == 0
-                          ? fork()
-                          : -1;
+    pid_t pid = -1;
+    if (input >= 0 && file_write(input, row->value, row->value_len, FILE_STREAM) == 0 &&
+        lseek(input, 0, SEEK_SET) == 0) {
+        pid = fork();
+    }
     if (pid == 0) {
         signal(SIGPIPE, SIG_DFL);
         dup2(input, STDIN_FILENO);
@@ -165,5 +165,8 @@ int cli_run_watch(struct cli *cli, char **arguments, int n)
         }
     }
     int status = tierkv_watch(cli->client, &options, changed, &watch);
-    return watch.code != CLI_OK ? watch.code : cli_report(cli, status);
+    if (watch.code != CLI_OK) {
+        return watch.code;
+    }
+    return cli_report(cli, status);
 }

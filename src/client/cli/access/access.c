@@ -89,7 +89,10 @@ int access_call(struct cli *cli, const struct call *call, json_t **ret_answer)
 int access_ask(struct cli *cli, struct access_request request, json_t **ret_answer)
 {
     char *target = target_make(&request);
-    char *body = request.body != NULL ? cli_json_text(request.body) : NULL;
+    char *body = NULL;
+    if (request.body != NULL) {
+        body = cli_json_text(request.body);
+    }
     const bool write =
         request.method != NULL && request.query == NULL && strcmp(request.kind, "login") != 0;
     int status = TIERKV_NO_MEMORY;
@@ -117,13 +120,21 @@ int access_ask(struct cli *cli, struct access_request request, json_t **ret_answ
               stderr);
         return CLI_REFUSED;
     }
-    return status == 0 ? CLI_OK : cli_report(cli, status);
+    if (status != 0) {
+        return cli_report(cli, status);
+    }
+    return CLI_OK;
 }
 
 int access_json_print(const json_t *answer)
 {
     char *text = cli_json_text(answer);
-    const int code = text != NULL ? cli_print_text(text) : cli_no_memory();
+    int code;
+    if (text != NULL) {
+        code = cli_print_text(text);
+    } else {
+        code = cli_no_memory();
+    }
     free(text);
     return code;
 }
@@ -133,7 +144,11 @@ int access_show(struct cli *cli, struct access_request request, int (*print)(jso
     json_t *answer = NULL;
     int code = access_ask(cli, request, &answer);
     if (code == CLI_OK) {
-        code = cli->json ? access_json_print(answer) : print(answer);
+        if (cli->json) {
+            code = access_json_print(answer);
+        } else {
+            code = print(answer);
+        }
     }
     json_decref(answer);
     return code;
@@ -171,9 +186,11 @@ int access_change(struct cli *cli, struct access_request request)
     int code = access_ask(cli, request, &answer);
     if (code == CLI_OK) {
         const char *token = row_text(answer, "token");
-        code = cli->json        ? access_json_print(answer)
-               : *token != '\0' ? cli_print_text(token)
-                                : CLI_OK;
+        if (cli->json) {
+            code = access_json_print(answer);
+        } else if (*token != '\0') {
+            code = cli_print_text(token);
+        }
         consequences_tell(cli, answer);
     }
     json_decref(answer);
@@ -196,16 +213,22 @@ static bool usage_has(const char *usage, const char *option)
 static bool action_fits(const struct cli *cli, const struct access_action *action, char **arguments,
                         int n)
 {
-    bool fits = n >= action->n_least && n <= action->n_most &&
-                (!cli->dry_run || usage_has(action->usage, "dry-run"));
+    if (n < action->n_least || n > action->n_most ||
+        (cli->dry_run && !usage_has(action->usage, "dry-run"))) {
+        return false;
+    }
     const bool may_be_empty = strncmp(action->usage, "PREFIX", strlen("PREFIX")) == 0;
     for (int i = 0; i < n; i++) {
-        fits = fits && (may_be_empty || *arguments[i] != '\0');
+        if (!may_be_empty && *arguments[i] == '\0') {
+            return false;
+        }
     }
     for (size_t i = 0; i < cli->n_items; i++) {
-        fits = fits && usage_has(action->usage, cli->items[i].option);
+        if (!usage_has(action->usage, cli->items[i].option)) {
+            return false;
+        }
     }
-    return fits;
+    return true;
 }
 
 int access_run(struct cli *cli, const char *verb, const struct access_action *actions,
@@ -227,10 +250,14 @@ int access_run(struct cli *cli, const char *verb, const struct access_action *ac
     /* Before a change, ask whether access control is on. A user who may not make the change already
      * fails here, before typing a new password. */
     json_t *before = NULL;
-    const int code = action->changes
-                         ? access_ask(cli, (struct access_request){.kind = "auth"}, &before)
-                         : CLI_OK;
+    int code = CLI_OK;
+    if (action->changes) {
+        code = access_ask(cli, (struct access_request){.kind = "auth"}, &before);
+    }
     cli->was_unchecked = json_is_false(json_object_get(before, "enabled"));
     json_decref(before);
-    return code == CLI_OK ? action->run(cli, arguments + 1) : code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    return action->run(cli, arguments + 1);
 }

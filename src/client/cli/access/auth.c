@@ -16,10 +16,11 @@ static int auth_print(json_t *answer)
 static int auth_set(struct cli *cli, bool enabled)
 {
     json_t *body = json_pack("{sb}", "enabled", enabled);
-    return body != NULL
-               ? access_change(
-                     cli, (struct access_request){.method = "PUT", .kind = "auth", .body = body})
-               : cli_no_memory();
+    if (body == NULL) {
+        return cli_no_memory();
+    }
+    return access_change(cli,
+                         (struct access_request){.method = "PUT", .kind = "auth", .body = body});
 }
 
 static int auth_enable(struct cli *cli, char **arguments)
@@ -41,8 +42,10 @@ int cli_run_auth(struct cli *cli, char **arguments, int n)
         {"disable", "", 0, 0, true, auth_disable},
         {0},
     };
-    return n == 0 ? access_show(cli, (struct access_request){.kind = "auth"}, auth_print)
-                  : access_run(cli, "auth", actions, arguments, n);
+    if (n == 0) {
+        return access_show(cli, (struct access_request){.kind = "auth"}, auth_print);
+    }
+    return access_run(cli, "auth", actions, arguments, n);
 }
 
 static int login_print(json_t *answer)
@@ -62,12 +65,12 @@ int cli_run_login(struct cli *cli, char **arguments, int n)
         return cli_usage_error("login needs the name of a user", "");
     }
     const int code = identity_connect(cli);
-    return code == CLI_OK
-               ? access_show(cli,
-                             (struct access_request){
-                                 .method = "POST", .kind = "login", .body = json_object()},
-                             login_print)
-               : code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    return access_show(
+        cli, (struct access_request){.method = "POST", .kind = "login", .body = json_object()},
+        login_print);
 }
 
 static int whoami_print(json_t *answer)

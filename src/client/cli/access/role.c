@@ -105,16 +105,21 @@ static int rights_sort(const char *text, json_t *on_cluster, json_t *on_ranges)
     bool good = text == NULL || access_list_split(all, text);
     for (size_t i = 0; i < json_array_size(all) && good; i++) {
         json_t *right = json_array_get(all, i);
-        json_t *list = is_among(json_string_value(right), of_cluster)  ? on_cluster
-                       : is_among(json_string_value(right), of_ranges) ? on_ranges
-                                                                       : NULL;
+        json_t *list = NULL;
+        if (is_among(json_string_value(right), of_cluster)) {
+            list = on_cluster;
+        } else if (is_among(json_string_value(right), of_ranges)) {
+            list = on_ranges;
+        }
         good = json_array_append(list, right) == 0;
     }
     json_decref(all);
-    return good ? CLI_OK
-                : cli_usage_error("RIGHTS are read, write, watch, lock, monitor, join and admin, "
-                                  "with commas between them, not ",
-                                  text);
+    if (!good) {
+        return cli_usage_error("RIGHTS are read, write, watch, lock, monitor, join and admin, "
+                               "with commas between them, not ",
+                               text);
+    }
+    return CLI_OK;
 }
 
 /* Appends to `grants` one grant with these `rights` for each range that the options specify.
@@ -162,17 +167,32 @@ static int rights_check(bool revokes, const json_t *on_ranges, const json_t *bod
     return fault == NULL ? CLI_OK : CLI_USAGE;
 }
 
+/* Fills the request body from the comma-separated `rights` and the range options. `on_ranges` is an
+ * empty array that receives the rights on ranges. Returns an exit code. */
+static int body_fill(const struct cli *cli, const char *rights, bool revokes, json_t *on_ranges,
+                     json_t *body)
+{
+    if (on_ranges == NULL || body == NULL) {
+        return cli_no_memory();
+    }
+    int code = rights_sort(rights, json_object_get(body, "allow"), on_ranges);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = ranges_collect(cli, on_ranges, json_object_get(body, "grants"));
+    if (code != CLI_OK) {
+        return code;
+    }
+    return rights_check(revokes, on_ranges, body);
+}
+
 /* ---- Changes ---- */
 
 static int rights_send(struct cli *cli, char **arguments, struct access_request request)
 {
     const bool revokes = request.part != NULL && strcmp(request.part, "revoke") == 0;
     json_t *on_ranges = json_array(), *body = json_pack("{s[] s[]}", "allow", "grants");
-    int code = on_ranges != NULL && body != NULL
-                   ? rights_sort(arguments[1], json_object_get(body, "allow"), on_ranges)
-                   : cli_no_memory();
-    code = code == CLI_OK ? ranges_collect(cli, on_ranges, json_object_get(body, "grants")) : code;
-    code = code == CLI_OK ? rights_check(revokes, on_ranges, body) : code;
+    const int code = body_fill(cli, arguments[1], revokes, on_ranges, body);
     json_decref(on_ranges);
     if (code != CLI_OK) {
         json_decref(body);

@@ -69,7 +69,10 @@ static int password_ask(const char *name, char **ret_password)
     }
     char *again = NULL;
     int code = secret_ask("New password of", name, ret_password);
-    code = code == CLI_OK ? secret_ask("Again the new password of", name, &again) : code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = secret_ask("Again the new password of", name, &again);
     if (code == CLI_OK && strcmp(*ret_password, again) != 0) {
         fputs("tierkv: the two passwords differ; nothing was changed\n", stderr);
         code = CLI_FAILED;
@@ -94,16 +97,27 @@ static int password_set(const struct cli *cli, const char *name, bool asks, json
 {
     const bool from_input = cli_item(cli, "password-stdin") != NULL;
     if (cli_item(cli, "no-password") != NULL) {
-        return from_input ? cli_usage_error("--no-password excludes --password-stdin", "")
-               : json_object_set_new(body, "password", json_null()) == 0 ? CLI_OK
-                                                                         : cli_no_memory();
+        if (from_input) {
+            return cli_usage_error("--no-password excludes --password-stdin", "");
+        }
+        if (json_object_set_new(body, "password", json_null()) != 0) {
+            return cli_no_memory();
+        }
+        return CLI_OK;
     }
     if (!from_input && !asks) {
         return CLI_OK;
     }
     char *password = NULL;
-    int code = from_input ? secret_read("-", &password) : password_ask(name, &password);
-    code = code == CLI_OK ? text_set(body, "password", password) : code;
+    int code;
+    if (from_input) {
+        code = secret_read("-", &password);
+    } else {
+        code = password_ask(name, &password);
+    }
+    if (code == CLI_OK) {
+        code = text_set(body, "password", password);
+    }
     secret_free(password);
     return code;
 }
@@ -134,8 +148,13 @@ static int user_put(struct cli *cli, const char *name, bool asks, struct access_
 {
     request.method = "PUT";
     request.body = json_object();
-    int code = request.body != NULL ? roles_set(cli, request.body) : cli_no_memory();
-    code = code == CLI_OK ? password_set(cli, name, asks, request.body) : code;
+    if (request.body == NULL) {
+        return cli_no_memory();
+    }
+    int code = roles_set(cli, request.body);
+    if (code == CLI_OK) {
+        code = password_set(cli, name, asks, request.body);
+    }
     if (code != CLI_OK) {
         json_decref(request.body);
         return code;
@@ -214,18 +233,35 @@ static int token_remove(struct cli *cli, char **arguments)
     return part_change(cli, "DELETE", "tokens", arguments);
 }
 
-static int token_add(struct cli *cli, char **arguments)
+/* Fills the request body for a new token from --label and --secret-stdin. Returns an exit code. */
+static int token_body_fill(const struct cli *cli, json_t *body)
 {
     const char *label = cli_item(cli, "label");
-    json_t *body = json_object();
-    int code = body == NULL ? cli_no_memory() : CLI_OK;
-    code = code == CLI_OK && label != NULL ? text_set(body, "label", label) : code;
-    if (code == CLI_OK && cli_item(cli, "secret-stdin") != NULL) {
-        char *secret = NULL;
-        code = secret_read("-", &secret);
-        code = code == CLI_OK ? text_set(body, "secret", secret) : code;
-        secret_free(secret);
+    if (label != NULL) {
+        const int code = text_set(body, "label", label);
+        if (code != CLI_OK) {
+            return code;
+        }
     }
+    if (cli_item(cli, "secret-stdin") == NULL) {
+        return CLI_OK;
+    }
+    char *secret = NULL;
+    int code = secret_read("-", &secret);
+    if (code == CLI_OK) {
+        code = text_set(body, "secret", secret);
+    }
+    secret_free(secret);
+    return code;
+}
+
+static int token_add(struct cli *cli, char **arguments)
+{
+    json_t *body = json_object();
+    if (body == NULL) {
+        return cli_no_memory();
+    }
+    const int code = token_body_fill(cli, body);
     if (code != CLI_OK) {
         json_decref(body);
         return code;
