@@ -34,8 +34,8 @@
 
 /* Maximum number of attempts at a backup. A new attempt starts when the node has dropped its
  * snapshot. */
-#define BEGINNINGS_MAX 5
-#define WAIT_MS_MAX    (24u * 60 * 60 * 1000)
+#define ATTEMPTS_MAX 5
+#define WAIT_MS_MAX  (24u * 60 * 60 * 1000)
 
 struct backup {
     struct cli *cli;
@@ -73,7 +73,7 @@ static bool code_is(const struct backup *backup, const char *code)
 /* Returns whether to retry a failed request: the node answered "backup_waits", and WAIT_MS_MAX has
  * not passed yet. The caller need not sleep, because the failed call has already waited for its
  * whole timeout. */
-static bool waits(struct backup *backup, int status)
+static bool should_keep_waiting(struct backup *backup, int status)
 {
     const uint64_t now_ms = cli_now_ms(CLOCK_MONOTONIC) + 1;
     if ((status != TIERKV_UNAVAILABLE && status != TIERKV_TIMEOUT) ||
@@ -203,7 +203,7 @@ static int packer_result(struct backup *backup, int error)
 
 /* Sets *lease to 0 if that lease has ended, so that a restore does not omit its key. Returns an
  * exit code. */
-static int ended_forget(struct cli *cli, uint64_t *lease)
+static int clear_ended_lease(struct cli *cli, uint64_t *lease)
 {
     char *text = NULL;
     if (*lease == 0) {
@@ -241,11 +241,11 @@ static int former_write(void *context, const struct tierkv_row *before,
     }
     struct cli *cli = ((struct backup *)packer->context)->cli;
     if (cli->include_transient) {
-        int code = ended_forget(cli, &former.lease);
+        int code = clear_ended_lease(cli, &former.lease);
         if (code != CLI_OK) {
             return code;
         }
-        code = ended_forget(cli, &former.holder);
+        code = clear_ended_lease(cli, &former.holder);
         if (code != CLI_OK) {
             return code;
         }
@@ -301,7 +301,7 @@ static int history_write(struct backup *backup, struct backup_packer *packer)
     do {
         status = tierkv_backup_history(backup->cli->client, backup->head.revision,
                                        history_piece_write, packer);
-    } while (waits(backup, status));
+    } while (should_keep_waiting(backup, status));
     backup->head.lacks_versions = status == 0 && history_is_damaged(backup->cli);
     if (backup->head.lacks_versions) {
         fprintf(stderr,
@@ -376,7 +376,7 @@ static int backup_fetch(struct backup *backup)
         if (status == TIERKV_GONE) {
             return -1;
         }
-        if (!backup->fresh && !waits(backup, status)) {
+        if (!backup->fresh && !should_keep_waiting(backup, status)) {
             return cli_report(cli, status != 0 ? status : TIERKV_PROTOCOL);
         }
     }
@@ -423,7 +423,7 @@ static int backup_to_output(struct backup *backup)
         return cli_report_errno("the check of the backup");
     }
     int code = backup_fetch(backup);
-    for (int n = 1; code < 0 && !backup->has_head && n < BEGINNINGS_MAX; n++) {
+    for (int n = 1; code < 0 && !backup->has_head && n < ATTEMPTS_MAX; n++) {
         code = backup_fetch(backup);
     }
     if (code < 0) {
@@ -445,7 +445,7 @@ static int backup_to_output(struct backup *backup)
 /* Prepares to resume from the partial file of an interrupted run. Keeps the complete parts and
  * truncates the rest. A file that was made with other options is emptied. Returns false with errno
  * set on failure. */
-static bool partial_take_up(struct backup *backup)
+static bool partial_resume(struct backup *backup)
 {
     struct backup_reader reader;
     int rv = backup_reader_open(&reader, backup->fd);
@@ -544,7 +544,7 @@ static int backup_to_partial(struct backup *backup, const char *partial, const c
     if (backup->folder != NULL) {
         is_ready = file_truncate(backup->fd, 0) == 0;
     } else {
-        is_ready = partial_take_up(backup);
+        is_ready = partial_resume(backup);
     }
     if (!is_ready) {
         return cli_report_errno(partial);
@@ -555,7 +555,7 @@ static int backup_to_partial(struct backup *backup, const char *partial, const c
     } else {
         code = backup_fetch(backup);
     }
-    for (int n = 1; code < 0 && n < BEGINNINGS_MAX; n++) {
+    for (int n = 1; code < 0 && n < ATTEMPTS_MAX; n++) {
         fprintf(stderr, "tierkv: %s: it begins again\n", loss_cause(backup));
         backup_forget(backup);
         if (file_truncate(backup->fd, 0) == 0 && lseek(backup->fd, 0, SEEK_SET) == 0) {

@@ -33,7 +33,7 @@ struct draft {
     uint64_t flags;
     char folder[PATH_MAX], path[PATH_MAX + NAME_BYTES_MAX + 8],
         old_path[PATH_MAX + NAME_BYTES_MAX + 16];
-    bool is_precious; /* The file may hold unsaved edits, so it must not be removed */
+    bool has_unsaved_edits; /* The file may hold unsaved edits, so it must not be removed */
 };
 
 static int old_save(const struct draft *draft, const char *path)
@@ -80,7 +80,7 @@ static int draft_open(struct draft *draft)
 
 static void draft_close(const struct draft *draft)
 {
-    if (draft->is_precious) {
+    if (draft->has_unsaved_edits) {
         fprintf(stderr,
                 "tierkv: the value that you began with is in %s\ntierkv: your text is kept in %s\n",
                 draft->old_path, draft->path);
@@ -111,7 +111,7 @@ static void diff_show(FILE *out)
 /* Returns the length of the edited text, without the final newline if the text is one line and the
  * old value had no newline. Editors add that newline, but a value such as a password must not get
  * it. */
-static size_t meant_length(const struct draft *draft, const char *text, size_t n)
+static size_t length_without_added_newline(const struct draft *draft, const char *text, size_t n)
 {
     if (n == 0 || memchr(text, '\n', n) != text + n - 1 ||
         memchr(draft->old, '\n', draft->old_len) != NULL) {
@@ -182,10 +182,10 @@ static int draft_edit(struct cli *cli, struct draft *draft)
 
     int code = cli_file_read(draft->path, CLI_VALUE_BYTES_MAX, &text, &n);
     if (code != CLI_OK) {
-        draft->is_precious = access(draft->path, F_OK) == 0;
+        draft->has_unsaved_edits = access(draft->path, F_OK) == 0;
         return code;
     }
-    n = meant_length(draft, text, n);
+    n = length_without_added_newline(draft, text, n);
     const bool differs = n != draft->old_len || memcmp(text, draft->old, n) != 0;
     if (has_failed) {
         fputs("tierkv: the editor ($VISUAL, $EDITOR or vi) has failed; nothing was written\n",
@@ -196,7 +196,7 @@ static int draft_edit(struct cli *cli, struct draft *draft)
     } else {
         fputs("tierkv: no change; nothing was written\n", stderr);
     }
-    draft->is_precious = differs && code != CLI_OK;
+    draft->has_unsaved_edits = differs && code != CLI_OK;
     free(text);
     return code;
 }

@@ -49,7 +49,7 @@ static void lagging_tell(const struct tierkv_erasure *erasure)
 
 /* Returns true if the history certainly has no change of the key or prefix. This test also works
  * after an erasure, because the history keeps the last change of a key. */
-static bool is_unknown(const struct cli *cli, const char *key)
+static bool history_lacks_key(const struct cli *cli, const char *key)
 {
     struct tierkv_versions *versions = NULL;
     json_t *page = NULL;
@@ -76,7 +76,7 @@ static bool is_unknown(const struct cli *cli, const char *key)
 /* Warns if the key, or a key with the prefix, still exists: the user may believe that its current
  * value is erased too. Listing one key is enough, because a key sorts before all other keys that
  * begin with it. */
-static void current_tell(const struct cli *cli, const char *key)
+static void warn_of_current_values(const struct cli *cli, const char *key)
 {
     const struct tierkv_list_options first = {
         .prefix = key, .prefix_len = strlen(key), .limit = 1, .keys_only = 1};
@@ -94,7 +94,7 @@ static void current_tell(const struct cli *cli, const char *key)
         fputs("tierkv: the key still exists, and its current value is NOT erased. To erase that, "
               "delete or overwrite the key, then erase again\n",
               stderr);
-    } else if (is_unknown(cli, key)) {
+    } else if (history_lacks_key(cli, key)) {
         fprintf(stderr, "tierkv: the history knows no %s\n",
                 cli->prefix ? "recent change below this prefix. Older versions are erased if it "
                               "has any; else check the spelling"
@@ -246,7 +246,7 @@ int cli_run_erase(struct cli *cli, char **arguments, int n)
     }
     code = erasure_print(cli, erasure);
     lagging_tell(erasure);
-    current_tell(cli, key);
+    warn_of_current_values(cli, key);
     if (code == CLI_OK && cli->wait) {
         code = members_wait(cli, erasure->serial);
     }

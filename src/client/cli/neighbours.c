@@ -84,8 +84,8 @@ static void changes_note(struct neighbours *neighbours, const json_t *changes)
 /* Reads one page of the history of `prefix` before the revision *before, and notes the changed
  * keys. Skips keys with the prefix `except`, which may be NULL. Sets *before for the next page, or
  * to 0 after the last page. Returns 0 or a TIERKV_ code. */
-static int page_recall(struct neighbours *neighbours, const char *prefix, const char *except,
-                       uint64_t *before)
+static int search_history_page(struct neighbours *neighbours, const char *prefix,
+                               const char *except, uint64_t *before)
 {
     char start[80];
     json_t *page = NULL;
@@ -120,7 +120,7 @@ static bool past_search(struct neighbours *neighbours, const char *folder)
 {
     uint64_t before = UINT64_MAX;
     for (int i = 0; i < HISTORY_PAGES_MAX && before != 0 && !neighbours->folders.has_more; i++) {
-        if (page_recall(neighbours, neighbours->prefix, folder, &before) == 0) {
+        if (search_history_page(neighbours, neighbours->prefix, folder, &before) == 0) {
             continue;
         }
         /* Releases before 0.5 refuse the parameter `except`, so retry without it. Give up after any
@@ -137,8 +137,8 @@ static bool past_search(struct neighbours *neighbours, const char *folder)
 
 /* Lists one page of the keys and folders that begin with `prefix`, and notes them. Returns 0 or a
  * TIERKV_ code. */
-static int page_look(struct neighbours *neighbours, const char *prefix, unsigned limit,
-                     bool *ret_has_more)
+static int search_list_page(struct neighbours *neighbours, const char *prefix, unsigned limit,
+                            bool *ret_has_more)
 {
     const struct tierkv_list_options options = {.prefix = prefix,
                                                 .prefix_len = strlen(prefix),
@@ -178,7 +178,7 @@ static bool folder_exists(struct neighbours *neighbours, const char *folder)
 {
     uint64_t before = neighbours->includes_past ? UINT64_MAX : 0;
     for (int i = 0; i < HISTORY_PAGES_MAX && before != 0 && !neighbours->has_own_folder; i++) {
-        if (page_recall(neighbours, folder, NULL, &before) != 0) {
+        if (search_history_page(neighbours, folder, NULL, &before) != 0) {
             break;
         }
     }
@@ -239,9 +239,9 @@ int neighbours_confirm(struct neighbours *neighbours, bool may_ask)
     if (folder == NULL) {
         return CLI_OK;
     }
-    const int status = page_look(neighbours, neighbours->prefix, LISTED_MAX, &has_more);
+    const int status = search_list_page(neighbours, neighbours->prefix, LISTED_MAX, &has_more);
     if (has_more && !neighbours->has_own_folder) {
-        (void)page_look(neighbours, folder, 1, &has_more);
+        (void)search_list_page(neighbours, folder, 1, &has_more);
     }
     if (status == 0 && neighbours->includes_past && !past_search(neighbours, folder) &&
         neighbours->folders.n == 0) {

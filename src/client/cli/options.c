@@ -511,7 +511,7 @@ static bool taken_check(const struct cli_option *option, const struct cli_verb *
 /* Checks an option that stood before the verb. It was parsed by the first row with its name, so the
  * verb's own row must have the same type and destination. Prints an error and returns false if the
  * option is not allowed there. */
-static bool early_check(const struct cli_option *option, const struct cli_verb *verb)
+static bool check_option_before_verb(const struct cli_option *option, const struct cli_verb *verb)
 {
     for (size_t i = 0; i < OPTIONS_N; i++) {
         const struct cli_option *row = &options[i];
@@ -544,7 +544,7 @@ bool cli_options_hold(const struct cli *cli, const struct cli_verb *verb)
      * them. */
     const bool changes_many = cli->prefix || has_word("rollback import erase", verb->name);
     for (size_t i = 0; i < OPTIONS_N; i++) {
-        if (givens[i] == GIVEN_BEFORE_VERB && !early_check(&options[i], verb)) {
+        if (givens[i] == GIVEN_BEFORE_VERB && !check_option_before_verb(&options[i], verb)) {
             return false;
         }
         if (givens[i] != GIVEN_NOT && changes_many && has_word("limit before", options[i].name)) {

@@ -62,7 +62,7 @@ static int by_key_newest_first(const void *a, const void *b)
 }
 
 /* Sorts the collected changes by key, and drops all but the last change of each key. */
-static void past_unite(struct past *past)
+static void keep_last_changes(struct past *past)
 {
     size_t kept = 0;
     if (past->n > 0) {
@@ -85,7 +85,7 @@ static bool room_make(struct past *past)
     if (past->n < past->capacity) {
         return true;
     }
-    past_unite(past);
+    keep_last_changes(past);
     return array_reserve(&past->rows, &past->capacity, 2 * past->n + 1);
 }
 
@@ -392,7 +392,7 @@ int past_compare(struct cli *cli, const struct past_range *range, past_differenc
     } else {
         code = cli_report(cli, status);
     }
-    past_unite(&past);
+    keep_last_changes(&past);
     if (code != CLI_OK) {
         goto done;
     }

@@ -153,7 +153,7 @@ static int key_write(struct cli *cli, const struct tierkv_row *before,
 
 /* Rolls back a key whose current value is damaged and cannot be read. A list without values
  * provides the metadata that key_write() needs. */
-static int key_mend(struct cli *cli, const struct tierkv_row *before)
+static int write_damaged_key(struct cli *cli, const struct tierkv_row *before)
 {
     const struct tierkv_list_options options = {
         .prefix = before->key, .prefix_len = before->key_len, .limit = 1, .keys_only = 1};
@@ -175,7 +175,7 @@ static int key_try(struct cli *cli, const struct tierkv_row *before)
     if (status == 0 || status == TIERKV_NOT_FOUND) {
         status = key_write(cli, before, stored);
     } else if (strcmp(tierkv_client_error_code(cli->client), "corrupt") == 0) {
-        status = key_mend(cli, before);
+        status = write_damaged_key(cli, before);
     }
     tierkv_row_free(stored);
     return status;

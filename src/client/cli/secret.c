@@ -133,7 +133,7 @@ bool secret_has_terminal(void)
     return fd >= 0;
 }
 
-static int unseen_read(const char *question, const char *name, char **ret_secret)
+static int read_without_echo(const char *question, const char *name, char **ret_secret)
 {
     struct termios silent = terminal_before;
     silent.c_lflag &= ~(tcflag_t)ECHO;
@@ -163,7 +163,7 @@ int secret_ask(const char *question, const char *name, char **ret_secret)
         for (size_t i = 0; i < SIGNALS_N; i++) {
             sigaction(signals[i], &(struct sigaction){.sa_handler = interrupted}, &before[i]);
         }
-        code = unseen_read(question, name, ret_secret);
+        code = read_without_echo(question, name, ret_secret);
         for (size_t i = 0; i < SIGNALS_N; i++) {
             sigaction(signals[i], &before[i], NULL);
         }

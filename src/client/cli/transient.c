@@ -51,7 +51,8 @@ bool transient_loses_ttl(const struct cli *cli, const struct tierkv_row *wanted,
 
 /* Counts a transient key in *n, and prints a message such as "left out: KEY has a lease". Only the
  * first NAMED_MAX keys of each counter are printed. */
-static void key_name(size_t *n, const char *before, const struct tierkv_row *row, const char *verb)
+static void count_and_print_key(size_t *n, const char *before, const struct tierkv_row *row,
+                                const char *verb)
 {
     if (++*n <= NAMED_MAX) {
         progress_clear();
@@ -63,7 +64,7 @@ static void key_name(size_t *n, const char *before, const struct tierkv_row *row
 
 void transients_leave(struct transients *transients, const struct tierkv_row *stored)
 {
-    key_name(&transients->n_left_out, "left out: ", stored, "has");
+    count_and_print_key(&transients->n_left_out, "left out: ", stored, "has");
 }
 
 /* Returns the ttl_ms for the put of `wanted`. With 0 the key keeps its lease and expiry, and with
@@ -92,9 +93,9 @@ struct tierkv_operation transients_put(const struct cli *cli, struct transients 
 {
     const uint64_t ttl_ms = ttl_choose(cli, wanted, stored);
     if (transient_kind(stored) != NULL && ttl_ms == 0) {
-        key_name(&transients->n_kept, "note: ", stored, "keeps");
+        count_and_print_key(&transients->n_kept, "note: ", stored, "keeps");
     } else if (transient_kind(stored) != NULL && ttl_ms == CALL_PERMANENT && stored->holder == 0) {
-        key_name(&transients->n_freed, "note: ", stored, "becomes permanent; it had");
+        count_and_print_key(&transients->n_freed, "note: ", stored, "becomes permanent; it had");
     }
     return (struct tierkv_operation){.key = wanted->key,
                                      .key_len = wanted->key_len,
@@ -121,7 +122,7 @@ bool transients_plan(const struct cli *cli, struct transients *transients,
     }
     if ((is_owned(wanted) && !cli->include_transient) ||
         (wanted->expires_ms != 0 && transient_left_ms(wanted) == 0)) {
-        key_name(&transients->n_left_out, "left out: ", wanted, "had");
+        count_and_print_key(&transients->n_left_out, "left out: ", wanted, "had");
         return false;
     }
     *ret_operation = transients_put(cli, transients, wanted, stored);

@@ -164,7 +164,7 @@ int cli_run_status(struct cli *cli, char **arguments, int n)
 /* Copies the leader's `field` from the JSON member list to `ret_value`, so that the caller can ask
  * the leader. Only the leader's own list has each member's progress and last contact. The result is
  * empty if the list already comes from the leader, or if there is no leader. */
-static void leader_elsewhere(const char *members, const char *field, char *ret_value, size_t size)
+static void find_leader_to_ask(const char *members, const char *field, char *ret_value, size_t size)
 {
     json_t *root = json_loads(members, 0, NULL);
     const json_t *list = json_object_get(root, "members"), *member;
@@ -192,7 +192,7 @@ static void leader_ask_relayed(const struct cli *cli, char **text)
     char name[SURVEY_NAME_BYTES], target[SURVEY_NAME_BYTES + 16];
     struct exchange_answer answer;
 
-    leader_elsewhere(*text, "id", name, sizeof(name));
+    find_leader_to_ask(*text, "id", name, sizeof(name));
     snprintf(target, sizeof(target), "/members?node=%s", name);
     const struct call call = {.method = "GET",
                               .target = target,
@@ -211,7 +211,7 @@ static void leader_ask(const struct cli *cli, char **text)
     char address[256], endpoint[ENDPOINT_BYTES_MAX + 8], *answer;
     struct tierkv_client *client;
 
-    leader_elsewhere(*text, "httpAddr", address, sizeof(address));
+    find_leader_to_ask(*text, "httpAddr", address, sizeof(address));
     /* Use the same scheme as for the node that has answered, so that credentials never move from
      * TLS to plain HTTP. */
     const bool is_tls = endpoint_is_tls(cli->client->endpoints.texts[cli->client->cursor]);
