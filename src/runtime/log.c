@@ -1,6 +1,6 @@
-/* See log.h. Each line is built on the caller's stack and handed over as a whole (log_writer.h), so
- * that lines of different threads do not mix. Both formats escape values like JSON texts. logfmt
- * leaves out quotes that it does not need.
+/* Formats log lines as logfmt or JSON. Each line is built on the caller's stack and handed to
+ * log_writer.h as a whole, so that lines of different threads do not mix. Both formats escape
+ * values like JSON strings. logfmt leaves out quotes that it does not need.
  *
  * Every line reserves room for its end: closing quote, "truncated", brace and newline. So the line
  * ends properly even if some fields do not fit.
@@ -27,9 +27,9 @@ static atomic_bool log_priorities;
 
 struct line {
     size_t length;
-    size_t start; /* After the priority */
-    bool json;    /* Per line, because the format may change in the meantime */
-    bool full;    /* Something did not fit */
+    size_t start; /* Offset of the first field, behind the syslog priority */
+    bool json;    /* A copy of the configured format, which may change while the line is built */
+    bool full;    /* Some bytes did not fit, so the line is truncated */
     char bytes[LINE_BYTES_MAX];
 };
 
@@ -49,7 +49,7 @@ bool log_enabled(enum log_level level)
     return level >= log_level_least;
 }
 
-/* Writes into the reserved room. */
+/* Appends text to the line, and may use the END_BYTES that are reserved for its end. */
 static void line_end_add(struct line *line, const char *text)
 {
     size_t n = strlen(text);
@@ -110,7 +110,7 @@ static bool needs_quotes(const char *text)
     return false;
 }
 
-/* Adds the name, and what separates it from the last value and its own value. */
+/* Appends a field's name, with the separators before and after it. */
 static void line_add_name(struct line *line, const char *name)
 {
     const bool json = line->json;
@@ -167,7 +167,7 @@ static void line_add_field(struct line *line, const struct log_field *field)
     case LOG_FIELD_I64:
         snprintf(digits, sizeof(digits), "%" PRId64, field->i64);
         break;
-    case LOG_FIELD_HEX: /* JSON has no such number. All digits, like ids in the API */
+    case LOG_FIELD_HEX: /* A string of 16 digits, as ids are in the API */
         snprintf(digits, sizeof(digits), "%016" PRIx64, field->u64);
         line_add_text(line, field->name, digits);
         return;
@@ -175,8 +175,8 @@ static void line_add_field(struct line *line, const struct log_field *field)
     line_add_number(line, field->name, digits);
 }
 
-/* The journal reads the priority from the start of each line. The numbers are those of syslog: 3 is
- * an error. */
+/* Begins the line with its syslog priority, if that is configured. systemd's journal reads the
+ * priority from there; 3 is an error. */
 static void line_add_priority(struct line *line, enum log_level level)
 {
     static const char *const priorities[] = {"<7>", "<6>", "<4>", "<3>"};

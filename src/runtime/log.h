@@ -24,7 +24,7 @@ struct log_field {
     const char *name;
     enum { LOG_FIELD_TEXT, LOG_FIELD_U64, LOG_FIELD_I64, LOG_FIELD_HEX } type;
     union {
-        const char *text; /* NULL is written as an empty text */
+        const char *text; /* NULL is written as an empty string */
         uint64_t u64;
         int64_t i64;
     };
@@ -35,9 +35,11 @@ struct log_field {
 #define LOG_I64(n, v)  ((struct log_field){.name = (n), .type = LOG_FIELD_I64, .i64 = (v)})
 #define LOG_HEX(n, v)  ((struct log_field){.name = (n), .type = LOG_FIELD_HEX, .u64 = (v)})
 
-/* Any thread, at any time. The defaults are info and logfmt. */
+/* Sets the lowest level that is logged, and the format. The defaults are info and logfmt. Any
+ * thread may call this at any time. */
 void log_configure(enum log_level level, enum log_format format);
-/* Whether each line begins with its priority for the journal, such as <3>. The default is no. */
+/* Sets whether each line begins with its priority for systemd's journal, such as <3>. The default
+ * is no. */
 void log_prefix_priorities(bool wanted);
 /* Starts the writing thread. Call this once, after signals are blocked, because the thread inherits
  * the mask. From then on lines are dropped if there is no room. A later line tells how many. */
@@ -47,13 +49,14 @@ void log_flush(void);
 /* Number of lines dropped so far. */
 uint64_t log_dropped(void);
 bool log_enabled(enum log_level level);
-/* `event` and the names must be plain words of the program. Only values may come from outside. */
+/* Logs an event with up to `n` fields. `event` and the fields' names must be plain words from the
+ * source code. Only values may come from outside. */
 void log_write(enum log_level level, const char *event, const struct log_field *fields, size_t n);
-/* For a crash: the caller writes the line itself, ahead of those that wait. May block. */
+/* Logs an error on the calling thread, ahead of the queued lines. Meant for a crash. May block. */
 void log_error_at_once(const char *event, const struct log_field *fields, size_t n);
 
-/* These empty fields allow the macros to take no fields at all. The first one is skipped, and
- * log_write() stops at the last one. */
+/* An empty field. log_at() puts one before and one after the caller's fields, so that the macros
+ * also work without fields. The first one is skipped, and log_write() stops at the last one. */
 #define LOG_END ((struct log_field){.name = NULL})
 #define log_at(level, event, ...)                                                                  \
     log_write((level), (event), (const struct log_field[]){LOG_END, ##__VA_ARGS__, LOG_END} + 1,   \

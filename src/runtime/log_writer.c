@@ -1,5 +1,6 @@
-/* See log_writer.h. A ring buffer under a lock that nobody holds during I/O. If the buffer is
- * full, new lines are dropped, because the old ones show how the trouble began. */
+/* Queues log lines for the thread that writes them to standard error. The queue is a ring buffer
+ * under a lock that nobody holds during I/O. If the buffer is full, new lines are dropped, because
+ * the old ones show how the trouble began. */
 #include "runtime/log_writer.h"
 
 #include "base/clock.h"
@@ -17,8 +18,8 @@
 #define RING_BYTES (256u << 10)
 
 static struct {
-    struct thread thread; /* Never ends. Its lock guards the members below */
-    size_t begin, length; /* Of the waiting bytes in the ring */
+    struct thread thread; /* The thread never ends. Its lock guards the fields below */
+    size_t begin, length; /* Offset and number of the queued bytes in `ring` */
     bool writing;         /* The thread is writing a line */
     uint64_t untold;      /* Lines dropped since the last report */
     char ring[RING_BYTES];
@@ -26,7 +27,7 @@ static struct {
 static atomic_bool started;
 static _Atomic uint64_t dropped;
 
-/* Returns false if standard error no longer accepts anything. */
+/* Writes a whole line to standard error. Returns false after a write error. */
 static bool write_all(const char *line, size_t length)
 {
     struct pollfd writable = {.fd = STDERR_FILENO, .events = POLLOUT};
@@ -34,7 +35,8 @@ static bool write_all(const char *line, size_t length)
 
     while (written < length) {
         ssize_t n = write(STDERR_FILENO, line + written, length - written);
-        if (n < 0 && errno == EAGAIN) { /* Another program may have made it non-blocking */
+        if (n < 0 && errno == EAGAIN) {
+            /* Another process may have made the shared descriptor non-blocking. */
             poll(&writable, 1, -1);
         } else if (n < 0 && errno != EINTR) {
             return false;
@@ -44,7 +46,7 @@ static bool write_all(const char *line, size_t length)
     return true;
 }
 
-/* ---- With the lock held ---- */
+/* ---- The ring buffer; the caller holds the lock ---- */
 
 static void ring_put(const char *line, size_t length)
 {
@@ -122,7 +124,7 @@ int log_writer_start(void (*tell)(uint64_t n_lines))
     return 0;
 }
 
-/* ---- Any thread ---- */
+/* ---- Functions for any thread ---- */
 
 void log_writer_put_at_once(const char *line, size_t length)
 {

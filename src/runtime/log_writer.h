@@ -12,8 +12,8 @@
 
 #define LOG_WRITER_LINE_BYTES_MAX 4096
 
-/* `tell_dropped` runs on the new thread after lines were dropped and all others are written.
- * Returns 0 or an errno. */
+/* Starts the writing thread. That thread calls `tell_dropped` if lines were dropped, once all
+ * others are written. Returns 0 or an errno. */
 int log_writer_start(void (*tell_dropped)(uint64_t n_lines));
 /* Takes one line with its newline. Any thread. Never waits once the thread runs. If there is no
  * room, the line is dropped and counted. */

@@ -1,12 +1,13 @@
-/* See memory_budget.h.
+/* Splits the memory of the process among its parts:
  *
  *   memory = the program itself
  *          + an eighth for the kernel, the page cache, and what the allocator cannot return
  *          + more page cache for the index
- *          + hot tier + buffers + waiting writes + cached log + recent changes + loops
+ *          + hot tier + buffers + waiting writes + cached log + recent changes + event loops
  *
- * Beyond a certain size, more room for buffers, waiting writes and the log brings no gain, and a
- * longer log delays the start after a crash. The hot tier gets six sevenths of the rest. So about a quarter of a large memory is left for the index.
+ * Beyond a certain size, more room for buffers, waiting writes and the Raft log brings no gain, and
+ * a longer log delays the start after a crash. The hot tier gets six sevenths of the rest. So about
+ * a quarter of a large memory is left for the warm index.
  */
 #include "runtime/memory_budget.h"
 
@@ -14,21 +15,25 @@
 
 #define MIB (1ull << 20)
 
-/* For code, other threads, flushes and the transactions of the index. */
+/* Memory for code, background threads, flushes and the transactions of the warm index. */
 #define PROGRAM_BYTES (64 * MIB)
-/* For what each loop keeps: its stack, spare buffers, and the allocator's cache of its thread. */
+/* Memory of each event loop: its stack, spare buffers, and the allocator's cache for its thread. */
 #define LOOP_BYTES (3 * MIB / 2)
-/* This part of what is left for the hot tier stays free for the pages of the index. */
+/* One seventh of the memory that remains for the hot tier stays free, as page cache for the index.
+ */
 #define INDEX_DIVISOR 7
 /* The log in memory grows to this many times its setting while flushes are behind. */
 #define LOG_FACTOR 2
-/* Down to this size, the log gives way to a hot tier of fixed size. */
+/* If the user has set the hot tier's size, the log cache shrinks to make room, but not below this.
+ */
 #define LOG_PRESSED_BYTES (8 * MIB)
-/* The latest changes get as much as the log, up to this. Beside a hot tier of fixed size they count as the program's. */
+/* The cache of recent changes is as large as the log cache, up to this limit. If the user has set
+ * the hot tier's size, it counts as part of PROGRAM_BYTES. */
 #define RECENT_BYTES_MAX (8 * MIB)
 
 struct share {
-    uint64_t permille; /* Of the rest after the program and the eighth */
+    /* Share of the memory that is left after PROGRAM_BYTES and the kernel's eighth. */
+    uint64_t permille;
     uint64_t least, most;
 };
 

@@ -12,23 +12,26 @@ struct memory_part {
 };
 
 struct memory_budget {
-    struct memory_part hot;        /* Hot tier */
-    struct memory_part buffers;    /* Bodies and answers in progress */
+    struct memory_part hot;
+    struct memory_part buffers;    /* Request bodies and responses in progress */
     struct memory_part operations; /* Waiting writes */
     struct memory_part log_cache;
 };
 
-/* The memory to use if the user has set none. `container_bytes` is the limit of the container, or
- * UINT64_MAX. This process may use all of it. `machine_bytes` is shared with other programs, so
- * that the default is a quarter. If the user has set the largest part, it is all of it. */
+/* Returns the memory to use if the user has not set memory-bytes. In a container that is all of
+ * `container_bytes`, which is UINT64_MAX without a limit. Otherwise it is a quarter of
+ * `machine_bytes`, since other programs share the machine, or all of it if the user has set the hot
+ * tier's size (`hot_fixed`). */
 uint64_t memory_budget_default(uint64_t container_bytes, uint64_t machine_bytes, bool hot_fixed);
 
-/* For the latest changes, which the replica keeps for reads of the present. */
+/* Returns the size of the cache of recent changes, which the replica keeps for reads of the current
+ * revision. */
 uint64_t memory_budget_recent(uint64_t log_cache_bytes);
 
 /* Fills in the parts that are not fixed. `write_bytes_max` is the largest write, which must fit.
- * The hot tier pays for the `loops` that serve clients, so that no limit of requests depends on their number.
- * Returns the memory that all parts need. It exceeds `memory_bytes` if they do not fit. */
+ * The memory of the event `loops` is taken from the hot tier, so that no limit on requests depends
+ * on their number. Returns the memory that all parts need, which exceeds `memory_bytes` if they do
+ * not fit. */
 uint64_t memory_budget_share(uint64_t memory_bytes, uint64_t write_bytes_max, uint64_t loops,
                              struct memory_budget *budget);
 

@@ -1,5 +1,6 @@
-/* See metrics.h. Each thread adds to its own cell, and the output sums up all cells. If there are
- * more threads than cells, some share one. That costs time, but loses no count. */
+/* Counts the server's metrics, and renders them as Prometheus text. Each thread adds to its own set
+ * of counters, called a cell, and the output sums up all cells. If there are more threads than
+ * cells, some share one. That costs time, but loses no count. */
 #include "runtime/metrics.h"
 
 #include <stdalign.h>
@@ -105,7 +106,7 @@ uint64_t metrics_quantile_us(const struct metrics_latencies *later,
     return 0;
 }
 
-/* ----------------------------------------------------------------------------------- exposition */
+/* ---- Prometheus text ---- */
 
 /* Writes HELP and TYPE, unless the family already has them. */
 static void family_begin(struct text *text, const char *name, const char *type, const char *help)

@@ -13,7 +13,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* X(identifier, public name with labels, help) */
+/* The table of counters. A row is X(identifier, public name with labels, help text). */
 #define METRICS_COUNTERS(X)                                                                        \
     X(METRIC_REQUESTS_GET, "tierkv_http_requests_total{method=\"GET\"}", "Requests received")      \
     X(METRIC_REQUESTS_PUT, "tierkv_http_requests_total{method=\"PUT\"}", "Requests received")      \
@@ -140,13 +140,14 @@ struct metrics_latencies {
     uint64_t n, sum_us, buckets[METRICS_BUCKETS_N];
 };
 struct metrics_latencies metrics_latencies(enum metrics_histogram histogram);
-/* Of the samples between two copies, interpolated within a bucket as Prometheus does. 0: there are none. */
+/* Returns a quantile of the samples that were added between two snapshots of a histogram, or 0 if
+ * there are none. Interpolates within a bucket, as Prometheus does. */
 uint64_t metrics_quantile_us(const struct metrics_latencies *later,
                              const struct metrics_latencies *earlier, double quantile);
 
 #define METRICS_CONTENT_TYPE "text/plain; version=0.0.4; charset=utf-8"
 
-/* If memory is short, whole lines are missing. */
+/* Appends all counters and histograms to `text`. If memory runs out, whole lines are missing. */
 void metrics_render(struct text *text);
 /* Adds one sample of a figure that another module owns. `type` is "gauge" or "counter". The name
  * may have labels: NAME{label="value"}. HELP and TYPE precede the first sample of a NAME, so that

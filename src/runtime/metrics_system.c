@@ -1,5 +1,6 @@
-/* See metrics_system.h. The process has the names of Prometheus' client libraries, which dashboards and
- * `etcdctl check datascale` expect. A figure that cannot be read is omitted. */
+/* Renders the metrics of the process and its disks. The process metrics have the same names as in
+ * Prometheus' client libraries, because dashboards and `etcdctl check datascale` expect those. A
+ * figure that cannot be read is omitted. */
 #include "runtime/metrics_system.h"
 
 #include "base/clock.h"
@@ -64,14 +65,14 @@ static void memory_render(struct text *text)
     }
 }
 
-/* Negative: unknown. */
+/* Returns the number of open file descriptors, or -1 if it is unknown. */
 static long descriptors_count(void)
 {
     struct stat status;
-    long n = -1; /* Without that of the listing */
+    long n = -1; /* The descriptor of opendir() itself does not count */
 
     if (stat("/proc/self/fd", &status) == 0 && status.st_size > 0) {
-        return status.st_size; /* Since Linux 6.2 */
+        return status.st_size; /* Since Linux 6.2, this size is the number of descriptors */
     }
     DIR *folder = opendir("/proc/self/fd");
     if (folder != NULL) {

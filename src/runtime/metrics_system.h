@@ -8,12 +8,12 @@
 
 enum metrics_disk { METRICS_DISK_DATA, METRICS_DISK_COLD, METRICS_DISKS_N };
 
-/* The thread that watches a disk reports its space, so that a scrape never waits for a disk. With NULL,
- * or a file system without a size, the disk has no samples. */
+/* Stores the size and free space of a disk. The thread that watches the disk calls this, so that a
+ * scrape never waits for a disk. If `fs` is NULL or has no size, the disk's metrics are omitted. */
 void metrics_disk_set(enum metrics_disk disk, const struct statvfs *fs);
 
 struct metrics_disk_space {
-    uint64_t free_bytes, size_bytes; /* size_bytes 0: not known */
+    uint64_t free_bytes, size_bytes; /* size_bytes is 0 if the figures are unknown */
 };
 struct metrics_disk_space metrics_disk_space(enum metrics_disk disk);
 

@@ -1,4 +1,4 @@
-/* See networks.h. */
+/* Parses comma-separated lists of IP networks, and matches addresses against them. */
 #include "runtime/networks.h"
 
 #include <arpa/inet.h>
@@ -9,11 +9,11 @@
 #define MAPPED_BITS 96
 
 struct network {
-    struct in6_addr first; /* IPv4 in its mapped form */
+    struct in6_addr first; /* The network's address; IPv4 is mapped to IPv6 */
     unsigned long bits;
 };
 
-/* Reads the element at the start of the list. */
+/* Parses the first network of a comma-separated list. Returns false if it is invalid. */
 static bool network_parse(const char *list, struct network *ret_network)
 {
     char text[INET6_ADDRSTRLEN + sizeof("/128")] = "", *length = text;

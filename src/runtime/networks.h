@@ -9,16 +9,19 @@
 #define NETWORKS_LOOPBACK  "127.0.0.0/8,::1"
 #define NETWORKS_LOCALHOST "127.0.0.1,::1"
 
-/* The first element that is no network, with the rest of the list. NULL: there is none. */
+/* Returns a pointer to the first element of `list` that is not a valid network, or NULL if all are
+ * valid. */
 const char *networks_fault(const char *list);
-/* False also if `address` is no IP address. */
+/* Returns whether one of the networks contains `address`. Returns false if `address` is not an IP
+ * address. */
 bool networks_contain(const char *list, const char *address);
 /* Whether the host is a loopback address, or localhost. */
 bool networks_is_loopback(const char *host);
-/* Writes the IP address as text; an empty one for another family. */
+/* Writes the IP address as a string. The string is empty for other address families. */
 void networks_address_write(const struct sockaddr *address, char ret_text[static INET6_ADDRSTRLEN]);
 
-/* The addresses of this machine's interfaces, except link-local ones, as far as they fit. */
+/* networks_own() lists the addresses of this machine's interfaces, except link-local ones, as far
+ * as they fit into this many bytes. */
 #define NETWORKS_OWN_BYTES 1024
 void networks_own(char ret_list[static NETWORKS_OWN_BYTES]);
 

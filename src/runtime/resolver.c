@@ -1,4 +1,5 @@
-/* See resolver.h. A full table forgets the name that was looked up longest ago. */
+/* Resolves host names on background threads, and keeps the last result of each name in a table. A
+ * full table forgets the name that was looked up longest ago. */
 #include "runtime/resolver.h"
 
 #include "base/clock.h"
@@ -10,15 +11,15 @@
 #include <string.h>
 
 #define NAMES_MAX 256
-/* From then on a look-up is late. */
+/* If a look-up takes longer than this, callers get the name's previous result. */
 #define PATIENCE_NS UINT64_C(200000000)
 
 struct name {
-    struct address address; /* Only the host counts */
-    bool is_looked_up;      /* Meanwhile the host stays */
+    struct address address; /* The host name; the port is ignored */
+    bool is_looked_up;      /* A look-up is running, so this entry must not be reused */
     uint64_t began_ns, ended_ns;
-    int error;              /* Of the last look-up */
-    struct addrinfo *found; /* The last answer; NULL: there is none */
+    int error;              /* The result code of the last look-up */
+    struct addrinfo *found; /* The last addresses found, or NULL */
 };
 
 struct lookup {
@@ -99,7 +100,8 @@ static void lookup_begin(struct name *name)
     }
 }
 
-/* NULL: all names of the table are being looked up. */
+/* Returns the host's entry in the table, and reuses the oldest entry for a new host. Returns NULL
+ * if all entries have a look-up running. */
 static struct name *name_of(const struct address *address)
 {
     struct name *oldest = NULL;
@@ -142,7 +144,7 @@ int resolver_poll(const struct address *address, uint64_t asked_ns, struct addri
     error = name != NULL ? name_ask(name, asked_ns, ret_found) : EAI_AGAIN;
     pthread_mutex_unlock(&mutex);
     for (struct addrinfo *at = error == 0 ? *ret_found : NULL; at != NULL; at = at->ai_next) {
-        /* IPv6 has its port in the same place. */
+        /* sockaddr_in6 has its port at the same offset, so this cast serves both families. */
         ((struct sockaddr_in *)(void *)at->ai_addr)->sin_port = htons(address->port);
     }
     return error;

@@ -1,5 +1,5 @@
-/* See service.h. Each message is one datagram. The manager's socket is a path, or an abstract name
- * that begins with @. */
+/* Runs the main thread's loop, and notifies the service manager (systemd). Each notification is one
+ * datagram. The manager's socket is a path, or an abstract name that begins with @. */
 #include "runtime/service.h"
 
 #include "base/clock.h"
@@ -36,10 +36,11 @@
 
 #define ERROR_TEXT_BYTES 512
 
-/* A manager whose queue stays full must not block the node. */
+/* The timeout for a notification. A service manager whose queue stays full must not block the node.
+ */
 #define SEND_SECONDS_MAX 5
 
-/* Returns 0 or an errno. */
+/* Sends one datagram to the Unix socket at `path`. Returns 0 or an errno. */
 static int message_send(const char *path, const char *message, size_t length)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
@@ -57,7 +58,8 @@ static int message_send(const char *path, const char *message, size_t length)
     }
     const struct timeval timeout = {.tv_sec = SEND_SECONDS_MAX};
     setsockopt(socket_fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout));
-    /* An abstract name is as long as the given size says. A path may end there as well. */
+    /* Pass the exact size, since it defines the length of an abstract name. That size also suits a
+     * path. */
     const socklen_t size = (socklen_t)(offsetof(struct sockaddr_un, sun_path) + path_length);
     int error = 0;
     if (sendto(socket_fd, message, length, MSG_NOSIGNAL, (const struct sockaddr *)&address, size) <
@@ -91,7 +93,8 @@ bool service_logs_to_journal(void)
     const char *stream = getenv("JOURNAL_STREAM");
     struct stat status;
     unsigned long long device, inode;
-    /* The variable is inherited even if standard error now leads elsewhere. */
+    /* Compare device and inode, because the variable is inherited even if standard error was
+     * redirected. */
     return stream != NULL && sscanf(stream, "%llu:%llu", &device, &inode) == 2 &&
            fstat(STDERR_FILENO, &status) == 0 && status.st_dev == device && status.st_ino == inode;
 }
@@ -158,7 +161,7 @@ bool service_run(const struct service *service)
 
 void service_fail(const char *part, const char *reason)
 {
-    /* A second failure is only a consequence of the first one. */
+    /* Log only the first failure. Later ones are its consequences. */
     static atomic_flag failed = ATOMIC_FLAG_INIT;
     if (!atomic_flag_test_and_set(&failed)) {
         log_error("failed", LOG_TEXT("part", part), LOG_TEXT("reason", reason));

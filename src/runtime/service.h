@@ -24,9 +24,10 @@ struct service {
     struct config *config;
     int argc; /* The command line, to read the settings again */
     char **argv;
-    bool (*is_ready)(void *context);    /* Whether the node can serve */
-    bool (*must_reopen)(void *context); /* Asked ten times a second. May be NULL */
-    config_apply *apply;                /* At each reload */
+    bool (*is_ready)(void *context); /* Whether the node can serve */
+    /* Whether the node must restart. Polled ten times a second. May be NULL. */
+    bool (*must_reopen)(void *context);
+    config_apply *apply; /* Applies the new settings at each reload */
     void *context;
 };
 

@@ -1,6 +1,7 @@
-/* See signals.h. All signals that would end the process are blocked in every thread, and the main
- * thread takes them one by one. There are two exceptions: signals that report a defect (SIGSEGV,
- * SIGABRT …), and SIGQUIT, which asks for a core dump. See crash.h for those. */
+/* Turns signals into requests for the main thread. All signals that would end the process are
+ * blocked in every thread, and the main thread takes them one by one. There are two exceptions:
+ * signals that report a defect (SIGSEGV, SIGABRT …), and SIGQUIT, which asks for a core dump. See
+ * crash.h for those. */
 #include "runtime/signals.h"
 
 #include "runtime/log.h"
@@ -13,7 +14,7 @@
 #include <time.h>
 #include <unistd.h>
 
-/* Sent by signals_reopen(). */
+/* The signal that signals_reopen() sends to wake the main thread. */
 #define REOPEN_SIGNAL SIGUSR2
 
 static atomic_bool reopen_wanted;
@@ -43,7 +44,8 @@ void signals_open(void)
     sigset_t signals;
     signals_taken(&signals);
     pthread_sigmask(SIG_BLOCK, &signals, NULL);
-    /* Writing to a closed connection, or beyond `ulimit -f`, only returns an error code. */
+    /* Ignore these two, so that a write to a closed connection or beyond `ulimit -f` only returns
+     * an error. */
     signal(SIGPIPE, SIG_IGN);
     signal(SIGXFSZ, SIG_IGN);
 }
@@ -77,7 +79,8 @@ static enum signals_request request_of(const siginfo_t *info)
     if (info->si_signo == SIGHUP) {
         return SIGNALS_RELOAD;
     }
-    /* Somebody else may have sent the same signal. The kernel then merges the two. */
+    /* Test the flag, not the sender: another process may send the same signal, and the kernel
+     * merges the two. */
     if (info->si_signo == REOPEN_SIGNAL && atomic_exchange(&reopen_wanted, false)) {
         return SIGNALS_REOPEN;
     }

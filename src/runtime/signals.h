@@ -7,13 +7,14 @@
 #define TIERKV_RUNTIME_SIGNALS_H
 
 enum signals_request {
-    SIGNALS_NOTHING, /* The time is up */
+    SIGNALS_NOTHING, /* The timeout has expired */
     SIGNALS_STOP,
     SIGNALS_RELOAD, /* SIGHUP: read the configuration again */
     SIGNALS_REOPEN  /* signals_reopen() was called */
 };
 
-/* Call this before any thread exists, so that all threads inherit the mask. */
+/* Blocks the signals that signals_wait() handles. Call this before any other thread exists, so that
+ * all threads inherit the mask. */
 void signals_open(void);
 /* Waits for a request, for at most `timeout_ms`; a negative value means forever. Main thread. After
  * SIGNALS_STOP another SIGTERM or SIGINT ends the process at once, and all other signals have no

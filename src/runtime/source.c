@@ -1,4 +1,4 @@
-/* See source.h. */
+/* Finds, classifies and prints the IP address of a client. */
 #include "runtime/source.h"
 
 #include <arpa/inet.h>

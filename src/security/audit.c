@@ -1,4 +1,5 @@
-/* See audit.h. This file decides what a line says; audit_file.c writes it. */
+/* Turns applied commands, logins and refusals into events of the audit trail. audit_file.c writes
+ * them. */
 #include "security/audit.h"
 
 #include "base/clock.h"
@@ -19,11 +20,11 @@
 
 struct audit {
     struct audit_file *file;
-    struct audit_change last; /* In the file at the start */
+    struct audit_change last; /* The last change that the file had when it was opened */
 
-    pthread_mutex_t mutex; /* For the following */
+    pthread_mutex_t mutex; /* Guards the following fields */
     uint64_t second, n_refusals;
-    uint64_t n_left_out; /* And not told yet */
+    uint64_t n_left_out; /* Refusals beyond the rate limit that no line has counted yet */
 };
 
 int audit_open(const char *path, struct audit **ret_audit, char *error_text, size_t error_text_size)
@@ -61,7 +62,7 @@ void audit_close(struct audit *audit)
 
 /* ---- Changes ---- */
 
-/* The places of the texts in an event. */
+/* Indexes into audit_event.texts. */
 enum { SUBJECT, DETAIL, USER, AUTHOR, NOTE };
 
 static struct audit_text text_of(const char *name, const char *text)
@@ -69,7 +70,8 @@ static struct audit_text text_of(const char *name, const char *text)
     return (struct audit_text){name, text, strlen(text)};
 }
 
-/* These fill in the event, and return its name. NULL: the operation changes nothing. */
+/* Each *_tell() function fills in the event for one kind of operation, and returns the event's
+ * name. It returns NULL if the operation gets no line. */
 static const char *key_tell(const struct command_op *op, struct audit_event *event)
 {
     static const char *const names[] = {[COMMAND_OP_PUT] = "put",
@@ -106,10 +108,10 @@ static const char *name_tell(const struct command_op *op, struct audit_event *ev
                                                             : "register";
 }
 
-/* The texts of an event that do not lie in its command. */
+/* Storage for those strings of an event that do not point into its command. */
 struct made {
     char raft_id[17];
-    char *members; /* From malloc, or NULL */
+    char *members; /* A JSON object from malloc(), or NULL */
 };
 
 static const char *grant_tell(const struct command_op *op, struct made *made,
@@ -245,7 +247,7 @@ void audit_change(struct audit *audit, const struct audit_change *change,
     }
 }
 
-/* ---- What this node was asked ---- */
+/* ---- Requests that this node has received ---- */
 
 static bool refusal_is_told(struct audit *audit)
 {

@@ -1,4 +1,5 @@
-/* See audit_file.h. Events wait in a list. The thread takes all, and makes their lines. */
+/* Writes the audit trail on a background thread. Other threads queue events in a list. The writing
+ * thread takes the whole list, and formats one line for each event. */
 #include "security/audit_file.h"
 
 #include "base/clock.h"
@@ -16,11 +17,12 @@
 
 #define WAITING_BYTES_MAX (16u << 20)
 #define TAIL_BYTES        (1u << 20)
-#define PIECE_EVENTS      1024 /* Of one write */
+#define PIECE_EVENTS      1024 /* The most events in one write() */
 #define GATHER_MS         10
 #define SYNC_MS           1000
 #define RETRY_MS          1000
-#define STOP_MS           1000 /* A disk or a pipe that hangs must not hold up the end of the process */
+/* The longest wait at a stop. A hanging disk or pipe must not delay the exit. */
+#define STOP_MS 1000
 
 struct waiting {
     struct waiting *next;
@@ -31,15 +33,15 @@ struct waiting {
 
 struct audit_file {
     char *path;           /* NULL: standard output */
-    struct thread thread; /* Its lock is for the following */
+    struct thread thread; /* The thread's lock guards the following fields */
     struct waiting *first, **end;
-    size_t bytes; /* With those that the thread has taken */
+    size_t bytes; /* Size of the unwritten events, including those that the thread has taken */
     uint64_t lost;
 
-    /* Only for the thread */
+    /* Only the writing thread uses the remaining fields. */
     int fd;
     int trouble;
-    uint64_t unsynced_ms; /* Since when; 0: all is synced */
+    uint64_t unsynced_ms; /* Time of the oldest unsynced write, or 0 */
 };
 
 /* ---- The file ---- */
@@ -49,7 +51,8 @@ static int path_open(const char *path)
     return file_open(AT_FDCWD, path, O_RDWR | O_APPEND | O_CREAT | O_NOCTTY, 0600);
 }
 
-/* Finds the last change, and ends a line that a crash has cut off. */
+/* Finds the last change that the file records. If a crash has cut off the last line, appends a
+ * newline. */
 static int tail_read(int fd, struct audit_change *ret_last)
 {
     struct stat status;
@@ -74,7 +77,7 @@ static int tail_read(int fd, struct audit_change *ret_last)
 static void unsynced_sync(struct audit_file *file)
 {
     if (file->unsynced_ms != 0) {
-        (void)file_sync_data(file->fd); /* It may be a pipe */
+        (void)file_sync_data(file->fd); /* This fails on a pipe, which is fine */
     }
     file->unsynced_ms = 0;
 }
@@ -123,7 +126,8 @@ static bool line_add(FILE *lines, const struct audit_event *event)
     return added;
 }
 
-/* Writes and frees the first events of the list. Returns the others. */
+/* Writes and frees up to PIECE_EVENTS events from the head of the list. Returns the rest of the
+ * list. */
 static struct waiting *piece_write(struct audit_file *file, struct waiting *waiting, uint64_t lost)
 {
     char *text = NULL;
@@ -163,7 +167,8 @@ static void file_free(void *owner)
     free(file);
 }
 
-/* Waits for events, or until a sync is due. False: the thread is to stop after these. */
+/* Takes all queued events, and waits up to SYNC_MS if there are none. Returns false if the thread
+ * must stop after these events. */
 static bool events_take(struct audit_file *file, struct waiting **ret_events, uint64_t *ret_lost)
 {
     const struct timespec until = clock_deadline(SYNC_MS);

@@ -1,5 +1,6 @@
-/* The file of the audit trail, and the thread that writes it. It syncs once a second, and begins a new file
- * when the old one was renamed or removed. While writes fail, lines wait, and then are lost. */
+/* The file of the audit trail, and the thread that writes it. The thread syncs once a second, and
+ * begins a new file when the old one was renamed or removed. While writes fail, lines are queued;
+ * once the queue is full, new lines are lost. */
 #ifndef TIERKV_SECURITY_AUDIT_FILE_H
 #define TIERKV_SECURITY_AUDIT_FILE_H
 
@@ -7,11 +8,13 @@
 
 struct audit_file;
 
-/* *ret_last is the last change near the end of the file; zeros: there is none. 0, or -1 with errno. */
+/* Opens the file and starts its thread. *ret_last gets the last change that is recorded near the
+ * end of the file, and stays unchanged if there is none. Returns 0, or -1 with errno. */
 int audit_file_open(const char *path, struct audit_file **ret_file, struct audit_change *ret_last);
-/* A thread that hangs in a write is left behind after a second. */
+/* Stops the thread, which writes the queued lines first. If it hangs in a write, it is detached
+ * after a second. */
 void audit_file_close(struct audit_file *file);
-/* Any thread. Copies the event with its texts, and never waits for the disk. */
+/* Queues a copy of the event and its strings. Never waits for the disk. Any thread. */
 void audit_file_put(struct audit_file *file, const struct audit_event *event);
 
 #endif

@@ -1,4 +1,4 @@
-/* See audit_line.h. */
+/* Formats an audit event as a line of JSON, and reads the id of a change back from such a line. */
 #include "security/audit_line.h"
 
 #include "base/base64.h"
@@ -22,7 +22,8 @@ static json_t *time_write(uint64_t time_ms)
     return json_sprintf("%s.%03uZ", text, (unsigned)(time_ms % 1000));
 }
 
-/* Bytes that are not UTF-8 get the name NAME_base64, as in the API. */
+/* Adds one string field to the line. If its bytes are not UTF-8, it is encoded and named
+ * NAME_base64, as in the API. */
 static int text_add(json_t *line, const struct audit_text *text)
 {
     if (strcmp(text->name, AUDIT_MEMBERS) == 0) {
@@ -48,7 +49,8 @@ static int number_add(json_t *line, const char *name, uint64_t number)
     return json_object_set_new(line, name, json_integer((json_int_t)number));
 }
 
-/* JSON lets DEL and the C1 controls pass, but a terminal that shows the file obeys them. Frees `text`. */
+/* Escapes DEL and the C1 control characters. JSON allows them, but a terminal that shows the file
+ * would interpret them. Takes ownership of `text`, and returns the escaped string. */
 static char *controls_escape(char *text)
 {
     char *escaped = NULL;

@@ -1,31 +1,34 @@
-/* One event of the audit trail: as it waits in memory, and as a line of JSON. Pure except for memory. */
+/* One event of the audit trail, as a struct and as a line of JSON. These functions do no I/O. */
 #ifndef TIERKV_SECURITY_AUDIT_LINE_H
 #define TIERKV_SECURITY_AUDIT_LINE_H
 
 #include "security/audit.h"
 
 #define AUDIT_TEXTS_MAX 5
-#define AUDIT_MEMBERS   "" /* As a name: the text is a JSON object, whose members go into the line */
+/* An audit_text with this name is a JSON object, whose members are merged into the line. */
+#define AUDIT_MEMBERS ""
 
 struct audit_text {
-    const char *name; /* Constant; NULL: there are no more */
+    const char *name; /* The field's name, a literal. NULL ends the array */
     const void *bytes;
-    size_t n; /* 0: it is left out */
+    size_t n; /* Length of `bytes`. An empty field is omitted */
 };
 
 struct audit_event {
-    const char *event; /* Constant */
+    const char *event; /* The event's name, a literal */
     uint64_t time_ms;
     bool has_source;
     struct source source;
-    struct audit_change change; /* index 0: it is none */
-    uint64_t lease, count;      /* 0: left out */
+    struct audit_change change; /* Its index is 0 if the event is not a change */
+    uint64_t lease, count;      /* Each is omitted from the line if it is 0 */
     struct audit_text texts[AUDIT_TEXTS_MAX];
 };
 
-/* From malloc, without a newline. NULL: out of memory. */
+/* Formats an event, without a newline. The caller frees the result. Returns NULL if memory runs
+ * out. */
 char *audit_line_write(const struct audit_event *event);
-/* Which change a line tells of. False: none. */
+/* Parses the id of the change that a line records. Returns false if the line is not about a change.
+ */
 bool audit_line_read(const char *line, size_t n, struct audit_change *ret_change);
 
 #endif

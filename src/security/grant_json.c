@@ -1,4 +1,4 @@
-/* See grant_json.h. */
+/* Renders rights, grants and changes of users and roles as JSON. */
 #include "security/grant_json.h"
 
 #include "base/base64.h"

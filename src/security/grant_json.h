@@ -1,7 +1,9 @@
-/* Rights and grants as people read them, in answers and in the audit trail. Each grant is a range. It is named
- * as a key or a prefix if it is one, so that it can be sent back as it came.
+/* Rights and grants as JSON, for responses and the audit trail. A grant gives rights on a range of
+ * keys or services. If the range is a single key or a prefix, it is shown as such, so that a client
+ * gets back what it sent.
  *
- * Functions return NULL if out of memory. Pure except for memory. */
+ * The functions return NULL if memory runs out, and do no I/O.
+ */
 #ifndef TIERKV_SECURITY_GRANT_JSON_H
 #define TIERKV_SECURITY_GRANT_JSON_H
 
@@ -22,7 +24,7 @@ extern const struct grant_form grant_forms[GRANT_FORMS_N];
 
 json_t *grant_json_rights(unsigned rights);
 json_t *grant_json_list(const struct grant *grants, size_t n);
-/* What a change gives or takes, without its secrets. */
+/* Describes a change of a user or role, without its password hash or token secret. */
 json_t *grant_json_change(const struct grants_change *change);
 
 #endif

@@ -1,5 +1,6 @@
-/* See login_term.h. Memory is fixed. Without a free place, the login that was extended least loses its extension.
- * So clients that log in for each request push out none that keeps its login. */
+/* Remembers how far their uses have extended the session tokens of etcd's API. The table has a
+ * fixed size. If it is full, the token that was extended least loses its extension. So clients that
+ * log in for each request do not evict a client that keeps using its token. */
 #include "security/login_term.h"
 
 #include "base/number.h"

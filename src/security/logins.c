@@ -1,5 +1,6 @@
-/* See logins.h. The token buckets are looked at when a login has its turn. So guesses that are sent at once gain
- * nothing, and many connections that bring the same right password cost one hash. */
+/* Checks passwords on a background thread, with rate limits on wrong ones. The limits are checked
+ * again when a login leaves the queue. So sending many guesses at once gains nothing. Many
+ * connections with the same right password cost one hash. */
 #include "security/logins.h"
 
 #include "base/clock.h"
@@ -12,8 +13,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define WAITING_MAX         512 /* In each of the two queues */
-#define ADDRESS_WAITING_MAX 128 /* The same */
+#define WAITING_MAX         512 /* The most logins in each of the two queues */
+#define ADDRESS_WAITING_MAX 128 /* The most logins from one address in each queue */
 #define REMEMBERED_N        4096
 #define BUSY_MS             1000
 
@@ -41,15 +42,17 @@ struct digest {
 struct logins {
     unsigned char secret[32];
 
-    struct thread thread; /* Its lock is for the following */
+    struct thread thread; /* The thread's lock guards the following fields */
     struct queue familiar, others;
     struct throttle *throttles[BUCKETS_N];
-    struct digest pairs[REMEMBERED_N]; /* Addresses and names that have logged in */
+    /* Digests of the pairs of address and user that have logged in. */
+    struct digest pairs[REMEMBERED_N];
 
-    struct digest passwords[REMEMBERED_N]; /* Only for the thread */
+    /* Digests of passwords that were right. Only the thread uses them. */
+    struct digest passwords[REMEMBERED_N];
 };
 
-/* An address, then a name. */
+/* A client's address and the user name that it tries. */
 struct pair {
     struct source network;
     char name[GRANTS_NAME_BYTES_MAX + 1];
@@ -62,7 +65,7 @@ static struct pair pair_of(const struct login *login)
     return pair;
 }
 
-/* ---- What has been right ---- */
+/* ---- Remembering successful logins ---- */
 
 static struct digest digest_of(const struct logins *logins, const void *first, size_t first_len,
                                const void *second, size_t second_len)
@@ -73,7 +76,7 @@ static struct digest digest_of(const struct logins *logins, const void *first, s
     memcpy(text + sizeof(logins->secret), first, first_len);
     memcpy(text + sizeof(logins->secret) + first_len, second, second_len);
     if (SHA256(text, sizeof(logins->secret) + first_len + second_len, digest.bytes) == NULL) {
-        abort(); /* No other digest may stand in for it */
+        abort(); /* A wrong digest could let a wrong password pass */
     }
     OPENSSL_cleanse(text, sizeof(text));
     return digest;
@@ -108,7 +111,7 @@ static bool is_right(struct logins *logins, const struct login *login)
     return true;
 }
 
-/* ---- Token buckets: with the lock ---- */
+/* ---- Token buckets; the caller holds the lock ---- */
 
 static const void *key_of(enum bucket bucket, const struct pair *pair, size_t *ret_len)
 {
@@ -144,7 +147,7 @@ static void failure_count(struct logins *logins, const struct pair *pair)
     for (enum bucket bucket = 0; bucket < BUCKETS_N; bucket++) {
         size_t n;
         const void *key = key_of(bucket, pair, &n);
-        /* An empty bucket does not sink further, so that no wait grows without a bound. */
+        /* Take no token from an empty bucket, so that the wait stays bounded. */
         if (bucket_wait_us(logins, bucket, pair) == 0 &&
             (bucket != OF_PAIR_UNDER_ATTACK || attacked)) {
             throttle_count(logins->throttles[bucket], key, n, clock_now_us());
@@ -171,7 +174,8 @@ static struct login *queue_take(struct queue *queue)
     return login;
 }
 
-/* Gives up the lock while it hashes. */
+/* Checks or hashes the password of one login. The caller holds the lock, which is released during
+ * the hashing. */
 static enum login_result login_serve(struct logins *logins, struct login *login)
 {
     const struct pair pair = pair_of(login);

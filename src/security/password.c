@@ -1,4 +1,4 @@
-/* See password.h. */
+/* Hashes and verifies passwords with Argon2id. */
 #include "security/password.h"
 
 #include <argon2.h>

@@ -6,10 +6,12 @@
 
 #define PASSWORD_BYTES_MAX 1024
 
-/* A text with the parameters and a new salt. False: out of memory. */
+/* Hashes a password with a new salt. The resulting string includes the salt and the parameters.
+ * Returns false on failure. */
 bool password_hash(const void *password, size_t n,
                    char ret_hash[static GRANTS_PASSWORD_BYTES_MAX + 1]);
-/* Takes as long if `hash` is empty, as for a user that does not exist. No password fits then. */
+/* Returns whether the password matches `hash`. An empty hash, as for an unknown user, matches
+ * nothing but takes just as long. */
 bool password_fits(const void *password, size_t n, const char *hash);
 
 #endif

@@ -1,4 +1,4 @@
-/* See rule_json.h. */
+/* Renders the rule of a key prefix as JSON. */
 #include "security/rule_json.h"
 
 static int limit_add(json_t *object, const char *name, uint64_t limit)

@@ -6,7 +6,8 @@
 
 #include <jansson.h>
 
-/* Without its version, and without its schema, which is large and a text already. NULL: out of memory. */
+/* Renders a rule without its version, and without its schema, which is large and already a string.
+ * Returns NULL if memory runs out. */
 json_t *rule_json(const struct rule *rule);
 
 #endif

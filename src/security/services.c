@@ -1,4 +1,4 @@
-/* See services.h. */
+/* Filters the service catalog by the caller's rights. */
 #include "security/services.h"
 
 #include <ctype.h>

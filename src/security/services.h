@@ -10,18 +10,19 @@
 #define SERVICES_ALL  ((struct scope){.shape = SCOPE_RANGE, .space = GRANT_SERVICES})
 #define SERVICES_SOME ((struct scope){.shape = SCOPE_SOME, .space = GRANT_SERVICES})
 
-/* The scope points into `lower`. A name that no service can have is cut. */
+/* Returns the scope for a check of rights on one service. The scope points into `lower`, which gets
+ * the name in lower case. A name that is too long for any service is truncated. */
 struct scope services_scope(const char *name, char lower[static NAMING_ID_BYTES_MAX]);
 
-/* Both pointers are borrowed. */
+/* A filter that shows only the services that `identity` may read. It owns neither pointer. */
 struct services_reader {
-    struct naming_filter filter; /* First */
+    struct naming_filter filter; /* Must be the first field, for a cast */
     const struct grants *grants;
     const struct client_identity *identity;
 };
 
-/* The filter for a query of this identity, which lies in *ret_reader. NULL: the identity may read the whole
- * answer. */
+/* Returns the filter to apply to this identity's query; it is stored in *ret_reader. Returns NULL
+ * if the identity may read the whole result. */
 const struct naming_filter *services_filter(const struct grants *grants,
                                             const struct client_identity *identity,
                                             const struct naming_query *query,

@@ -1,4 +1,5 @@
-/* See throttle.h. A key has one number: the time at which its bucket is full again. */
+/* Rate limits by token buckets, in a set-associative table. A bucket is stored as one number: the
+ * time at which it is full again. */
 #include "security/throttle.h"
 
 #include <openssl/rand.h>
@@ -16,7 +17,8 @@ struct place {
 struct throttle {
     uint64_t seed;
     uint64_t interval_us;
-    uint64_t ahead_us_max; /* How far whole_us may lie in the future before an event */
+    /* An event is allowed while a bucket's whole_us is at most this far in the future. */
+    uint64_t ahead_us_max;
     struct place sets[SETS][WAYS];
 };
 
@@ -38,7 +40,7 @@ void throttle_free(struct throttle *throttle)
     free(throttle);
 }
 
-/* The key's place in its set, or else the one with the most tokens. */
+/* Returns the key's slot in its set. For a new key, returns the slot with the most tokens. */
 static size_t way_find(const struct place set[static WAYS], uint64_t hash)
 {
     size_t least = 0;

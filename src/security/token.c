@@ -1,4 +1,4 @@
-/* See token.h. */
+/* Creates and verifies API tokens and session tokens. The code calls a session token a login. */
 #include "security/token.h"
 
 #include "base/base64.h"
@@ -21,10 +21,11 @@
 #define RENEWALS_MS     (12 * 3600 * 1000ull)
 #define LOGIN_BYTES_MAX (TIME_BYTES + GRANTS_NAME_BYTES_MAX + 1 + TIME_BYTES + MAC_BYTES)
 _Static_assert(PREFIX_BYTES + (LOGIN_BYTES_MAX + 2) / 3 * 4 < TOKEN_TEXT_BYTES, "a login fits");
-/* Of one connection, within the lifetime of a sliding login. */
+/* A sliding login is one that each use extends. A connection records a use at most this many times
+ * within the token's lifetime. */
 #define USES_NOTED 256
 
-/* Base64url needs no escapes in a URL or a shell. */
+/* Writes the prefix and the bytes in base64url, which needs no escapes in a URL or a shell. */
 static void text_write(const char *prefix, const unsigned char *bytes, size_t n, char *ret_text)
 {
     memcpy(ret_text, prefix, PREFIX_BYTES);
@@ -45,7 +46,7 @@ void token_digest(const char *secret, size_t n,
                   unsigned char ret_digest[static GRANTS_DIGEST_BYTES])
 {
     if (SHA256((const unsigned char *)secret, n, ret_digest) == NULL) {
-        abort(); /* No other digest may stand in for it */
+        abort(); /* A wrong digest could match another token */
     }
 }
 
@@ -57,9 +58,10 @@ static bool login_sign(const char *key, const unsigned char *bytes, size_t n,
 
 struct lifetime {
     uint64_t until_ms;
-    uint64_t last_ms; /* No renewal lasts longer; 0: the login is the first */
+    /* The time beyond which no renewal extends; 0 if the token was never renewed. */
+    uint64_t last_ms;
     bool slides;
-    uint64_t id; /* Of one that was read: see struct login_term */
+    uint64_t id; /* Set by login_read(): see struct login_term */
 };
 
 static bool login_write(const struct grants_user *user, struct lifetime lifetime,
@@ -95,7 +97,8 @@ bool token_make_sliding_login(const struct grants_user *user, uint64_t until_ms,
     return login_write(user, (struct lifetime){.until_ms = until_ms, .slides = true}, ret_login);
 }
 
-/* Does the same work whether the user exists or not. */
+/* Decodes a session token and verifies its signature. Returns its user, or NULL. Does the same work
+ * for an unknown user, so that timing reveals nothing. */
 static const struct grants_user *login_read(const struct grants *grants, const char *text,
                                             size_t length, struct lifetime *ret_lifetime)
 {

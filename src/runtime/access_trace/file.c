@@ -1,4 +1,5 @@
-/* See file.h. Lines gather in a piece. Before each piece the file is looked at anew. */
+/* Writes the access trace to its file. Lines collect in a buffer, called the piece. Before each
+ * piece is written, the file is checked for rotation. */
 #include "runtime/access_trace/file.h"
 
 #include "base/clock.h"
@@ -39,12 +40,13 @@ struct access_file {
     bool is_spared; /* The node's data is on the same disk */
     bool needs_head, has_other_secret;
     bool is_full;
-    uint64_t bytes; /* Of a regular file */
+    uint64_t bytes; /* The file's size, if it is a regular file */
 
     struct access_store store, noted_store;
     uint64_t last_us;
-    uint64_t n_lost; /* And not noted in the file yet */
-    uint64_t loss_warning_ms, failure_warning_ms, rotation_warning_ms; /* Not again before */
+    uint64_t n_lost; /* Lost accesses that the file does not mention yet */
+    /* The earliest times at which each warning may be logged again. */
+    uint64_t loss_warning_ms, failure_warning_ms, rotation_warning_ms;
     size_t piece_bytes;
     char piece[PIECE_BYTES];
 };
@@ -59,7 +61,7 @@ static bool warning_is_due(uint64_t *next_ms)
     return true;
 }
 
-/* ---- Opening. Functions that return a text return the cause of a failure, or NULL. ---- */
+/* ---- Opening. Functions that return a string return the cause of a failure, or NULL. ---- */
 
 /* Removes a last line that a crash has cut off. */
 static const char *tail_mend(int fd, off_t size)
@@ -92,7 +94,7 @@ static const char *content_check(const char *head, int fd, bool *ret_has_other_s
         return strerror(errno);
     }
     if (size == 0) {
-        (void)fchmod(fd, 0600); /* It may belong to another user */
+        (void)fchmod(fd, 0600); /* This may fail if another user owns the file */
         return NULL;
     }
     const enum access_likeness likeness = access_head_compare(head, beginning);
@@ -107,7 +109,8 @@ static const char *content_check(const char *head, int fd, bool *ret_has_other_s
     return tail_mend(fd, size);
 }
 
-/* Does not wait for the reader of a pipe. Later writes do. */
+/* Opens a file, pipe or terminal for appending. The opening does not wait for a pipe's reader, but
+ * later writes do block. */
 static const char *path_open(const char *path, int *ret_fd)
 {
     struct stat status;
@@ -129,7 +132,8 @@ static const char *path_open(const char *path, int *ret_fd)
     return NULL;
 }
 
-/* Opens the path, in place of the present file. A failure keeps that one. */
+/* Opens the path, and replaces the current descriptor. After a failure the current one stays in
+ * use. */
 static const char *file_begin(struct access_file *file)
 {
     int fd = -1;
@@ -170,7 +174,8 @@ done:
 
 /* ---- Writing ---- */
 
-/* Follows what logrotate does: it renames the file, or copies and empties it. */
+/* Detects a rotation by logrotate, which either renames the file, or copies and empties it. The
+ * trace then starts again with a header. */
 static void rotation_follow(struct access_file *file)
 {
     if (file->path != NULL && file_was_rotated(file->path, file->fd)) {
@@ -190,7 +195,7 @@ static void rotation_follow(struct access_file *file)
     }
 }
 
-/* A regular file gets all or nothing. */
+/* Writes `n` bytes. If that fails, a regular file is truncated to its previous size. */
 static const char *bytes_write(struct access_file *file, const char *bytes, size_t n)
 {
     for (size_t done = 0; done < n;) {
@@ -200,14 +205,15 @@ static const char *bytes_write(struct access_file *file, const char *bytes, size
         } else if (errno != EINTR) {
             const int error = errno;
             if (!file->is_regular) {
-                file->needs_head = true; /* For the next reader of the pipe */
+                file->needs_head = true; /* The pipe's next reader needs the header */
             } else if (done > 0 && file_truncate(file->fd, file->bytes) != 0) {
-                file->is_full = true; /* Nothing may follow half a line */
+                file->is_full = true; /* Stop writing, since the file ends in half a line */
             }
             return strerror(error);
         }
     }
-    /* The file was emptied since the last look at it. It must not begin without a head. */
+    /* If the file was emptied just before this write, it now begins without a header. Empty it
+     * again. */
     if (n > 0 && file->bytes > 0 && file->path != NULL &&
         lseek(file->fd, 0, SEEK_CUR) == (off_t)n) {
         return file_truncate(file->fd, 0) == 0 ? "the file was emptied" : strerror(errno);
@@ -292,7 +298,8 @@ static const char *store_write(struct access_file *file)
     return cause;
 }
 
-/* A node with too little room refuses writes. Its trace must not be the reason. */
+/* Returns a cause to skip the write if the node's data disk is nearly full, or else NULL. A node
+ * with too little space refuses writes, and its trace must not be the reason. */
 static const char *room_check(const struct access_file *file)
 {
     struct statvfs disk;
@@ -301,7 +308,7 @@ static const char *room_check(const struct access_file *file)
     return is_short ? "the disk is nearly full, and the node needs the rest" : NULL;
 }
 
-/* Writes what is due before further accesses. */
+/* Writes the header and the comment lines that must precede the next accesses. */
 static const char *notes_write(struct access_file *file)
 {
     const char *cause = head_write(file);
@@ -319,7 +326,7 @@ static const char *notes_write(struct access_file *file)
     return store_write(file);
 }
 
-/* Empties the piece. Lines that the file does not take are lost. */
+/* Writes the buffered lines and empties the buffer. Lines that cannot be written count as lost. */
 static void piece_write(struct access_file *file)
 {
     rotation_follow(file);
@@ -348,11 +355,13 @@ void access_file_describe(struct access_file *file, struct access_store store)
 
 void access_file_add(struct access_file *file, const struct access_event *event)
 {
-    /* A pipe takes PIPE_BUF bytes as a whole, so that the end of the process cuts no line. */
+    /* A pipe gets at most PIPE_BUF bytes at a time. Such a write is atomic, so an exit cuts no
+     * line. */
     if (file->piece_bytes + ACCESS_LINE_BYTES_MAX > (file->is_regular ? PIECE_BYTES : PIPE_BUF)) {
         piece_write(file);
     }
-    /* A thread may be held up between its look at the clock and its ring. */
+    /* Keep the times ascending. A thread may be delayed between reading the clock and queueing its
+     * event. */
     const uint64_t time_us = file->epoch_us + event->time_ns / 1000;
     file->last_us = time_us > file->last_us ? time_us : file->last_us;
     file->piece_bytes += access_line_write(event, file->last_us, file->piece + file->piece_bytes);

@@ -1,8 +1,10 @@
 /* The file of the access trace: a regular file, a pipe or a terminal. It gets whole lines only.
  *
- * An earlier trace with the same sample goes on. Any other content is left alone. A file that was renamed,
- * removed or emptied is followed by a new one. Lines are lost while the file is at its limit or writes
- * fail; the log tells why. Nothing is synced. One thread at a time. */
+ * An existing trace with the same sampling rate is continued. A file with any other content is
+ * refused and left alone. If the file is renamed, removed or emptied, a new trace begins. Lines are
+ * lost while the file is at its size limit or writes fail; the log tells why. Nothing is synced.
+ * One thread at a time.
+ */
 #ifndef TIERKV_RUNTIME_ACCESS_TRACE_FILE_H
 #define TIERKV_RUNTIME_ACCESS_TRACE_FILE_H
 
@@ -11,17 +13,20 @@
 
 struct access_file;
 
-/* Writes the head. Returns NULL, or the cause of a failure: a constant text. */
+/* Opens the file and writes the trace's header. Returns NULL, or a constant string with the cause
+ * of a failure. */
 const char *access_file_open(const struct access_trace_options *options, uint32_t hash_id,
                              struct access_file **ret_file);
-/* Does not flush. `file` may be NULL. */
+/* Closes the file without writing the buffered lines. `file` may be NULL. */
 void access_file_close(struct access_file *file);
 
-/* Keeps the shape for a note before the next accesses. Does not wait. */
+/* Remembers the store's size figures, which are written as a comment line before the next accesses.
+ * Does not block. */
 void access_file_describe(struct access_file *file, struct access_store store);
 
-/* Both may wait for the disk or the pipe. A flush writes all that was added, and then notes that `n_lost`
- * more accesses were lost. The caller has counted those in the metric. */
+/* access_file_add() buffers one line. access_file_flush() writes the buffered lines, and then notes
+ * that `n_lost` more accesses were lost; the caller has counted those in the metric. Both may wait
+ * for the disk or the pipe. */
 void access_file_add(struct access_file *file, const struct access_event *event);
 void access_file_flush(struct access_file *file, uint64_t n_lost);
 

@@ -1,4 +1,5 @@
-/* See format.h. Lines are made by hand: printf would cost more than all the rest of tracing. */
+/* Formats the header and the lines of an access trace. Lines are built by hand, because printf
+ * would cost more than all the rest of tracing. */
 #include "runtime/access_trace/format.h"
 
 #include "runtime/access_trace/trace.h"
@@ -32,7 +33,7 @@ enum access_likeness access_head_compare(const char *head, const char *beginning
     return strncmp(beginning, head, strlen(head)) != 0 ? ACCESS_OTHER_SECRET : ACCESS_SAME;
 }
 
-/* Returns the end. */
+/* Writes a number in decimal, without a NUL. Returns the position behind it. */
 static char *decimal_write(char *out, uint64_t number)
 {
     char digits[20];

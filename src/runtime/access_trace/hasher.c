@@ -1,4 +1,4 @@
-/* See hasher.h. */
+/* Hashes keys for the access trace with OpenSSL's SipHash, and keeps the secret in a file. */
 #include "runtime/access_trace/hasher.h"
 
 #include "base/bytes.h"
@@ -16,7 +16,7 @@ struct hasher {
     struct hasher_secret secret;
 };
 
-/* Returns the cause of a failure, or NULL. */
+/* Generates a random secret and stores it at `path`. Returns the cause of a failure, or NULL. */
 static const char *secret_make(const char *path, struct hasher_secret *secret)
 {
     const bool made = getrandom(secret->bytes, sizeof(secret->bytes), 0) == sizeof(secret->bytes) &&
@@ -28,7 +28,8 @@ int hasher_secret_load(const char *path, struct hasher_secret *ret_secret, char 
                        size_t error_text_size)
 {
     struct hasher_secret secret;
-    unsigned char stored[sizeof(secret.bytes) + 2]; /* One too many, and the NUL */
+    /* One extra byte detects a file that is too long, and one is for the NUL. */
+    unsigned char stored[sizeof(secret.bytes) + 2];
     const char *cause = NULL;
     const ssize_t n = file_load(AT_FDCWD, path, stored, sizeof(stored));
     if (n < 0) {

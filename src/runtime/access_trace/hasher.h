@@ -13,21 +13,23 @@ struct hasher_secret {
     unsigned char bytes[16];
 };
 
-/* Two independent halves, so that the names in a sample are as well mixed as all names. */
+/* The two halves of a key's hash. They are independent, so sampling by `lot` leaves `name` evenly
+ * distributed. */
 struct key_hash {
     uint64_t name; /* Stands for the key in the trace */
     uint64_t lot;  /* Decides whether the key is in the sample; is never shown */
 };
 
-/* Reads the secret from its file, or makes both. 0, or -1 with one sentence. */
+/* Reads the secret from its file, or creates a secret if the file is missing. Returns 0, or -1 with
+ * a message in `error_text`. */
 int hasher_secret_load(const char *path, struct hasher_secret *ret_secret, char *error_text,
                        size_t error_text_size);
 
-/* NULL: memory is short, or OpenSSL offers no SipHash. */
+/* Creates a hasher. Returns NULL if memory runs out, or OpenSSL offers no SipHash. */
 struct hasher *hasher_new(const struct hasher_secret *secret);
-/* `hasher` may be NULL. */
+/* Frees a hasher. NULL is ignored. */
 void hasher_free(struct hasher *hasher);
-/* False: OpenSSL has failed. */
+/* Hashes a key. Returns false if OpenSSL fails. */
 bool hasher_hash(struct hasher *hasher, const void *key, size_t key_len, struct key_hash *ret_hash);
 
 #endif

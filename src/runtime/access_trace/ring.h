@@ -1,5 +1,6 @@
-/* Carries accesses from one thread, the producer, to the thread that writes the trace. Neither takes a
- * lock or waits. A full ring refuses further accesses. A ring begins as zeros. */
+/* A ring buffer that carries accesses from one thread, the producer, to the thread that writes the
+ * trace, the consumer. Neither takes a lock or waits. A full ring refuses further accesses. A
+ * zeroed struct is an empty ring. */
 #ifndef TIERKV_RUNTIME_ACCESS_TRACE_RING_H
 #define TIERKV_RUNTIME_ACCESS_TRACE_RING_H
 
@@ -15,14 +16,15 @@
 enum access_op { ACCESS_READ, ACCESS_WRITE, ACCESS_DELETE };
 
 struct access_event {
-    uint64_t time_ns; /* Monotonic */
-    uint64_t name;    /* Of the key */
+    uint64_t time_ns; /* By the monotonic clock */
+    uint64_t name;    /* The hash that stands for the key */
     uint32_t ttl_s;
     uint32_t size : 30;
     uint32_t op : 2;
 };
 
-/* Each side remembers the counter of the other, and so seldom reads the other's cache line. */
+/* Producer and consumer each keep a copy of the other's counter (`_seen`), so that they seldom read
+ * the other's cache line. */
 struct access_ring {
     alignas(64) _Atomic uint64_t n_put;
     uint64_t n_taken_seen;
@@ -31,7 +33,7 @@ struct access_ring {
     alignas(64) struct access_event slots[ACCESS_RING_SLOTS];
 };
 
-/* Producer. False: the ring is full. */
+/* Queues an access. Returns false if the ring is full. Only the producer calls this. */
 static inline bool access_ring_put(struct access_ring *ring, const struct access_event *event)
 {
     const uint64_t n_put = atomic_load_explicit(&ring->n_put, memory_order_relaxed);
@@ -46,20 +48,21 @@ static inline bool access_ring_put(struct access_ring *ring, const struct access
     return true;
 }
 
-/* Consumer. Lets access_ring_first() see all that was put until now. */
+/* Makes all accesses queued so far visible to access_ring_first(). Only the consumer calls this. */
 static inline void access_ring_look(struct access_ring *ring)
 {
     ring->n_put_seen = atomic_load_explicit(&ring->n_put, memory_order_acquire);
 }
 
-/* Consumer. The oldest access, which is valid until access_ring_drop(); or NULL. */
+/* Returns the oldest access, or NULL. It is valid until access_ring_drop(). Only the consumer calls
+ * this. */
 static inline const struct access_event *access_ring_first(struct access_ring *ring)
 {
     const uint64_t n_taken = atomic_load_explicit(&ring->n_taken, memory_order_relaxed);
     return n_taken != ring->n_put_seen ? &ring->slots[n_taken % ACCESS_RING_SLOTS] : NULL;
 }
 
-/* Consumer. Removes the oldest access. */
+/* Removes the oldest access. Only the consumer calls this. */
 static inline void access_ring_drop(struct access_ring *ring)
 {
     const uint64_t n_taken = atomic_load_explicit(&ring->n_taken, memory_order_relaxed);

@@ -1,4 +1,6 @@
-/* See trace.h. Lanes are in a list that only grows, so that the writing thread walks it without a lock. */
+/* Collects accesses from all threads, and writes them in the order of their times. Each tracing
+ * thread has a lane: a hasher and a ring buffer. The list of lanes only grows, so the writing
+ * thread walks it without a lock. */
 #include "runtime/access_trace/trace.h"
 
 #include "base/clock.h"
@@ -14,20 +16,22 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A ring holds what a thread can serve in this time, several times over. */
+/* The pause between two passes of the writing thread. A ring holds several times as many accesses
+ * as one thread can serve in this time. */
 #define PAUSE_MS 20
-/* A disk or a pipe that hangs must not hold up the end of the process. */
+/* The longest wait for the writing thread at a stop. A hanging disk or pipe must not delay the
+ * exit. */
 #define STOP_MS 1000
 
 _Static_assert(TIERS_VALUE_BYTES_MAX < ACCESS_SIZE_UNKNOWN, "an access has room for each size");
 
 struct access_lane {
-    struct access_lane *next; /* Never changes */
+    struct access_lane *next; /* Constant once the lane is in the list */
     struct hasher *hasher;
     uint32_t sample_millionths;
     _Atomic bool in_use;
     struct access_ring ring;
-    _Atomic uint64_t n_lost; /* And not told yet */
+    _Atomic uint64_t n_lost; /* Accesses lost since the writing thread's last pass */
 };
 
 struct access_trace {
@@ -35,7 +39,7 @@ struct access_trace {
     uint32_t sample_millionths;
     struct access_lane *_Atomic lanes;
     struct thread thread;
-    struct access_file *file; /* Only for the thread */
+    struct access_file *file; /* Only the writing thread uses the file */
     pthread_mutex_t store_lock;
     struct access_store store;
 };
@@ -105,7 +109,8 @@ void access_lane_miss(struct access_lane *lane, const void *key, size_t key_len)
              (struct access_event){.op = ACCESS_READ, .size = ACCESS_SIZE_UNKNOWN});
 }
 
-/* Rounded up. Only a key that never ends has 0. */
+/* Returns a key's remaining time to live in seconds, rounded up. Only a key that never expires gets
+ * 0. */
 static uint32_t ttl_s_of(uint64_t expires_ms, uint64_t time_ms)
 {
     if (expires_ms <= time_ms) {
@@ -129,7 +134,7 @@ void access_lane_change(struct access_lane *lane, const struct tiers_record *rec
 
 /* ---- The thread ---- */
 
-/* The ring with the oldest access up to that time, or NULL. */
+/* Returns the ring with the oldest access that is not later than `until_ns`, or NULL. */
 static struct access_ring *oldest_ring(struct access_lane *lanes, uint64_t until_ns)
 {
     struct access_ring *oldest = NULL;
@@ -143,8 +148,9 @@ static struct access_ring *oldest_ring(struct access_lane *lanes, uint64_t until
     return oldest;
 }
 
-/* Accesses after the beginning of a pass wait for the next one. Otherwise a read could overtake the write
- * that it has seen, if the ring of that write was looked at first. */
+/* Merges the queued accesses of all lanes by time, and writes them. Accesses that happen during
+ * this pass wait for the next one. Otherwise a read could appear before the write that it has seen,
+ * if that write's ring was inspected first. */
 static void lanes_write(struct access_trace *trace)
 {
     const uint64_t until_ns = clock_now_ns();
@@ -195,7 +201,8 @@ static void trace_free(void *owner)
     free(trace);
 }
 
-/* These two return the cause of a failure, or NULL. No key is empty, so the id is the name of none. */
+/* Computes the id of the secret, which is the hash of the empty string. No key is empty, so the id
+ * reveals no key's hash. Returns the cause of a failure, or NULL. */
 static const char *hash_id_find(const struct hasher_secret *secret, uint32_t *ret_id)
 {
     struct hasher *hasher = hasher_new(secret);
@@ -209,6 +216,7 @@ static const char *hash_id_find(const struct hasher_secret *secret, uint32_t *re
     return NULL;
 }
 
+/* Opens the file and starts the writing thread. Returns the cause of a failure, or NULL. */
 static const char *trace_start(struct access_trace *trace,
                                const struct access_trace_options *options)
 {

@@ -16,41 +16,46 @@ struct access_trace;
 struct access_lane;
 struct tiers_record;
 
-/* The texts are read during access_trace_open() only. */
+/* The strings need to stay valid only during access_trace_open(). */
 struct access_trace_options {
     const char *path;           /* "-" is standard output */
-    const char *secret_path;    /* Is made if it is missing */
+    const char *secret_path;    /* The file of the hash secret; created if it is missing */
     uint32_t sample_millionths; /* Share of the keys: 1 to ACCESS_TRACE_SAMPLE_ALL */
-    uint64_t bytes_max;         /* Of a regular file; at least 4096 */
+    uint64_t bytes_max;         /* Size limit for a regular file; at least 4096 */
     /* On the disks of these directories the trace leaves `spare_bytes` free. Each may be NULL */
     const char *spared_directories[2];
     uint64_t spare_bytes;
 };
 
-/* 0, or -1 with one sentence. */
+/* Opens the trace and starts its thread. Returns 0, or -1 with a message in `error_text`. */
 int access_trace_open(const struct access_trace_options *options, struct access_trace **ret_trace,
                       char *error_text, size_t error_text_size);
-/* Writes what waits, for a second at most. No lane may be in use. `trace` may be NULL. */
+/* Closes the trace, and waits at most a second for the queued accesses to be written. No lane may
+ * be in use. `trace` may be NULL. */
 void access_trace_close(struct access_trace *trace);
 
-/* The shape of the whole store, whatever the sample is. */
+/* Size figures of the whole store, not only of the sampled keys. */
 struct access_store {
     uint64_t keys, index_bytes;
-    uint64_t value_bytes, stored_bytes; /* Of the warm values, before and after compression */
+    uint64_t value_bytes, stored_bytes; /* The warm values' size before and after compression */
 };
 
-/* Any thread. The file gets a note of the newest shape before its next accesses. */
+/* Passes the store's current figures, which the file gets as a comment line before its next
+ * accesses. Any thread. */
 void access_trace_describe(struct access_trace *trace, struct access_store store);
 
-/* Any thread. A lane takes 1.5 MiB. NULL: memory is short. */
+/* Returns a lane for the calling thread, or NULL if memory runs out. A lane takes 1.5 MiB. */
 struct access_lane *access_lane_open(struct access_trace *trace);
-/* What waits in the lane is still written, and a later access_lane_open() reuses it. `lane` may be NULL. */
+/* Releases a lane for reuse by access_lane_open(). Its queued accesses are still written. `lane`
+ * may be NULL. */
 void access_lane_close(struct access_lane *lane);
 
-/* One thread at a time for each lane. These borrow their arguments, and never wait. */
+/* These two trace a read that has found its key, or has not. They keep no pointer to their
+ * arguments, and never block. Only one thread at a time may use a lane. */
 void access_lane_hit(struct access_lane *lane, const struct tiers_record *record);
 void access_lane_miss(struct access_lane *lane, const void *key, size_t key_len);
-/* A write, or a delete if the record is a tombstone. The time to live counts from `time_ms`. */
+/* Traces a write, or a delete if the record is a tombstone. The time to live counts from `time_ms`.
+ */
 void access_lane_change(struct access_lane *lane, const struct tiers_record *record,
                         uint64_t time_ms);
 

@@ -1,6 +1,6 @@
-/* Finding each setting's text by precedence, then reading and checking it. Main thread. Values are
- * read by config_value.c, the file by config_file.c, relations between settings are checked by
- * config_check.c. */
+/* Loads the settings: finds each one's string in the flags, the environment, the file or the
+ * defaults, and then parses and checks it. Main thread. config_value.c parses values, config_file.c
+ * reads the file, and config_check.c checks the relations between settings. */
 #include "runtime/settings/config.h"
 
 #include "base/nearest.h"
@@ -39,9 +39,9 @@ const char *const config_group_titles[CONFIG_GROUPS_N] = {
 
 extern char **environ;
 
-/* Where the texts were found, until they are read. */
+/* The state of config_load(): the unparsed strings from the flags and the file. */
 struct loading {
-    char *flags[CONFIG_SETTINGS_N]; /* Owned */
+    char *flags[CONFIG_SETTINGS_N]; /* Each flag's value, allocated; NULL if not given */
     const char *config_path;        /* NULL: no file */
     struct config_file *file;
     enum config_action action;
@@ -64,7 +64,7 @@ static int fail_memory(const struct loading *loading)
     return fail(loading, "out of memory while reading the configuration");
 }
 
-/* ---------------------------------------------------------------------------------------- flags */
+/* ---- Flags ---- */
 
 static int unknown_flag(const struct loading *loading, const char *name)
 {
@@ -82,7 +82,8 @@ static int unknown_flag(const struct loading *loading, const char *name)
     return fail(loading, "unknown flag --%s; --help-all lists all", name);
 }
 
-/* The last one counts, but lists add up. */
+/* Stores a flag's value. If a flag is repeated, the last value wins, but the values of a list are
+ * joined. */
 static int flag_store(struct loading *loading, enum config_setting setting, const char *value)
 {
     const char *before = loading->flags[setting];
@@ -96,7 +97,7 @@ static int flag_store(struct loading *loading, enum config_setting setting, cons
     return 0;
 }
 
-/* --name=value, --name value, or --name alone if the setting is a flag. */
+/* Parses the argument at *at: --name=value, --name value, or --name alone for a boolean setting. */
 static int flag_take(struct loading *loading, int argc, char **argv, int *at)
 {
     char name[CONFIG_NAME_BYTES];
@@ -161,17 +162,18 @@ static int flags_read(struct loading *loading, int argc, char **argv)
     return 0;
 }
 
-/* ---------------------------------------------------------------------------------- environment */
+/* ---- Environment ---- */
 
-/* NULL if it is not set or empty. */
+/* Returns the value of an environment variable, or NULL if it is unset or empty. */
 static const char *environment_text(const char *variable)
 {
     const char *text = getenv(variable);
     return text != NULL && *text != '\0' ? text : NULL;
 }
 
-/* Names that are almost those of settings are mistakes. Others are left alone: the command line has
- * variables of its own, and container platforms set TIERKV_SERVICE_HOST and the like. */
+/* Refuses TIERKV_ variables that look like a misspelt setting. Other unknown ones are ignored: the
+ * `tierkv` command has variables of its own, and container platforms set TIERKV_SERVICE_HOST and
+ * the like. */
 static int environment_check(const struct loading *loading)
 {
     const char *names[CONFIG_SETTINGS_N];
@@ -203,9 +205,9 @@ static int environment_check(const struct loading *loading)
     return 0;
 }
 
-/* --------------------------------------------------------------------------------------- values */
+/* ---- Values ---- */
 
-/* "the flag --data-dir" and the like, for messages. */
+/* Describes where a setting came from, such as "flag --data-dir", for error messages. */
 static void source_describe(const struct loading *loading, const struct config *config,
                             enum config_setting setting, char *ret_text, size_t text_size)
 {
@@ -229,8 +231,9 @@ static void source_describe(const struct loading *loading, const struct config *
     }
 }
 
-/* systemd names a service's directory in STATE_DIRECTORY, and so does the image. Unlike a flag in
- * the unit, a default lets the file win. A list of several directories names none. */
+/* Returns a setting's default. For data_dir that is $STATE_DIRECTORY, which systemd and our
+ * container image set, unless it lists several directories. Unlike a flag in the unit, such a
+ * default can be overridden by the configuration file. */
 static const char *default_text(enum config_setting setting)
 {
     const char *state =
@@ -238,7 +241,7 @@ static const char *default_text(enum config_setting setting)
     return state != NULL && strchr(state, ':') == NULL ? state : config_rows[setting].default_text;
 }
 
-/* The setting's text, by precedence. */
+/* Returns a setting's string from the source with the highest precedence, and names that source. */
 static const char *text_find(const struct loading *loading, enum config_setting setting,
                              enum config_source *ret_source)
 {
@@ -261,7 +264,8 @@ static const char *text_find(const struct loading *loading, enum config_setting 
     return text;
 }
 
-/* Files of variables for containers are no shell scripts: quotes there become part of the value. */
+/* Returns a copy of `text` without its surrounding quotes. A container's env file is not a shell
+ * script, so quotes in it become part of the variable. */
 static char *unquote(const char *text)
 {
     size_t length = strlen(text);
@@ -297,7 +301,7 @@ static int value_read(struct loading *loading, struct config *config, enum confi
     return result;
 }
 
-/* ----------------------------------------------------------------------------------------- load */
+/* ---- Loading ---- */
 
 static int settings_load(struct loading *loading, struct config *config, int argc, char **argv)
 {
@@ -352,7 +356,8 @@ int config_load(struct config *config, int argc, char **argv, enum config_action
         *ret_action = loading.action;
         return 0;
     }
-    /* The message quotes what was given; it is to stay one line. */
+    /* The message quotes the user's input. Replace control characters, so that it stays one line.
+     */
     for (unsigned char *at = (unsigned char *)error_text; *at != '\0'; at++) {
         if (*at < 0x20 || *at == 0x7f) {
             *at = '?';
@@ -368,7 +373,7 @@ void config_close(struct config *config)
     }
 }
 
-/* --------------------------------------------------------------------------------------- output */
+/* ---- Output ---- */
 
 void config_print(const struct config *config, FILE *out)
 {

@@ -30,7 +30,7 @@ enum config_source {
 
 #define CONFIG_FRACTION_WHOLE 1000000
 
-/* After config_load no text is NULL. */
+/* The values of all settings. After config_load(), no string is NULL. */
 struct config {
 #define CONFIG_FIELD_text(field)     char *field;
 #define CONFIG_FIELD_list(field)     char *field;
@@ -61,15 +61,16 @@ void config_close(struct config *config);
 
 /* Bytes of the largest write that the settings allow, as the replica counts them. */
 uint64_t config_write_bytes_max(const struct config *config);
-/* How much longer than idle_timeout a connection may rest between requests. Jobs and load balancers reuse connections
- * after exactly a minute, so the default must outlast that. A value that is set gets no grace. */
+/* Returns how much longer than idle_timeout a connection may rest between requests. Jobs and load
+ * balancers reuse connections after exactly a minute, so the default must outlast that. Returns 0
+ * if the user has set idle_timeout. */
 uint32_t config_idle_grace_ms(const struct config *config);
 
-/* The settings that matter to most users; `all`: every setting, with its range and when to change
- * it. */
+/* Prints the help for the settings that matter to most users. With `all`, prints every setting,
+ * with its range and when to change it. */
 void config_help(FILE *out, bool all);
-/* The settings in force as a YAML file that --config accepts, each with a comment on where it came
- * from. */
+/* Prints the settings in force as a YAML file that --config accepts, each with a comment on where
+ * it came from. */
 void config_print(const struct config *config, FILE *out);
 
 #endif

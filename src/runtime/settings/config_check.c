@@ -1,4 +1,5 @@
-/* See config_check.h. Each check tells the first thing that it finds. */
+/* Checks the relations between settings, and the form of addresses and names. Each check returns 0,
+ * or -1 with the first fault that it finds. */
 #include "runtime/settings/config_check.h"
 
 #include "runtime/address.h"
@@ -36,8 +37,8 @@ static int name_check(struct config_objection *objection, const struct config *c
     return 0;
 }
 
-/* Where to listen, and what to tell others: the latter must be reachable and may only be left out
- * if the former is. */
+/* Checks a listen address and the address that is advertised for it (`told`). Others must be able
+ * to connect to the advertised one. It may be omitted unless the listen address is a wildcard. */
 static int addresses_check(struct config_objection *objection, enum config_setting listen_setting,
                            const char *listen, enum config_setting told_setting, const char *told)
 {
@@ -63,7 +64,8 @@ static int addresses_check(struct config_objection *objection, enum config_setti
     return 0;
 }
 
-/* For a listener on every address, clients are told the host that they are told for HTTP. */
+/* Checks etcd_listen and etcd_address. A wildcard listener needs no etcd_address, because clients
+ * then get the host of the HTTP address. */
 static int etcd_check(struct config_objection *objection, const struct config *config)
 {
     struct address address;
@@ -78,7 +80,7 @@ static int etcd_check(struct config_objection *objection, const struct config *c
                            CONFIG_SETTING_etcd_address, config->etcd_address);
 }
 
-/* Clients parse it, and choose their requests by it. */
+/* Checks the form of etcd_version. Clients parse this version, and choose their requests by it. */
 static int etcd_version_check(struct config_objection *objection, const struct config *config)
 {
     int length = 0;
@@ -89,8 +91,8 @@ static int etcd_version_check(struct config_objection *objection, const struct c
                         "\"%s\" must be 3.MINOR.PATCH, such as 3.5.26", config->etcd_version);
 }
 
-/* It may be every address of this machine: nobody is told where it is. */
-/* Of a listener that may be left out. */
+/* Checks the address of an optional listener. A wildcard is allowed, since this address is not
+ * advertised. */
 static int listen_check(struct config_objection *objection, enum config_setting setting,
                         const char *listen)
 {
@@ -101,7 +103,7 @@ static int listen_check(struct config_objection *objection, enum config_setting 
                         "\"%s\" must be HOST:PORT, with an IPv6 address in brackets", listen);
 }
 
-/* It is a label in DNS. */
+/* Checks that the datacenter's name can be a DNS label. */
 static int datacenter_check(struct config_objection *objection, const struct config *config)
 {
     const char *name = config->datacenter;
@@ -171,9 +173,6 @@ static int restore_check(struct config_objection *objection, const struct config
                : 0;
 }
 
-/* As command/codec.c has it: a head, and for each key a head, the key and its value. In a body a
- * key takes quotes, colon and comma in place of its head, so that the encoded command may be longer
- * than the body. A longer key than 511 bytes is not counted: settings of earlier releases stay valid. */
 uint32_t config_idle_grace_ms(const struct config *config)
 {
     enum { GRACE_MS = 15000 };
@@ -181,6 +180,10 @@ uint32_t config_idle_grace_ms(const struct config *config)
     return config->sources[CONFIG_SETTING_idle_timeout] == CONFIG_FROM_DEFAULT ? GRACE_MS : 0;
 }
 
+/* Computes the size of the largest command, as command/codec.c encodes it: a header, and for each
+ * key a header, the key and its value. In a JSON body, quotes, colon and comma take the place of a
+ * key's header, so the command may be longer than the body. Keys count with at most 511 bytes, so
+ * that the settings of earlier releases stay valid. */
 uint64_t config_write_bytes_max(const struct config *config)
 {
     enum { HEAD = 16, KEY_HEAD = 24, KEY_BYTES_MAX = 511, KEYS_MAX = 4096, KEY_JSON = 6 };
@@ -189,7 +192,8 @@ uint64_t config_write_bytes_max(const struct config *config)
     return put > post ? put : post;
 }
 
-/* One write may go beyond the limit: so that memory stays bounded, none is larger than it. */
+/* Checks that operations_bytes_max can hold the largest write. The node admits one write beyond
+ * that limit, so this keeps its memory bounded. */
 static int writes_check(struct config_objection *objection, const struct config *config)
 {
     const uint64_t least = config_write_bytes_max(config);
@@ -215,7 +219,8 @@ static int latencies_check(struct config_objection *objection, const struct conf
     return 0;
 }
 
-/* Only a shell replaces ~. Who means a folder of that name has it already. */
+/* Refuses a path that begins with ~/, which only a shell expands. The path passes if a folder named
+ * ~ really exists. */
 static int folder_check(struct config_objection *objection, enum config_setting setting,
                         const char *folder)
 {

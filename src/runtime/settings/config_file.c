@@ -1,7 +1,10 @@
-/* See config_file.h. libyaml builds the tree of the file's nodes. Each value is kept as a string, so
- * that it goes through the same reader as a flag. What libyaml cannot read is mostly one of a few
- * slips, and its own words name neither the slip nor always the line: so the lines are searched for
- * these. */
+/* Reads the YAML configuration file with libyaml. Each value is kept as a string, so that it goes
+ * through the same parser as a flag.
+ *
+ * Most syntax errors are one of a few common mistakes. libyaml's message names neither the mistake
+ * nor always the right line. So after a syntax error, this file searches the lines for these
+ * mistakes.
+ */
 #include "runtime/settings/config_file.h"
 
 #include "base/nearest.h"
@@ -57,9 +60,10 @@ static size_t line_of(const yaml_node_t *node)
     return node->start_mark.line + 1;
 }
 
-/* ------------------------------------------------------------------------------------ mistakes */
+/* ---- Common mistakes ---- */
 
-/* `name:value`, `name=value`, or a blank behind the colon that is none to YAML. */
+/* Reports a line of the form `name:value` or `name=value`, or with a no-break space after the
+ * colon. Returns -1 if it has reported one. */
 static int assignment_examine(const struct reading *reading, size_t number, const char *line)
 {
     const size_t name_length =
@@ -85,7 +89,7 @@ static int assignment_examine(const struct reading *reading, size_t number, cons
     return fail_at(reading, number, "write \"%s: %s\", with a colon and a space", name, value);
 }
 
-/* -1 if the line has one of the usual slips. */
+/* Reports a common mistake in this line and returns -1, or returns 0 if there is none. */
 static int line_examine(const struct reading *reading, size_t number, const char *line)
 {
     const char *text = line + strspn(line, " \t");
@@ -98,7 +102,7 @@ static int line_examine(const struct reading *reading, size_t number, const char
     return assignment_examine(reading, number, text);
 }
 
-/* What libyaml could not read. -1 */
+/* Writes the error message for a file that libyaml could not parse. Always returns -1. */
 static int mistake_name(const struct reading *reading, const yaml_parser_t *parser)
 {
     size_t number = 1;
@@ -129,7 +133,7 @@ static int mistake_name(const struct reading *reading, const yaml_parser_t *pars
                    "not YAML of the form \"setting: value\": %s", parser->problem);
 }
 
-/* -------------------------------------------------------------------------------------- values */
+/* ---- Values ---- */
 
 static bool is_null(const yaml_node_t *node)
 {
@@ -145,7 +149,8 @@ static bool is_null(const yaml_node_t *node)
     return false;
 }
 
-/* Adds one text, which must be a scalar, to a value that may be a list. `is_prefix`: it is exactly one prefix. */
+/* Appends a YAML scalar to `out`, after a comma unless it is the first. With `is_prefix`, the
+ * scalar is one key prefix, and its commas are escaped. */
 static int text_add(const struct reading *reading, const char *name, const yaml_node_t *node,
                     bool is_prefix, FILE *out)
 {
@@ -234,7 +239,7 @@ static int setting_read(struct reading *reading, const yaml_node_t *key, const y
     return result;
 }
 
-/* ------------------------------------------------------------------------------------ documents */
+/* ---- Documents ---- */
 
 static int settings_read(struct reading *reading)
 {
@@ -256,7 +261,8 @@ static int settings_read(struct reading *reading)
     return 0;
 }
 
-/* UTF-16 without its mark, as some editors save it: every other byte of plain words is 0. */
+/* Detects UTF-16 without a byte-order mark, as some editors save it. Every other byte of ASCII text
+ * is then 0. */
 static yaml_encoding_t encoding_guess(const unsigned char *bytes, size_t size)
 {
     if (size >= 2 && bytes[0] != '\0' && bytes[1] == '\0') {
@@ -265,7 +271,7 @@ static yaml_encoding_t encoding_guess(const unsigned char *bytes, size_t size)
     if (size >= 2 && bytes[0] == '\0' && bytes[1] != '\0') {
         return YAML_UTF16BE_ENCODING;
     }
-    return YAML_ANY_ENCODING; /* libyaml looks for a mark */
+    return YAML_ANY_ENCODING; /* libyaml looks for a byte-order mark */
 }
 
 /* Reads the settings of the first document, and checks that no other follows. */
@@ -290,7 +296,8 @@ static int documents_read(struct reading *reading, yaml_parser_t *parser)
     return result;
 }
 
-/* The whole file, malloc'ed; NULL with errno (EFBIG: too large). */
+/* Reads the whole file into memory that the caller frees. Returns NULL and sets errno on failure,
+ * EFBIG if the file is too large. */
 static unsigned char *read_whole(const char *path, size_t *ret_size)
 {
     FILE *in = fopen(path, "re");

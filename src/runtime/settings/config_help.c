@@ -1,4 +1,4 @@
-/* --help and --help-all: the settings by group, from the table. Main thread. */
+/* Prints --help and --help-all from the table of settings, group by group. Main thread. */
 #include "runtime/settings/config.h"
 
 #include "runtime/settings/config_name.h"
@@ -7,8 +7,8 @@
 #include <string.h>
 
 #define LINE_WIDTH  80
-#define TEXT_COLUMN 27 /* Of --help */
-#define TEXT_INDENT 8  /* Of --help-all, below the flag */
+#define TEXT_COLUMN 27 /* The column where --help begins a description */
+#define TEXT_INDENT 8  /* The indentation of a description in --help-all */
 
 static const char head[] =
     "Usage: tierkvd --data-dir DIRECTORY [--SETTING VALUE]...\n"
@@ -28,8 +28,8 @@ static const char foot[] =
     "SIZE takes KiB, MiB, GiB and TiB. TIME takes ms, s, m, h and d. LIST takes\n"
     "commas between its items.\n";
 
-/* Breaks the text between words. `column`: where the cursor is; lines that follow begin at
- * `indent`. */
+/* Prints `text` with line breaks between words, indented to `indent`. `column` is the current
+ * position in the line. */
 static void wrap(FILE *out, const char *text, size_t column, size_t indent)
 {
     fprintf(out, "%*s", column < indent ? (int)(indent - column) : 0, "");
@@ -51,7 +51,7 @@ static void wrap(FILE *out, const char *text, size_t column, size_t indent)
     fputc('\n', out);
 }
 
-/* "--hot-bytes SIZE". Its length */
+/* Prints a flag with its placeholder, such as "--hot-bytes SIZE". Returns the printed length. */
 static size_t flag_print(FILE *out, enum config_setting setting)
 {
     static const char *const placeholders[] = {

@@ -1,4 +1,5 @@
-/* See config_name.h. */
+/* Converts between the spellings of a setting's name: in the table, as a flag and as an environment
+ * variable. */
 #include "runtime/settings/config_name.h"
 
 #include "runtime/settings/config_value.h"
@@ -6,7 +7,7 @@
 #include <ctype.h>
 #include <string.h>
 
-/* The next letter or digit in lower case; '\0' at the end. */
+/* Returns the next character in lower case, skipping - and _, or '\0' at the end. */
 static char letter_next(const char **at)
 {
     while (**at == '-' || **at == '_') {

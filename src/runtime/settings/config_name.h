@@ -8,8 +8,8 @@
 #define CONFIG_NAME_BYTES         64
 #define CONFIG_ENVIRONMENT_PREFIX "TIERKV_"
 
-/* The setting that a user calls `name`, in any letter case, with - or _ or neither between the
- * words. CONFIG_SETTINGS_N: none. */
+/* Returns the setting with this name, or CONFIG_SETTINGS_N if there is none. Letter case, - and _
+ * are ignored. */
 enum config_setting config_setting_find(const char *name);
 
 void config_name_flag(enum config_setting setting, char ret_name[static CONFIG_NAME_BYTES]);

@@ -1,4 +1,4 @@
-/* See config_number.h. */
+/* Parses and prints the numbers of settings, with their units. */
 #include "runtime/settings/config_number.h"
 
 #include "base/decimal.h"
@@ -15,14 +15,15 @@ struct unit {
     const char *others; /* Other spellings, in lower case, a blank around each */
 };
 
-/* Largest first, so that printing takes the largest that fits; the empty one is the last. */
+/* Each table has its largest unit first, so that printing takes the largest that fits. Parsing
+ * stops at the unit with the empty suffix. */
 static const struct unit units_plain[] = {{"", 1, ""}};
 static const struct unit units_bytes[] = {{"TiB", UINT64_C(1) << 40, " t tb ti "},
                                           {"GiB", UINT64_C(1) << 30, " g gb gi "},
                                           {"MiB", UINT64_C(1) << 20, " m mb mi "},
                                           {"KiB", UINT64_C(1) << 10, " k kb ki "},
                                           {"", 1, " b byte bytes "}};
-/* For printing only. Without days: 168h stays what it is. */
+/* The time units for printing. Days are left out, so that 168h is printed as it is. */
 static const struct unit units_ms[] = {
     {"h", 3600000, ""}, {"m", 60000, ""}, {"s", 1000, ""}, {"ms", 1, ""}};
 
@@ -39,7 +40,7 @@ static const struct unit *units_of(enum config_type type)
     }
 }
 
-/* ---------------------------------------------------------------------------------------- read */
+/* ---- Parsing ---- */
 
 static bool unit_is(const struct unit *unit, const char *word)
 {
@@ -54,7 +55,8 @@ static bool unit_is(const struct unit *unit, const char *word)
     return strstr(unit->others, others) != NULL;
 }
 
-/* The letters at *at as a unit; NULL: there is no such. */
+/* Parses the letters at *at as a unit, and moves *at behind them. Returns NULL for an unknown unit.
+ */
 static const struct unit *unit_take(enum config_type type, const char **at)
 {
     char word[16];
@@ -105,7 +107,7 @@ bool config_number_parse(enum config_type type, const char *text, uint64_t *ret_
     return unit != NULL && *text == '\0' && decimal_scale(&decimal, unit->factor, ret_number);
 }
 
-/* --------------------------------------------------------------------------------------- write */
+/* ---- Printing ---- */
 
 static void fraction_format(uint64_t millionths, char ret_text[static CONFIG_VALUE_TEXT_BYTES])
 {

@@ -4,12 +4,19 @@
 
 #include "runtime/settings/config_value.h"
 
-/* Plain numbers: 1000, 1_000, 1e+06. Sizes also: 512MiB, 512M, 512 mb, 0.5G; all units are powers
- * of 1024. Times also: 1500ms, 1.5s, 10 min, 1h30m, 7d. Fractions: 0.01 or 1%, in millionths. False:
- * the text is something else, or could mean two things: 1.024 may be a little more than 1, or a thousand and 24. */
+/* Parses a number of this type:
+ *
+ * - plain numbers: 1000, 1_000, 1e+06
+ * - sizes also: 512MiB, 512M, 512 mb, 0.5G; all units are powers of 1024
+ * - times also: 1500ms, 1.5s, 10 min, 1h30m, 7d
+ * - fractions: 0.01 or 1%; the result is in millionths
+ *
+ * Returns false if the text is invalid or ambiguous. For example, 1.024 may mean a little more than
+ * 1, or 1,024.
+ */
 bool config_number_parse(enum config_type type, const char *text, uint64_t *ret_number);
 
-/* With the largest unit in which it is whole. */
+/* Formats a number with the largest unit that divides it evenly. */
 void config_number_format(enum config_type type, uint64_t number,
                           char ret_text[static CONFIG_VALUE_TEXT_BYTES]);
 

@@ -1,4 +1,4 @@
-/* See config_prefixes.h. */
+/* Decodes and escapes comma-separated lists of key prefixes, in which %XX stands for a byte. */
 #include "runtime/settings/config_prefixes.h"
 
 #include <ctype.h>

@@ -16,11 +16,13 @@ struct config_prefix {
 /* The number of prefixes in the list, valid or not. */
 size_t config_prefixes_count(const char *list);
 
-/* Decodes the prefix at *at, and moves *at to the next one. NULL, or what is wrong with the prefix: a
- * constant text that continues a sentence about it. *at and *ret_prefix are then of no use. */
+/* Decodes the prefix at *at, and moves *at to the next one. Returns NULL on success. Otherwise
+ * returns a constant string that completes the sentence "the prefix …", and *at and *ret_prefix
+ * must not be used. */
 const char *config_prefix_next(const char **at, struct config_prefix *ret_prefix);
 
-/* Writes an item of a YAML list so that its commas and blanks stay a part of it. */
+/* Writes one prefix from a YAML list. Escapes commas, control characters and blanks at its ends, so
+ * that they stay part of the prefix. */
 void config_prefix_quote(const char *item, FILE *out);
 
 #endif

@@ -1,11 +1,12 @@
-/* See config_reload.h. */
+/* Reloads the settings of a running node, and reports which changes need a restart. */
 #include "runtime/settings/config_reload.h"
 
 #include "runtime/settings/config_value.h"
 
 #include <string.h>
 
-/* Only the main thread may read these in `struct config`. */
+/* A reload changes these fields of `struct config` without a lock, so only the main thread may read
+ * them. */
 bool config_is_reloadable(enum config_setting setting)
 {
     return setting == CONFIG_SETTING_log_level || setting == CONFIG_SETTING_log_format ||
@@ -13,7 +14,7 @@ bool config_is_reloadable(enum config_setting setting)
            setting == CONFIG_SETTING_warm_bytes || setting == CONFIG_SETTING_keep_warm;
 }
 
-/* As much as there is room for. */
+/* Appends a name to a comma-separated list, and truncates it if the buffer is full. */
 static void name_add(char *names, size_t size, const char *name)
 {
     const size_t length = strlen(names);
@@ -35,7 +36,8 @@ static void reloadables_swap(struct config *a, struct config *b)
 static bool setting_is_same(const struct config *a, const struct config *b,
                             enum config_setting setting)
 {
-    /* The default of warm_bytes shrinks on a small disk. The same number does not if the user sets it. */
+    /* For warm_bytes the source matters too: the default shrinks on a small disk, but the same
+     * number does not if the user sets it. */
     if (setting == CONFIG_SETTING_warm_bytes && a->sources[setting] != b->sources[setting]) {
         return false;
     }

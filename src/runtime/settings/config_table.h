@@ -17,7 +17,7 @@
 #ifndef TIERKV_RUNTIME_SETTINGS_CONFIG_TABLE_H
 #define TIERKV_RUNTIME_SETTINGS_CONFIG_TABLE_H
 
-/* X(group, title) in the order of the table */
+/* The groups of settings as X(group, title), in the order of CONFIG_TABLE. */
 #define CONFIG_GROUPS(X)                                                                           \
     X(BASICS, "Basics")                                                                            \
     X(NETWORK, "Network")                                                                          \

@@ -1,4 +1,5 @@
-/* Values as texts: the same reader for flags, environment, file and defaults. */
+/* Parses and prints the value of one setting. Flags, environment, file and defaults all use this
+ * parser. */
 #include "runtime/settings/config_value.h"
 
 #include "base/utf8.h"
@@ -15,7 +16,7 @@ bool config_value_is_list(const struct config_row *row)
     return row->type == CONFIG_TYPE_list || row->type == CONFIG_TYPE_prefixes;
 }
 
-/* Does the field hold a text of its own? */
+/* Whether the setting's field is an allocated string. */
 static bool is_text(const struct config_row *row)
 {
     return row->type == CONFIG_TYPE_text || config_value_is_list(row) ||
@@ -32,7 +33,7 @@ static const void *value_of(const struct config *config, const struct config_row
     return (const char *)config + row->offset;
 }
 
-/* ----------------------------------------------------------------------------------------- read */
+/* ---- Parsing ---- */
 
 static bool number_set(uint64_t *number, const struct config_row *row, const char *text)
 {
@@ -104,8 +105,9 @@ static bool text_set(struct config *config, const struct config_row *row, const 
     return true;
 }
 
-/* One of those in the braces at the start of the help, in any letter case. From four letters on the
- * start of the word is enough: warn. Helm and other readers of YAML 1.1 pass off on as false. */
+/* Sets the field to one of the choices that stand in braces at the start of the help text. Letter
+ * case is ignored, and a prefix of four letters is enough, such as "warn". "false" counts as "off",
+ * because Helm and other YAML 1.1 parsers turn off into false. */
 static bool choice_set(struct config *config, const struct config_row *row, const char *text)
 {
     text = strcasecmp(text, "false") == 0 ? "off" : text;
@@ -125,7 +127,8 @@ static bool choice_set(struct config *config, const struct config_row *row, cons
     return found != NULL && text_set(config, row, found, found_length);
 }
 
-/* Words, separated by one comma each whatever stood between them. A prefix may have blanks within. */
+/* Stores a list with exactly one comma between its items, whether commas or white space separated
+ * them. A key prefix may contain blanks. */
 static bool list_set(struct config *config, const struct config_row *row, const char *text)
 {
     static const char blanks[] = " \t\r\n";
@@ -161,8 +164,8 @@ static bool figures_set(struct config *config, const struct config_row *row, con
     return list_set(config, row, text) && config_figures_parse(*field, figures);
 }
 
-/* The text without what a shell, an editor or an exported file leaves at its ends: a carriage
- * return, line ends, tabs; blanks only where they mean nothing. */
+/* Returns a copy of `text` without the line ends and tabs that a shell or an editor may leave
+ * around it. Blanks are trimmed too, except from a setting of type text. */
 static char *trim(const struct config_row *row, const char *text)
 {
     const char *ends = row->type == CONFIG_TYPE_text ? "\t\r\n" : " \t\r\n";
@@ -217,7 +220,8 @@ bool config_figures_parse(const char *text, double ret_figures[static CONFIG_FIG
 {
     double figures[CONFIG_FIGURES_N];
     for (size_t i = 0; i < CONFIG_FIGURES_N; i++) {
-        /* strtod would take blanks, signs, words and hexadecimal digits too. */
+        /* Count the digits first, since strtod() would also accept blanks, signs, words and
+         * hexadecimal numbers. */
         const size_t digits = strspn(text, "0123456789.");
         char *end;
         figures[i] = strtod(text, &end);
@@ -265,7 +269,7 @@ void config_value_swap(struct config *a, struct config *b, const struct config_r
     memcpy(field_of(b, row), kept, size);
 }
 
-/* ---------------------------------------------------------------------------------------- write */
+/* ---- Printing ---- */
 
 void config_value_print(const struct config *config, const struct config_row *row, FILE *out)
 {

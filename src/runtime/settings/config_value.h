@@ -30,7 +30,7 @@ enum config_audience { CONFIG_AUDIENCE_MAIN, CONFIG_AUDIENCE_MORE };
 struct config_row {
     enum config_type type;
     const char *name;
-    size_t offset; /* In struct config */
+    size_t offset; /* Offset of the setting's field in struct config */
     const char *default_text;
     uint64_t least, most;
     enum config_group group;
@@ -45,12 +45,12 @@ extern const char *const config_group_titles[CONFIG_GROUPS_N];
 #define CONFIG_VALUE_TEXT_BYTES 32
 #define CONFIG_RANGE_TEXT_BYTES 128
 
-/* Reads a text into the setting's field. False: the text is not allowed, or memory is short
- * (errno is ENOMEM then, else 0). An earlier value is freed. */
+/* Parses `text` into the setting's field, and frees an earlier value. Returns false if the text is
+ * not allowed (errno is 0), or memory runs out (errno is ENOMEM). */
 bool config_value_set(struct config *config, const struct config_row *row, const char *text);
-/* Does it take any number of items? */
+/* Whether the setting takes any number of items. */
 bool config_value_is_list(const struct config_row *row);
-/* Is the text one of the words for true and false? */
+/* Whether `text` is one of the words for true or false. */
 bool config_value_is_flag(const char *text);
 void config_value_free(struct config *config, const struct config_row *row);
 
@@ -60,17 +60,17 @@ void config_value_swap(struct config *a, struct config *b, const struct config_r
 
 #define CONFIG_FIGURES_N 3
 
-/* Three decimal numbers of 0 or more, separated by commas. False: the text is something else. */
+/* Parses three comma-separated decimal numbers of 0 or more. Returns false for any other text. */
 bool config_figures_parse(const char *text, double ret_figures[static CONFIG_FIGURES_N]);
 
-/* The field as YAML that config_value_set would read back. */
+/* Prints the setting's value as YAML that config_value_set() can read back. */
 void config_value_print(const struct config *config, const struct config_row *row, FILE *out);
 
-/* The values that the setting takes, such as "5ms to 10s" or "text". */
+/* Describes the values that the setting takes, such as "5ms to 10s" or "text". */
 void config_value_range(const struct config_row *row, char *ret_text, size_t text_size);
-/* What is allowed, as the end of the sentence "… must be …". */
+/* Describes the allowed values for an error message, as the end of the sentence "… must be …". */
 void config_value_allowed(const struct config_row *row, char *ret_text, size_t text_size);
-/* The help without the choices at its beginning. */
+/* Returns the setting's help text, without the list of choices at its beginning. */
 const char *config_value_help(const struct config_row *row);
 
 #endif

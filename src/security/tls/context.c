@@ -1,4 +1,5 @@
-/* See context.h. */
+/* Builds the OpenSSL contexts for clients and peers, verifies the other side's certificate, and
+ * tests new contexts with a handshake in memory. */
 #include "security/tls/context.h"
 
 #include "base/clock.h"
@@ -12,17 +13,18 @@
 #define CHAIN_BYTES_MAX       32768
 #define CHAIN_DEPTH_MAX       8
 #define SECURITY_LEVEL        2     /* 112 bits: RSA from 2,048 bits on, and no SHA-1 */
-#define TRIAL_BYTES           65536 /* Of each direction */
+#define TRIAL_BYTES           65536 /* Buffer size of a trial handshake, for each direction */
 #define TRIAL_ROUNDS_MAX      16
 #define NAMED_AUTHORITIES_MAX 32
 
-/* Lives as long as its context. */
+/* The certificate authorities that one context trusts. Freed with that context. */
 struct trust {
     enum tls_use use;
     struct verifier verifiers[TLS_SIDES];
 };
 
-/* What a session remembers of the check. Only this process can read or make its tickets. */
+/* The result of the certificate check, stored in the TLS session and its tickets. Only this process
+ * can read or make those tickets. */
 struct proof {
     int64_t until_s;
     enum { PROVED_NOBODY, PROVED_CLIENT, PROVED_NODE } kind;
@@ -90,7 +92,8 @@ static bool proof_of(SSL_SESSION *session, struct proof *ret_proof)
     return true;
 }
 
-/* A ticket that is not used leads to a full handshake. */
+/* Decides whether a session ticket may be used. After its certificate has expired, the ticket is
+ * ignored, which leads to a full handshake. */
 static SSL_TICKET_RETURN on_ticket(SSL *connection, SSL_SESSION *session,
                                    const unsigned char *key_name, size_t key_name_len,
                                    SSL_TICKET_STATUS status, void *unused)
@@ -158,7 +161,8 @@ static bool trust_set(SSL_CTX *context, const struct material *material, enum tl
 
 /* ---- Clients ---- */
 
-/* Browsers and Java choose their certificate by these names. Too many would fill the handshake. */
+/* Announces the accepted authorities to clients. Browsers and Java choose their certificate by
+ * these names. If there are too many for a handshake, none is announced. */
 static bool authorities_name(SSL_CTX *context, const struct material *material)
 {
     const STACK_OF(X509) *of_clients = material->sides[TLS_CLIENTS].authorities.certificates;
@@ -199,7 +203,8 @@ static bool clients_set(SSL_CTX *context, const struct material *material)
     static char protocols[] = "\2h2\10http/1.1\10http/1.0";
     static const unsigned char session_context[] = "tierkv";
     SSL_CTX_set_alpn_select_cb(context, on_protocols, protocols);
-    SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS); /* Most connections are idle */
+    /* Saves memory, since most connections are idle. */
+    SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS);
     return SSL_CTX_set_session_id_context(context, session_context, sizeof(session_context)) == 1 &&
            SSL_CTX_set_num_tickets(context, 1) == 1 &&
            SSL_CTX_set_session_ticket_cb(context, NULL, on_ticket, NULL) == 1 &&
@@ -216,7 +221,8 @@ static bool profile_set(SSL_CTX *context)
     SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_max_cert_list(context, CHAIN_BYTES_MAX);
     SSL_CTX_set_verify_depth(context, CHAIN_DEPTH_MAX);
-    /* OpenSSL's configuration on this machine may ask for more. */
+    /* Only raise the security level. This machine's OpenSSL configuration may demand a higher one.
+     */
     if (SSL_CTX_get_security_level(context) < SECURITY_LEVEL) {
         SSL_CTX_set_security_level(context, SECURITY_LEVEL);
     }
@@ -238,7 +244,8 @@ static bool own_set(SSL_CTX *context, const struct side_material *side)
     return ok;
 }
 
-/* Connections between peers are few and last long. Each gets the full check. */
+/* Disables session resumption between peers. Their connections are few and last long, so each gets
+ * the full check. */
 static bool peers_set(SSL_CTX *context)
 {
     SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
@@ -265,9 +272,9 @@ SSL_CTX *context_new(const struct material *material, enum tls_use use, const ch
     return NULL;
 }
 
-/* ---- A trial ---- */
+/* ---- A trial handshake ---- */
 
-/* NULL, or why the handshake has failed. */
+/* Runs a handshake between two connections in memory. Returns NULL, or the cause of its failure. */
 static const char *hands_shake(SSL *client, SSL *server)
 {
     for (int i = 0; i < TRIAL_ROUNDS_MAX && ERR_peek_error() == 0; i++) {

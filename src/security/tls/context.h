@@ -1,7 +1,9 @@
-/* Makes contexts of OpenSSL, which check the other side's certificate against the authorities of both sides.
+/* Builds OpenSSL contexts, which check a remote certificate against the authorities for clients and
+ * those for peers.
  *
- * The result of the check is kept in the session, and so in its tickets. Each context has its own key for
- * tickets: no session is resumed after a reload. Any thread. */
+ * The result of the check is kept in the session, and so in its tickets. Each context has its own
+ * key for tickets, so no session is resumed after a reload. Any thread.
+ */
 #ifndef TIERKV_SECURITY_TLS_CONTEXT_H
 #define TIERKV_SECURITY_TLS_CONTEXT_H
 
@@ -10,12 +12,14 @@
 #include <openssl/ssl.h>
 
 enum tls_side context_side(enum tls_use use);
-/* The context keeps what it needs of the material. `path` is for the message. NULL after a failure. */
+/* Builds a context, which takes its own references to the certificates and keys in `material`. On
+ * failure, returns NULL and sets `problem`, with `path` as the file's name. */
 SSL_CTX *context_new(const struct material *material, enum tls_use use, const char *path,
                      struct tls_problem *problem);
-/* See tls_names_of(). */
+/* Returns the names that the remote certificate has proved, or NULL. The caller frees them. */
 struct tls_names *context_names_of(SSL *connection);
-/* Lets two contexts shake hands in memory. `calling` may be NULL: a client that checks nothing. Returns 0 or -1. */
+/* Tries a handshake between two contexts in memory. If `calling` is NULL, a client that checks
+ * nothing is used. Returns 0, or -1 with `problem` set. */
 int context_try(SSL_CTX *calling, SSL_CTX *serving, const char *path, struct tls_problem *problem);
 
 #endif

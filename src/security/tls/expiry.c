@@ -1,4 +1,4 @@
-/* See expiry.h. */
+/* Checks the validity period of certificates, and warns before they expire. */
 #include "security/tls/expiry.h"
 
 #include "runtime/log.h"

@@ -1,4 +1,5 @@
-/* See material.h. */
+/* Reads this node's certificates, keys and certificate authorities, and checks that they fit
+ * together. */
 #include "security/tls/material.h"
 
 #include "base/clock.h"
@@ -72,7 +73,8 @@ static int purpose_check(const char *path, X509 *certificate, enum tls_side side
     return 0;
 }
 
-/* Returns X509_V_OK or the cause. `role` is "ssl_server" or "ssl_client". */
+/* Verifies this node's certificate chain for `role`, which is "ssl_server" or "ssl_client". Returns
+ * X509_V_OK or an X509_V_ERR code. */
 static int chain_verify(const struct verifier *verifier, const struct side_material *side,
                         const char *role)
 {
@@ -81,7 +83,8 @@ static int chain_verify(const struct verifier *verifier, const struct side_mater
                           X509_VERIFY_PARAM_lookup(role), &until_s);
 }
 
-/* The peers are expected to have the same authorities, and would refuse this node. */
+/* Checks that this node's own authorities accept its peer certificate. The peers are expected to
+ * have the same authorities, and would otherwise refuse this node. */
 static int signature_check(const struct tls_side_options *options, const struct side_material *side,
                            struct tls_problem *problem)
 {
@@ -93,7 +96,8 @@ static int signature_check(const struct tls_side_options *options, const struct 
             return tls_problem_set(problem, options->certificate,
                                    "an authority of its chain lacks the usage %s", roles[i][1]);
         }
-        /* A list that revokes the certificate in use must not hold up its other revocations. */
+        /* Tolerate a revocation of the certificate that is already in use, so that the list's other
+         * revocations take effect. */
         if (result != X509_V_OK && (result != X509_V_ERR_CERT_REVOKED || side->is_new)) {
             return tls_problem_set(problem, options->certificate,
                                    "no authority in %s vouches for the certificate: %s",
@@ -110,9 +114,12 @@ static bool is_vouched_for(const struct material *material, const struct side_ma
             chain_verify(&material->sides[TLS_PEERS].verifier, side, "ssl_server") == X509_V_OK);
 }
 
-/* Clients may trust authorities that this node does not know, so that an unknown issuer is no fault. But nodes that
- * join come to this port, too. They trust the authorities of both sides, and the system's only in place of the
- * clients' ones. A renewal must not lock them out. */
+/* Checks the chain that this node shows to clients. An unknown issuer is normally fine, since
+ * clients may trust authorities that this node does not know.
+ *
+ * But joining nodes use this port too. They trust the configured authorities, and the system's only
+ * if none is configured for clients. So a renewal is refused if it would lock them out.
+ */
 static int served_chain_check(const char *path, const struct material *material,
                               const struct material *previous, struct tls_problem *problem)
 {
@@ -154,14 +161,16 @@ static bool chains_are_equal(const STACK_OF(X509) * a, const STACK_OF(X509) * b)
     return equal;
 }
 
-/* As clients do it: an address never matches a DNS name. */
+/* Whether the certificate names the host. As in clients, an IP address never matches a DNS name. */
 static bool names_host(X509 *certificate, const char *host)
 {
     const int as_address = X509_check_ip_asc(certificate, host, 0);
     return as_address >= 0 ? as_address == 1 : X509_check_host(certificate, host, 0, 0, NULL) == 1;
 }
 
-/* A proxy may stand in front of the node. So only a renewal that would lock out the clients is refused. */
+/* Checks that the certificate names the host of http-address. If not, it only warns, since a proxy
+ * may stand in front of the node. But it refuses a renewal that drops the host, which would lock
+ * out the clients. */
 static int host_check(const struct tls_side_options *options, X509 *certificate, X509 *previous,
                       struct tls_problem *problem)
 {
@@ -179,7 +188,8 @@ static int host_check(const struct tls_side_options *options, X509 *certificate,
     return 0;
 }
 
-/* `former` is the side in use, or has only zeros. */
+/* Reads and checks this node's certificate and key for clients or for peers. `former` is the
+ * material in use, and is all zeros at the start. */
 static int own_read(const struct tls_side_options *options, enum tls_side which,
                     const struct side_material *former, struct side_material *side, int64_t now_s,
                     struct tls_problem *problem)
@@ -194,7 +204,8 @@ static int own_read(const struct tls_side_options *options, enum tls_side which,
     }
     side->is_new = !chains_are_equal(side->chain.certificates, former->chain.certificates);
     if (expiry_check(certificate_of(side), path, now_s, problem) != 0) {
-        /* One that has expired in use must not hold up the renewal of the other files. */
+        /* Tolerate an expired certificate that is already in use, so that the other files can be
+         * renewed. */
         return side->is_new ? -1 : 0;
     }
     if (which == TLS_CLIENTS) {
@@ -214,7 +225,8 @@ int material_read(const struct tls_side_options options[static TLS_SIDES],
     *ret_material = (struct material){0};
     for (enum tls_side i = 0; i < TLS_SIDES; i++) {
         struct side_material *side = &ret_material->sides[i];
-        /* Nodes come to the clients' ports even if TLS between peers is off. */
+        /* Read the peers' authority even if TLS between peers is off, since nodes also connect to
+         * the client ports. */
         const bool trusts = options[i].mode != TLS_OFF || i == TLS_PEERS;
         if (trusts && *options[i].authority != '\0' &&
             authorities_read(options[i].authority, side, now_s, problem) != 0) {

@@ -1,5 +1,5 @@
-/* What the files of both sides contain, checked to fit together. It does not change once it is read, so that
- * any thread may use it. */
+/* The certificates, keys and authorities of both sides, clients and peers, checked to fit together.
+ * They do not change once they are read, so any thread may use them. */
 #ifndef TIERKV_SECURITY_TLS_MATERIAL_H
 #define TIERKV_SECURITY_TLS_MATERIAL_H
 
@@ -8,10 +8,11 @@
 #include "security/tls/verifier.h"
 
 struct side_material {
-    struct pem_certificates chain; /* This node's certificate first. NULLs if the side is off */
+    /* This node's certificate comes first. Empty if this side has no TLS. */
+    struct pem_certificates chain;
     EVP_PKEY *key;
-    struct pem_certificates authorities; /* NULLs if there are none */
-    struct verifier verifier;            /* Of these authorities */
+    struct pem_certificates authorities; /* Empty if no authority is configured */
+    struct verifier verifier;            /* Checks certificates against `authorities` */
     bool is_new; /* The chain differs from the one that was in use when it was read */
 };
 
@@ -19,11 +20,13 @@ struct material {
     struct side_material sides[TLS_SIDES];
 };
 
-/* `previous` is the material in use, or has only zeros. Returns 0 or -1. Call material_free() also after -1. */
+/* Reads and checks all files. `previous` is the material in use, and is all zeros at the start.
+ * Returns 0 or -1. Call material_free() also after -1. */
 int material_read(const struct tls_side_options options[static TLS_SIDES],
                   const struct material *previous, struct material *ret_material,
                   struct tls_problem *problem);
-/* Whether a list revokes this node's certificate for that side, or an authority of its chain. */
+/* Whether a revocation list names this node's certificate for that side, or an authority of its
+ * chain. */
 bool material_is_revoked(const struct material *material, enum tls_side which);
 void material_free(struct material *material);
 

@@ -1,4 +1,4 @@
-/* See names.h. */
+/* Extracts the common name and the alternative names from a certificate. */
 #include "security/tls/names.h"
 
 #include <openssl/x509v3.h>
@@ -6,11 +6,11 @@
 #include <string.h>
 #include <strings.h>
 
-/* The names are gone through twice: to measure them, and to copy them. */
+/* The state of a pass over the names. The first pass measures them, and the second copies them. */
 struct collection {
     bool is_node;
     size_t n, bytes;
-    struct tls_names *names; /* NULL while they are measured */
+    struct tls_names *names; /* NULL in the first pass */
     char *texts;
 };
 
@@ -26,7 +26,8 @@ static void name_add(struct collection *names, const unsigned char *name, int n)
     names->bytes += (size_t)n + 1;
 }
 
-/* Of several, the last one is the most specific. Returns its length. Call OPENSSL_free() on *ret_text. */
+/* Reads the subject's last common name, which is the most specific one, and returns its length.
+ * Call OPENSSL_free() on *ret_text. */
 static int common_name_read(const X509_NAME *subject, unsigned char **ret_text)
 {
     int last = -1;

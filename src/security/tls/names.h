@@ -6,8 +6,8 @@
 
 #include <openssl/x509.h>
 
-/* The names that tls.h describes for a node, or for a client. The caller frees them. NULL: there is no name, or no
- * memory. */
+/* Returns the certificate's node names if `as_node` is set, and otherwise all its names; see struct
+ * tls_names. The caller frees them. Returns NULL if there is no name, or no memory. */
 struct tls_names *names_read(const X509 *certificate, bool as_node);
 
 #endif

@@ -1,4 +1,4 @@
-/* See pem.h. */
+/* Reads PEM files, with a specific error message for each common mistake. */
 #include "security/tls/pem.h"
 
 #include "base/file.h"
@@ -26,7 +26,8 @@ int tls_problem_set(struct tls_problem *problem, const char *path, const char *f
     return -1;
 }
 
-/* OpenSSL wipes the memory of the result, which may hold a key. NULL after a failure. */
+/* Reads a whole file into a BIO whose memory OpenSSL wipes, since the file may hold a key. Returns
+ * NULL on failure. */
 static BIO *descriptor_read(int fd, const char *path, struct tls_problem *problem)
 {
     struct stat status;
@@ -55,7 +56,8 @@ static BIO *descriptor_read(int fd, const char *path, struct tls_problem *proble
     return content;
 }
 
-/* `tool` is the command of openssl that converts the file. NULL after a failure. */
+/* Reads a file and checks that it is PEM. Returns NULL on failure. `tool` is the openssl subcommand
+ * that the error message suggests for a DER file. */
 static BIO *path_read(const char *path, const char *tool, struct tls_problem *problem)
 {
     const int fd = file_open(AT_FDCWD, path, O_RDONLY | O_NONBLOCK, 0);
@@ -86,7 +88,8 @@ static BIO *path_read(const char *path, const char *tool, struct tls_problem *pr
     return NULL;
 }
 
-/* Without this function OpenSSL would ask at the terminal. */
+/* The passphrase callback, which only notes that the key is encrypted. Without it OpenSSL would
+ * prompt at the terminal. */
 /* NOLINTNEXTLINE(readability-non-const-parameter): OpenSSL sets the type. */
 static int passphrase_refuse(char *passphrase, int size, int writing, void *asked)
 {
@@ -115,7 +118,7 @@ static bool block_add(struct pem_certificates *file, const char *kind, const uns
     return true;
 }
 
-/* Returns whether all blocks are whole. */
+/* Adds all certificates and revocation lists of a PEM file. Returns false if a block is damaged. */
 static bool blocks_add(struct pem_certificates *file, BIO *content)
 {
     for (bool added = true; added;) {

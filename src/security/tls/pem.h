@@ -20,7 +20,8 @@ struct pem_certificates {
     STACK_OF(X509_CRL) * revocations;
 };
 
-/* Both skip blocks of other kinds, and return 0 or -1. Call pem_certificates_free() also after -1. */
+/* These two read the certificates and revocation lists of a file, or its private key. Both skip
+ * blocks of other kinds, and return 0 or -1. Call pem_certificates_free() also after -1. */
 int pem_certificates_read(const char *path, struct pem_certificates *ret_file,
                           struct tls_problem *problem);
 int pem_key_read(const char *path, EVP_PKEY **ret_key, struct tls_problem *problem);

@@ -1,5 +1,6 @@
-/* See tls.h. The thread looks at the files a few times a second, which works with every file system and every
- * way to replace a file. It reads them once they have rested between two looks. */
+/* Holds the node's TLS contexts, and reloads them when their files change. A thread polls the files
+ * a few times a second, which works with every file system and every way to replace a file. It
+ * reads changed files once two polls in a row find them the same. */
 #include "security/tls/tls.h"
 
 #include "base/clock.h"
@@ -16,12 +17,13 @@
 
 #define HOST_BYTES 256
 #define LOOK_MS    250
-#define RETRY_MS   2000 /* Files may become good without a change: a certificate's time comes */
-#define DAY_MS     (UINT64_C(24) * 3600 * 1000)
+/* Refused files are tried again after this time, since a certificate may have become valid. */
+#define RETRY_MS 2000
+#define DAY_MS   (UINT64_C(24) * 3600 * 1000)
 
 enum { FILE_CERTIFICATE, FILE_KEY, FILE_AUTHORITY, FILES_OF_SIDE };
 
-/* Changes whenever one of the files does. */
+/* Device, inode, size and change time of each file, to detect changes. */
 struct stamp {
     int64_t files[TLS_SIDES][FILES_OF_SIDE][5];
 };
@@ -31,16 +33,17 @@ struct tls {
     char *paths[TLS_SIDES][FILES_OF_SIDE];
     char hosts[TLS_SIDES][HOST_BYTES];
 
-    /* Its lock is for the following. The thread alone changes the next two, and reads them without it. */
+    /* The thread's lock guards the following fields. Only the thread changes `material` and
+     * `contexts`, so it reads them without the lock. */
     struct thread thread;
     struct material material;
     SSL_CTX *contexts[TLS_USES];
-    bool is_revoked;           /* A certificate of this node, by its own lists */
-    char node[TLS_NAME_BYTES]; /* This node's name; empty until it is claimed */
+    bool is_revoked;           /* This node's revocation lists name one of its own certificates */
+    char node[TLS_NAME_BYTES]; /* This node's name; empty before tls_claim_node() */
 
-    /* The thread's own */
+    /* Only the thread uses the remaining fields. */
     struct stamp seen, tried;
-    struct tls_problem problem; /* Of the last try; empty if it was good */
+    struct tls_problem problem; /* Why the last reload failed; empty after a success */
     uint64_t retry_ms, renew_ms;
     uint64_t warn_ms[TLS_SIDES][FILES_OF_SIDE];
 };
@@ -84,7 +87,8 @@ static int node_check(struct tls *tls, const struct material *material, struct t
     return result;
 }
 
-/* Only a handshake shows all that OpenSSL demands of keys, signatures and the size of a chain. */
+/* Tries each new certificate in a handshake. Only that shows all that OpenSSL demands of keys,
+ * signatures and the size of a chain. */
 static int contexts_try(const struct tls *tls, const struct material *material,
                         SSL_CTX *const contexts[static TLS_USES], struct tls_problem *problem)
 {
@@ -99,7 +103,7 @@ static int contexts_try(const struct tls *tls, const struct material *material,
                : 0;
 }
 
-/* Puts contexts of this material in use, all or none. */
+/* Builds new contexts from `material`, and replaces either all current ones or none. */
 static int contexts_renew(struct tls *tls, const struct material *material,
                           struct tls_problem *problem)
 {
@@ -205,7 +209,7 @@ static void expiries_warn(struct tls *tls, uint64_t now_ms)
                                    strcmp(path, tls->paths[TLS_CLIENTS][file]) == 0;
             if (!is_shared && now_ms >= tls->warn_ms[side][file] &&
                 expiry_warn(certificates_in(tls, side, file), path, now_s)) {
-                /* Again in a day, or when it expires. */
+                /* Warn again in a day, or when the certificate expires. */
                 const int64_t left_s = expiry_first_s(certificates_in(tls, side, file)) - now_s;
                 const bool is_sooner = left_s > 0 && (uint64_t)left_s * 1000 < DAY_MS;
                 tls->warn_ms[side][file] = now_ms + (is_sooner ? (uint64_t)left_s * 1000 : DAY_MS);
@@ -219,7 +223,8 @@ static void chores_do(struct tls *tls)
     const uint64_t now_ms = clock_now_ms();
     files_look(tls, now_ms);
     expiries_warn(tls, now_ms);
-    /* The key for tickets can open recorded sessions, so that it must not live long. */
+    /* Renew the contexts daily. Their key for session tickets can decrypt recorded sessions, so it
+     * must not live long. */
     struct tls_problem problem;
     if (now_ms >= tls->renew_ms && contexts_renew(tls, &tls->material, &problem) == 0) {
         tls->renew_ms = now_ms + DAY_MS;
@@ -282,7 +287,7 @@ int tls_open(const struct tls_side_options sides[static TLS_SIDES], struct tls *
         return -1;
     }
     expiries_warn(tls, clock_now_ms());
-    tls->thread.blocks_signals = true; /* The caller may not have blocked them yet */
+    tls->thread.blocks_signals = true; /* The caller may not have blocked signals yet */
     if (thread_start(&tls->thread, "certificates", tls_run, tls) != 0) {
         snprintf(error_text, error_text_size, "cannot start a thread: %s", strerror(errno));
         tls_close(tls);
@@ -310,7 +315,7 @@ void tls_close(struct tls *tls)
     free(tls);
 }
 
-/* ---- Questions ---- */
+/* ---- Accessors ---- */
 
 enum tls_mode tls_mode(const struct tls *tls, enum tls_side side)
 {

@@ -1,5 +1,9 @@
-/* See verifier.h. OpenSSL ends a chain at the first certificate of the store, and checks nothing above it. So the
- * store gets only the tops. Of several lists OpenSSL prefers one that has not expired, so it gets only the newest. */
+/* Verifies certificates against a file of authorities and revocation lists.
+ *
+ * OpenSSL ends a chain at the first certificate that is in its trust store, and checks nothing
+ * above it. So the store gets only the topmost authority of each chain. Of several revocation lists
+ * OpenSSL prefers one that has not expired, so the store gets only the newest.
+ */
 #include "security/tls/verifier.h"
 
 #include "security/tls/expiry.h"
@@ -21,7 +25,8 @@ static bool extensions_are_equal(const X509_CRL *a, const X509_CRL *b, int kind)
     return of_a != NULL && of_b != NULL ? ASN1_OCTET_STRING_cmp(of_a, of_b) == 0 : of_a == of_b;
 }
 
-/* An authority may keep its name when it gets a new key. */
+/* Whether two revocation lists name different signing keys. An authority may keep its name when it
+ * gets a new key. */
 static bool keys_differ(const X509_CRL *a, const X509_CRL *b)
 {
     AUTHORITY_KEYID *of_a = X509_CRL_get_ext_d2i(a, NID_authority_key_identifier, NULL, NULL);
@@ -33,7 +38,8 @@ static bool keys_differ(const X509_CRL *a, const X509_CRL *b)
     return differ;
 }
 
-/* Dates have whole seconds. Within one second the number decides, and without numbers the length. */
+/* Whether revocation list `a` is newer than `b`. Dates have whole seconds. Within one second the
+ * CRL number decides, and then the number of revoked certificates. */
 static bool is_newer(X509_CRL *a, X509_CRL *b)
 {
     int order = ASN1_TIME_compare(X509_CRL_get0_lastUpdate(a), X509_CRL_get0_lastUpdate(b));
@@ -69,7 +75,8 @@ static int on_error(int ok, X509_STORE_CTX *check)
         error == X509_V_ERR_CRL_NOT_YET_VALID) {
         return 1;
     }
-    /* The list of an absent issuer cannot be verified. OpenSSL tries it with the key of the chain's top. */
+    /* Tolerate an unverifiable revocation list at the top of the chain, if its issuer is not in the
+     * file. OpenSSL tries such a list with the wrong key, that of the top certificate. */
     const STACK_OF(X509) *chain = X509_STORE_CTX_get0_chain(check);
     const int depth = X509_STORE_CTX_get_error_depth(check);
     return (error == X509_V_ERR_UNABLE_TO_GET_CRL_ISSUER ||

@@ -10,20 +10,22 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Zeros: it trusts nobody. */
+/* The trusted authorities. A zeroed verifier trusts nobody. */
 struct verifier {
-    X509_STORE *store; /* The tops of the file's chains, and the lists */
-    STACK_OF(X509) *
-        intermediates; /* The other authorities, which count as long as their chain holds */
+    X509_STORE *store; /* The topmost authority of each chain, and the revocation lists */
+    /* The other authorities, which are trusted only while their own chain verifies. */
+    STACK_OF(X509) * intermediates;
 };
 
-/* False: out of memory. Call verifier_close() in any case. */
+/* These two build a verifier from a file, or copy one. Both return false if memory runs out. Call
+ * verifier_close() in any case. */
 bool verifier_open(const struct pem_certificates *file, struct verifier *ret_verifier);
 bool verifier_copy(const struct verifier *verifier, struct verifier *ret_copy);
 void verifier_close(struct verifier *verifier);
 
-/* Checks the certificate with the help of `others`. Returns X509_V_OK or the cause. *ret_until_s: the Unix time at
- * which the first certificate of the chain expires. */
+/* Verifies a certificate, with `others` as untrusted intermediates. Returns X509_V_OK or an
+ * X509_V_ERR code. *ret_until_s gets the Unix time at which the first certificate of the chain
+ * expires. */
 int verifier_check(const struct verifier *verifier, X509 *certificate, STACK_OF(X509) * others,
                    const X509_VERIFY_PARAM *demands, int64_t *ret_until_s);
 
