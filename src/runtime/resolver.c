@@ -130,7 +130,10 @@ static int name_ask(struct name *name, uint64_t asked_ns, struct addrinfo **ret_
         (name->found == NULL || clock_now_ns() - name->began_ns < PATIENCE_NS)) {
         return EAI_INPROGRESS;
     }
-    return name->found != NULL ? found_copy(name->found, ret_found) : name->error;
+    if (name->found == NULL) {
+        return name->error;
+    }
+    return found_copy(name->found, ret_found);
 }
 
 int resolver_poll(const struct address *address, uint64_t asked_ns, struct addrinfo **ret_found)
@@ -141,13 +144,19 @@ int resolver_poll(const struct address *address, uint64_t asked_ns, struct addri
     }
     pthread_mutex_lock(&mutex);
     struct name *name = name_of(address);
-    error = name != NULL ? name_ask(name, asked_ns, ret_found) : EAI_AGAIN;
+    error = EAI_AGAIN;
+    if (name != NULL) {
+        error = name_ask(name, asked_ns, ret_found);
+    }
     pthread_mutex_unlock(&mutex);
-    for (struct addrinfo *at = error == 0 ? *ret_found : NULL; at != NULL; at = at->ai_next) {
+    if (error != 0) {
+        return error;
+    }
+    for (struct addrinfo *at = *ret_found; at != NULL; at = at->ai_next) {
         /* sockaddr_in6 has its port at the same offset, so this cast serves both families. */
         ((struct sockaddr_in *)(void *)at->ai_addr)->sin_port = htons(address->port);
     }
-    return error;
+    return 0;
 }
 
 int resolver_wait(const struct address *address, uint64_t ms, const atomic_bool *stopping,

@@ -117,8 +117,10 @@ struct made {
 static const char *grant_tell(const struct command_op *op, struct made *made,
                               struct audit_event *event)
 {
-    struct grants_change *change =
-        op->type != COMMAND_OP_REQUEST ? grants_change_decode(op->value, op->value_len) : NULL;
+    if (op->type == COMMAND_OP_REQUEST) {
+        return NULL;
+    }
+    struct grants_change *change = grants_change_decode(op->value, op->value_len);
     if (change == NULL) {
         return NULL;
     }
@@ -139,10 +141,12 @@ static const char *rule_tell(const struct command_op *op, struct made *made,
     if (op->type == COMMAND_OP_REQUEST || !rules_change_decode(op->value, op->value_len, &change)) {
         return NULL;
     }
-    json_t *members =
-        rule_row_decode(change.name, 0, change.row, change.row_bytes, &rule) == RULES_ACCEPTED
-            ? rule_json(rule)
-            : json_pack("{ss}", "name", change.name);
+    json_t *members;
+    if (rule_row_decode(change.name, 0, change.row, change.row_bytes, &rule) == RULES_ACCEPTED) {
+        members = rule_json(rule);
+    } else {
+        members = json_pack("{ss}", "name", change.name);
+    }
     if (rule != NULL && rule->schema != NULL) {
         json_object_set_new(members, "schema_bytes",
                             json_integer((json_int_t)strlen(rule->schema)));

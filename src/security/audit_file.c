@@ -61,8 +61,10 @@ static int tail_read(int fd, struct audit_change *ret_last)
     }
     const size_t wanted = status.st_size < TAIL_BYTES ? (size_t)status.st_size : TAIL_BYTES;
     char *tail = malloc(wanted);
-    const ssize_t n =
-        tail != NULL ? file_read(fd, tail, wanted, (uint64_t)status.st_size - wanted) : -1;
+    if (tail == NULL) {
+        return -1;
+    }
+    const ssize_t n = file_read(fd, tail, wanted, (uint64_t)status.st_size - wanted);
     for (size_t end = n > 0 ? (size_t)n : 0; end > 0;) {
         const char *before = memrchr(tail, '\n', end - 1);
         const size_t begin = before != NULL ? (size_t)(before + 1 - tail) : 0;
@@ -115,12 +117,17 @@ static void text_write(struct audit_file *file, const char *text, size_t n)
             return;
         }
     }
-    file->unsynced_ms = file->unsynced_ms != 0 ? file->unsynced_ms : clock_now_ms();
+    if (file->unsynced_ms == 0) {
+        file->unsynced_ms = clock_now_ms();
+    }
 }
 
 static bool line_add(FILE *lines, const struct audit_event *event)
 {
-    char *line = lines != NULL ? audit_line_write(event) : NULL;
+    if (lines == NULL) {
+        return false;
+    }
+    char *line = audit_line_write(event);
     const bool added = line != NULL && fputs(line, lines) >= 0 && fputc('\n', lines) >= 0;
     free(line);
     return added;
@@ -220,7 +227,10 @@ void audit_file_put(struct audit_file *file, const struct audit_event *event)
         char *at = waiting->texts;
         for (size_t i = 0; i < AUDIT_TEXTS_MAX; i++) {
             const struct audit_text *text = &event->texts[i];
-            waiting->event.texts[i].bytes = text->n > 0 ? memcpy(at, text->bytes, text->n) : NULL;
+            waiting->event.texts[i].bytes = NULL;
+            if (text->n > 0) {
+                waiting->event.texts[i].bytes = memcpy(at, text->bytes, text->n);
+            }
             at += text->n;
         }
     }
@@ -243,18 +253,34 @@ void audit_file_put(struct audit_file *file, const struct audit_event *event)
     }
 }
 
+/* Opens the file at `path`, or takes standard output for "-". Returns 0, or -1 with errno. */
+static int output_open(struct audit_file *file, const char *path, struct audit_change *ret_last)
+{
+    if (strcmp(path, "-") == 0) {
+        file->fd = STDOUT_FILENO;
+        return 0;
+    }
+    file->path = strdup(path);
+    if (file->path == NULL) {
+        return -1;
+    }
+    file->fd = path_open(path);
+    if (file->fd < 0) {
+        return -1;
+    }
+    return tail_read(file->fd, ret_last);
+}
+
 int audit_file_open(const char *path, struct audit_file **ret_file, struct audit_change *ret_last)
 {
     struct audit_file *file = calloc(1, sizeof(*file));
     if (file == NULL) {
         return -1;
     }
-    const bool is_output = strcmp(path, "-") == 0;
+    file->fd = -1;
     file->end = &file->first;
     file->thread.release = file_free;
-    file->path = is_output ? NULL : strdup(path);
-    file->fd = is_output ? STDOUT_FILENO : file->path != NULL ? path_open(path) : -1;
-    if (file->fd < 0 || (!is_output && tail_read(file->fd, ret_last) != 0) ||
+    if (output_open(file, path, ret_last) != 0 ||
         thread_start(&file->thread, "audit", file_run, file) != 0) {
         const int error = errno;
         file_free(file);

@@ -79,7 +79,9 @@ char *audit_line_write(const struct audit_event *event)
     json_t *line = json_pack("{so ss}", "time", time_write(event->time_ms), "event", event->event);
     int failed = 0;
     for (size_t i = 0; i < AUDIT_TEXTS_MAX && event->texts[i].name != NULL; i++) {
-        failed |= event->texts[i].n > 0 ? text_add(line, &event->texts[i]) : 0;
+        if (event->texts[i].n > 0) {
+            failed |= text_add(line, &event->texts[i]);
+        }
     }
     if (event->has_source) {
         char text[SOURCE_TEXT_BYTES];
@@ -89,7 +91,9 @@ char *audit_line_write(const struct audit_event *event)
     if (event->lease != 0) {
         failed |= json_object_set_new(line, "lease", json_sprintf("%" PRIu64, event->lease));
     }
-    failed |= event->count != 0 ? number_add(line, "count", event->count) : 0;
+    if (event->count != 0) {
+        failed |= number_add(line, "count", event->count);
+    }
     const struct audit_change *change = &event->change;
     if (change->index != 0) {
         failed |= number_add(line, "revision", change->revision);
@@ -98,7 +102,10 @@ char *audit_line_write(const struct audit_event *event)
                                 json_sprintf("%016" PRIx64 "-%" PRIu64 "-%" PRIu32,
                                              change->cluster_id, change->index, change->number));
     }
-    char *text = failed == 0 && line != NULL ? json_dumps(line, JSON_COMPACT) : NULL;
+    char *text = NULL;
+    if (failed == 0 && line != NULL) {
+        text = json_dumps(line, JSON_COMPACT);
+    }
     json_decref(line);
     return controls_escape(text);
 }

@@ -83,17 +83,31 @@ json_t *grant_json_list(const struct grant *grants, size_t n)
 
 json_t *grant_json_change(const struct grants_change *change)
 {
-    json_t *roles = change->roles != NULL ? json_array() : NULL;
+    json_t *roles = NULL;
+    if (change->roles != NULL) {
+        roles = json_array();
+    }
     for (size_t i = 0; roles != NULL && i < change->n_roles; i++) {
         json_array_append_new(roles, json_string(change->roles[i]));
     }
     const struct grants_token *token = change->token;
-    return json_pack(
-        "{ss* so* so* so* ss* so* so*}", "name", *change->name != '\0' ? change->name : NULL,
-        "roles", roles, "password",
-        change->password != NULL ? json_boolean(*change->password != '\0') : NULL, "token",
-        token != NULL ? json_sprintf("%016" PRIx64, grants_token_id(token)) : NULL, "label",
-        token != NULL && *token->label != '\0' ? token->label : NULL, "allow",
-        change->rights != 0 ? grant_json_rights(change->rights) : NULL, "grants",
-        change->n_grants > 0 ? grant_json_list(change->grants, change->n_grants) : NULL);
+    json_t *token_id = NULL;
+    if (token != NULL) {
+        token_id = json_sprintf("%016" PRIx64, grants_token_id(token));
+    }
+    json_t *rights = NULL;
+    if (change->rights != 0) {
+        rights = grant_json_rights(change->rights);
+    }
+    json_t *grants = NULL;
+    if (change->n_grants > 0) {
+        grants = grant_json_list(change->grants, change->n_grants);
+    }
+    const char *name = *change->name != '\0' ? change->name : NULL;
+    const char *label = token != NULL && *token->label != '\0' ? token->label : NULL;
+    json_t *has_password =
+        change->password != NULL ? json_boolean(*change->password != '\0') : NULL;
+    return json_pack("{ss* so* so* so* ss* so* so*}", "name", name, "roles", roles, "password",
+                     has_password, "token", token_id, "label", label, "allow", rights, "grants",
+                     grants);
 }

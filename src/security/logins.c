@@ -184,9 +184,12 @@ static enum login_result login_serve(struct logins *logins, struct login *login)
         return LOGIN_SLOWED;
     }
     thread_unlock(&logins->thread);
-    const bool done = login->makes_hash
-                          ? password_hash(login->password, login->password_len, login->hash)
-                          : is_right(logins, login);
+    bool done;
+    if (login->makes_hash) {
+        done = password_hash(login->password, login->password_len, login->hash);
+    } else {
+        done = is_right(logins, login);
+    }
     thread_lock(&logins->thread);
     if (login->makes_hash) {
         return done ? LOGIN_DONE : LOGIN_FAILED;
@@ -207,9 +210,10 @@ static void logins_run(void *argument)
     for (bool familiar_first = true;; familiar_first = !familiar_first) {
         const bool familiar = familiar_first ? logins->familiar.n > 0 : logins->others.n == 0;
         struct login *login = queue_take(familiar ? &logins->familiar : &logins->others);
-        if (login != NULL) {
-            login_return(login,
-                         logins->thread.stopping ? LOGIN_FAILED : login_serve(logins, login));
+        if (login != NULL && logins->thread.stopping) {
+            login_return(login, LOGIN_FAILED);
+        } else if (login != NULL) {
+            login_return(login, login_serve(logins, login));
         } else if (logins->thread.stopping) {
             break;
         } else {

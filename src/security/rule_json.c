@@ -3,7 +3,10 @@
 
 static int limit_add(json_t *object, const char *name, uint64_t limit)
 {
-    return limit != 0 ? json_object_set_new(object, name, json_integer((json_int_t)limit)) : 0;
+    if (limit == 0) {
+        return 0;
+    }
+    return json_object_set_new(object, name, json_integer((json_int_t)limit));
 }
 
 json_t *rule_json(const struct rule *rule)

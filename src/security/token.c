@@ -138,11 +138,12 @@ bool token_is_login(const char *text, size_t n)
 uint64_t token_renew_login(const struct grants *grants, const char *text, size_t n, uint64_t now_ms,
                            uint64_t ttl_ms, char ret_login[static TOKEN_TEXT_BYTES])
 {
+    if (!token_is_login(text, n)) {
+        return 0;
+    }
     struct lifetime lifetime = {0};
     const struct grants_user *user =
-        token_is_login(text, n)
-            ? login_read(grants, text + PREFIX_BYTES, n - PREFIX_BYTES, &lifetime)
-            : NULL;
+        login_read(grants, text + PREFIX_BYTES, n - PREFIX_BYTES, &lifetime);
     if (user == NULL || now_ms >= lifetime.until_ms) {
         return 0;
     }

@@ -247,7 +247,10 @@ static const char *lines_write(struct access_file *file, const char *lines, size
     log_warning(
         "access trace has reached its limit: it goes on when the file is renamed or removed",
         LOG_TEXT("file", file->path), LOG_U64("access_trace_bytes_max", file->bytes_max));
-    return file->bytes <= limit ? bytes_write(file, NOTE_FULL, strlen(NOTE_FULL)) : NULL;
+    if (file->bytes > limit) {
+        return NULL;
+    }
+    return bytes_write(file, NOTE_FULL, strlen(NOTE_FULL));
 }
 
 static const char *head_write(struct access_file *file)

@@ -32,8 +32,10 @@ int hasher_secret_load(const char *path, struct hasher_secret *ret_secret, char 
     unsigned char stored[sizeof(secret.bytes) + 2];
     const char *cause = NULL;
     const ssize_t n = file_load(AT_FDCWD, path, stored, sizeof(stored));
-    if (n < 0) {
-        cause = errno == ENOENT ? secret_make(path, &secret) : strerror(errno);
+    if (n < 0 && errno == ENOENT) {
+        cause = secret_make(path, &secret);
+    } else if (n < 0) {
+        cause = strerror(errno);
     } else if ((size_t)n != sizeof(secret.bytes)) {
         cause = "it is damaged; remove it, and the node makes a new one";
     } else {
@@ -50,9 +52,15 @@ int hasher_secret_load(const char *path, struct hasher_secret *ret_secret, char 
 struct hasher *hasher_new(const struct hasher_secret *secret)
 {
     EVP_MAC *siphash = EVP_MAC_fetch(NULL, "SIPHASH", NULL);
-    EVP_MAC_CTX *context = siphash != NULL ? EVP_MAC_CTX_new(siphash) : NULL;
+    if (siphash == NULL) {
+        return NULL;
+    }
+    EVP_MAC_CTX *context = EVP_MAC_CTX_new(siphash);
     EVP_MAC_free(siphash);
-    struct hasher *hasher = context != NULL ? malloc(sizeof(*hasher)) : NULL;
+    if (context == NULL) {
+        return NULL;
+    }
+    struct hasher *hasher = malloc(sizeof(*hasher));
     if (hasher == NULL) {
         EVP_MAC_CTX_free(context);
         return NULL;

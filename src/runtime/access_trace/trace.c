@@ -54,8 +54,10 @@ struct access_lane *access_lane_open(struct access_trace *trace)
         }
     }
     struct hasher *hasher = hasher_new(&trace->secret);
-    struct access_lane *lane =
-        hasher != NULL ? aligned_alloc(alignof(struct access_lane), sizeof(*lane)) : NULL;
+    if (hasher == NULL) {
+        return NULL;
+    }
+    struct access_lane *lane = aligned_alloc(alignof(struct access_lane), sizeof(*lane));
     if (lane == NULL) {
         hasher_free(hasher);
         return NULL;
@@ -222,13 +224,18 @@ static const char *trace_start(struct access_trace *trace,
 {
     uint32_t hash_id = 0;
     const char *cause = hash_id_find(&trace->secret, &hash_id);
-    if (cause == NULL) {
-        cause = access_file_open(options, hash_id, &trace->file);
+    if (cause != NULL) {
+        return cause;
+    }
+    cause = access_file_open(options, hash_id, &trace->file);
+    if (cause != NULL) {
+        return cause;
     }
     trace->thread.release = trace_free;
-    return cause == NULL && thread_start(&trace->thread, "access trace", trace_run, trace) != 0
-               ? strerror(errno)
-               : cause;
+    if (thread_start(&trace->thread, "access trace", trace_run, trace) != 0) {
+        return strerror(errno);
+    }
+    return NULL;
 }
 
 int access_trace_open(const struct access_trace_options *options, struct access_trace **ret_trace,

@@ -282,8 +282,12 @@ static int value_read(struct loading *loading, struct config *config, enum confi
 {
     const struct config_row *row = &config_rows[setting];
     const char *found = text_find(loading, setting, &config->sources[setting]);
-    char *text =
-        config->sources[setting] == CONFIG_FROM_ENVIRONMENT ? unquote(found) : strdup(found);
+    char *text;
+    if (config->sources[setting] == CONFIG_FROM_ENVIRONMENT) {
+        text = unquote(found);
+    } else {
+        text = strdup(found);
+    }
     if (text == NULL) {
         return fail_memory(loading);
     }
@@ -293,9 +297,12 @@ static int value_read(struct loading *loading, struct config *config, enum confi
         const bool no_memory = errno == ENOMEM;
         source_describe(loading, config, setting, described, sizeof(described));
         config_value_allowed(row, allowed, sizeof(allowed));
-        result = no_memory ? fail_memory(loading)
-                           : fail(loading, "%s (%s): \"%s\" must be %s", row->name, described, text,
-                                  allowed);
+        if (no_memory) {
+            result = fail_memory(loading);
+        } else {
+            result =
+                fail(loading, "%s (%s): \"%s\" must be %s", row->name, described, text, allowed);
+        }
     }
     free(text);
     return result;

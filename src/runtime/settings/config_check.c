@@ -84,11 +84,12 @@ static int etcd_check(struct config_objection *objection, const struct config *c
 static int etcd_version_check(struct config_objection *objection, const struct config *config)
 {
     int length = 0;
-    return sscanf(config->etcd_version, "3.%*[0-9].%*[0-9]%n", &length) == 0 &&
-                   config->etcd_version[length] == '\0'
-               ? 0
-               : refuse(objection, CONFIG_SETTING_etcd_version,
-                        "\"%s\" must be 3.MINOR.PATCH, such as 3.5.26", config->etcd_version);
+    if (sscanf(config->etcd_version, "3.%*[0-9].%*[0-9]%n", &length) == 0 &&
+        config->etcd_version[length] == '\0') {
+        return 0;
+    }
+    return refuse(objection, CONFIG_SETTING_etcd_version,
+                  "\"%s\" must be 3.MINOR.PATCH, such as 3.5.26", config->etcd_version);
 }
 
 /* Checks the address of an optional listener. A wildcard is allowed, since this address is not
@@ -97,29 +98,33 @@ static int listen_check(struct config_objection *objection, enum config_setting 
                         const char *listen)
 {
     struct address address;
-    return *listen == '\0' || address_parse(listen, &address)
-               ? 0
-               : refuse(objection, setting,
-                        "\"%s\" must be HOST:PORT, with an IPv6 address in brackets", listen);
+    if (*listen == '\0' || address_parse(listen, &address)) {
+        return 0;
+    }
+    return refuse(objection, setting, "\"%s\" must be HOST:PORT, with an IPv6 address in brackets",
+                  listen);
 }
 
 /* Checks that the datacenter's name can be a DNS label. */
 static int datacenter_check(struct config_objection *objection, const struct config *config)
 {
     const char *name = config->datacenter;
-    return name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-_")] == '\0'
-               ? 0
-               : refuse(objection, CONFIG_SETTING_datacenter,
-                        "\"%s\" may have only small letters, digits, - and _", name);
+    if (name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-_")] == '\0') {
+        return 0;
+    }
+    return refuse(objection, CONFIG_SETTING_datacenter,
+                  "\"%s\" may have only small letters, digits, - and _", name);
 }
 
 static int networks_check(struct config_objection *objection, const struct config *config)
 {
     const char *fault = networks_fault(config->check_networks);
-    return fault == NULL ? 0
-                         : refuse(objection, CONFIG_SETTING_check_networks,
-                                  "\"%.*s\" must be an IP address, or a network such as 10.0.0.0/8",
-                                  (int)strcspn(fault, ","), fault);
+    if (fault == NULL) {
+        return 0;
+    }
+    return refuse(objection, CONFIG_SETTING_check_networks,
+                  "\"%.*s\" must be an IP address, or a network such as 10.0.0.0/8",
+                  (int)strcspn(fault, ","), fault);
 }
 
 static int join_check(struct config_objection *objection, const struct config *config)
@@ -167,10 +172,11 @@ static int keep_warm_check(struct config_objection *objection, const struct conf
 
 static int restore_check(struct config_objection *objection, const struct config *config)
 {
-    return *config->restore != '\0' && *config->join != '\0' && *config->initial_cluster == '\0'
-               ? refuse(objection, CONFIG_SETTING_restore,
-                        "founds a new cluster, and join enters another one: give only one of them")
-               : 0;
+    if (*config->restore != '\0' && *config->join != '\0' && *config->initial_cluster == '\0') {
+        return refuse(objection, CONFIG_SETTING_restore,
+                      "founds a new cluster, and join enters another one: give only one of them");
+    }
+    return 0;
 }
 
 uint32_t config_idle_grace_ms(const struct config *config)
@@ -235,9 +241,10 @@ static int folder_check(struct config_objection *objection, enum config_setting 
 static int pair_check(struct config_objection *objection, enum config_setting setting,
                       const char *certificate, const char *key, const char *key_name)
 {
-    return (*certificate == '\0') == (*key == '\0')
-               ? 0
-               : refuse(objection, setting, "must be set together with %s", key_name);
+    if ((*certificate == '\0') == (*key == '\0')) {
+        return 0;
+    }
+    return refuse(objection, setting, "must be set together with %s", key_name);
 }
 
 static int tls_check(struct config_objection *objection, const struct config *config)

@@ -102,7 +102,10 @@ bool config_number_parse(enum config_type type, const char *text, uint64_t *ret_
     }
     struct decimal decimal;
     decimal_blanks_skip(&text);
-    const struct unit *unit = decimal_take(&text, &decimal) ? unit_take(type, &text) : NULL;
+    if (!decimal_take(&text, &decimal)) {
+        return false;
+    }
+    const struct unit *unit = unit_take(type, &text);
     decimal_blanks_skip(&text);
     return unit != NULL && *text == '\0' && decimal_scale(&decimal, unit->factor, ret_number);
 }

@@ -111,10 +111,11 @@ struct tls_names *context_names_of(SSL *connection)
 {
     const X509 *certificate = SSL_get0_peer_certificate(connection);
     struct proof proof;
-    return certificate != NULL && proof_of(SSL_get_session(connection), &proof) &&
-                   proof.kind != PROVED_NOBODY
-               ? names_read(certificate, proof.kind == PROVED_NODE)
-               : NULL;
+    if (certificate == NULL || !proof_of(SSL_get_session(connection), &proof) ||
+        proof.kind == PROVED_NOBODY) {
+        return NULL;
+    }
+    return names_read(certificate, proof.kind == PROVED_NODE);
 }
 
 static int trust_index;
@@ -252,6 +253,14 @@ static bool peers_set(SSL_CTX *context)
     return SSL_CTX_set_num_tickets(context, 0) == 1;
 }
 
+static bool side_set(SSL_CTX *context, const struct material *material, enum tls_side side)
+{
+    if (side == TLS_PEERS) {
+        return peers_set(context);
+    }
+    return clients_set(context, material);
+}
+
 SSL_CTX *context_new(const struct material *material, enum tls_use use, const char *path,
                      struct tls_problem *problem)
 {
@@ -261,8 +270,7 @@ SSL_CTX *context_new(const struct material *material, enum tls_use use, const ch
     SSL_CTX *context =
         SSL_CTX_new(use == TLS_CALL_PEERS ? TLS_client_method() : TLS_server_method());
     if (context != NULL && profile_set(context) && own_set(context, &material->sides[side]) &&
-        trust_set(context, material, use) &&
-        (side == TLS_PEERS ? peers_set(context) : clients_set(context, material))) {
+        trust_set(context, material, use) && side_set(context, material, side)) {
         return context;
     }
     const char *reason = ERR_reason_error_string(ERR_peek_last_error());
@@ -294,7 +302,10 @@ static const char *hands_shake(SSL *client, SSL *server)
 
 int context_try(SSL_CTX *calling, SSL_CTX *serving, const char *path, struct tls_problem *problem)
 {
-    SSL_CTX *plain = calling == NULL ? SSL_CTX_new(TLS_client_method()) : NULL;
+    SSL_CTX *plain = NULL;
+    if (calling == NULL) {
+        plain = SSL_CTX_new(TLS_client_method());
+    }
     SSL *client = SSL_new(calling != NULL ? calling : plain), *server = SSL_new(serving);
     BIO *near, *far;
     const char *cause = "out of memory";
@@ -310,7 +321,9 @@ int context_try(SSL_CTX *calling, SSL_CTX *serving, const char *path, struct tls
     SSL_free(server);
     SSL_CTX_free(plain);
     ERR_clear_error();
-    return cause == NULL ? 0
-                         : tls_problem_set(problem, path, "a handshake with %s would fail: %s",
-                                           calling != NULL ? "peers" : "clients", cause);
+    if (cause == NULL) {
+        return 0;
+    }
+    return tls_problem_set(problem, path, "a handshake with %s would fail: %s",
+                           calling != NULL ? "peers" : "clients", cause);
 }

@@ -41,10 +41,11 @@ static int key_check(const struct tls_side_options *options, const struct side_m
 {
     for (int i = 0; i < sk_X509_num(side->chain.certificates); i++) {
         if (X509_check_private_key(sk_X509_value(side->chain.certificates, i), side->key) == 1) {
-            return i == 0
-                       ? 0
-                       : tls_problem_set(problem, options->certificate,
-                                         "this node's certificate must be the first of the file");
+            if (i == 0) {
+                return 0;
+            }
+            return tls_problem_set(problem, options->certificate,
+                                   "this node's certificate must be the first of the file");
         }
     }
     return tls_problem_set(problem, options->key, "the key does not fit the certificate in %s",
@@ -147,9 +148,11 @@ static int served_chain_check(const char *path, const struct material *material,
             fault = result;
         }
     }
-    return fault == X509_V_OK ? 0
-                              : tls_problem_set(problem, path, "clients would refuse its chain: %s",
-                                                X509_verify_cert_error_string(fault));
+    if (fault == X509_V_OK) {
+        return 0;
+    }
+    return tls_problem_set(problem, path, "clients would refuse its chain: %s",
+                           X509_verify_cert_error_string(fault));
 }
 
 static bool chains_are_equal(const STACK_OF(X509) * a, const STACK_OF(X509) * b)
@@ -237,10 +240,10 @@ int material_read(const struct tls_side_options options[static TLS_SIDES],
             return -1;
         }
     }
-    return ret_material->sides[TLS_CLIENTS].is_new
-               ? served_chain_check(options[TLS_CLIENTS].certificate, ret_material, previous,
-                                    problem)
-               : 0;
+    if (!ret_material->sides[TLS_CLIENTS].is_new) {
+        return 0;
+    }
+    return served_chain_check(options[TLS_CLIENTS].certificate, ret_material, previous, problem);
 }
 
 bool material_is_revoked(const struct material *material, enum tls_side which)

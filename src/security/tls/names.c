@@ -34,9 +34,11 @@ static int common_name_read(const X509_NAME *subject, unsigned char **ret_text)
     for (int at = -1; (at = X509_NAME_get_index_by_NID(subject, NID_commonName, at)) >= 0;) {
         last = at;
     }
-    return last >= 0 ? ASN1_STRING_to_UTF8(
-                           ret_text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, last)))
-                     : 0;
+    if (last < 0) {
+        return 0;
+    }
+    return ASN1_STRING_to_UTF8(ret_text,
+                               X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, last)));
 }
 
 static void alternative_add(struct collection *names, const GENERAL_NAME *name)
@@ -67,14 +69,17 @@ static void names_collect(struct collection *names, const unsigned char *common,
 struct tls_names *names_read(const X509 *certificate, bool as_node)
 {
     unsigned char *common = NULL;
-    const int common_len =
-        as_node ? 0 : common_name_read(X509_get_subject_name(certificate), &common);
+    int common_len = 0;
+    if (!as_node) {
+        common_len = common_name_read(X509_get_subject_name(certificate), &common);
+    }
     GENERAL_NAMES *alternatives = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
     struct collection size = {.is_node = as_node};
     names_collect(&size, common, common_len, alternatives);
-    struct tls_names *names =
-        size.n > 0 ? calloc(1, sizeof(*names) + size.n * sizeof(names->names[0]) + size.bytes)
-                   : NULL;
+    struct tls_names *names = NULL;
+    if (size.n > 0) {
+        names = calloc(1, sizeof(*names) + size.n * sizeof(names->names[0]) + size.bytes);
+    }
     if (names != NULL) {
         names->is_node = as_node;
         names->n = size.n;

@@ -150,9 +150,10 @@ int pem_certificates_read(const char *path, struct pem_certificates *ret_file,
     if (!whole) {
         return tls_problem_set(problem, path, "a block of the file is damaged or cut off");
     }
-    return sk_X509_num(ret_file->certificates) > 0
-               ? 0
-               : tls_problem_set(problem, path, "the file has no certificate");
+    if (sk_X509_num(ret_file->certificates) > 0) {
+        return 0;
+    }
+    return tls_problem_set(problem, path, "the file has no certificate");
 }
 
 void pem_certificates_free(struct pem_certificates *file)

@@ -68,20 +68,23 @@ static void stamp_take(const struct tls *tls, struct stamp *ret_stamp)
 static struct tls_names *node_names_read(const struct material *material)
 {
     const X509 *certificate = sk_X509_value(material->sides[TLS_PEERS].chain.certificates, 0);
-    return certificate != NULL ? names_read(certificate, true) : NULL;
+    if (certificate == NULL) {
+        return NULL;
+    }
+    return names_read(certificate, true);
 }
 
 static int node_check(struct tls *tls, const struct material *material, struct tls_problem *problem)
 {
     struct tls_names *names = node_names_read(material);
     thread_lock(&tls->thread);
-    const int result =
-        *tls->node == '\0' || tls_names_have_node(names, tls->node)
-            ? 0
-            : tls_problem_set(problem, tls->sides[TLS_PEERS].certificate,
-                              "the certificate lacks the DNS name %s" TLS_NODE_SUFFIX
-                              " (in the name of a node, upper and lower case differ)",
-                              tls->node);
+    int result = 0;
+    if (*tls->node != '\0' && !tls_names_have_node(names, tls->node)) {
+        result = tls_problem_set(problem, tls->sides[TLS_PEERS].certificate,
+                                 "the certificate lacks the DNS name %s" TLS_NODE_SUFFIX
+                                 " (in the name of a node, upper and lower case differ)",
+                                 tls->node);
+    }
     thread_unlock(&tls->thread);
     free(names);
     return result;
@@ -97,10 +100,11 @@ static int contexts_try(const struct tls *tls, const struct material *material,
                     tls->sides[TLS_PEERS].certificate, problem) != 0) {
         return -1;
     }
-    return material->sides[TLS_CLIENTS].is_new
-               ? context_try(NULL, contexts[TLS_SERVE_CLIENTS], tls->sides[TLS_CLIENTS].certificate,
-                             problem)
-               : 0;
+    if (!material->sides[TLS_CLIENTS].is_new) {
+        return 0;
+    }
+    return context_try(NULL, contexts[TLS_SERVE_CLIENTS], tls->sides[TLS_CLIENTS].certificate,
+                       problem);
 }
 
 /* Builds new contexts from `material`, and replaces either all current ones or none. */
@@ -373,7 +377,10 @@ SSL_CTX *tls_context(struct tls *tls, enum tls_use use)
 
 struct tls_names *tls_names_of(struct tls *tls, SSL *connection)
 {
-    return tls != NULL ? context_names_of(connection) : NULL;
+    if (tls == NULL) {
+        return NULL;
+    }
+    return context_names_of(connection);
 }
 
 int64_t tls_expiry_s(struct tls *tls)

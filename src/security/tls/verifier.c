@@ -115,9 +115,11 @@ bool verifier_open(const struct pem_certificates *file, struct verifier *ret_ver
     ERR_set_mark();
     for (int i = 0; ok && i < sk_X509_num(file->certificates); i++) {
         X509 *authority = sk_X509_value(file->certificates, i);
-        ok = is_top(authority, file->certificates)
-                 ? X509_STORE_add_cert(store, authority) == 1
-                 : X509_add_cert(ret_verifier->intermediates, authority, X509_ADD_FLAG_UP_REF) == 1;
+        if (is_top(authority, file->certificates)) {
+            ok = X509_STORE_add_cert(store, authority) == 1;
+        } else {
+            ok = X509_add_cert(ret_verifier->intermediates, authority, X509_ADD_FLAG_UP_REF) == 1;
+        }
     }
     for (int i = 0; ok && i < sk_X509_CRL_num(file->revocations); i++) {
         X509_CRL *list = sk_X509_CRL_value(file->revocations, i);
