@@ -897,3 +897,21 @@ void tiers_placement(struct tiers *tiers, struct tiers_placement *ret_placement)
     mover_placement(tiers->mover, ret_placement);
     profiler_placement(tiers->profiler, ret_placement);
 }
+
+/* Lowers dirty_bytes_max by one step towards dirty_bytes_wanted. A limit below the current
+ * unflushed bytes would stop all writes until those bytes are flushed. So each step lowers it to
+ * twice the unflushed bytes, or by half of flush_bytes, whichever gives less. */
+void engine_dirty_limit_lower(struct tiers *tiers)
+{
+    struct engine_budgets *budgets = &tiers->budgets;
+    uint64_t limit = budgets->dirty_bytes_max;
+    const uint64_t wanted = budgets->dirty_bytes_wanted, step = budgets->flush_bytes / 2;
+    if (limit <= wanted) {
+        return;
+    }
+    const uint64_t roomy = 2 * dirty_bytes(tiers->dirty), stepped = limit > step ? limit - step : 0;
+    const uint64_t next = roomy < stepped ? roomy : stepped;
+    /* The exchange fails if a concurrent resize has changed the limit. That change then stays. */
+    (void)atomic_compare_exchange_strong(&budgets->dirty_bytes_max, &limit,
+                                         next > wanted ? next : wanted);
+}
