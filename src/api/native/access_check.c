@@ -10,15 +10,6 @@
 
 #include <string.h>
 
-struct scope access_check_scope_prefix(const void *prefix, size_t n,
-                                       unsigned char ret_end[static TIERS_LONG_KEY_BYTES_MAX + 1])
-{
-    return subscriber_scope(&(struct range_keys){.from = prefix,
-                                                 .from_len = n,
-                                                 .to = ret_end,
-                                                 .to_len = range_prefix_end(prefix, n, ret_end)});
-}
-
 uint64_t access_check_login_end_ms(h2o_req_t *req, struct loop *loop)
 {
     struct client_identity identity = caller_of(req)->identity;

@@ -9,11 +9,6 @@
 
 #include "front/loop/caller.h"
 
-/* Returns the scope that covers all keys with this prefix. The scope points to `prefix` and into
- * `ret_end`. */
-struct scope access_check_scope_prefix(const void *prefix, size_t n,
-                                       unsigned char ret_end[static TIERS_LONG_KEY_BYTES_MAX + 1]);
-
 /* Returns the Unix time at which the caller's session token expires, or 0 if the request has no
  * such token. */
 uint64_t access_check_login_end_ms(h2o_req_t *req, struct loop *loop);

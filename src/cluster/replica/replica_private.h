@@ -67,7 +67,6 @@ enum replica_stage {
     REPLICA_STAGE_WIRE,    /* After wire_open */
     REPLICA_STAGE_BACKEND, /* After backend_open_around */
     REPLICA_STAGE_DRIVER,  /* After driver_init */
-    REPLICA_STAGE_RUNNING, /* Not used */
 };
 
 struct replica {
