@@ -54,8 +54,8 @@ void tiers_cold_suspend(struct tiers *tiers, bool suspended)
 {
     atomic_store(&cold_health_of(tiers->cold)->suspended, suspended);
     if (suspended) {
-        mover_deputy_start(tiers->mover);
+        mover_standby_start(tiers->mover);
     } else {
-        mover_deputy_stop(tiers->mover);
+        mover_standby_stop(tiers->mover);
     }
 }

@@ -1,9 +1,9 @@
-/* The deputy: a standby thread that flushes while the mover thread is blocked on the cold disk.
+/* The standby: a standby thread that flushes while the mover thread is blocked on the cold disk.
  * Without flushes, writes would soon stop, although they do not need that disk.
  *
- * The deputy runs only while the cold disk is suspended. A blocked mover may hold a snapshot of the
+ * The standby runs only while the cold disk is suspended. A blocked mover may hold a snapshot of the
  * warm tier. LMDB then cannot reuse pages, so its file grows, and that file never shrinks. The
- * deputy therefore stops flushing once the file has grown by warm_bytes, or by GROWTH_BYTES_MIN if
+ * standby therefore stops flushing once the file has grown by warm_bytes, or by GROWTH_BYTES_MIN if
  * that is more.
  *
  * Failures: if the thread cannot start, writes wait for the cold disk.
@@ -16,15 +16,15 @@
 
 void mover_cold_enter(struct mover *mover)
 {
-    if (mover->deputy.takes_turns) {
-        pthread_mutex_unlock(&mover->deputy.turn);
+    if (mover->standby.takes_turns) {
+        pthread_mutex_unlock(&mover->standby.turn);
     }
 }
 
 void mover_cold_leave(struct mover *mover)
 {
-    if (mover->deputy.takes_turns) {
-        pthread_mutex_lock(&mover->deputy.turn);
+    if (mover->standby.takes_turns) {
+        pthread_mutex_lock(&mover->standby.turn);
     }
 }
 
@@ -66,30 +66,30 @@ static uint64_t file_bytes(const struct mover *mover)
     return usage.file_bytes;
 }
 
-static void deputy_run(void *argument)
+static void standby_run(void *argument)
 {
     struct mover *mover = argument;
-    struct mover_deputy *deputy = &mover->deputy;
+    struct mover_standby *standby = &mover->standby;
     uint64_t growth_bytes = mover->tiers->budgets.warm_bytes;
     uint64_t bytes_max =
         file_bytes(mover) + (growth_bytes > GROWTH_BYTES_MIN ? growth_bytes : GROWTH_BYTES_MIN);
-    for (bool flushed = true; thread_pause(&deputy->thread, flushed ? 0 : PAUSE_MS);) {
+    for (bool flushed = true; thread_pause(&standby->thread, flushed ? 0 : PAUSE_MS);) {
         flushed = false;
-        if (file_bytes(mover) < bytes_max && pthread_mutex_trylock(&deputy->turn) == 0) {
+        if (file_bytes(mover) < bytes_max && pthread_mutex_trylock(&standby->turn) == 0) {
             flushed = mover_flush_step(mover, false);
-            pthread_mutex_unlock(&deputy->turn);
+            pthread_mutex_unlock(&standby->turn);
         }
     }
 }
 
-void mover_deputy_start(struct mover *mover)
+void mover_standby_start(struct mover *mover)
 {
-    if (mover->threaded && !mover->deputy.thread.started) {
-        (void)thread_start(&mover->deputy.thread, "tiers deputy", deputy_run, mover);
+    if (mover->threaded && !mover->standby.thread.started) {
+        (void)thread_start(&mover->standby.thread, "tiers deputy", standby_run, mover);
     }
 }
 
-void mover_deputy_stop(struct mover *mover)
+void mover_standby_stop(struct mover *mover)
 {
-    thread_stop(&mover->deputy.thread);
+    thread_stop(&mover->standby.thread);
 }

@@ -1,4 +1,4 @@
-/* The deputy: a thread that flushes while the mover waits for a cold disk that hangs. */
+/* The standby: a thread that flushes while the mover waits for a cold disk that hangs. */
 #ifndef TIERS_MOVER_DEPUTY_H
 #define TIERS_MOVER_DEPUTY_H
 
@@ -11,7 +11,7 @@ struct cold_scan;
 struct mover;
 struct producer;
 
-struct mover_deputy {
+struct mover_standby {
     /* Only the holder of this mutex may flush or write to the warm tier. The mover thread always
      * holds it, except during calls that may block on the cold disk. */
     pthread_mutex_t turn;

@@ -37,7 +37,7 @@ int mover_open(struct tiers *tiers, struct mover **ret_mover)
     }
     mover->tiers = tiers;
     mover_placer_open(mover);
-    pthread_mutex_init(&mover->deputy.turn, NULL);
+    pthread_mutex_init(&mover->standby.turn, NULL);
     mover_flush_open(mover);
     mover_copies_open(mover);
     mover_compact_open(mover);
@@ -60,7 +60,7 @@ static bool warm_takes_promotions(struct tiers *tiers)
 
 void mover_close(struct mover *mover)
 {
-    mover_deputy_stop(mover);
+    mover_standby_stop(mover);
     thread_stop(&mover->thread);
     if (warm_takes_promotions(mover->tiers)) {
         mover_passing_finish(mover);
@@ -72,7 +72,7 @@ void mover_close(struct mover *mover)
     mover_purge_close(mover);
     mover_scrub_close(mover);
     mover_scrub_warm_close(mover);
-    pthread_mutex_destroy(&mover->deputy.turn);
+    pthread_mutex_destroy(&mover->standby.turn);
     free(mover);
 }
 
@@ -223,8 +223,8 @@ static void mover_run(void *argument)
 {
     struct mover *mover = argument;
     bool more = false;
-    pthread_mutex_lock(&mover->deputy.turn);
-    mover->deputy.takes_turns = true;
+    pthread_mutex_lock(&mover->standby.turn);
+    mover->standby.takes_turns = true;
     while (mover_requests_await(mover, more ? 0 : longest_sleep_ms(mover))) {
         more = mover_step(mover);
         if (!more) {
@@ -233,8 +233,8 @@ static void mover_run(void *argument)
             mover_cold_leave(mover);
         }
     }
-    mover->deputy.takes_turns = false;
-    pthread_mutex_unlock(&mover->deputy.turn);
+    mover->standby.takes_turns = false;
+    pthread_mutex_unlock(&mover->standby.turn);
 }
 
 int mover_start(struct mover *mover)

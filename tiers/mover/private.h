@@ -45,7 +45,7 @@ struct mover {
     /* End of the simulated sleep in mover_simulate; 0 outside simulations. */
     uint64_t asleep_until_ms;
 
-    struct mover_deputy deputy;
+    struct mover_standby standby;
     struct mover_requests requests;
     struct mover_flushes flushes;
     struct mover_kept kept;

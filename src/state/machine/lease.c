@@ -90,7 +90,7 @@ static int key_rows_scan(struct store *store, enum store_row row, uint64_t first
                                      to.bytes, to_len, key_row_visit, &scan);
         const struct key_rows last = scan;
         scan.visit = NULL;
-        if (!store_endures(store, error) ||
+        if (!store_tolerates(store, error) ||
             tiers_scan_keys(store->tiers, TIERS_SPACE_SYSTEM, last.from, last.from_len, to.bytes,
                             to_len, key_row_visit, &scan) != 1) {
             return error;
@@ -337,7 +337,7 @@ static int key_end(struct store *store, const struct state_lease *lease, const v
     struct tiers_claims claims = {0};
     int error = tiers_lookup(store->tiers, TIERS_SPACE_USER, key, key_len, &meta, &claims);
     bool holds = claims.holder == lease->id;
-    if (store_endures(store, error)) {
+    if (store_tolerates(store, error)) {
         /* The key is unreadable. Do not delete it, because the lease may only have locked it. */
         (void)store_revision_guess(store);
         error = TIERS_NOT_FOUND;
@@ -467,7 +467,7 @@ int lease_expiring(struct store *store, uint64_t until_ms, size_t n_max, state_e
         error = tiers_lookup_meta(store->tiers, TIERS_SPACE_USER, key, key_len, &meta);
         if (error == 0 && meta.expires_ms == expires_ms) {
             error = visit(context, key, key_len, meta.mod_revision, expires_ms);
-        } else if (error == 0 || error == TIERS_NOT_FOUND || store_endures(store, error)) {
+        } else if (error == 0 || error == TIERS_NOT_FOUND || store_tolerates(store, error)) {
             error = visit(context, key, key_len, REVISION_UNKNOWN, expires_ms);
         }
     }
@@ -485,7 +485,7 @@ int lease_expire(struct store *store, struct command_view *command)
         command_view_next(command, &op);
         error = tiers_lookup_meta(store->tiers, TIERS_SPACE_USER, op.key, op.key_len, &meta);
         bool existed;
-        const bool is_hidden = store_endures(store, error);
+        const bool is_hidden = store_tolerates(store, error);
         const bool is_shifted = error == 0 && meta.expires_ms == op.expires_ms &&
                                 doubts_may_reach(&store->doubts, meta.mod_revision, op.flags);
         if (is_shifted) {

@@ -132,7 +132,7 @@ static int piece_check(struct ranges *ranges, struct store *store, struct piece 
     if (!piece->is_scanned) {
         store->is_doubtful |= store_may_have_lost(store, 0);
         error = piece_scan(ranges, store, piece, key_count, piece);
-        if (store_endures(store, error) && store->replays && !store->is_doubtful) {
+        if (store_tolerates(store, error) && store->replays && !store->is_doubtful) {
             store->is_doubtful = true;
             piece->n = piece->bytes = 0;
             error = piece_scan(ranges, store, piece, key_count, piece);

@@ -200,7 +200,7 @@ int store_look(struct store *store, const void *key, size_t key_len, struct stor
     int error =
         tiers_lookup(store->tiers, TIERS_SPACE_USER, key, key_len, &found.meta, &found.claims);
     found.exists = error == 0;
-    found.is_hidden = store_endures(store, error);
+    found.is_hidden = store_tolerates(store, error);
     if (error == 0 && found.claims.holder != 0) {
         bool holds;
         error = key_is_claimed(store, found.claims.holder, key, key_len, &holds);

@@ -99,7 +99,7 @@ uint64_t store_revision_guess(struct store *store);
 
 /* Whether a command may continue although a read has failed with `error`. Only the sole member of a
  * cluster continues, and only after damage. */
-static inline bool store_endures(const struct store *store, int error)
+static inline bool store_tolerates(const struct store *store, int error)
 {
     return error == TIERS_CORRUPT && store->is_only_state;
 }

@@ -272,7 +272,7 @@ static int check_and_change(struct store *store, struct ranges *ranges, struct c
             }
         }
         const int error = check(store, ranges, &op, ret_result);
-        if (store_endures(store, error) && !store->replays) {
+        if (store_tolerates(store, error) && !store->replays) {
             ret_result->status = STATE_HIDDEN;
         } else if (error != 0) {
             return error;
