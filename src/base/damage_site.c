@@ -28,10 +28,10 @@ static const char *path_end(const char *path)
 
 struct damage_site damage_site_take(void)
 {
-    struct damage_site site = {""};
+    struct damage_site site = {0};
     if (noted_file != NULL) {
-        snprintf(site.text, sizeof(site.text), " (found at %s:%d)", path_end(noted_file),
-                 noted_line);
+        snprintf(site.place, sizeof(site.place), "%s:%d", path_end(noted_file), noted_line);
+        snprintf(site.text, sizeof(site.text), " (found at %s)", site.place);
     }
     damage_site_clear();
     return site;

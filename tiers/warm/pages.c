@@ -26,7 +26,7 @@ int warm_pages_damaged_at(const char *file, int line, struct warm_pages *pages, 
     va_start(arguments, format);
     vsnprintf(what, sizeof(what), format, arguments);
     va_end(arguments);
-    struct damage_site site = {""};
+    struct damage_site site = {0};
     if (pages->text_names_check) {
         damage_site_note(file, line);
         site = damage_site_take();

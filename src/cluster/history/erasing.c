@@ -144,12 +144,10 @@ static int damage_remove(struct period_volume queued)
     struct volume_series *series = queued.series;
     const struct history_place place = series->writer.place;
     const size_t n = queued.i + 1;
-    char event[160];
     series->loss_site = damage_site_take();
-    snprintf(event, sizeof(event),
-             "the history gives up old versions to carry out an erasure: a file is damaged%s",
-             series->loss_site.text);
-    log_warning(event, LOG_TEXT("directory", series->options.directory));
+    log_warning("the history gives up old versions to carry out an erasure: a file is damaged",
+                LOG_TEXT("directory", series->options.directory),
+                LOG_TEXT("found_at", series->loss_site.place));
     series->has_lost = true;
     int error;
     if (n > series->n_volumes) {

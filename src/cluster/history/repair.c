@@ -29,9 +29,8 @@
 static void report_damage(struct history_repair *repair, const char *directory, const char *name,
                           struct damage_site site)
 {
-    char event[160];
-    snprintf(event, sizeof(event), "a file of the history is damaged%s", site.text);
-    log_error(event, LOG_TEXT("directory", directory), LOG_TEXT("file", name));
+    log_error("a file of the history is damaged", LOG_TEXT("directory", directory),
+              LOG_TEXT("file", name), LOG_TEXT("found_at", site.place));
     repair->damages_total++;
 }
 
@@ -52,11 +51,8 @@ void history_repair_count_loss(struct history_repair *repair, const struct perio
 static void copy_want(struct history_repair *repair, const struct period *present,
                       const char *directory, struct damage_site site)
 {
-    char event[160];
-    snprintf(event, sizeof(event),
-             "damage has cost the history versions: it is copied again if a member has them%s",
-             site.text);
-    log_warning(event, LOG_TEXT("directory", directory));
+    log_warning("damage has cost the history versions: it is copied again if a member has them",
+                LOG_TEXT("directory", directory), LOG_TEXT("found_at", site.place));
     history_repair_count_loss(repair, present);
     repair->wants_copy = true;
 }
@@ -109,7 +105,7 @@ static int report_missing_files(struct history_repair *repair, struct period *pr
         /* Only the journal's end is missing, so the remaining volumes are complete. */
         return 0;
     }
-    copy_want(repair, present, directory, (struct damage_site){""});
+    copy_want(repair, present, directory, (struct damage_site){0});
     if (period == NULL) {
         return 0;
     }

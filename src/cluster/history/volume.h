@@ -77,7 +77,7 @@ static inline bool volume_is_damage(int error)
 static inline struct damage_site volume_damage_site(int error)
 {
     const struct damage_site site = damage_site_take();
-    return error == -EBADMSG ? site : (struct damage_site){""};
+    return error == -EBADMSG ? site : (struct damage_site){0};
 }
 
 /* Has the scrubber check the volume at once, if a read's `error` means damage. Returns `error`. */

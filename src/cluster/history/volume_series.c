@@ -172,7 +172,7 @@ static bool volume_reaches(const struct volume_series *series, const struct volu
 static int volumes_open(struct volume_series *series, const uint64_t *numbers, size_t n)
 {
     struct volume *volumes = calloc(n + 1, sizeof(*volumes));
-    struct damage_site site = {""};
+    struct damage_site site = {0};
     size_t first = n;
     int error = 0;
     if (volumes == NULL) {

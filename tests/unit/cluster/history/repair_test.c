@@ -305,8 +305,8 @@ static void the_log_names_the_check_that_has_found_each_damage(void **unused)
     fclose(lines);
 
     assert_int_equal(n_damaged, 2);
-    assert_non_null(strstr(text, "a file of the history is damaged (found at history/block.c:"));
-    assert_non_null(strstr(text, "a file of the history is damaged (found at history/scrub.c:"));
+    assert_non_null(strstr(text, " found_at=history/block.c:"));
+    assert_non_null(strstr(text, " found_at=history/scrub.c:"));
 }
 
 static void a_replaced_value_that_was_lost_costs_that_version_only(void **unused)
