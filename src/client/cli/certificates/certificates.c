@@ -1,4 +1,5 @@
-/* tierkv certificates: a small authority in one folder. It needs no server. */
+/* tierkv certificates: a small certificate authority (CA) that keeps its files in one folder. The
+ * command needs no server. A "holder" is the node or client for which a certificate is issued. */
 #include "client/cli/certificates/files.h"
 #include "client/cli/certificates/revoke.h"
 #include "client/cli/options.h"
@@ -13,25 +14,28 @@
 
 #define AUTHORITY_FILES "ca"
 #define AUTHORITY_DAYS  3650
-#define HOLDER_DAYS     730 /* Apple's systems refuse servers with more than 825 */
-#define DAYS_MAX        36500
-#define NAME_BYTES_MAX  64 /* Of a common name, and of a node's name */
-#define HOST_BYTES      256
+/* Default lifetime. Apple's systems reject server certificates that last more than 825 days. */
+#define HOLDER_DAYS    730
+#define DAYS_MAX       36500
+#define NAME_BYTES_MAX 64 /* The maximum length of an X.509 common name, and of a node's name. */
+#define HOST_BYTES     256
 
 struct job {
     const struct cli *cli;
     struct issue_order order;
     struct pair_paths paths, authority_paths;
     struct key_pair made, authority;
-    struct key_pair former; /* Only its certificate, if one is renewed or revoked */
+    /* The existing certificate that is being renewed or revoked. Its key is not loaded. */
+    struct key_pair former;
     char authority_name[NAME_BYTES_MAX];
-    char file_name[NAME_BYTES_MAX +
-                   1]; /* The holder's name, with _ for each byte that is not plain */
+    /* The holder's name, with _ in place of each byte that is_plain() rejects. */
+    char file_name[NAME_BYTES_MAX + 1];
 };
 
 /* ---- Names ---- */
 
-/* False: the name is of another kind. */
+/* Formats a subject alternative name as a string. Returns false if the name is neither a DNS name
+ * nor an IP address. */
 static bool host_text(const GENERAL_NAME *host, char ret_text[HOST_BYTES])
 {
     int type;
@@ -46,7 +50,7 @@ static bool host_text(const GENERAL_NAME *host, char ret_text[HOST_BYTES])
                                             ASN1_STRING_get0_data(value), ret_text, HOST_BYTES);
 }
 
-/* Names of files, and words for a shell, have only such bytes. */
+/* Whether the byte is safe in a file name, and in a shell command without quotes. */
 static bool is_plain(enum issue_kind kind, unsigned char byte)
 {
     return isalnum(byte) || strchr(kind == ISSUE_NODE ? "._-" : "._-@+", byte) != NULL ||
@@ -80,7 +84,8 @@ static int host_add(const struct job *job, const char *host)
                : cli_usage_error("this is no DNS name or IP address, without a port: ", host);
 }
 
-/* A renewal that names no hosts must not lose them. */
+/* Adds the hosts of the existing certificate to the new one, so that a renewal without HOST
+ * arguments keeps them. */
 static int former_hosts_add(const struct job *job)
 {
     GENERAL_NAMES *former =
@@ -96,6 +101,8 @@ static int former_hosts_add(const struct job *job)
     return code;
 }
 
+/* Builds the subject alternative names of a node's certificate: the node's name and identity, the
+ * loopback addresses, and the `n` given hosts. */
 static int hosts_collect(struct job *job, char **hosts, int n)
 {
     char identity[HOST_BYTES];
@@ -115,8 +122,10 @@ static int hosts_collect(struct job *job, char **hosts, int n)
                                                                        : code;
 }
 
-/* ---- What is there ---- */
+/* ---- Reading existing files ---- */
 
+/* Loads the authority's certificate and key, and checks that the certificate is a CA's and has not
+ * expired. */
 static int authority_read(struct job *job)
 {
     const char *path = job->authority_paths.certificate;
@@ -142,6 +151,8 @@ static int authority_read(struct job *job)
     return CLI_OK;
 }
 
+/* Loads the holder's existing certificate, if any, into job->former. Fails if the existing files
+ * must not be replaced: --renew is missing, or they belong to another holder. */
 static int former_read(struct job *job)
 {
     const char *existing = pair_existing(&job->paths);
@@ -163,7 +174,8 @@ static int former_read(struct job *job)
                 was_node ? "node" : "client");
         return CLI_NO;
     }
-    /* Several names share one file name, and the folder may have other certificates. */
+    /* Check the common name too: different names can map to the same file name, and the folder may
+     * contain unrelated certificates. */
     const X509_NAME *subject = X509_get_subject_name(job->former.certificate);
     char name[NAME_BYTES_MAX + 2] = "";
     (void)X509_NAME_get_text_by_NID(subject, NID_commonName, name, sizeof(name));
@@ -176,7 +188,7 @@ static int former_read(struct job *job)
 
 /* ---- Results ---- */
 
-/* Takes over the object. */
+/* Prints `root` as compact JSON, and releases the caller's reference to it. */
 static int object_print(json_t *root)
 {
     char *text = json_dumps(root, JSON_COMPACT);
@@ -284,7 +296,8 @@ static int authority_make(struct job *job)
                 existing);
         return CLI_NO;
     }
-    /* Two authorities with one name could not stand in one file while one replaces the other. */
+    /* Give the authority a random name. While a new authority replaces an old one, both
+     * certificates are in one file, so their names must differ. */
     uint32_t random = 0;
     RAND_bytes((unsigned char *)&random, sizeof(random));
     snprintf(job->authority_name, sizeof(job->authority_name), "TierKV authority %08" PRIx32,
@@ -321,7 +334,8 @@ static int holder_make(struct job *job, char **hosts, int n)
     return code == CLI_OK ? job_finish(job, &job->authority) : code;
 }
 
-/* The name is a holder's, or the path of a certificate. */
+/* Loads the certificate to revoke into job->former. The NAME argument is a holder's name or, if it
+ * ends with ".pem", the path of a certificate. */
 static int revoked_read(struct job *job)
 {
     const char *ending = strrchr(job->order.name, '.');

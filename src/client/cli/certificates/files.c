@@ -1,4 +1,5 @@
-/* See files.h. Both files are complete under temporary names before the first one gets its name. */
+/* Reads and writes the PEM files of a certificate and its key. Both files are written completely
+ * under temporary names, as "drafts", before either gets its final name. */
 #include "client/cli/certificates/files.h"
 
 #include "base/file.h"
@@ -70,11 +71,13 @@ int pair_read(const struct pair_paths *paths, bool with_key, struct key_pair *re
 struct draft {
     const char *path;
     bool is_key;
-    const char *text;                                /* The content, if there is no key pair */
-    char temporary[PATH_MAX + sizeof(DRAFT_SUFFIX)]; /* Empty: there is none */
+    const char *text; /* The content to write if no key pair is given. */
+    /* The path of the temporary file, or "" if it was not created. */
+    char temporary[PATH_MAX + sizeof(DRAFT_SUFFIX)];
 };
 
-/* A server that could read the old file must be able to read the new one. */
+/* Sets the owner and mode of the new file. If the file replaces an old one, they are copied from
+ * there, so that a server that could read the old file can read the new one. */
 static bool access_set(int fd, const struct draft *draft)
 {
     struct stat old;
@@ -108,13 +111,15 @@ static int draft_write(struct draft *draft, const struct key_pair *pair)
 
 static int draft_publish(const struct draft *draft, bool replaces)
 {
-    /* Unlike rename(), link() refuses to overwrite what another process has made meanwhile. */
+    /* Unlike rename(), link() refuses to overwrite a file that another process has just created. */
     return (replaces ? file_rename(AT_FDCWD, draft->temporary, draft->path)
                      : link(draft->temporary, draft->path)) == 0
                ? CLI_OK
                : file_fail(draft->path, strerror(errno));
 }
 
+/* Creates the folder if needed, writes all drafts, gives them their final names, and syncs the
+ * folder. Temporary files are removed after a failure too. */
 static int drafts_commit(const struct pair_paths *paths, struct draft *drafts, size_t n,
                          const struct key_pair *pair, bool replaces)
 {

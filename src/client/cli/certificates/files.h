@@ -14,15 +14,16 @@ struct pair_paths {
 };
 
 int pair_paths_make(const char *folder, const char *name, struct pair_paths *ret_paths);
-/* The path of one of the two files that exists; NULL: neither does. */
+/* Returns the certificate's path if that file exists, else the key's path if that file exists, else
+ * NULL. */
 const char *pair_existing(const struct pair_paths *paths);
 
-/* Reads the certificate, and its key if `with_key`. Call key_pair_close() in any case. */
+/* Reads the certificate, and its key if `with_key`. Call key_pair_close() even after a failure. */
 int pair_read(const struct pair_paths *paths, bool with_key, struct key_pair *ret_pair);
-/* Writes both files durably. A reader sees each of them whole, or not at all. Existing files stay, unless
- * `replaces`: their successors then get the same owner, and the same permissions for the group. */
+/* Writes both files durably, and each of them atomically. An existing file is an error unless
+ * `replaces` is set. A replaced file keeps its owner and its group permissions. */
 int pair_write(const struct pair_paths *paths, const struct key_pair *pair, bool replaces);
-/* Replaces only the certificate's file, in the same way. */
+/* Replaces only the certificate file, with `text`. Gives the same guarantees as pair_write(). */
 int pair_certificate_replace(const struct pair_paths *paths, const char *text);
 
 #endif

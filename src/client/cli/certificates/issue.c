@@ -1,5 +1,6 @@
-/* See issue.h. The certificates follow RFC 5280 closely, because strict verifiers insist on it: they have
- * random serial numbers, identifiers of both keys, and critical constraints. */
+/* Generates keys and signs certificates. The certificates follow RFC 5280 closely, because strict
+ * verifiers insist on it: they have random serial numbers, subject and authority key identifiers,
+ * and critical constraints. */
 #include "client/cli/certificates/issue.h"
 
 #include <ctype.h>
@@ -120,7 +121,7 @@ bool issue(const struct issue_order *order, const struct key_pair *authority,
     *ret_pair = (struct key_pair){.certificate = X509_new(), .key = EVP_EC_gen("P-256")};
     const struct key_pair *signer = authority != NULL ? authority : ret_pair;
     X509 *certificate = ret_pair->certificate;
-    /* Without a named digest, libcrypto takes the one that suits the authority's key. */
+    /* X509_sign() is given no digest, so libcrypto chooses a digest that suits the signer's key. */
     return certificate != NULL && ret_pair->key != NULL &&
            X509_set_version(certificate, X509_VERSION_3) == 1 && serial_set(certificate) &&
            subject_add(certificate, NID_organizationName, "TierKV") &&

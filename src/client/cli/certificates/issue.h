@@ -1,13 +1,13 @@
-/* Makes keys and certificates, with libcrypto. Knows no files, and prints nothing. */
+/* Generates keys and certificates with libcrypto. Does no file I/O, and prints nothing. */
 #ifndef TIERKV_CLIENT_CLI_CERTIFICATES_ISSUE_H
 #define TIERKV_CLIENT_CLI_CERTIFICATES_ISSUE_H
 
 #include <openssl/x509v3.h>
 #include <stdbool.h>
 
-/* Servers take a certificate with such a DNS name for a node's. */
+/* Servers treat a certificate as a node's certificate if one of its DNS names has this suffix. */
 #define ISSUE_NODE_SUFFIX ".node.tierkv"
-/* Clocks of other machines may be behind. */
+/* Validity begins this many seconds in the past, because other machines' clocks may be behind. */
 #define ISSUE_BACKDATE_S 3600
 
 enum issue_kind { ISSUE_AUTHORITY, ISSUE_NODE, ISSUE_CLIENT };
@@ -20,22 +20,24 @@ struct key_pair {
 struct issue_order {
     enum issue_kind kind;
     const char *name;     /* The common name */
-    GENERAL_NAMES *hosts; /* Of a node; else NULL */
-    int days;             /* No certificate outlives its authority */
+    GENERAL_NAMES *hosts; /* A node's DNS names and IP addresses; NULL for the other kinds */
+    int days;             /* Lifetime; shortened if the authority expires earlier */
 };
 
-/* `authority` is NULL for an authority, which signs itself. False: see issue_error_text(). Call
- * key_pair_close() in any case. */
+/* Generates a key, and a certificate that is signed by `authority`. Pass NULL to create a
+ * self-signed authority. Returns false on failure; issue_error_text() gives the reason. Call
+ * key_pair_close() even after a failure. */
 bool issue(const struct issue_order *order, const struct key_pair *authority,
            struct key_pair *ret_pair);
 void key_pair_close(struct key_pair *pair);
 
-/* Adds an IP address or a DNS name, unless the list has it. False: the text is neither. */
+/* Adds an IP address or a DNS name to `hosts`, unless it is already there. Returns false if `host`
+ * is neither an address nor a DNS name. */
 bool issue_host_add(GENERAL_NAMES *hosts, const char *host);
 /* Whether the name ends with ISSUE_NODE_SUFFIX, in upper or lower case. */
 bool issue_names_node(const char *name);
 
-/* Why libcrypto has failed last. A constant string. */
+/* Returns the reason for libcrypto's last failure, as a constant string. */
 const char *issue_error_text(void);
 
 #endif

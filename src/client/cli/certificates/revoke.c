@@ -1,5 +1,6 @@
-/* See revoke.h. One new list replaces all lists of this authority, and has their entries. The rest of the file
- * stays as it is. The list lasts as long as the authority, so that nobody has to renew it. */
+/* Revokes a certificate by rewriting the authority's certificate file. One new revocation list
+ * (CRL) replaces all lists that this authority has signed, and inherits their entries. The rest of
+ * the file is unchanged. The new list lasts as long as the authority, so nobody has to renew it. */
 #include "client/cli/certificates/revoke.h"
 
 #include "base/file.h"
@@ -13,15 +14,19 @@
 #define FILE_BYTES_MAX ((size_t)16 << 20)
 #define LIST_BEGIN     "-----BEGIN " PEM_STRING_X509_CRL "-----"
 
+/* The new revocation list, while it is being built. */
 struct successor {
     const struct key_pair *authority;
     X509_CRL *list;
-    uint64_t number; /* The highest of the former lists */
-    ASN1_TIME *date; /* Never before theirs: verifiers choose a list by its date */
-    BIO *text;       /* Of the new file */
+    uint64_t number; /* The highest CRL number among the old lists */
+    /* The new list's date. Never earlier than an old list's date, because verifiers choose a list
+     * by date. */
+    ASN1_TIME *date;
+    BIO *text; /* The content of the new file */
 };
 
-/* Takes over the entry, which may be NULL after a failure. */
+/* Adds the entry to the list, unless its serial number is already there. Takes ownership of
+ * `entry`. Returns false on failure, or if `entry` is NULL. */
 static bool entry_add(X509_CRL *list, X509_REVOKED *entry)
 {
     const bool is_known =
@@ -64,7 +69,8 @@ static bool former_inherit(struct successor *next, X509_CRL *former)
     return good;
 }
 
-/* Copies the text line by line, but inherits from the authority's own lists. */
+/* Copies the old file's text to next->text, except for the lists that this authority has signed:
+ * their entries go into next->list. Fails if a list cannot be parsed. */
 static bool file_inherit(struct successor *next, const char *text)
 {
     bool good = true;
@@ -140,7 +146,7 @@ int revoke_certificate(const struct pair_paths *paths, const struct key_pair *au
 {
     char *text = NULL;
     size_t n;
-    /* Without the lock, two commands at once would lose a revocation. */
+    /* Lock the folder. Otherwise two concurrent commands could lose a revocation. */
     const int lock = file_open(AT_FDCWD, paths->folder, O_RDONLY | O_DIRECTORY, 0);
     if (lock < 0) {
         return cli_report_errno(paths->folder);

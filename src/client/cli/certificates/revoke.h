@@ -4,8 +4,8 @@
 
 #include "client/cli/certificates/files.h"
 
-/* Adds the certificate to the list, unless it is there. `paths` are the authority's. An exit code; failures are
- * reported. */
+/* Adds the certificate to the revocation list, unless it is already listed. `paths` names the
+ * authority's files. Prints any error, and returns an exit code. */
 int revoke_certificate(const struct pair_paths *paths, const struct key_pair *authority,
                        X509 *certificate);
 

@@ -1,5 +1,5 @@
-/* tierkv defragment: has one node, or each member in turn, give unused disk space back. A node that fails is
- * reported, and the others still get their turn. */
+/* tierkv defragment: asks one node, or each member in turn, to release unused disk space. If a node
+ * fails, the command reports it and continues with the other nodes. */
 #include "client/cli/cluster/survey.h"
 
 #include "base/number.h"
@@ -10,16 +10,18 @@
 #include <inttypes.h>
 #include <string.h>
 
-/* The work may take hours. Meanwhile the node must answer a probe. */
+/* The timeout of a blocking /defragment request, which may take hours. During the wait, the node
+ * must keep answering liveness probes. */
 #define WORK_MS_MAX (7 * 86400000ull)
 #define LOOK_MS_MIN 50
 #define LOOK_MS_MAX 5000
 
+/* The results of the nodes that were asked so far. */
 struct tour {
     const struct cli *cli;
-    json_t *nodes; /* What each has answered, or its error */
+    json_t *nodes; /* Array with each node's response or error */
     bool has_heading;
-    int code; /* Of the first failure */
+    int code; /* The exit code of the first failure */
 };
 
 static void row_print(struct tour *tour, const json_t *answer)
@@ -52,7 +54,8 @@ static void failure_add(struct tour *tour, const char *name, int error, const ch
               cli_exit_of(error));
 }
 
-/* Short requests that name the member, so that they pass any proxy. */
+/* Starts a defragmentation on the member `name`, and polls until it has finished. Each request is
+ * short and names the member, so this works through any proxy. */
 static int round_follow(struct tierkv_client *client, const char *name, json_t **ret_answer)
 {
     const uint64_t began_ms = exchange_now_ms();
@@ -84,7 +87,9 @@ static int round_follow(struct tierkv_client *client, const char *name, json_t *
     return error;
 }
 
-/* With a client of its own, so that no retry goes to another node: a release before 0.6 takes no name. */
+/* Defragments one node, and records the result. Releases before 0.6 accept no member name in the
+ * request, so they get one blocking request instead. A separate client for this endpoint ensures
+ * that no retry goes to another node. */
 static void node_visit(struct tour *tour, const char *name, const char *endpoint, bool is_relayed)
 {
     static const struct call call = {.method = "POST",
@@ -121,6 +126,7 @@ static void node_visit(struct tour *tour, const char *name, const char *endpoint
     tierkv_client_close(client);
 }
 
+/* Defragments the first node that answers among the configured endpoints. */
 static void first_visit(struct tour *tour)
 {
     struct tierkv_client *client = tour->cli->client;
@@ -150,7 +156,8 @@ static void member_visit(struct tour *tour, const struct survey_member *member)
     }
 }
 
-/* The leader comes last: its disks matter most to clients. */
+/* Defragments all members, or only the member that --node names. The leader comes last, because its
+ * disks matter most to clients. */
 static void members_visit(struct tour *tour)
 {
     static struct survey survey;

@@ -1,4 +1,5 @@
-/* tierkv health: surveys the cluster, has it judged, and prints the report. */
+/* tierkv health: collects the state of all members (survey.h), evaluates it (judge.h), and prints
+ * the report. */
 #include "client/cli/cluster/judge.h"
 
 #include "client/library/row.h"
@@ -29,7 +30,8 @@ static void histories_print(const json_t *members)
     }
 }
 
-/* Repaired damage is no finding, but it tells of a disk that may get worse. */
+/* Prints each member's counts of past damage. Repaired damage does not affect the health status,
+ * but it points to a disk that may get worse. */
 static void repairs_print(const json_t *members)
 {
     for (size_t i = 0; i < json_array_size(members); i++) {
@@ -77,7 +79,7 @@ static void report_print(const json_t *report)
     }
 }
 
-/* A quorum without a leader is about to elect one. */
+/* Whether an election is expected soon: a quorum of voters works, but there is no leader. */
 static bool is_electing(const json_t *report)
 {
     return row_says(report, "leader", "") &&

@@ -1,5 +1,11 @@
-/* See judge.h. A member works only if it shows that itself: the report never promises too much. A metric that
- * an older release lacks causes no finding. */
+/* Builds the report of `tierkv health` from the nodes' responses. It looks for a split into two
+ * clusters, checks each member, and then checks versions, quotas and imports. Each problem becomes
+ * a "finding" with a code, a message and advice. Last, it replaces advice that could lose data in
+ * the present situation.
+ *
+ * A member counts as working only if its own responses prove it, so the report is never too
+ * optimistic. A metric that an older release lacks causes no finding.
+ */
 #include "client/cli/cluster/judge.h"
 
 #include "client/library/row.h"
@@ -8,14 +14,15 @@
 #include <stdarg.h>
 #include <string.h>
 
-/* A node lists no more damaged values at a time. */
+/* A node lists at most this many damaged values at a time. */
 #define DAMAGED_LISTED_MAX 4096
 
 #define LAG_ENTRIES_MAX       1000
 #define SILENCE_MS_MAX        5000
-#define RETURN_MS_MAX         10000 /* An empty node asks to join more often */
+#define RETURN_MS_MAX         10000 /* An empty node repeats its join request within this time. */
 #define DISK_FREE_PERCENT_MIN 10
-/* Cold values leave 32 MiB, which is more than that share of a small disk. */
+/* The cold tier leaves 32 MiB of its disk free. On a small disk that is more than
+ * DISK_FREE_PERCENT_MIN, so the warning needs an absolute threshold too. */
 #define DISK_FREE_BYTES_MIN  (48 << 20)
 #define CERTIFICATE_DAYS_MIN 14
 #define SKEW_MS_MAX          1000
@@ -26,7 +33,8 @@
 #define REPLACE "tierkv members replace NAME"
 #define REFILL  "empty its data-dir and cold-dir, start it with --join, and run: " REPLACE
 
-/* X(identifier, code in JSON, whether the member stops counting, advice). NAME stands for the member. */
+/* All kinds of findings: X(identifier, code in JSON, whether the member no longer counts as
+ * working, advice). NAME in the advice is replaced by the member's name. */
 #define FINDINGS(X)                                                                                \
     X(NO_ANSWER, "no_answer", false,                                                               \
       "Check the endpoints and your credentials, and that the nodes run.")                         \
@@ -146,15 +154,16 @@ static const struct {
 struct judge {
     const struct survey *survey;
     uint64_t now_s;
-    const char *leader; /* NULL: none answers */
+    const char *leader; /* The leader's name, or NULL if no leader answers */
     json_t *findings, *members;
-    int n_voters, n_working; /* Both count voters */
+    int n_voters, n_working; /* The number of all voters, and of the working voters */
     bool states_differ, is_split, has_check, has_rebuild, refuses_writes, no_memory;
-    /* The member that is being judged; NULL: the whole cluster */
+    /* The name of the member that is being checked, or NULL during checks of the whole cluster. */
     const char *name;
     bool works;
 };
 
+/* Adds a finding about the member that is being checked, or about the cluster. */
 __attribute__((format(printf, 3, 4))) static void note(struct judge *judge, enum finding finding,
                                                        const char *format, ...)
 {
@@ -173,7 +182,8 @@ __attribute__((format(printf, 3, 4))) static void note(struct judge *judge, enum
     judge->works &= !kinds[finding].disables;
 }
 
-/* The lowest value of a metric among its series with this label, which may be "". -1: there is none. */
+/* Returns the lowest value among the series of the Prometheus metric `name` that contain `label`,
+ * or -1 if there is no such series. The label "" matches every series. */
 static double metric(const struct survey_node *node, const char *name, const char *label)
 {
     double lowest = -1;
@@ -203,8 +213,9 @@ static bool ids_equal(const json_t *one, const char *name, const json_t *other,
     return id[strspn(id, "0")] != '\0' && row_says(other, other_name, id);
 }
 
-/* Whether the node serves another cluster, which has the same ancestor as the judged one. A node that has only got a
- * member's address has another name. */
+/* Whether the node serves another cluster that has a common ancestor with the cluster being
+ * checked. An unrelated node that merely took over a member's address does not count, because its
+ * name differs. */
 static bool is_rival(const struct survey *survey, const struct survey_node *node)
 {
     const json_t *own = survey->view->status, *other = node->status;
@@ -225,7 +236,8 @@ static bool is_rival(const struct survey *survey, const struct survey_node *node
            ids_equal(json_object_get(other, "other_cluster"), "cluster_id", own, "cluster_id");
 }
 
-/* One finding is enough, however many nodes tell of it. */
+/* Reports if two clusters with a common ancestor are running. Adds at most one finding, however
+ * many nodes show the split. */
 static void split_judge(struct judge *judge)
 {
     const struct survey *survey = judge->survey;
@@ -247,7 +259,9 @@ static void split_judge(struct judge *judge)
 
 /* ---- One member ---- */
 
-/* No member passes a request on to an empty node. But the leader hears it ask to join. */
+/* Whether the member's row in /members shows a recent join request, and no contact since. This
+ * reveals an empty node behind a proxy: no member relays requests to such a node, but the leader
+ * receives its join requests. */
 static bool asks_to_return(const json_t *row)
 {
     const uint64_t age_ms = row_number(row, "lastReturnMs");
@@ -256,7 +270,8 @@ static bool asks_to_return(const json_t *row)
             age_ms < row_number(row, "lastContactMs"));
 }
 
-/* Whether the member itself answers at its address, with its data. */
+/* Checks that the member itself answers at its address, and has its data. If not, adds a finding
+ * and returns false. */
 static bool presence_judge(struct judge *judge, const json_t *row, const struct survey_node *node)
 {
     const json_t *status = node->status;
@@ -295,13 +310,16 @@ static bool presence_judge(struct judge *judge, const json_t *row, const struct 
     return judge->works;
 }
 
+/* Adds a finding if the member hangs, has no contact with the leader, is not ready, or lags behind.
+ */
 static void replication_judge(struct judge *judge, const json_t *row,
                               const struct survey_node *node)
 {
     const json_t *raft = json_object_get(node->status, "raft");
     const uint64_t committed = row_number(raft, "commit_index"),
                    applied = row_number(raft, "applied_index");
-    /* Each part comes from one answer: different nodes answer at different times. */
+    /* The total lag is the replication lag plus the entries not yet applied. Each term comes from a
+     * single response, because different nodes answer at different times. */
     const uint64_t lag = row_number(row, "lag") + (committed > applied ? committed - applied : 0);
     const bool is_unheard = json_is_null(json_object_get(row, "lastContactMs")) ||
                             row_number(row, "lastContactMs") > SILENCE_MS_MAX;
@@ -343,7 +361,8 @@ static const char *plural(uint64_t n)
     return n == 1 ? "" : "s";
 }
 
-/* Keys are quoted as in JSON, so that each stays on the line. False: the row has no such key. */
+/* Writes `before`, and then the key in the row's field `name` or NAME_base64. The key is quoted as
+ * in JSON, so that it stays on one line. Returns false if the row has neither field. */
 static bool key_write(FILE *out, const char *before, const json_t *row, const char *name)
 {
     char other_name[16];
@@ -359,8 +378,9 @@ static bool key_write(FILE *out, const char *before, const json_t *row, const ch
     return true;
 }
 
-#define HIDDEN_LISTED_MAX 16 /* By /status */
+#define HIDDEN_LISTED_MAX 16 /* /status lists at most this many unreadable key ranges */
 
+/* Adds the finding for a damaged index, with the keys and key ranges that may be unreadable. */
 static void hidden_judge(struct judge *judge, const json_t *places)
 {
     char *names = NULL;
@@ -390,6 +410,7 @@ static void hidden_judge(struct judge *judge, const json_t *places)
     free(names);
 }
 
+/* Adds the finding for `n_lost` values that could not be repaired, with their keys. */
 static void lost_judge(struct judge *judge, uint64_t n_lost, const json_t *keys)
 {
     char *names = NULL;
@@ -415,6 +436,7 @@ static void lost_judge(struct judge *judge, uint64_t n_lost, const json_t *keys)
     free(names);
 }
 
+/* Adds a finding for each kind of damage in the "damage" object of a member's /status. */
 static void damage_judge(struct judge *judge, const json_t *damage)
 {
     const uint64_t n_values = row_number(damage, "values"),
@@ -443,7 +465,8 @@ static void damage_judge(struct judge *judge, const json_t *damage)
     } else if (n_values > n_lost) {
         note(judge, FINDING_REPAIRING, "it is repairing %" PRIu64 " damaged value%s",
              n_values - n_lost, plural(n_values - n_lost));
-    } else if (n_segments > 0 && n_lost == 0) { /* A lost value keeps its segment */
+    } else if (n_segments > 0 && n_lost == 0) {
+        /* The test of n_lost is needed because a segment with a lost value is not replaced. */
         note(judge, FINDING_REPAIRING, "it is replacing %" PRIu64 " damaged cold segment%s",
              n_segments, plural(n_segments));
     }
@@ -460,11 +483,12 @@ static void damage_judge(struct judge *judge, const json_t *damage)
     }
 }
 
+/* Checks a member's storage: free space, the cold disk, damage, pending erasures and index size. */
 static void disks_judge(struct judge *judge, const struct survey_node *node)
 {
     const json_t *tiers = json_object_get(node->status, "tiers");
     const json_t *raft = json_object_get(node->status, "raft");
-    /* A sound leader also refuses writes if its followers are full. */
+    /* A leader whose own disk has room still refuses writes if its followers' disks are full. */
     const json_t *full = json_object_get(raft, "followers_full");
     if (full != NULL ? json_is_true(full)
                      : strcmp(row_older_reason(node->reason, node->cause), "followers_full") == 0) {
@@ -485,7 +509,7 @@ static void disks_judge(struct judge *judge, const struct survey_node *node)
     if (json_object_get(node->status, "damage") != NULL) {
         damage_judge(judge, json_object_get(node->status, "damage"));
     } else if (row_number(tiers, "checksum_errors") > 0 || row_number(tiers, "scrub_damages") > 0) {
-        /* A release before 0.5 repairs nothing. */
+        /* The node runs a release before 0.5, which does not repair damage. */
         note(judge, FINDING_DISK_CORRUPT, "it has found corrupt data since its start");
     }
     if (row_number(node->status, "erasures_pending") >= ERASURES_MANY) {
@@ -538,7 +562,9 @@ static bool any_knows_that_it_differs(const struct survey *survey)
     return false;
 }
 
-/* The members know best who differs. Until they do, compares with the first one that was judged at the same index. */
+/* Adds a finding if the member's state hash differs. If any member reports a difference itself, the
+ * members' own verdict is used. Otherwise the hash is compared with the first member already
+ * checked that has the same applied index. */
 static void hash_judge(struct judge *judge, const json_t *status)
 {
     const json_t *index = json_object_get(status, "applied_index");
@@ -566,7 +592,8 @@ static void hash_judge(struct judge *judge, const json_t *status)
     }
 }
 
-/* Matters only if another member has more: the history is lost with the last of those. */
+/* Warns if the member is still copying the history, and another member's history goes further back.
+ * The older part would be lost if the last member that has it were replaced. */
 static void history_judge(struct judge *judge, const json_t *history)
 {
     const struct survey *survey = judge->survey;
@@ -589,6 +616,7 @@ static void history_judge(struct judge *judge, const json_t *history)
     }
 }
 
+/* Runs all checks of one member, counts it if it is a voter, and adds it to the report. */
 static void member_judge(struct judge *judge, const json_t *row, const struct survey_node *node)
 {
     judge->name = row_text(row, "id");
@@ -640,7 +668,8 @@ static void versions_judge(struct judge *judge)
     }
 }
 
-/* All members count the same, so the best informed one speaks for them. */
+/* Warns of quotas that are nearly used up, or that refuse writes. All members count the same usage,
+ * so the numbers of the best informed member suffice. */
 static void quotas_judge(struct judge *judge, const json_t *quotas)
 {
     for (size_t i = 0; i < json_array_size(quotas); i++) {
@@ -674,7 +703,7 @@ static void import_judge(struct judge *judge, const json_t *import)
     }
 }
 
-/* Replaces each advice that has this text. */
+/* Sets `advice` in each finding whose present advice contains `text`. */
 static void advice_withdraw(struct judge *judge, const char *text, const char *advice)
 {
     for (size_t i = 0; i < json_array_size(judge->findings); i++) {
@@ -685,6 +714,7 @@ static void advice_withdraw(struct judge *judge, const char *text, const char *a
     }
 }
 
+/* Replaces advice that could lose data, or cannot work, in the cluster's present condition. */
 static void harm_withdraw(struct judge *judge, bool has_quorum)
 {
     static const char *const harms[] = {"members replace", "empty", "delete", "force-new-cluster"};
@@ -740,7 +770,8 @@ json_t *judge_cluster(const struct survey *survey, uint64_t now_s)
                          : !is_safe                            ? "critical"
                          : json_array_size(judge.findings) > 0 ? "warning"
                                                                : "healthy";
-    /* No finding, because a cluster may be open on purpose. Only a leader is sure to know. */
+    /* Disabled authentication is reported, but not as a finding, because a cluster may be open on
+     * purpose. Only a leader is sure to know the current setting. */
     json_t *auth =
         judge.leader != NULL ? json_object_get(survey->view->status, "auth_enabled") : NULL;
     json_t *report =

@@ -1,10 +1,19 @@
-/* See replace.h. A thread sends the request, while the main thread watches the new node and shows the progress.
- * The request is repeated as long as the node receives data, so --timeout limits only a standstill.
+/* tierkv members replace: puts a new node in the place of a member. A "returner" is a node that
+ * replaces itself: it has the member's name, but an empty data directory.
  *
- * An empty node knows no users, and may not tell its incarnation. The member then gives up its place, as with the
- * setting rejoin, and the node's own request to join succeeds. The leader checks that the member is dead.
+ * 1. Find the new node and ask for its incarnation, the random ID of its data directory.
+ * 2. A thread sends the replace request, while the main thread polls the node and shows progress.
+ *    The request is retried as long as the node receives data, so --timeout limits only the time
+ *    without progress.
+ * 3. Wait until the node has the data and the history.
  *
- * No member can pass a request on to an empty node. So behind a proxy, the leader tells what it knows of the node. */
+ * An empty node knows no users, so it may refuse to tell its incarnation. The command then makes
+ * the old member leave, as the setting `rejoin` does, and the node's own join request succeeds. The
+ * leader checks that the old member is dead.
+ *
+ * No member can relay a request to an empty node. So behind a proxy, the command asks the leader
+ * about the node.
+ */
 #include "client/cli/cluster/replace.h"
 
 #include "base/progress.h"
@@ -21,9 +30,10 @@
 
 #define LOOK_EVERY_MS 200
 #define SURVEYS_MAX   5
-#define PENDING       1 /* No TIERKV_ code */
+#define PENDING       1 /* The request's result while it runs; differs from all TIERKV_ codes */
 
-/* The reasons of /readyz through which a new node passes. */
+/* The phases of a joining node. Each has the reason that /readyz gives, the progress text, and
+ * whether the node receives data in that phase. */
 static const struct phase {
     const char *reason, *text;
     bool receives;
@@ -39,14 +49,14 @@ struct replacement {
     const char *old;
     struct tierkv_node node;
     bool has_old_address, joins_by_itself, is_relayed;
-    struct survey_node seen;      /* Its last answers */
-    struct survey_node leader;    /* Asked only if is_relayed */
-    uint64_t entries;             /* That it has to apply; 0: not known */
+    struct survey_node seen;      /* The new node's latest responses */
+    struct survey_node leader;    /* The leader's latest responses; used only if is_relayed */
+    uint64_t entries;             /* The log index that the new node must reach; 0 if unknown */
     _Atomic uint64_t advanced_ms; /* When a step last began, or the node last received data */
-    _Atomic int result;           /* Of the request */
+    _Atomic int result;           /* The request's TIERKV_ code, or PENDING */
 };
 
-/* NULL: the node is through. */
+/* Returns the node's phase of joining, or NULL if it is in none of the phases any more. */
 static const struct phase *phase_of(const struct survey_node *seen)
 {
     for (size_t i = 0; i < sizeof(phases) / sizeof(phases[0]) && !seen->is_ready; i++) {
@@ -69,7 +79,8 @@ static void relay_begin(struct replacement *job, const char *gateway)
     survey_node_relay(&job->leader, gateway, "");
 }
 
-/* The node's row in /members, or NULL. The next call asks the leader that this answer names. */
+/* Fetches /members, and returns the new node's row or NULL. The next call asks the leader that this
+ * response names. */
 static const json_t *leader_ask(struct replacement *job)
 {
     struct survey_node *leader = &job->leader;
@@ -91,7 +102,8 @@ static bool is_within(const json_t *row, const char *age, uint64_t ms)
     return json_is_integer(json_object_get(row, age)) && row_number(row, age) <= ms;
 }
 
-/* For a node that has yet to get the users, and so tells nothing. */
+/* Whether the leader reports that it is bringing the new node up to date. Used while the node
+ * itself cannot be asked, because it has not received the users yet. */
 static bool leader_feeds(struct replacement *job)
 {
     const json_t *row = leader_ask(job);
@@ -99,6 +111,8 @@ static bool leader_feeds(struct replacement *job)
            (row_says(row, "role", "spare") || json_is_true(json_object_get(row, "tooFarBehind")));
 }
 
+/* Shows the progress, sleeps briefly, and polls the new node once. Restarts the timeout if the node
+ * is receiving data. */
 static void node_watch(struct replacement *job)
 {
     const struct phase *phase = phase_of(&job->seen);
@@ -126,7 +140,8 @@ static void incarnation_take(struct replacement *job)
     }
 }
 
-/* The member leaves before the node joins. So nothing begins unless the node can take its place. */
+/* Checks that the returning node runs, has the member's name, and has no outdated or foreign data.
+ * The old member leaves before the node joins, so this check must pass before any change. */
 static int returner_check(struct replacement *job, const char *cluster_id)
 {
     const struct survey_node *seen = &job->seen;
@@ -161,14 +176,16 @@ static int returner_check(struct replacement *job, const char *cluster_id)
     return CLI_OK;
 }
 
-/* The same for a node out of reach. A request to join, from after `since_ms`, shows that it runs and is empty. */
+/* Stands in for returner_check() if this client cannot reach the node. Waits until the leader has
+ * received a join request later than `since_ms`, which shows that the node runs and is empty. */
 static int returner_await(struct replacement *job, uint64_t since_ms)
 {
     job->advanced_ms = cli_now_ms(CLOCK_MONOTONIC);
     do {
         const uint64_t waited_ms = cli_now_ms(CLOCK_MONOTONIC) - since_ms;
         const json_t *row = leader_ask(job);
-        job->joins_by_itself = is_within(row, "lastContactMs", waited_ms); /* As with rejoin */
+        /* Fresh contact means that the node joins by itself, as with the setting `rejoin`. */
+        job->joins_by_itself = is_within(row, "lastContactMs", waited_ms);
         if (job->joins_by_itself || is_within(row, "lastReturnMs", waited_ms)) {
             return CLI_OK;
         }
@@ -187,7 +204,8 @@ static int returner_await(struct replacement *job, uint64_t since_ms)
     return CLI_UNAVAILABLE;
 }
 
-/* Looks several times: an observer that joins again is no member for a moment. */
+/* Finds the old member's row in /members; leaves *ret_row unchanged if there is none. Tries several
+ * times, because an observer that rejoins is briefly missing from the list. */
 static int member_find(const struct replacement *job, struct survey *survey, const json_t **ret_row)
 {
     for (int round = 0; round < SURVEYS_MAX; round++) {
@@ -207,7 +225,8 @@ static int member_find(const struct replacement *job, struct survey *survey, con
     return CLI_OK;
 }
 
-/* For a node that replaces itself. The addresses are borrowed from the survey. */
+/* Looks up the addresses of a node that replaces itself, and checks that the node can join. The
+ * addresses in job->node are borrowed from the survey. */
 static int returner_find(struct replacement *job, struct survey *survey)
 {
     const uint64_t began_ms = cli_now_ms(CLOCK_MONOTONIC);
@@ -226,13 +245,16 @@ static int returner_find(struct replacement *job, struct survey *survey)
         fprintf(stderr, "tierkv: there is no member %s; see tierkv members\n", job->old);
         return CLI_NO;
     }
-    /* The first endpoint may be the empty node. */
+    /* Send the request to the best informed node, because the first endpoint may be the empty node.
+     */
     memcpy(job->cli->client->leader, view->endpoint, sizeof(view->endpoint));
     job->entries = row_number(view->status, "applied_index");
     job->advanced_ms = cli_now_ms(CLOCK_MONOTONIC);
     endpoint_with(job->node.http_address, endpoint_is_tls(view->endpoint), job->seen.endpoint);
     survey_node_ask(job->cli, &job->seen);
-    /* A request would cancel that join halfway, and the leader would forget that the node is an observer. */
+    /* Let an observer, or a node that is already joining (a spare), join by itself. A replace
+     * request would cancel that join halfway, and the leader would forget that the node is an
+     * observer. */
     job->joins_by_itself =
         !job->cli->force && (row_says(row, "role", "observer") || (row_says(row, "role", "spare")));
     if (survey->gateway != NULL && row_says(view->status, "role", "leader") &&
@@ -247,14 +269,16 @@ static int returner_find(struct replacement *job, struct survey *survey)
     return job->joins_by_itself ? CLI_OK : returner_await(job, began_ms);
 }
 
-/* ---- The change ---- */
+/* ---- Changing the membership ---- */
 
 static bool lacks_incarnation(const struct replacement *job)
 {
     return job->node.incarnation == 0 && strcmp(job->old, job->node.name) == 0;
 }
 
-/* If the member is known to be gone, a conflict is brief: the node's own request to join is in the way. */
+/* Whether to retry the request. A conflict (409) is retried only if the new node has the old
+ * member's address. The old member is then known to be gone, and only the node's own join request
+ * is briefly in the way. */
 static bool repetition_helps(const struct replacement *job, int result)
 {
     const bool conflicts = tierkv_client_status(job->cli->client) == 409;
@@ -281,7 +305,9 @@ static void request_run(void *context)
     }
 }
 
-/* The next replacement might take the last copy of the history. This one has succeeded in any case. */
+/* Waits until the new node has copied the history, because replacing the next member might
+ * otherwise remove the last copy. A timeout only prints a warning: this replacement has already
+ * succeeded. */
 static void history_watch(struct replacement *job)
 {
     uint64_t copied_bytes = 0;
@@ -309,7 +335,9 @@ static void history_watch(struct replacement *job)
     }
 }
 
-/* The request does not wait for the data of an observer. */
+/* Sends the request from a thread, and waits until the new node has the data and the history. The
+ * wait continues after the response, because the server does not wait until an observer has its
+ * data. */
 static int change_watch(struct replacement *job)
 {
     struct thread thread = {0};
@@ -317,7 +345,8 @@ static int change_watch(struct replacement *job)
     if (thread_start(&thread, "replace", request_run, job) != 0) {
         return cli_no_memory();
     }
-    /* The node need not be within this client's reach. But without an incarnation, only its answer shows success. */
+    /* Wait for the node only if it has ever answered, because this client may be unable to reach
+     * it. Without an incarnation, always wait: only the node's answer then proves success. */
     bool has_answered = lacks_incarnation(job);
     do {
         has_answered |= job->seen.is_ready || *job->seen.reason != '\0';

@@ -1,7 +1,18 @@
-/* See survey.h. Each round asks its addresses at once, a thread for each.
+/* Collects the status of every member of a cluster, in rounds. A round asks its addresses in
+ * parallel, with one thread for each.
  *
- * Behind a load balancer each request may reach another node. So /status gives all that it can, and further requests
- * name their member. */
+ * 1. Ask the configured endpoints. If they serve different clusters, choose one cluster.
+ * 2. Take the member list of the best informed node (the "view"), and ask those members.
+ * 3. If no other member can be reached directly, ask the members through the chosen endpoint (the
+ *    "gateway"), which relays the requests.
+ * 4. Repeat steps 2 and 3 once, because a better informed node may have answered.
+ *
+ * A node's failure is only recorded. The survey fails if no endpoint knows a cluster, or if the
+ * gateway stops answering.
+ *
+ * Behind a load balancer, each request may reach a different node. So one /status request fetches
+ * as much as possible, and later requests name the member that they are for.
+ */
 #include "client/cli/cluster/survey.h"
 
 #include "base/number.h"
@@ -14,11 +25,12 @@
 
 #define PAGE_TRIES_MAX 3
 #define NODE_TRIES_MAX 8
-#define RELAY_ROUNDS   2 /* A proxy may be back at once */
+#define RELAY_ROUNDS   2 /* Relayed requests get a second try, because a proxy may recover at once. */
 
 /* ---- One node ---- */
 
-/* The body, whatever the status is: a call would repeat the request after 503. NULL: none came. */
+/* Sends a GET request, and returns the response body whatever the HTTP status is, or NULL if there
+ * was no response. The caller frees it. Does not use call_write(), which would retry after 503. */
 static char *page_get(struct tierkv_client *client, const char *target, uint64_t until_ms,
                       long *ret_status)
 {
@@ -38,7 +50,7 @@ static char *page_get(struct tierkv_client *client, const char *target, uint64_t
     return answer.body;
 }
 
-/* Frees the text, which may be NULL. */
+/* Parses `text` as JSON, and frees it. Returns NULL if `text` is NULL or invalid. */
 static json_t *json_take(char *text)
 {
     json_t *root = text != NULL ? json_loads(text, 0, NULL) : NULL;
@@ -64,7 +76,8 @@ static void readiness_get(struct tierkv_client *client, struct survey_node *node
     json_decref(root);
 }
 
-/* Before release 0.6 they are on a page of their own, which no node passes on. */
+/* Sets node->metrics from the /status response. Releases before 0.6 need a request to /metrics,
+ * which cannot be relayed, so a relayed node of such a release gets empty metrics. */
 static bool metrics_get(struct tierkv_client *client, struct survey_node *node, uint64_t until_ms)
 {
     long status = 200;
@@ -74,6 +87,7 @@ static bool metrics_get(struct tierkv_client *client, struct survey_node *node, 
     return status == 200 && node->metrics != NULL;
 }
 
+/* Fetches a node's status, readiness, member list and metrics. Returns 0 or a TIERKV_ code. */
 static int pages_get(struct tierkv_client *client, struct survey_node *node)
 {
     const uint64_t until_ms = exchange_now_ms() + client->timeout_ms;
@@ -91,7 +105,8 @@ static int pages_get(struct tierkv_client *client, struct survey_node *node)
         survey_node_close(node);
         return call_fail(client, TIERKV_UNREACHABLE, "releases before 0.3 pass no requests on");
     }
-    /* A node that resyncs its state has made that call repeat itself for all the time. */
+    /* Allow some time for /readyz even after the deadline. If the node is rebuilding its state, the
+     * retries of the /status request have used up the whole timeout. */
     const uint64_t least_ms = exchange_now_ms() + client->timeout_ms / 4;
     readiness_get(client, node, error != 0 && least_ms > until_ms ? least_ms : until_ms);
     if (error == TIERKV_NOT_FOUND ||
@@ -139,7 +154,8 @@ static void node_try(const struct cli *cli, struct survey_node *node)
     tierkv_client_close(client);
 }
 
-/* A load balancer may choose an empty node, which knows no members. */
+/* Whether to ask again, because a load balancer may have routed the request to an empty node, which
+ * knows no members. */
 static bool has_gone_astray(const struct cli *cli, const struct survey_node *node)
 {
     const struct endpoints *endpoints = &cli->client->endpoints;
@@ -210,6 +226,7 @@ static void round_run(const struct cli *cli, struct survey_node *nodes, size_t n
     }
 }
 
+/* Returns the survey's entry for this endpoint and member, and adds the entry if it is new. */
 static const struct survey_node *node_enlist(struct survey *survey, const char *endpoint,
                                              const char *member)
 {
@@ -224,7 +241,8 @@ static const struct survey_node *node_enlist(struct survey *survey, const char *
     return &survey->nodes[i];
 }
 
-/* They are asked in the same way as the node that names them: credentials never go on without TLS. */
+/* Adds the members that the view lists to the survey. They are asked over TLS if the view was, so
+ * credentials meant for TLS are never sent in plain text. */
 static void members_enlist(struct survey *survey)
 {
     const size_t n = json_array_size(survey->view->members);
@@ -248,13 +266,14 @@ static bool is_reached(const struct survey *survey, const struct survey_member *
             row_says(status, "cluster_id", row_text(survey->view->status, "cluster_id")));
 }
 
-/* No node has said why the member does not answer. */
+/* Whether the request failed without any HTTP response, so that no node has given a reason. */
 static bool is_unexplained(const struct survey_node *node)
 {
     return node->error != 0 && node->http_status == 0;
 }
 
-/* Asks members through the gateway. If that fails on the way, nothing is known about them: returns an exit code. */
+/* Asks members through the gateway, and returns an exit code. Fails if the gateway itself cannot be
+ * reached, because nothing is then known about the members. */
 static int relays_run(const struct cli *cli, const char *gateway, struct survey_node *nodes,
                       size_t n)
 {
@@ -269,7 +288,8 @@ static int relays_run(const struct cli *cli, const char *gateway, struct survey_
         if (!is_in_doubt) {
             break;
         }
-        /* With a short --timeout, a dead member looks the same. */
+        /* Probe the gateway itself. With a short --timeout, a dead member cannot otherwise be told
+         * from an unreachable gateway. */
         struct survey_node probe = {0};
         survey_node_relay(&probe, gateway, "");
         survey_node_ask(cli, &probe);
@@ -287,8 +307,9 @@ static int relays_run(const struct cli *cli, const char *gateway, struct survey_
     return CLI_OK;
 }
 
-/* A client that reaches a member beside this endpoint is within the cluster's network. There, a silent address is
- * a fault. */
+/* Asks the unreached members through the gateway, but only if no member other than the gateway was
+ * reached directly. Otherwise this client is inside the cluster's network, where a silent address
+ * is a real fault. */
 static int members_relay(const struct cli *cli, struct survey *survey,
                          const struct survey_node *gateway)
 {
@@ -316,7 +337,7 @@ static int members_relay(const struct cli *cli, struct survey *survey,
     return code;
 }
 
-/* ---- Whom to believe ---- */
+/* ---- Choosing the best informed node ---- */
 
 static bool knows_cluster_of(const struct survey_node *node, const struct survey_node *other)
 {
@@ -324,8 +345,8 @@ static bool knows_cluster_of(const struct survey_node *node, const struct survey
            strcmp(row_text(node->status, "cluster_id"), row_text(other->status, "cluster_id")) == 0;
 }
 
-/* A node of the cluster with the most endpoints, and then the most members. An emptied node may have founded
- * another one. */
+/* Returns a node of the cluster that most endpoints belong to; the number of members breaks a tie.
+ * The endpoints can disagree, because an emptied node may have founded a new cluster. */
 static const struct survey_node *cluster_choose(const struct survey *survey)
 {
     const struct survey_node *best = NULL;
@@ -364,7 +385,8 @@ static void view_improve(struct survey *survey)
     }
 }
 
-/* A refusal or a failure of TLS tells more than a node that is down. */
+/* Prints why each endpoint gave no member list, and returns an exit code. A refusal or a TLS
+ * failure takes precedence, because it says more than an unreachable node. */
 static int failures_report(const struct survey *survey)
 {
     int code = CLI_UNAVAILABLE;

@@ -1,4 +1,5 @@
-/* See cache.h. */
+/* Maintains the --cache file of sync, render and exec, from which a host can start while the
+ * cluster is unreachable. cache.h explains when a state is saved. */
 #include "client/cli/delivery/cache.h"
 
 #include "base/file.h"
@@ -32,7 +33,7 @@ static void save(struct cache *cache, const struct snapshot *snapshot)
     cache->is_filled = snapshot_save(cache->path, cache->prefixes, snapshot) == CLI_OK;
     if (!cache->is_filled) {
         fputs("tierkv: warning: this state is not cached\n", stderr);
-        cache_drop(cache); /* It would lead back */
+        cache_drop(cache); /* The outdated file could roll the host back */
     }
 }
 

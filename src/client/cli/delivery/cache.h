@@ -1,37 +1,45 @@
-/* The file of --cache, and when a state is good enough for it.
+/* Maintains the --cache file, and decides when a snapshot of the keys may be saved in it.
  *
- * A state that a command gets is on trial until the command has lived with it for some time, or has succeeded.
- * Meanwhile the file keeps the state before. If there is none, it gets this one, and loses it if the command
- * fails. Failures are reported, and stop no delivery. */
+ * With `exec --follow`, a new snapshot is "on trial" until the command has run with it for
+ * --min-uptime, or has exited successfully. During the trial, the file keeps the previous snapshot.
+ * If there is no previous snapshot, the new one is saved at once, and is removed if the command
+ * fails.
+ *
+ * Errors are printed, but never stop a delivery.
+ */
 #ifndef TIERKV_CLIENT_CLI_DELIVERY_CACHE_H
 #define TIERKV_CLIENT_CLI_DELIVERY_CACHE_H
 
 #include "client/cli/delivery/snapshot.h"
 
-/* Set the first three; the others begin as zeros. */
+/* The caller sets the first three fields, and zeroes the others. */
 struct cache {
-    const char *path; /* NULL: there is no cache */
+    const char *path; /* The cache file, or NULL without --cache */
     const struct prefixes *prefixes;
-    uint64_t trial_ms;       /* 0: each delivered state is good */
+    uint64_t trial_ms;       /* Length of a trial; 0 saves each snapshot at once */
     bool is_filled;          /* The file is usable */
-    bool is_provisional;     /* It has the state that is on trial */
+    bool is_provisional;     /* The file holds the snapshot that is still on trial */
     uint64_t proven_ms;      /* When the trial ends, by CLOCK_MONOTONIC */
-    struct snapshot pending; /* On trial; revision 0: none */
+    struct snapshot pending; /* The snapshot on trial; its revision is 0 if there is none */
 };
 
-/* False: see snapshot_load(). */
+/* Reads the cache file into `snapshot`. Returns false if there is no usable cache. */
 bool cache_load(struct cache *cache, struct snapshot *snapshot);
-/* Removes nothing but a cache. */
+/* Deletes the cache file. A file that is not a valid cache of these prefixes is left alone. */
 void cache_drop(struct cache *cache);
-/* Call it before the switch to a state of the cluster. Saves the state if it needs no trial. */
+/* Saves the snapshot, unless it must pass a trial first. Call this before the output switches to a
+ * snapshot from the cluster. `differs` says whether the output will change. */
 void cache_prepare(struct cache *cache, const struct snapshot *snapshot, bool differs);
-/* Call it after that switch. May take the layers of the snapshot. */
+/* Starts the snapshot's trial. Call this after the output has switched. May take ownership of the
+ * snapshot's layers. */
 void cache_trial_begin(struct cache *cache, struct snapshot *snapshot, bool differs);
-/* The command gets a state that is not for the cache, so the one on trial cannot prove itself. */
+/* Ends the trial, and discards its snapshot unless it has already passed. Call this when the
+ * command gets keys that must not be cached, such as a rollout's candidate. */
 void cache_trial_end(struct cache *cache);
-/* Saves the state on trial if its time has come. Call it often. */
+/* Saves the snapshot on trial once the trial period is over. Call this periodically. */
 void cache_trial_judge(struct cache *cache);
-/* Ends a trial by the way in which the command has ended. */
+/* Settles a running trial at exit: the snapshot is saved if the command succeeded, and discarded if
+ * the command failed. */
 void cache_close(struct cache *cache);
 
 #endif

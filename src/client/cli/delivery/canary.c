@@ -1,4 +1,14 @@
-/* See canary.h. */
+/* A host's part in a rollout. The "base" is the real keys, and a "candidate" is the set of changes
+ * that a rollout tests.
+ *
+ * 1. canary_read() reads the rollout plan of each prefix, and chooses at most one candidate.
+ * 2. canary_preview() reports whether the candidate would change this host's output.
+ * 3. canary_merge() applies the candidate to the base, and the caller delivers the result.
+ * 4. canary_health_run() runs --health periodically.
+ *
+ * If the delivery fails, or --health fails HEALTH_FAILURES_MAX times in a row, the caller rejects
+ * the candidate and returns to the base.
+ */
 #include "client/cli/delivery/canary.h"
 
 #include "client/cli/delivery/disk.h"
@@ -15,7 +25,8 @@
 
 #define HEALTH_INTERVAL_MS 5000
 #define HEALTH_START_MS    30000
-/* Meanwhile the host notices no abort. */
+/* The timeout of --health is short, because the host cannot notice an aborted rollout while the
+ * check runs. */
 #define HEALTH_TIMEOUT_MS   5000
 #define HEALTH_FAILURES_MAX 3
 #define KEY_BITS            32
@@ -92,7 +103,9 @@ void canary_close(struct canary *canary)
 void canary_reject(struct canary *canary, const struct offer *offer)
 {
     memcpy(canary->rejected[offer->layer], offer->id, STAGE_ID_BYTES);
-    if (!supervisor_is_leaving()) { /* Else the command was only not restarted */
+    if (!supervisor_is_leaving()) {
+        /* Report no rejection during shutdown: the candidate has not failed then, the command was
+         * merely not restarted. */
         standing_word_set(canary->standing, canary->standing->rejected, offer->id);
         if (offer->is_held && *canary->memo != '\0' &&
             !disk_replace(canary->memo, offer->id, strlen(offer->id))) {
@@ -103,6 +116,10 @@ void canary_reject(struct canary *canary, const struct offer *offer)
     *canary->offered.id = '\0';
 }
 
+/* Considers the rollout plan of the prefix with index `layer`. Skips a candidate that this host has
+ * rejected, or that another candidate takes precedence over. Otherwise loads its changes and sets
+ * canary->weighed, and also canary->offered if the host should take it. Returns 0 or a TIERKV_
+ * code. */
 static int stage_weigh(struct canary *canary, size_t layer, const struct stage *stage)
 {
     struct offer offer = {
@@ -172,7 +189,9 @@ int canary_read(void *context, uint64_t *ret_revision)
     return status;
 }
 
-/* Both are in the order of their keys. `omitted`: bits of changes. */
+/* Fills `merged` with `base` plus `changes`. Both inputs must be sorted by key, and `skip` is the
+ * length of the prefix. Change i is left out if bit i % KEY_BITS of `omitted` is set. Returns false
+ * if a key no longer has the revision that its change expects, or if out of memory. */
 static bool layer_merge(const struct settings *base, const struct plan *changes,
                         const struct typing *typing, size_t skip, uint32_t omitted,
                         struct settings *merged)
@@ -191,8 +210,8 @@ static bool layer_merge(const struct settings *base, const struct plan *changes,
                                        .value = (char *)(uintptr_t)change->value,
                                        .value_len = change->value_len,
                                        .flags = change->flags};
-        const bool is_marker =
-            old == NULL && row.key[row.key_len - 1] == '/'; /* Of a folder, which no snapshot has */
+        /* A key that ends with a slash marks a folder. Snapshots omit such keys. */
+        const bool is_marker = old == NULL && row.key[row.key_len - 1] == '/';
         is_good = is_marker || (old != NULL ? old->revision : 0) == changes->conditions[i].number;
         for (; is_good && old != NULL && next <= old; next++) {
             is_good = next == old || settings_copy(merged, next) != NULL;
@@ -209,7 +228,8 @@ static bool layer_merge(const struct settings *base, const struct plan *changes,
     return is_good && settings_sort(merged) == NULL;
 }
 
-/* `layer`: the one that gets the offered changes, or SIZE_MAX. */
+/* Copies `base` to `merged`, and applies the candidate's changes to the prefix with index `layer`.
+ * With SIZE_MAX as `layer`, makes a plain copy. */
 static bool snapshot_merge(const struct canary *canary, size_t layer, uint32_t omitted,
                            const struct snapshot *base, struct snapshot *merged)
 {
@@ -232,7 +252,8 @@ bool canary_merge(const struct canary *canary, const struct snapshot *base, stru
            snapshot_merge(canary, canary->offered.layer, 0, base, merged);
 }
 
-/* A change has no effect if an overlay has its key, or if the output is the same without it. */
+/* Returns a bit mask of the candidate's changes that have no effect on this host. A change has no
+ * effect if a later prefix overrides its key, or if the output is the same without it. */
 static uint32_t hidden_find(const struct canary *canary, struct output *output,
                             const struct snapshot *base, const struct snapshot *merged)
 {
@@ -339,7 +360,8 @@ static int check_run(const struct canary *canary)
                                           .is_quiet = canary->n_failures >= HEALTH_FAILURES_MAX});
 }
 
-/* The import sees only some reports, so each one sums up all checks of the candidate. */
+/* Adds the result of a health check to the host's status report. The report holds totals for the
+ * candidate, because the import that drives the rollout does not see every report. */
 static void check_note(struct canary *canary, bool has_passed)
 {
     const uint64_t now_ms = cli_now_ms(CLOCK_MONOTONIC);

@@ -1,7 +1,11 @@
-/* A host's part in rollouts (client/cli/rollout/stage.h): which candidate it takes, and whether it is healthy. Main thread.
+/* A host's part in rollouts (client/cli/rollout/stage.h): chooses which candidate the host takes,
+ * and checks the host's health. The "base" is the real keys, and a "candidate" is the set of
+ * changes that a rollout tests. Only the main thread may call these functions.
  *
- * A host has one candidate at most. It never tries a candidate again that it has given up. An older rollout in
- * steps takes it from a later one, so two never wait for each other. */
+ * A host runs at most one candidate, and never retries a candidate that it has rejected. An older
+ * rollout in steps takes the host away from a newer rollout, so two rollouts never wait for each
+ * other.
+ */
 #ifndef TIERKV_CLIENT_CLI_DELIVERY_CANARY_H
 #define TIERKV_CLIENT_CLI_DELIVERY_CANARY_H
 
@@ -10,76 +14,94 @@
 #include "client/cli/rollout/stage.h"
 #include "client/cli/rules/typing.h"
 
-/* A candidate. */
+/* Identifies the candidate of one rollout. */
 struct offer {
-    char id[STAGE_ID_BYTES]; /* Empty: there is none */
+    char id[STAGE_ID_BYTES]; /* The rollout's ID; empty if there is no candidate */
     size_t layer;
-    uint64_t revision, ttl_ms; /* Of its plan */
-    uint64_t turn;             /* Of several, the host takes the lowest */
-    bool is_held;              /* A manual canary: no import remembers its failure */
+    uint64_t revision, ttl_ms; /* The revision and the TTL of the rollout's plan */
+    uint64_t turn;             /* Priority: the host takes the candidate with the lowest turn */
+    /* The rollout is manual and has no steps, so no running import remembers a failure. */
+    bool is_held;
 };
 
-/* To which the host can return without the cluster. */
+/* The copies of the base that the host keeps, so that it can roll back without the cluster: the
+ * newest base that was read, and the last base that was delivered. */
 enum canary_base { CANARY_BASE_NEWEST, CANARY_BASE_CHECKED, CANARY_BASES };
 
-/* Set the first three; the others begin as zeros. */
+/* The caller sets the first three fields, and zeroes the others. */
 struct canary {
     struct cli *cli;
     const struct prefixes *prefixes;
     struct standing *standing;
     bool is_on;
-    const char *refused; /* The prefix whose plan the last reading was refused; or NULL */
-    bool is_urgent;      /* See canary_alarm() */
+    const char *refused; /* The prefix whose plan the server last refused to show, or NULL */
+    bool is_urgent;      /* canary_alarm() has something to report */
     struct snapshot bases[CANARY_BASES];
-    char *keys[PREFIXES_MAX];    /* Of the plans */
-    uint64_t read[PREFIXES_MAX]; /* The revisions at which they were read */
+    char *keys[PREFIXES_MAX];    /* The key of each prefix's rollout plan */
+    uint64_t read[PREFIXES_MAX]; /* The revision at which each plan was read */
     char rejected[PREFIXES_MAX][STAGE_ID_BYTES];
-    char memo[PATH_MAX];         /* The file that names the last failed held one; may be empty */
-    uint64_t previewed_sum;      /* Of the revisions in the base of the last preview */
-    struct offer offered, taken; /* Both select this host */
-    struct offer weighed;        /* The offered one, or else one that may select it later */
-    char loaded[STAGE_ID_BYTES]; /* Whose changes these are: */
-    struct typing typing; /* So that a candidate is rendered as it will be after its promotion */
+    /* The path of the file that remembers the last rejected manual rollout across restarts. May be
+     * empty. */
+    char memo[PATH_MAX];
+    /* The sum of the base's key revisions at the last preview, to detect a changed base. */
+    uint64_t previewed_sum;
+    struct offer offered, taken; /* The candidate to deliver next, and the one in use */
+    /* The candidate to preview: `offered`, or else one that may select this host later. */
+    struct offer weighed;
+    char loaded[STAGE_ID_BYTES]; /* The ID of the rollout that `typing` and `changes` belong to */
+    /* The prefix's schemas, so that a candidate is rendered exactly as it will be after its
+     * promotion. */
+    struct typing typing;
     struct plan changes;
 
-    const char *health; /* The command; NULL: none */
+    const char *health; /* The --health command, or NULL */
     uint64_t health_interval_ms, health_start_ms;
-    uint64_t health_due_ms, starting_until_ms; /* The second is 0 after a success */
-    uint64_t passing_since_ms;                 /* With the candidate; 0: it is not */
+    /* When the next check is due, and until when failed checks are ignored. The first passed check
+     * resets the latter to 0. */
+    uint64_t health_due_ms, starting_until_ms;
+    uint64_t passing_since_ms; /* Since when all checks of the candidate have passed, or 0 */
     unsigned n_failures;
 };
 
-/* Follows --rollout and --health. An exit code. Close it after a failure, too. */
+/* Reads the options --rollout and --health, and returns an exit code. Call canary_close() even
+ * after a failure. */
 int canary_open(struct canary *canary, const struct output *output);
 void canary_close(struct canary *canary);
 
-/* Reads the plans. Call it before the keys are read: a promotion between the two then shows in the base revisions, and the
- * host never falls back to the old value. A snapshot_prelude for a canary. */
+/* Reads the rollout plans, and chooses a candidate. This is a snapshot_prelude whose `context` is
+ * the canary. It must run before the keys are read: a promotion in between then shows in the keys'
+ * revisions, and the host never falls back to the old values. */
 int canary_read(void *context, uint64_t *ret_revision);
-/* Makes the base with the offered changes. False: there is no offer, or a hotfix has overtaken it. */
+/* Fills `merged` with the base plus the offered candidate's changes. Returns false if no candidate
+ * is offered, or if one of its keys was written since the rollout began. */
 bool canary_merge(const struct canary *canary, const struct snapshot *base,
                   struct snapshot *merged);
-/* Reports whether the weighed candidate changes the output. The import then chooses only hosts that can test it. */
+/* Records in the host's status report whether the candidate in `weighed` would change the output.
+ * The import uses this to choose only hosts that can test the candidate. */
 void canary_preview(struct canary *canary, struct output *output, const struct snapshot *base);
-/* Both copy the snapshot. False: there is none. */
+/* canary_base_keep() stores a copy of the snapshot. canary_base_get() copies it back, and returns
+ * false if none is stored. */
 void canary_base_keep(struct canary *canary, enum canary_base base,
                       const struct snapshot *snapshot);
 bool canary_base_get(const struct canary *canary, enum canary_base base, struct snapshot *snapshot);
-/* The host has the offered candidate now, or the base. `differs`: it has switched. */
+/* Records that the host now runs the offered candidate if `is_candidate`, or else the base.
+ * `differs` says whether the output has changed. */
 void canary_delivered(struct canary *canary, bool is_candidate, bool differs);
 void canary_reject(struct canary *canary, const struct offer *offer);
 
-/* Reports a rejection or a first failure of --health at once: the next poll may come after the promotion. */
+/* Reports a rejection, or a first failure of --health, to the cluster at once. The next regular
+ * poll might arrive only after the promotion. */
 void canary_alarm(struct canary *canary);
 
 enum canary_health {
     CANARY_SAME,
-    CANARY_FAILED,   /* With the candidate; the standing says why */
-    CANARY_RECOVERED /* With the base, so that it may take a candidate now */
+    CANARY_FAILED,   /* The candidate is unhealthy; standing->failure says why */
+    CANARY_RECOVERED /* The base is healthy again, so the host may take a candidate */
 };
 /* Runs --health if it is due. */
 enum canary_health canary_health_run(struct canary *canary);
-/* Runs --health once more before the host ends with a candidate, which may be why it is stopped. */
+/* Runs --health a last time if tierkv exits while a candidate is in use. The candidate may be the
+ * reason why the host is being stopped. */
 void canary_farewell(struct canary *canary);
 
 #endif

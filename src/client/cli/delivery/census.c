@@ -1,4 +1,5 @@
-/* See census.h. */
+/* Counts the keys below each prefix, so that a prefix that was emptied by mistake is not delivered.
+ * census.h has the rules. */
 #include "client/cli/delivery/census.h"
 
 #include "client/cli/options.h"
@@ -32,8 +33,9 @@ static bool deletes_one_key(const json_t *revision)
            strcmp(row_text(json_array_get(changes, 0), "type"), "put") != 0;
 }
 
-/* Whether the history proves that the last keys went one by one, although this host has seen no state in between. The last
- * revision alone proves nothing: it may be the remainder of a deletion in steps. */
+/* Whether the history proves that the prefix's last keys were deleted one at a time, even if this
+ * host saw no state in between. Checks the last two revisions, because the last one alone may be
+ * the remainder of a bulk deletion in steps. */
 static bool was_emptied_singly(struct cli *cli, const char *prefix)
 {
     char *target =

@@ -1,7 +1,10 @@
-/* Decides whether a state with an empty prefix may be delivered.
+/* Decides whether a snapshot with an empty prefix may be delivered.
  *
- * The first prefix needs keys. A later one, an overlay, may be empty, and may lose its keys one by one. If it loses several at
- * once and has none left, it has vanished: that is taken for a mistake, which must not give the defaults to the application. */
+ * The first prefix must have keys. Each later prefix is an "overlay", which overrides the earlier
+ * ones. An overlay may be empty, and may lose its keys one at a time. If it loses several keys at
+ * once and has none left, it has "vanished". That counts as a mistake and is not delivered, so that
+ * the application does not fall back to the defaults.
+ */
 #ifndef TIERKV_CLIENT_CLI_DELIVERY_CENSUS_H
 #define TIERKV_CLIENT_CLI_DELIVERY_CENSUS_H
 
@@ -10,16 +13,18 @@
 struct census {
     struct cli *cli;
     const struct prefixes *prefixes;
-    size_t n_keys[PREFIXES_MAX]; /* Below each prefix, in the last good state */
+    size_t n_keys[PREFIXES_MAX]; /* Keys below each prefix in the last accepted snapshot */
 };
 
-/* Counts the keys of a good state. */
+/* Records the key counts of an accepted snapshot. */
 void census_take(struct census *census, const struct snapshot *snapshot);
-/* Whether an overlay has lost several keys, but not all. A command that deletes in steps may still be at work then. */
+/* Whether an overlay has lost several keys, but not all. In that case a command that deletes in
+ * steps may still be running. */
 bool census_is_shrinking(const struct census *census, const struct snapshot *snapshot);
 /* Whether an overlay has vanished. May ask the cluster. */
 bool census_misses_overlay(const struct census *census, const struct snapshot *snapshot);
-/* Whether the state may be delivered. Reports empty prefixes; one that was empty before only if `is_start`. */
+/* Whether the snapshot may be delivered. Prints a message about empty prefixes. An overlay that was
+ * already empty is mentioned only if `is_start`. */
 bool census_admits(const struct census *census, const struct snapshot *snapshot, bool is_start);
 
 #endif

@@ -1,13 +1,22 @@
-/* See delivery.h.
+/* The main loop of tierkv sync, render and exec. One "round" has these steps:
  *
- * Keys that are unfit stay undelivered until they change. Every other failure is
- * retried, with growing pauses. --settle counts from the first change, so that later ones cannot postpone a switch.
+ * 1. Read a snapshot of the keys. At the start and after SIGHUP, --cache is the fallback.
+ * 2. Prepare the new output, and run --check on it.
+ * 3. Write the cache and the stamp, a file that records the delivered revision (stamp.h). Both come
+ *    before the switch, so after kill -9 neither is older than the output. Only `exec --follow`
+ *    delays the cache: see cache.h.
+ * 4. Switch to the new output, and run --reload.
  *
- * Cache and stamp (stamp.h) are written before the switch: after kill -9 neither is older than the output.
- * Only the cache of a command waits: see cache.h.
+ * With --follow, watch threads ("lookouts") then wait for a change, which starts the next round.
+ * --settle counts from the first change, so later changes cannot postpone a switch.
  *
- * In a rollout the host gets the base with a candidate laid over it (canary.h). It keeps the base in memory, so that it can
- * return without the cluster. The cache gets only the base. */
+ * Keys that do not fit the output stay undelivered until they change. Every other failure is
+ * retried with backoff.
+ *
+ * In a rollout, the host gets the real keys (the "base") with a candidate's changes applied: see
+ * canary.h. The host keeps the base in memory, so that it can roll back without the cluster. Only
+ * the base is cached.
+ */
 #include "client/cli/delivery/delivery.h"
 
 #include "base/file.h"
@@ -41,23 +50,25 @@ struct delivery {
     struct cli *cli;
     struct output *output;
     struct prefixes prefixes;
-    struct lookout *lookouts[2 * PREFIXES_MAX]; /* Of the prefixes, then of their plans */
+    /* One watch thread for each prefix, then with --rollout one for each prefix's plan. */
+    struct lookout *lookouts[2 * PREFIXES_MAX];
     size_t n_lookouts;
     struct canary canary;
-    bool has_candidate; /* The output has, even if its reload has failed */
+    bool has_candidate; /* The output holds a rollout's candidate, even if --reload failed */
     uint64_t read_ms;   /* When the keys were last read */
     struct cache cache;
     struct census census;
     struct standing standing;
-    int renewals;             /* Of the supervisor, as far as they are served */
-    int stamp;                /* -1: none */
-    struct position position; /* Of the last good state */
+    int renewals;             /* supervisor_renewals() when SIGHUP was last handled */
+    int stamp;                /* Descriptor of the stamp file, or -1 */
+    struct position position; /* Cluster and revision of the last accepted snapshot */
     bool owes_reload;
-    bool is_rejected;        /* By the last check, which may depend on more than the keys */
-    uint64_t revision_read;  /* By the last reading; 0: it has failed */
-    uint64_t revision_tried; /* The change that the last attempt was to deliver */
-    uint64_t revision_used;  /* The same for the last one that has succeeded */
-    int failure_told;        /* TIERKV_ code: an outage is reported once */
+    /* The last --check failed. It is retried, because it may depend on more than the keys. */
+    bool is_rejected;
+    uint64_t revision_read;  /* Revision of the last read; 0 if that read failed */
+    uint64_t revision_tried; /* Revision of the change that the last attempt was for */
+    uint64_t revision_used;  /* revision_tried of the attempt that made the present output */
+    int failure_told;        /* TIERKV_ code of the last read, to report an outage only once */
 };
 
 /* ---- The stamp ---- */
@@ -104,7 +115,8 @@ static int progress_save(const struct delivery *delivery)
     return CLI_OK;
 }
 
-/* Up to release 0.6, the note of a rejected candidate had the extension of the file beside it. */
+/* Moves the file that remembers a rejected candidate from its old name to its present name. Up to
+ * release 0.6, it had the same extension as the cache or output beside it. */
 static void memo_take_over(const struct delivery *delivery)
 {
     const char *beside =
@@ -116,7 +128,7 @@ static void memo_take_over(const struct delivery *delivery)
     }
 }
 
-/* ---- One state ---- */
+/* ---- Delivering one snapshot ---- */
 
 void delivery_mode_warn(struct output *output, mode_t mode)
 {
@@ -129,6 +141,8 @@ void delivery_mode_warn(struct output *output, mode_t mode)
     }
 }
 
+/* Reads a snapshot from the cluster, and returns an exit code. Refuses a snapshot that is older
+ * than the delivered one. Deletes the cache if the host may no longer read the keys. */
 static int keys_read(struct delivery *delivery, struct snapshot *snapshot)
 {
     int status =
@@ -170,7 +184,8 @@ static int hook_run(struct delivery *delivery, const struct hook *hook)
     return verdict;
 }
 
-/* Notes an exit code of the output, and returns it. The details may quote a value, so they stay on this host. */
+/* Records a failure of the output in the host's status report, and returns `code` unchanged. The
+ * report gets only a general message, because the details may quote a value. */
 static int output_judge(struct delivery *delivery, int code)
 {
     if (code != CLI_OK) {
@@ -182,6 +197,8 @@ static int output_judge(struct delivery *delivery, int code)
     return code;
 }
 
+/* Prepares the new output without switching to it, and runs --check if it differs from the present
+ * output. */
 static int candidate_make(struct delivery *delivery, const struct snapshot *snapshot,
                           bool *ret_differs)
 {
@@ -192,7 +209,9 @@ static int candidate_make(struct delivery *delivery, const struct snapshot *snap
         return CLI_NO;
     }
     const int code = output_judge(delivery, output->prepare(output, snapshot, ret_differs));
-    char path[PATH_MAX]; /* nginx, for one, does not look for a relative path here */
+    /* --check gets an absolute path, because some programs, such as nginx, do not resolve a
+     * relative path from the working directory. */
+    char path[PATH_MAX];
     const bool has_path = output->path != NULL && realpath(output->candidate, path) != NULL;
     const struct hook check = {.option = "--check",
                                .command = delivery_options.check_command,
@@ -221,15 +240,18 @@ static int reload_run(struct delivery *delivery)
     return delivery->owes_reload ? CLI_FAILED : output_judge(delivery, progress_save(delivery));
 }
 
-/* The last change of the host's own keys. If that is applied already, the cause lies on the host, or in a deletion that no
- * lookout has seen. A retry must not name another writer's revision then, either. */
+/* Returns the revision to name in reports about this delivery: the last change of the host's own
+ * keys. If that change is already applied, the cause lies on the host, or in a deletion that no
+ * watch has seen. A retry then keeps the revision that failed before, so that it does not blame an
+ * unrelated write. */
 static uint64_t cause_of(const struct delivery *delivery, const struct snapshot *snapshot)
 {
     const struct standing *standing = &delivery->standing;
     uint64_t newest = 0;
     for (size_t i = 0; i < delivery->prefixes.n; i++) {
         if (delivery->n_lookouts == 0 && snapshot->layers[i].n < delivery->census.n_keys[i]) {
-            return snapshot->position.revision; /* The remaining keys do not date a deletion */
+            /* Keys were deleted, and the remaining keys do not tell at which revision. */
+            return snapshot->position.revision;
         }
         const uint64_t seen = i < delivery->n_lookouts ? lookout_change(delivery->lookouts[i]) : 0;
         newest = seen <= snapshot->position.revision ? number_most(newest, seen) : newest;
@@ -260,6 +282,8 @@ static int output_switch(struct delivery *delivery, bool differs, bool is_candid
     return code;
 }
 
+/* Delivers one snapshot: prepares and checks the output, switches to it, and runs --reload.
+ * `is_candidate` says whether the snapshot includes a rollout's changes. */
 static int deliver(struct delivery *delivery, struct snapshot *snapshot, bool is_candidate)
 {
     const struct cli *cli = delivery->cli;
@@ -268,7 +292,8 @@ static int deliver(struct delivery *delivery, struct snapshot *snapshot, bool is
     delivery->revision_tried =
         is_candidate ? delivery->canary.offered.revision : cause_of(delivery, snapshot);
     int code = candidate_make(delivery, snapshot, &differs);
-    /* A command that only gets --signal never lives with a later state. */
+    /* With --signal, a running command keeps its old variables. It never tests a later snapshot, so
+     * that snapshot cannot pass the cache's trial. */
     const bool may_cache =
         delivery->revision_read != 0 && !is_candidate &&
         (delivery_options.signal == NULL || !output->has_state || delivery->cache.trial_ms == 0);
@@ -314,7 +339,8 @@ static int deliver(struct delivery *delivery, struct snapshot *snapshot, bool is
     return code;
 }
 
-/* The newest base may fail its check. The host must lose the candidate anyway. */
+/* Rolls back from a candidate, trying the stored bases from `first` on. If the newest base fails
+ * --check, the last delivered base is used, because the host must drop the candidate anyway. */
 static void base_return(struct delivery *delivery, enum canary_base first)
 {
     for (enum canary_base base = first; base < CANARY_BASES && delivery->has_candidate; base++) {
@@ -326,6 +352,8 @@ static void base_return(struct delivery *delivery, enum canary_base first)
     }
 }
 
+/* Delivers a snapshot from the cluster, with a rollout's candidate applied if one is offered. If
+ * the candidate fails, rejects it and delivers the plain snapshot. */
 static int live_deliver(struct delivery *delivery, struct snapshot *live)
 {
     struct canary *canary = &delivery->canary;
@@ -355,11 +383,13 @@ static int live_deliver(struct delivery *delivery, struct snapshot *live)
     return code;
 }
 
-/* Copies the last reading, if the host has kept it as a base. So a step of a rollout downloads no keys. */
+/* Fills `snapshot` with the keys of the last read, if they are stored as a base and no watch has
+ * seen a change. A step of a rollout then needs no download of the keys. */
 static void reading_recall(const struct delivery *delivery, struct snapshot *snapshot)
 {
     for (size_t i = 0; i < delivery->prefixes.n; i++) {
-        if (lookout_rests(delivery->lookouts[i])) { /* It has seen a change, or has lost track */
+        if (lookout_rests(delivery->lookouts[i])) {
+            /* The watch has seen a change or has failed, so the stored keys may be outdated. */
             return;
         }
     }
@@ -372,7 +402,8 @@ static void reading_recall(const struct delivery *delivery, struct snapshot *sna
     }
 }
 
-/* Reads until no overlay shrinks any more, so that a deletion in steps is judged as a whole. */
+/* Reads the keys repeatedly until no overlay (a prefix after the first) is still shrinking. A bulk
+ * deletion in several steps is thus judged as a whole. */
 static int keys_read_settled(struct delivery *delivery, struct snapshot *snapshot)
 {
     struct census last = delivery->census;
@@ -386,6 +417,8 @@ static int keys_read_settled(struct delivery *delivery, struct snapshot *snapsho
     return code;
 }
 
+/* Reads the keys and delivers them. Falls back to the cache if `may_use_cache`, which is set at the
+ * start and after SIGHUP. */
 static int round_run(struct delivery *delivery, bool may_use_cache)
 {
     const char *cache = delivery->cache.path;
@@ -398,26 +431,27 @@ static int round_run(struct delivery *delivery, bool may_use_cache)
         delivery->position = cached.position;
         census_take(&delivery->census, &cached);
     }
-    if (!may_use_cache) { /* After SIGHUP all is read anew */
+    if (!may_use_cache) { /* Reuse the stored keys, except at the start and after SIGHUP. */
         reading_recall(delivery, &live);
     }
     int code = keys_read_settled(delivery, &live);
-    /* Only a node's word that this host lacks the rights bars the cache. */
+    /* The cache may be used after a failed read, unless a node has denied access (401 or 403). */
     const long answer = code == CLI_REFUSED ? tierkv_client_status(delivery->cli->client) : 0;
     const bool is_unserved = code != CLI_OK && answer != 401 && answer != 403 &&
                              delivery->failure_told != TIERKV_CANCELLED;
     if (code == CLI_OK) {
         code = live_deliver(delivery, &live);
     }
-    /* A bad value must not keep a service from starting again. */
+    /* Use the cache also if a bad value would keep a service from starting again. */
     const bool lacks_start =
         code == CLI_NO && delivery->cli->follow && !delivery->output->has_state;
-    /* Nor must a vanished overlay fail the single run that precedes a service. */
+    /* An overlay that has suddenly lost all its keys must not fail a run without --follow, because
+     * a service's start may depend on that run. */
     const bool lacks_overlay = code == CLI_NO && !delivery->cli->follow && live.layers[0].n > 0 &&
                                cli_item(delivery->cli, "require-keys") == NULL &&
                                census_misses_overlay(&delivery->census, &live);
     if (has_cache && (is_unserved || lacks_start || lacks_overlay)) {
-        delivery->revision_read = 0; /* So that the keys are read again */
+        delivery->revision_read = 0; /* Makes follow() read the keys again */
         fprintf(stderr, "tierkv: warning: using revision %" PRIu64 " from the cache %s\n",
                 cached.position.revision, cache);
         code = deliver(delivery, &cached, false);
@@ -429,8 +463,9 @@ static int round_run(struct delivery *delivery, bool may_use_cache)
     return code;
 }
 
-/* ---- Following ---- */
+/* ---- Following changes (--follow) ---- */
 
+/* Whether the host runs a candidate, and no node has answered for the TTL of the rollout's plan. */
 static bool is_cut_off(const struct delivery *delivery)
 {
     uint64_t answered_ms = delivery->read_ms;
@@ -442,7 +477,9 @@ static bool is_cut_off(const struct delivery *delivery)
            cli_now_ms(CLOCK_MONOTONIC) - answered_ms >= taken->ttl_ms;
 }
 
-/* What is due between two rounds, and a sleep. True: the next round is due. */
+/* Does the periodic work between rounds: health check, cache trial and urgent reports. Rolls back a
+ * failed candidate; otherwise sleeps until `until_ms` at the latest. Returns true if a new round
+ * should start. */
 static bool chores_run(struct delivery *delivery, uint64_t until_ms)
 {
     struct canary *canary = &delivery->canary;
@@ -452,7 +489,7 @@ static bool chores_run(struct delivery *delivery, uint64_t until_ms)
     const bool is_alone = death < 0 && health == CANARY_SAME && is_cut_off(delivery);
     canary_alarm(canary);
     if (death >= 0) {
-        delivery->output->has_state = false; /* So that the command is started again */
+        delivery->output->has_state = false; /* Makes the rollback start the command again */
         standing_fail(&delivery->standing, canary->taken.revision,
                       "the command ended with exit code %d", death);
     } else if (is_alone) {
@@ -467,7 +504,8 @@ static bool chores_run(struct delivery *delivery, uint64_t until_ms)
         return health == CANARY_RECOVERED;
     }
     fprintf(stderr, "tierkv: returning to the base: %s\n", delivery->standing.failure);
-    canary->taken.is_held &= !is_alone; /* That is not the candidate's failure */
+    /* Lost contact is not the candidate's fault, so do not remember this rejection on disk. */
+    canary->taken.is_held &= !is_alone;
     canary_reject(canary, &canary->taken);
     canary->is_urgent = !is_alone;
     canary_alarm(canary);
@@ -482,7 +520,8 @@ static void pause_until(struct delivery *delivery, uint64_t until_ms)
     }
 }
 
-/* Returns after a change or SIGHUP, at that time, or with the failure of a watch. */
+/* Waits for a change, for SIGHUP, or until `until_ms`. Returns CLI_OK, or the exit code of a watch
+ * that has failed. */
 static int change_await(struct delivery *delivery, uint64_t until_ms)
 {
     const size_t n = delivery->prefixes.n;
@@ -504,13 +543,15 @@ static int change_await(struct delivery *delivery, uint64_t until_ms)
     return CLI_OK;
 }
 
-/* Lost rights end sync and render, whose files stay. exec must stay for its command. */
+/* Whether to stop following. Losing access ends sync and render, whose files stay in place. exec
+ * keeps running, because its command depends on it. */
 static bool is_over(const struct delivery *delivery, int code)
 {
     return supervisor_end() >= 0 || (code == CLI_REFUSED && delivery->output->path != NULL);
 }
 
-/* Whether SIGHUP has come since the last call. */
+/* Returns whether SIGHUP has arrived since the last call. If so, has the output reread its input.
+ */
 static bool renewal_take(struct delivery *delivery)
 {
     const int renewals = supervisor_renewals();
@@ -525,7 +566,8 @@ static bool renewal_take(struct delivery *delivery)
     return true;
 }
 
-/* `code`: of the first round. */
+/* Starts the watch threads, and runs a round after each change until the delivery ends. `code` is
+ * the exit code of the first round. */
 static int follow(struct delivery *delivery, int code)
 {
     const size_t n = delivery->prefixes.n;
@@ -547,16 +589,20 @@ static int follow(struct delivery *delivery, int code)
                        : 2 * retry_ms < RETRY_MS_MAX ? 2 * retry_ms
                                                      : RETRY_MS_MAX;
         }
-        /* A watch that fails after a long wait may have lost only its node: the others are asked at once. */
+        /* After a failure, the pause counts from the start of the wait. A watch that fails after a
+         * long wait may have lost only its own node, so the other nodes are asked at once. */
         pause_until(delivery, is_served && code == CLI_OK
                                   ? cli_now_ms(CLOCK_MONOTONIC) + delivery_options.settle_ms
                                   : began_ms + OUTAGE_RETRY_MS);
-        (void)chores_run(delivery, 0); /* Also if the rounds leave no pause */
+        (void)chores_run(delivery, 0); /* Must run even if there was no pause */
         code = is_over(delivery, code) ? code : round_run(delivery, renewal_take(delivery));
     }
-    if (code == CLI_REFUSED) { /* If it was a watch, the cache goes only with the right to read */
+    if (code == CLI_REFUSED) {
+        /* Perhaps only the watch was refused. Read once more: keys_read() deletes the cache if the
+         * right to read is lost too. */
         struct snapshot last = {0};
-        delivery->cli->client->rotation.is_patient = false; /* The watch has waited */
+        /* Do not wait for new credentials, because the watch has already waited for them. */
+        delivery->cli->client->rotation.is_patient = false;
         (void)keys_read(delivery, &last);
         snapshot_free(&last);
     }
@@ -610,7 +656,8 @@ static int cache_options_read(struct delivery *delivery)
     return CLI_OK;
 }
 
-/* No further poll would report a start that has failed, or the end of the command. */
+/* Before tierkv exits, reports a failed start or a failed command to the cluster. No later poll
+ * would carry that report. */
 static void failure_leave(struct delivery *delivery)
 {
     if (supervisor_has_failed()) {
@@ -627,6 +674,8 @@ static void failure_leave(struct delivery *delivery)
     }
 }
 
+/* Runs the first round, follows changes if asked to, and then shuts down: rolls back a candidate,
+ * stops the watch threads, and sends the last status report. */
 static int supervised_run(struct delivery *delivery)
 {
     const struct cli *cli = delivery->cli;
@@ -643,14 +692,15 @@ static int supervised_run(struct delivery *delivery)
         code = cli->follow && delivery->output->path != NULL ? CLI_OK : supervisor_end();
     }
     const bool was_asked = supervisor_end() >= 0 && !supervisor_has_failed();
-    /* Nobody would take the candidate back later. */
+    /* Roll back before exiting, because nothing would remove the candidate from the files later. */
     if (delivery->output->path != NULL && delivery->has_candidate) {
         fputs("tierkv: returning to the base before the end\n", stderr);
         supervisor_linger();
         canary_farewell(&delivery->canary);
         base_return(delivery, CANARY_BASE_NEWEST);
     }
-    /* A host that was asked to end must not be waited for. One that has failed stays listed for a minute. */
+    /* If the host was asked to stop, tell the nodes, so that nobody waits for it. A host that has
+     * failed stays listed for a minute. */
     delivery->standing.is_last = was_asked;
     for (size_t i = 0; i < delivery->n_lookouts; i++) {
         delivery->standing.is_last =

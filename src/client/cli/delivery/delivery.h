@@ -1,5 +1,6 @@
-/* The engine of sync, render and exec: read, prepare, check, switch, reload, wait. Functions return an exit code,
- * and report failures. */
+/* The main loop that tierkv sync, render and exec share: read the keys, prepare the output, check
+ * it, switch to it, reload, and wait for a change. Functions print their errors, and return an exit
+ * code. */
 #ifndef TIERKV_CLIENT_CLI_DELIVERY_DELIVERY_H
 #define TIERKV_CLIENT_CLI_DELIVERY_DELIVERY_H
 
@@ -8,34 +9,37 @@
 #include <limits.h>
 #include <sys/types.h>
 
-/* The first member of each of the three outputs. */
+/* The interface that sync, render and exec implement. Each embeds it as the first field of its own
+ * struct. The "candidate" is the new output that is prepared, but not yet in use. */
 struct output {
-    /* Builds the candidate, unless the result is in place. CLI_NO: these keys will never do. */
+    /* Builds the candidate, unless the present output already matches the snapshot. Returns CLI_NO
+     * if the keys do not fit the output, so that a retry cannot help. */
     int (*prepare)(struct output *output, const struct snapshot *snapshot, bool *ret_differs);
-    /* Whether both give the same result. Writes nothing. False also if one of them will not do. */
+    /* Whether both snapshots give the same output. Writes nothing. Returns false if either snapshot
+     * does not fit the output. */
     bool (*is_same)(struct output *output, const struct snapshot *a, const struct snapshot *b);
     /* Switches to the candidate. */
     int (*commit)(struct output *output);
-    /* Ends each attempt, whatever became of the candidate. */
+    /* Cleans up after each attempt, whether or not the candidate was committed. */
     void (*clean)(struct output *output);
-    /* Reads its own input again, after SIGHUP. May be NULL. */
+    /* Rereads local input, such as a template, after SIGHUP. May be NULL. */
     void (*renew)(struct output *output);
 
     struct cli *cli;
-    const char *command;              /* Its verb */
-    const char *path;                 /* What is switched. NULL: a process */
-    bool has_state;                   /* There is an old state to keep */
-    char candidate[PATH_MAX];         /* For --check */
-    const struct settings *variables; /* For --check; may be NULL */
-    mode_t mode;                      /* The engine sets this and the next */
+    const char *command;              /* "sync", "render" or "exec" */
+    const char *path;                 /* The file or folder to replace; NULL for exec */
+    bool has_state;                   /* An earlier output exists, and stays after a failure */
+    char candidate[PATH_MAX];         /* The candidate's path, which --check gets */
+    const struct settings *variables; /* Environment variables for --check; may be NULL */
+    mode_t mode; /* The value of --mode. delivery_run() sets this field and the next */
     uint64_t command_timeout_ms;
-    bool has_warned; /* Of delivery_mode_warn() */
+    bool has_warned; /* delivery_mode_warn() has printed its warning */
 };
 
-/* Warns once if a file keeps this mode for lack of --mode, and everybody may read it. */
+/* Warns once if an existing file keeps a world-readable `mode` because --mode was not given. */
 void delivery_mode_warn(struct output *output, mode_t mode);
 
-/* Delivers once, or with --follow until the end. */
+/* Delivers the keys of the prefixes once. With --follow, keeps delivering changes until stopped. */
 int delivery_run(struct output *output, char **prefixes, size_t n);
 
 #endif

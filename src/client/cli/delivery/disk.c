@@ -1,4 +1,5 @@
-/* See disk.h. */
+/* File helpers of sync, render and exec: names of hidden side files, durable writes, and copying of
+ * owner and permissions. */
 #include "client/cli/delivery/disk.h"
 
 #include "base/file.h"
@@ -12,7 +13,7 @@
 #include <unistd.h>
 
 #define ACL_NAME      "system.posix_acl_access"
-#define ACL_BYTES_MAX 65536 /* Of any attribute */
+#define ACL_BYTES_MAX 65536 /* The size limit of any extended attribute */
 
 bool disk_name_alike(const char *path, const char *role, char ret_path[PATH_MAX])
 {
@@ -61,13 +62,16 @@ bool disk_create(const char *path, const char *bytes, size_t n, mode_t mode)
     return fd >= 0 && file_close(fd, is_written ? file_sync(fd) : -1) == 0;
 }
 
-/* With an ACL, the group's bits of the mode are only a mask. */
+/* Copies the ACL of `old_path` to `fd`. Copying the mode is not enough: with an ACL, the group bits
+ * of the mode are only a mask. */
 static bool acl_keep(int fd, const char *old_path)
 {
     char acl[ACL_BYTES_MAX];
     const ssize_t n = lgetxattr(old_path, ACL_NAME, acl, sizeof(acl));
     if (n < 0 && errno == ENODATA) {
-        (void)fremovexattr(fd, ACL_NAME); /* The folder may have given it one */
+        /* The old file has no ACL, so remove any ACL that the new file inherited from its folder.
+         */
+        (void)fremovexattr(fd, ACL_NAME);
     }
     return n <= 0 || fsetxattr(fd, ACL_NAME, acl, (size_t)n, 0) == 0;
 }
@@ -79,7 +83,7 @@ bool disk_access_keep(const char *path, const char *old_path, const struct stat 
     if (fd < 0) {
         return false;
     }
-    /* Only root can give files away. */
+    /* Only root can change a file's owner, so fall back to changing just the group. */
     const bool has_group =
         fchown(fd, old->st_uid, old->st_gid) == 0 || fchown(fd, (uid_t)-1, old->st_gid) == 0;
     bool is_done = has_group || errno == EPERM || errno == EINVAL;

@@ -1,4 +1,5 @@
-/* tierkv exec: a command with keys as variables. Without --follow, tierkv becomes the command. */
+/* tierkv exec: runs a command with keys as environment variables. Without --follow, the command
+ * replaces the tierkv process. */
 #include "base/file.h"
 #include "client/cli/delivery/delivery.h"
 #include "client/cli/delivery/supervisor.h"
@@ -16,9 +17,9 @@
 struct exec {
     struct output output;
     char **command;
-    int signal; /* 0: restart */
+    int signal; /* The signal to send after a change; 0 restarts the command instead */
     struct settings present, next;
-    int file; /* The candidate for --check, in memory; -1: none */
+    int file; /* A memfd with the new variables, for --check; or -1 */
 };
 
 static bool are_equal(const struct settings *a, const struct settings *b)
@@ -40,7 +41,8 @@ static size_t list_bytes(char *const *list)
     return bytes;
 }
 
-/* The kernel would tell only after the old command has ended. */
+/* Checks that the arguments and the new environment fit into ARG_MAX. The kernel would report this
+ * only after the old command has been stopped. */
 static int size_check(const struct exec *exec)
 {
     const size_t bytes_max = (size_t)sysconf(_SC_ARG_MAX);
@@ -120,7 +122,7 @@ static void exec_clean(struct output *output)
     exec->file = -1;
 }
 
-/* HUP, SIGHUP or 1. Returns 0 if there is none. */
+/* Returns the number of a signal that is written like HUP, SIGHUP or 1. Returns 0 if unknown. */
 static int signal_named(const char *name)
 {
     uint64_t given = 0;

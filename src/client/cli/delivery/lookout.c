@@ -1,5 +1,9 @@
-/* See lookout.h. The thread owns all fields while `is_armed`, and the main thread otherwise. After a poll
- * that has succeeded, the client stays the thread's. */
+/* A "lookout" is a thread that long-polls /watch until a prefix or key changes.
+ *
+ * The thread owns the fields of its struct while `is_armed` is set, and the main thread owns them
+ * otherwise. There is one exception: after a successful poll the thread keeps using `client`, to
+ * report that the host is busy.
+ */
 #include "client/cli/delivery/lookout.h"
 
 #include "base/thread.h"
@@ -14,10 +18,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A hanging node is noticed only when its answer is overdue. */
+/* The duration of a long poll. It is short, because a hanging node is noticed only when its
+ * response is overdue. */
 #define WAIT_MS 3000
 #define TELL_MS 1000
-#define BUSY_MS 10000 /* Below HEADCOUNT_SILENCE_MS */
+/* Interval of "busy" reports; must be below the server's HEADCOUNT_SILENCE_MS. */
+#define BUSY_MS 10000
 
 struct lookout {
     struct tierkv_client *client;
@@ -26,14 +32,16 @@ struct lookout {
     struct standing *standing;
     struct thread thread;
     atomic_bool is_armed;
-    _Atomic uint64_t change, answered_ms; /* Any thread may read these */
+    /* The revision of the last change, and the time of the last response. Any thread may read them.
+     */
+    _Atomic uint64_t change, answered_ms;
     uint64_t after;
-    uint64_t read, busy_ms; /* What the polls report. Always the thread's */
+    uint64_t read, busy_ms; /* Sent in each poll's header. Only the polling thread uses them */
 
     int status;
 };
 
-/* Returns 0 or a TIERKV_ code. */
+/* Sends one /watch request, with the host's status in a header. Returns 0 or a TIERKV_ code. */
 static int poll_run(struct lookout *lookout, const char *query, uint64_t wait_ms, json_t **ret_root)
 {
     char *target =
@@ -51,6 +59,7 @@ static int poll_run(struct lookout *lookout, const char *query, uint64_t wait_ms
     return status;
 }
 
+/* Runs one long poll. Returns true if it succeeded and found no change. */
 static bool poll_is_quiet(struct lookout *lookout)
 {
     char query[80];
@@ -120,14 +129,15 @@ struct lookout *lookout_open(const struct cli *cli, const char *prefix, bool is_
     lookout->prefix = prefix;
     lookout->is_key = is_key;
     lookout->standing = standing;
-    lookout->thread.blocks_signals = true; /* They are for the main thread */
+    lookout->thread.blocks_signals = true; /* The main thread handles all signals */
     if (identity_client_open(cli, cli->endpoints, cli->timeout_ms, &lookout->client) != 0 ||
         thread_start(&lookout->thread, "lookout", lookout_run, lookout) != 0) {
         tierkv_client_close(lookout->client);
         free(lookout);
         return NULL;
     }
-    spread_apply(cli, lookout->client); /* The thread rests until it is armed */
+    /* Changing the client is safe here, because the thread is idle until it is armed. */
+    spread_apply(cli, lookout->client);
     return lookout;
 }
 
@@ -142,7 +152,8 @@ bool lookout_close(struct lookout *lookout, const struct cli *cli)
         snprintf(url, sizeof(url), "%s%s", endpoint_is_tls(endpoint) ? "" : "http://", endpoint);
         is_told = cli != NULL &&
                   lookout_tell(cli, url, lookout->prefix, lookout->is_key, lookout->standing);
-        /* In a rollout, a host that leaves without a word counts as failed. */
+        /* Try the other nodes too: in a rollout, a host that exits without a last report counts as
+         * failed. */
         if (cli != NULL && !is_told && *lookout->standing->trial.id != '\0') {
             is_told = lookout_tell(cli, cli->endpoints, lookout->prefix, lookout->is_key,
                                    lookout->standing);

@@ -1,4 +1,6 @@
-/* See mirror.h. */
+/* Creates and removes "mirrors": temporary copies of a target file's parent folders, whose other
+ * entries are symbolic links to the real ones. render --check tests a new file in a mirror;
+ * mirror.h says why. */
 #include "client/cli/delivery/mirror.h"
 
 #include "base/file.h"
@@ -28,7 +30,7 @@ static bool path_join(const char *folder, const char *name, char ret_path[PATH_M
            PATH_MAX;
 }
 
-/* Finds the target's real folder, and how the names of its mirrors begin. */
+/* Resolves the real path of the target's folder, and builds the name prefix of its mirrors. */
 static bool target_locate(const char *target, char ret_folder[PATH_MAX], char ret_stem[STEM_BYTES])
 {
     const char *name = basename(target);
@@ -43,7 +45,7 @@ static bool target_locate(const char *target, char ret_folder[PATH_MAX], char re
     return true;
 }
 
-/* Links each entry of the real folder that the copy lacks. */
+/* Creates a symbolic link in the folder `copy` for each entry of `real` that `copy` lacks. */
 static bool entries_link(const char *real, const char *copy)
 {
     DIR *entries = opendir(real);
@@ -60,7 +62,8 @@ static bool entries_link(const char *real, const char *copy)
     return is_good;
 }
 
-/* A check may run as another user. The copy admits those whom the real folder admits, but only to read. */
+/* Fills `copy` with links, and gives it the group and permissions of `real`, because a check may
+ * run as another user. Other users get no write permission. */
 static bool folder_mirror(const char *real, const char *copy)
 {
     struct stat status;

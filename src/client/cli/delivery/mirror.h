@@ -1,19 +1,25 @@
-/* A place for the candidate of render --check, where no application looks.
+/* Provides a place where render --check can test a new file (the "candidate") without an
+ * application seeing it.
  *
- * A check needs the target's extension, and the files that the target includes by relative paths. But applications read every
- * file with that extension in the target's folder, also hidden ones and those in subfolders. So the candidate lies in a mirror
- * below $TMPDIR, which repeats the folders from / down to the target. All their other entries are symbolic links to the real ones.
+ * A check needs the target's extension, and the files that the target includes by relative paths.
+ * But applications read every file with that extension in the target's folder, even hidden files
+ * and files in subfolders. So the candidate is written to a "mirror" below $TMPDIR, which repeats
+ * the folders from / down to the target. All other entries of these folders are symbolic links to
+ * the real entries.
  *
- * The caller holds the lock of the target's stamp. */
+ * The caller must hold the lock on the target's stamp file (stamp.h).
+ */
 #ifndef TIERKV_CLIENT_CLI_DELIVERY_MIRROR_H
 #define TIERKV_CLIENT_CLI_DELIVERY_MIRROR_H
 
 #include <limits.h>
 #include <stdbool.h>
 
-/* Makes a mirror, and names the candidate in it. False: see errno. Call mirrors_remove() in any case. */
+/* Creates a mirror, and stores the path for the candidate in `ret_candidate`. Returns false and
+ * sets errno on failure. Call mirrors_remove() even after a failure. */
 bool mirror_make(const char *target, char ret_candidate[PATH_MAX]);
-/* Removes this user's mirrors of the target, also those that kill -9 has left. Follows no link. */
+/* Removes this user's mirrors of the target, including leftovers of a killed process. Does not
+ * follow symbolic links. */
 void mirrors_remove(const char *target);
 
 #endif

@@ -1,5 +1,6 @@
-/* See obeyed.h. The patterns are those of fnmatch() with FNM_EXTMATCH. They are narrow on purpose: NODE_ENV,
- * GIT_COMMIT and PYTHONUNBUFFERED are ordinary settings. */
+/* Recognizes environment variables that can make a program run foreign code. Names are matched by
+ * fnmatch() with FNM_EXTMATCH. The patterns are narrow on purpose: NODE_ENV, GIT_COMMIT and
+ * PYTHONUNBUFFERED are ordinary settings. */
 #include "client/cli/delivery/obeyed.h"
 
 #include <fnmatch.h>
@@ -7,10 +8,10 @@
 #include <stddef.h>
 #include <string.h>
 
-#define JUDGED_BYTES_MAX 8192 /* Bounds the time of matching */
+#define JUDGED_BYTES_MAX 8192 /* Longer values count as unsafe, which bounds the matching time */
 
 /* clang-format off */
-/* Any value of these is code, or a place to search for it. */
+/* Variables that are unsafe with any value, because they hold code or a search path for code. */
 static const char *const patterns[] = {
     /* Shells */
     "PATH", "BASH_ENV", "BASHOPTS", "SHELLOPTS", "BASH_FUNC_*", "BASH_LOADABLES_PATH",
@@ -54,29 +55,34 @@ static const char *const patterns[] = {
     "SSH_SK_@(PROVIDER|HELPER)", "SSH_PKCS11_HELPER",
     /* Commands that other tools run */
     "LESS@(OPEN|CLOSE)", "VIMINIT", "EXINIT", "TAR_OPTIONS", "RSYNC_@(RSH|CONNECT_PROG)",
-    /* Builds */
+    /* Build tools */
     "MAKEFILES", "RUSTC?(_WRAPPER|_WORKSPACE_WRAPPER)",
     "CARGO_TARGET_*_@(RUNNER|LINKER)", "GCC_EXEC_PREFIX", "COMPILER_PATH",
 };
 
 /* Parts of extended regular expressions. */
 #define PLAIN      "[[:alnum:]_@%+=:,./-]"
-#define SIGNS      "$`\\;|&<>()[\t\n" /* Of a shell */
+#define SIGNS      "$`\\;|&<>()[\t\n" /* Special characters of a shell */
 #define WORD       "[^/ " SIGNS "]*"
 #define WORDS(one) "^ *((" one ")( +|$))*$"
 #define INSTALLED  "((/usr|/usr/local)?/bin/)?"
-/* A program without arguments, a usual pager or editor, or no program: addresses, a phone number, a person. */
+/* Matches harmless values of a variable that names a command: a program without arguments, or a
+ * common pager or editor. Also matches values that are no program: e-mail addresses, a phone
+ * number, a person's name. */
 #define COMMAND    "^(" INSTALLED "(" WORD "|less( -[A-Z]+)+|" WORD " (-w|--wait))|[[:alnum:]._+-]+@[^/" SIGNS "]*|" \
                    "[0-9 ()+-]+|[A-Z][a-z]+( [A-Z][a-z.]+)+)$"
-/* Where anybody can put a file, or the environment itself can be read as one. */
+/* Matches paths where any user can create a file, or where the environment itself can be read as a
+ * file. */
 #define EXPOSED    "(^|[/:])(tmp|proc|shm|mqueue|fd|stdin|\\.\\.?)([/:]|$)"
 
-/* These run code unless their value is ordinary. */
+/* Variables that are safe only with certain values. */
 static const struct {
     const char *names;
-    const char *ordinary, *unless; /* The value matches the first, and not the second, which may be NULL */
+    /* A safe value matches the regular expression `ordinary`, and does not match `unless`, which
+     * may be NULL. */
+    const char *ordinary, *unless;
 } judged[] = {
-    /* Options of runtimes: sizes and switches, but no modules, agents or debuggers */
+    /* Runtime options: sizes and switches are safe, but modules, agents and debuggers are not. */
     {"@(?(_|JDK_|IBM_|OPENJ9_)JAVA_OPTIONS|JAVA_TOOL_OPTIONS|*_JAVA_OPTS|JAVA_OPTS_APPEND|"
      "@(JAVA|JVM|JRUBY|CATALINA|MAVEN|GRADLE|ANT|SBT)_OPTS)",
      WORDS("-X(mx|ms|mn|ss)[0-9]+[[:alpha:]]?|-XX:([+-][[:alnum:]]+|[[:alnum:]]+=[0-9.]+[[:alpha:]]?)|"
@@ -98,25 +104,26 @@ static const struct {
      WORDS("-[jl] ?[0-9]*|-[ks]|-(mod|tags|buildvcs)=[a-z0-9_,]+|-trimpath|-D ?warnings|-C ?(opt-level|target-cpu)=[a-z0-9-]+"), NULL},
     {"PYTHONWARNINGS", "^((ignore|default|error|always|module|once)(:[[:alnum:] :]*)?(,|$))*$", NULL},
     {"GLIBC_TUNABLES", "^(glibc\\.[a-z_.]+=[[:xdigit:]x]+(:|$))*$", NULL},
-    /* npm reads its settings in either case */
+    /* Only numbers and booleans are safe. npm reads its variables in upper case too. */
     {"@(PYTHONBREAKPOINT|COMPLUS_*|NPM_CONFIG_!(LOGLEVEL|PRODUCTION|COLOR|FUND|AUDIT|PROGRESS|UPDATE_NOTIFIER))",
      "^([0-9]*|0x[[:xdigit:]]+|true|false)$", NULL},
-    /* Files and folders that the host has */
+    /* Paths of files and folders are safe, unless other users could put their own files there. */
     {"@(HOME|XDG_@(CONFIG|DATA)_@(HOME|DIRS))", "^[^" SIGNS "]*$", EXPOSED},
     {"ENV", "^([^/" SIGNS "][^" SIGNS "]*)?$", "(^|/)(tmp|proc|shm|fd|\\.\\.?)/|^dev/stdin"},
     {"@(KUBECONFIG|@(AWS|PIP|UV)_CONFIG_FILE|OPENSSL_CONF|KRB5_@(CONFIG|KDC_PROFILE)|ODBC?(SYS|INST)INI|"
      "CURL_HOME|@(WGET|PSQL|PHP)RC|BUNDLE_@(GEMFILE|APP_CONFIG))", "^(/" PLAIN "*)?$", EXPOSED},
     {"@(@(JAVA|JRE|JDK|R)_HOME|JAVA?(_)CMD|GOROOT|DOTNET_ROOT*)", "^(/(usr|opt)/" PLAIN "*)?$", EXPOSED},
-    /* Commands. An interpreter would run the text that it is to show */
+    /* Commands. An interpreter is unsafe as an editor or pager, because it would execute the text.
+     */
     {"@(?(SUDO_|SYSTEMD_|KUBE_|PSQL_)EDITOR|VISUAL|FCEDIT|?(MAN|SYSTEMD_|PSQL_|AWS_)PAGER)", COMMAND,
      "(^|/)([a-z]{0,3}sh|python[0-9.]*|perl|ruby|node|php|lua|make)( |$)|['\"{*?]"},
     {"@(SHELL|BROWSER|CC|CXX)", COMMAND, NULL},
-    /* Shells expand these, or evaluate them as arithmetic */
+    /* Shells expand these variables, or evaluate them as arithmetic. */
     {"@(PS[0-3]|RANDOM|SECONDS|OPTIND|LINENO|TMOUT)", "^[^" SIGNS "]*$", NULL},
 };
 /* clang-format on */
 
-/* A failure gives `otherwise`. */
+/* Whether `value` matches the regular expression. Returns `otherwise` after an internal error. */
 static bool matches(const char *expression, const char *value, bool otherwise)
 {
     regex_t compiled;

@@ -1,10 +1,12 @@
-/* The environment variables by which a shell, a loader, a library or a runtime chooses the code that it runs. */
+/* Recognizes the environment variables that tell a shell, loader, library or runtime which code to
+ * run. */
 #ifndef TIERKV_CLIENT_CLI_DELIVERY_OBEYED_H
 #define TIERKV_CLIENT_CLI_DELIVERY_OBEYED_H
 
 #include <stdbool.h>
 
-/* `name` has only capitals, digits and underscores. */
+/* Whether setting the variable to `value` could make a program run foreign code. `name` must
+ * consist of capitals, digits and underscores. */
 bool obeyed_runs_code(const char *name, const char *value);
 
 #endif

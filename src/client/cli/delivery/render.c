@@ -1,4 +1,5 @@
-/* tierkv render: one file, in a format or by a template. */
+/* tierkv render: writes the keys into one file, in a standard format or through a template. The
+ * "candidate" is the new file before it replaces the target. */
 #include "base/file.h"
 #include "client/cli/delivery/delivery.h"
 #include "client/cli/delivery/disk.h"
@@ -19,18 +20,23 @@
 
 struct render {
     struct output output;
-    const struct format *format; /* NULL with a template */
-    char
-        *template; /* Or NULL. Only SIGHUP reads it again, so that a half-saved one is never delivered */
-    struct stat old;       /* Of the file when it was last seen; zeros: never */
-    char draft[PATH_MAX];  /* Beside the file, under a name that no application reads */
-    char alike[PATH_MAX];  /* Beside the file, with its extension: for a check without a mirror */
-    bool is_mirrored;      /* The candidate lies in a mirror */
-    struct stat unchecked; /* Of that candidate, before the check */
+    const struct format *format; /* The output format, or NULL if a template is used */
+    /* The template's text, or NULL. It is reread only after SIGHUP, so that a half-saved template
+     * is never delivered. */
+    char *template;
+    struct stat old; /* The target's last known status; zeros if it was never seen */
+    /* A temporary path beside the target, with a name that no application reads. */
+    char draft[PATH_MAX];
+    /* A temporary path beside the target, with the target's extension. Used for --check if there is
+     * no mirror. */
+    char alike[PATH_MAX];
+    bool is_mirrored;      /* The candidate is in a temporary folder tree: see mirror.h */
+    struct stat unchecked; /* The mirrored candidate's status before --check ran */
     bool has_advised_dots;
 };
 
-/* Fills empty `settings`; later layers win. Free them in any case. */
+/* Merges the keys of all prefixes into the empty `settings`; later prefixes win. The caller frees
+ * `settings` even after a failure. */
 static int layers_join(const struct render *render, const struct snapshot *snapshot,
                        struct settings *settings)
 {
@@ -85,7 +91,8 @@ static int text_make(struct render *render, const struct snapshot *snapshot, cha
     return code;
 }
 
-/* The service that reads the file may depend on its owner, group and mode. */
+/* Writes the new file at `path`. It gets the target's owner, group and (without --mode) mode,
+ * because the service that reads the file may depend on them. */
 static bool successor_write(const struct render *render, const char *path, const char *text,
                             size_t n)
 {
@@ -96,7 +103,7 @@ static bool successor_write(const struct render *render, const char *path, const
              file_path_sync(path) == 0));
 }
 
-/* Chooses the candidate's place, and writes it there. */
+/* Chooses a path for the candidate, and writes the text there. */
 static bool candidate_write(struct render *render, const char *text, size_t n)
 {
     struct output *output = &render->output;
@@ -117,7 +124,8 @@ static bool candidate_write(struct render *render, const char *text, size_t n)
     return successor_write(render, output->candidate, text, n);
 }
 
-/* Copies the candidate from its mirror to the draft. The check may have changed its text, owner or mode. */
+/* Copies the candidate from its mirror to render->draft. Keeps any changes that --check has made to
+ * its text, owner or mode. */
 static int candidate_fetch(const struct render *render)
 {
     const char *candidate = render->output.candidate;
@@ -166,7 +174,9 @@ static int render_prepare(struct output *output, const struct snapshot *snapshot
     if (lstat(output->path, &status) == 0 && S_ISREG(status.st_mode)) {
         render->old = status;
     }
-    file_unlink(AT_FDCWD, render->alike); /* The reload must not meet a leftover of kill -9 */
+    /* Remove any candidate that a killed process has left, or the application might read it on
+     * reload. */
+    file_unlink(AT_FDCWD, render->alike);
     delivery_mode_warn(output, render->old.st_mode);
     char *text = NULL;
     size_t n = 0;
@@ -181,7 +191,8 @@ static int render_prepare(struct output *output, const struct snapshot *snapshot
     return code;
 }
 
-/* A pipe can be read only once. */
+/* Rereads the template after SIGHUP. Skips standard input and pipes, which can be read only once.
+ */
 static void render_renew(struct output *output)
 {
     struct render *render = (struct render *)output;

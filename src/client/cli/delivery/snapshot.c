@@ -1,4 +1,9 @@
-/* See snapshot.h. A cache is {"cluster_id":"…","revision":N,"layers":[{"prefix":…,"keys":[{"key":…,"value":…,"flags":N}]}]}. */
+/* Reads the keys of several prefixes at one revision, and saves and loads them as a cache file. The
+ * file is JSON:
+ *
+ *   {"cluster_id":"…","revision":N,
+ *    "layers":[{"prefix":…,"keys":[{"key":…,"value":…,"flags":N}]}]}
+ */
 #include "client/cli/delivery/snapshot.h"
 
 #include "base/file.h"
@@ -39,9 +44,11 @@ static uint64_t cluster_id_of(const json_t *object)
     return strtoull(row_text(object, "cluster_id"), NULL, 16);
 }
 
-/* ---- The cluster ---- */
+/* ---- Reading from the cluster ---- */
 
-/* A host of all keys must not get the candidates of rollouts. Permanent keys in that folder are the user's. */
+/* Reads the keys of one prefix. Drops expiring keys in STAGE_FOLDER, so that a host that reads all
+ * keys does not get the candidates of rollouts. Permanent keys in that folder belong to the user,
+ * and stay. */
 static int layer_read(struct cli *cli, const char *prefix, uint64_t *revision,
                       struct settings *layer)
 {
@@ -88,7 +95,9 @@ static bool is_unchanged(struct cli *cli, const struct prefixes *prefixes, uint6
     return is_proven;
 }
 
-/* The id is read first: a new cluster's id with an old cluster's revision could bar all later states. */
+/* Makes one attempt to read the snapshot. If its keys are unchanged, only advances its revision to
+ * `least`. The cluster ID is read before the keys: a new cluster's ID with an old cluster's
+ * revision could make all later snapshots look outdated. */
 static int snapshot_try(struct cli *cli, const struct prefixes *prefixes, uint64_t least,
                         struct snapshot *snapshot)
 {
@@ -98,7 +107,7 @@ static int snapshot_try(struct cli *cli, const struct prefixes *prefixes, uint64
     const uint64_t cluster_id = cluster_id_of(self);
     json_decref(self);
     if (status == TIERKV_REFUSED && cli->client->credentials.authorization == NULL) {
-        status = 0; /* The user anonymous may read keys, but has no /whoami */
+        status = 0; /* The anonymous user may read keys, but may not call /whoami */
     }
     if (status == 0 && cluster_id == snapshot->position.cluster_id &&
         snapshot->position.revision <= least &&
@@ -124,7 +133,8 @@ int snapshot_read(struct cli *cli, const struct prefixes *prefixes, snapshot_pre
         int status = prelude(context, &least);
         status = status != 0 ? status : snapshot_try(cli, prefixes, least, snapshot);
         status = status == 0 && snapshot->position.revision < least ? TIERKV_GONE : status;
-        /* The history may drop the revision between two pages. At boot, the nodes may not listen yet. */
+        /* Retry two temporary failures: the history may drop the revision between two pages of a
+         * list, and at boot the nodes may not be listening yet. */
         const bool may_pass =
             status == TIERKV_GONE || (status == TIERKV_UNREACHABLE && !cli->client->met);
         if (!may_pass || exchange_now_ms() + START_PAUSE_MS >= until_ms) {
@@ -135,7 +145,7 @@ int snapshot_read(struct cli *cli, const struct prefixes *prefixes, snapshot_pre
     }
 }
 
-/* ---- The cache ---- */
+/* ---- The cache file ---- */
 
 static bool layer_load(const json_t *object, const char *prefix, struct settings *layer)
 {
@@ -194,7 +204,7 @@ static bool layer_append(json_t *layers, const char *prefix, const struct settin
     return is_good;
 }
 
-/* Whether there is something other than a cache, or an empty file. */
+/* Whether `path` exists, and is neither a cache file nor an empty file. */
 static bool is_foreign(const char *path)
 {
     char found[96] = "";

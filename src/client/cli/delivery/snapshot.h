@@ -1,4 +1,5 @@
-/* The keys below some prefixes at one revision: from the cluster, or from a cache file. */
+/* A snapshot holds the keys below several prefixes at one revision. It is read from the cluster, or
+ * from a cache file. */
 #ifndef TIERKV_CLIENT_CLI_DELIVERY_SNAPSHOT_H
 #define TIERKV_CLIENT_CLI_DELIVERY_SNAPSHOT_H
 
@@ -13,29 +14,33 @@ struct prefixes {
 };
 
 struct position {
-    uint64_t cluster_id; /* 0: not known, as with release 0.2 or the user anonymous */
+    uint64_t cluster_id; /* 0 if unknown, as with release 0.2 or for the anonymous user */
     uint64_t revision;
 };
 
-/* Begins as zeros. Free it after a failure, too. */
+/* Initialize a snapshot with zeros. Call snapshot_free() even after a failure. */
 struct snapshot {
     struct position position;
-    struct settings layers[PREFIXES_MAX]; /* Sorted. Without Consul's markers of folders */
+    /* The sorted keys of each prefix, without the keys that Consul uses to mark folders. */
+    struct settings layers[PREFIXES_MAX];
     bool is_cached;
 };
 
-/* In doubt, both are of the same cluster. */
+/* Whether `a` is an older revision of the same cluster as `b`. An unknown cluster ID matches any
+ * cluster. */
 bool position_is_before(struct position a, struct position b);
 
-/* Runs before each reading of the keys, which must then be at least at *ret_revision. Returns 0 or a TIERKV_ code. */
+/* A callback that runs before each read of the keys. It may set *ret_revision to the lowest
+ * revision that the snapshot must have. Returns 0 or a TIERKV_ code. */
 typedef int (*snapshot_prelude)(void *context, uint64_t *ret_revision);
-/* Returns 0 or a TIERKV_ code, and reports nothing. If the snapshot has an earlier reading, and none of its keys has changed,
- * only its position moves. */
+/* Reads the keys from the cluster. If `snapshot` holds an earlier read and none of its keys has
+ * changed, only its position advances. Returns 0 or a TIERKV_ code, and prints nothing. */
 int snapshot_read(struct cli *cli, const struct prefixes *prefixes, snapshot_prelude prelude,
                   void *context, struct snapshot *snapshot);
-/* False: the file is absent, or it is unusable, which is reported. */
+/* Reads a snapshot from a cache file. Returns false if the file is missing or unusable, and prints
+ * a message if it is unusable. */
 bool snapshot_load(const char *path, const struct prefixes *prefixes, struct snapshot *snapshot);
-/* Replaces the file durably. An exit code; failures are reported. */
+/* Replaces the cache file durably with the snapshot. Prints any error, and returns an exit code. */
 int snapshot_save(const char *path, const struct prefixes *prefixes,
                   const struct snapshot *snapshot);
 void snapshot_free(struct snapshot *snapshot);

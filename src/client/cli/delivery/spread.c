@@ -1,4 +1,5 @@
-/* See spread.h. */
+/* Shuffles a client's endpoints, so that hosts with the same endpoint list connect to different
+ * nodes. */
 #include "client/cli/delivery/spread.h"
 
 #include "client/cli/options.h"
@@ -15,7 +16,7 @@ void spread_apply(const struct cli *cli, struct tierkv_client *client)
     if (!cli->follow || endpoints->n == 1 || cli_item(cli, "no-spread") != NULL) {
         return;
     }
-    if (!has_drawn) { /* After a failure, the zeros keep the given order */
+    if (!has_drawn) { /* If getrandom() fails, `draws` stays zero, which keeps the given order. */
         has_drawn = getrandom(draws, sizeof(draws), 0) > 0;
     }
     for (size_t i = 0; i < endpoints->n; i++) {

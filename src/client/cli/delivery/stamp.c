@@ -1,4 +1,6 @@
-/* See stamp.h. The line is "#CLUSTER REVISION reload|done SUM COUNT...". It has a fixed length, so one write replaces it. */
+/* Reads and writes the "stamp" file, which records what sync or render has last delivered. It has
+ * one line, "#CLUSTER REVISION reload|done SUM COUNT...". The line has a fixed length, so one write
+ * replaces it. */
 #include "client/cli/delivery/stamp.h"
 
 #include "base/file.h"
@@ -15,7 +17,8 @@
 
 static int locked_open(const char *path, bool creates)
 {
-    /* In a sticky folder, O_CREAT fails on a file that stamp_share() has given away. */
+    /* Try without O_CREAT first. In a sticky folder, O_CREAT fails on a file that stamp_share() has
+     * given to another owner. */
     int fd = file_open(AT_FDCWD, path, O_RDWR | O_NOFOLLOW, 0);
     if (fd < 0 && errno == ENOENT && creates) {
         fd = file_open(AT_FDCWD, path, O_RDWR | O_CREAT | O_NOFOLLOW, 0600);
@@ -26,7 +29,8 @@ static int locked_open(const char *path, bool creates)
     return fd;
 }
 
-/* An empty file leaves the stamp as it is. Older releases write only the first three fields, without the #. */
+/* Parses the file into `stamp`; an empty file leaves `stamp` unchanged. Older releases write only
+ * the first three fields, without the #. */
 static void stamp_read(int fd, struct stamp *stamp)
 {
     char text[STAMP_BYTES] = "";
@@ -58,7 +62,8 @@ bool stamp_write(int fd, const struct stamp *stamp)
     return file_write(fd, text, n, 0) == 0;
 }
 
-/* If a stamp with the former name exists, an older release has run last. */
+/* Migrates a stamp file that has the name used up to release 0.6. If such a file exists, an older
+ * release ran last, so its content replaces the present stamp. */
 static bool former_take_over(int fd, const char *output, struct stamp *stamp)
 {
     char path[PATH_MAX];

@@ -1,6 +1,9 @@
-/* The stamp: a file beside an output, with what the next run must know. Its lock keeps a second tierkv out.
+/* The "stamp" is a file beside the output of sync or render. It tells the next run what was last
+ * delivered. A lock on it keeps a second tierkv from writing the same output.
  *
- * An application may read every file of that folder. So the stamp is one comment line, and is as readable as the output. */
+ * An application may read every file in that folder. So the stamp is a single comment line, and has
+ * the same read permissions as the output.
+ */
 #ifndef TIERKV_CLIENT_CLI_DELIVERY_STAMP_H
 #define TIERKV_CLIENT_CLI_DELIVERY_STAMP_H
 
@@ -9,16 +12,18 @@
 struct stamp {
     struct position position;
     bool owes_reload;
-    uint32_t prefixes_sum;       /* Tells whether n_keys is about the same prefixes */
-    size_t n_keys[PREFIXES_MAX]; /* Below each prefix */
+    uint32_t prefixes_sum;       /* Hash of the prefixes that n_keys refers to */
+    size_t n_keys[PREFIXES_MAX]; /* The number of keys below each prefix */
 };
 
-/* Opens, locks and reads the stamp of this output, and takes over one of release 0.6 or before. A new stamp reads as zeros.
- * Returns a descriptor, or -1 and errno. EWOULDBLOCK: another tierkv has the lock. */
+/* Opens, locks and reads the stamp of this output. Migrates a stamp of release 0.6 or earlier. A
+ * new stamp reads as zeros. Returns a descriptor, or -1 with errno set. EWOULDBLOCK means that
+ * another tierkv holds the lock. */
 int stamp_open(const char *output, struct stamp *ret_stamp);
-/* False: see errno. */
+/* Overwrites the stamp file. Returns false and sets errno on failure. */
 bool stamp_write(int fd, const struct stamp *stamp);
-/* Lets the readers of an output file read its stamp, as far as this user may. */
+/* Gives the stamp the output file's owner and read permissions, as far as this user is allowed to.
+ */
 void stamp_share(int fd, const char *output);
 
 #endif

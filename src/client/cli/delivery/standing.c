@@ -1,4 +1,5 @@
-/* See standing.h. */
+/* Keeps the status that sync, render and exec report to the cluster, and encodes it as the
+ * tierkv-delivery header. */
 #include "client/cli/delivery/standing.h"
 
 #include "base/utf8.h"

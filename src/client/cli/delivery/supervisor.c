@@ -1,6 +1,9 @@
-/* See supervisor.h. The handler passes signals on and reaps, so that neither waits for a slow node or hook.
+/* Handles the signals and child processes of sync, render and exec. The signal handler itself
+ * forwards signals and reaps children, so that neither job waits for a slow node or hook.
  *
- * The command stays in tierkv's process group, and so keeps the terminal. tierkv adopts its orphans. */
+ * The command of exec stays in tierkv's process group, and so keeps the terminal. tierkv adopts the
+ * command's orphaned processes.
+ */
 #include "client/cli/delivery/supervisor.h"
 
 #include "base/file.h"
@@ -17,7 +20,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define SIGNAL_STATUS 128 /* Plus the number of the signal */
+#define SIGNAL_STATUS 128 /* A death by signal gives this exit code plus the signal's number */
 #define SLEEP_MS_MAX  1000
 #define RENEWALS_WRAP 65536
 
@@ -28,8 +31,8 @@ static struct {
     struct tierkv_client *client;
     int bell;
     struct sigaction former[HANDLED_N];
-    uint64_t grace_ms;                   /* 0: there was no command yet */
-    volatile sig_atomic_t command, hook; /* Processes; 0: none */
+    uint64_t grace_ms; /* Time from SIGTERM to SIGKILL; 0 until a command was started */
+    volatile sig_atomic_t command, hook; /* Process IDs; 0 if not running */
     volatile sig_atomic_t hook_code, end_code;
     volatile sig_atomic_t is_leaving; /* The command was asked to end: it must not be restarted */
     volatile sig_atomic_t has_failed, was_signalled;
@@ -44,7 +47,8 @@ static void end_with(int code)
 {
     if (self.end_code < 0) {
         self.end_code = code;
-        tierkv_client_cancel(self.client); /* Only a flag and a write() */
+        /* Safe in a signal handler: it only sets a flag and calls write(). */
+        tierkv_client_cancel(self.client);
     }
 }
 
@@ -77,8 +81,8 @@ static void signal_take(int number, siginfo_t *info, void *context)
     } else if (number == SIGHUP && self.renews) {
         self.n_renewals = (self.n_renewals + 1) % RENEWALS_WRAP;
     } else if (self.command != 0) {
-        if (!is_keyboard ||
-            info->si_code != SI_KERNEL) { /* Else the terminal has sent it to both */
+        if (!is_keyboard || info->si_code != SI_KERNEL) {
+            /* Forward the signal, unless the terminal has already sent it to the command too. */
             supervisor_signal(number);
         }
         self.is_leaving = self.is_leaving || is_keyboard || number == SIGTERM;
@@ -112,7 +116,8 @@ bool supervisor_open(struct tierkv_client *client, bool renews)
     }
     for (size_t i = 0; i < HANDLED_N; i++) {
         sigaction(handled[i], NULL, &self.former[i]);
-        /* nohup has set SIG_IGN. */
+        /* Leave SIGHUP ignored if it was ignored before, as under nohup, unless `renews` needs it.
+         */
         if (handled[i] != SIGHUP || renews || self.former[i].sa_handler != SIG_IGN) {
             sigaction(handled[i], &action, NULL);
         }
@@ -188,7 +193,8 @@ void supervisor_sleep(uint64_t until_ms)
 
 /* ---- Children ---- */
 
-/* As fork(), but the handler knows the child before it can end. It gets `death_signal` if tierkv is killed. */
+/* Like fork(), but stores the child's ID in *ret_pid before the signal handler can reap the child.
+ * The child gets `death_signal` if tierkv is killed. */
 static pid_t child_fork(volatile sig_atomic_t *ret_pid, int death_signal)
 {
     sigset_t all, mask;
@@ -207,8 +213,12 @@ static pid_t child_fork(volatile sig_atomic_t *ret_pid, int death_signal)
     return pid;
 }
 
-/* After a fork beside other threads, a sanitizer's malloc() may be locked. So the parent builds the environment
- * in one block, which it frees. `variables` and `candidate` may be NULL. NULL: out of memory. */
+/* Builds a child's environment: tierkv's own, plus `variables` and TIERKV_CANDIDATE. Both arguments
+ * may be NULL. Returns one block that the caller frees, or NULL if out of memory.
+ *
+ * Call this before fork(). In the child of a multithreaded process, a sanitizer's malloc() may be
+ * locked.
+ */
 static char **environment_make(const struct settings *variables, const char *candidate)
 {
     static const char lead[] = "TIERKV_CANDIDATE=";
@@ -298,6 +308,8 @@ int supervisor_hook_code(void)
 
 /* ---- The command ---- */
 
+/* Sends SIGTERM to all descendants, and SIGKILL after the grace period. Waits until they are gone.
+ */
 static void command_stop(void)
 {
     const uint64_t kill_ms = cli_now_ms(CLOCK_MONOTONIC) + self.grace_ms;
@@ -306,7 +318,7 @@ static void command_stop(void)
     siginfo_t child;
     for (int number = SIGTERM;
          self.grace_ms != 0 && waitid(P_ALL, 0, &child, WEXITED | WNOHANG | WNOWAIT) == 0;) {
-        /* Without /proc only the command itself is known. */
+        /* Without /proc the descendants cannot be found, so signal only the command itself. */
         if (offspring_signal(number, 0) == 0 && (command == 0 || kill(command, number) != 0)) {
             break;
         }

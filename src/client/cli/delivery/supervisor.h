@@ -1,53 +1,65 @@
-/* Signals and child processes of a delivery: the hooks (--check, --reload) and the command of exec.
+/* Handles the signals and child processes of a delivery (sync, render or exec). The children are
+ * the hooks, such as --check and --reload, and the command of exec.
  *
- * While the command runs, it gets tierkv's signals, and its end ends the delivery. Without a command, SIGTERM,
- * SIGINT, SIGHUP and SIGQUIT end it. Only the main thread calls these functions, but for supervisor_wake(). */
+ * While the command runs, tierkv forwards signals to it, and the delivery ends when the command
+ * exits. Without a command, SIGTERM, SIGINT, SIGHUP and SIGQUIT end the delivery. Only the main
+ * thread may call these functions, except for supervisor_wake().
+ */
 #ifndef TIERKV_CLIENT_CLI_DELIVERY_SUPERVISOR_H
 #define TIERKV_CLIENT_CLI_DELIVERY_SUPERVISOR_H
 
 #include "base/syntax/settings.h"
 #include "client/cli/cli.h"
 
-/* The end of the delivery cancels the client. `renews`: SIGHUP is only counted. False: see errno. */
+/* Installs the signal handlers. When the delivery ends, the requests of `client` are cancelled. If
+ * `renews`, SIGHUP is only counted, and does not end the delivery. Returns false and sets errno on
+ * failure. */
 bool supervisor_open(struct tierkv_client *client, bool renews);
-/* Ends what is left of the command. */
+/* Stops the command's remaining processes, and restores the signal handlers. */
 void supervisor_close(void);
-/* -1 while the delivery goes on. Then the command's exit code, or 128 plus the signal. */
+/* Returns -1 while the delivery is running. Afterwards returns the command's exit code, or 128 plus
+ * the number of the signal that ended the delivery. */
 int supervisor_end(void);
 /* Whether the command has failed, although nobody had asked it to end. */
 bool supervisor_has_failed(void);
-/* Whether it has ended with 0, although tierkv had sent it no signal. */
+/* Whether the command has exited with 0, without having received a signal from tierkv. */
 bool supervisor_has_succeeded(void);
-/* Whether a signal has asked it to end. */
+/* Whether a signal has asked the command to end. */
 bool supervisor_is_leaving(void);
-/* While the command is on trial, its end does not end the delivery. One that nobody has taken does so afterwards. */
+/* Sets whether the command is "on trial" with a rollout's candidate. An exit during the trial does
+ * not end the delivery. It does so when the trial ends, unless supervisor_death_take() has consumed
+ * it. */
 void supervisor_trial_set(bool is_on_trial);
-/* The exit code of a command that has ended on trial, once. -1: none has. */
+/* Returns and clears the exit code of a command that exited on trial. Returns -1 if there is none.
+ */
 int supervisor_death_take(void);
-/* After the end, lets hooks run until another signal comes. supervisor_end() is -1 again. */
+/* Resets supervisor_end() to -1 after the delivery has ended, so that hooks can run until another
+ * signal arrives. */
 void supervisor_linger(void);
-/* Changes with each SIGHUP. */
+/* Returns a counter that changes with each SIGHUP. */
 int supervisor_renewals(void);
 
-/* Returns at that time of CLOCK_MONOTONIC, or earlier: after a signal or supervisor_wake(). */
+/* Sleeps until the CLOCK_MONOTONIC time `until_ms`, but for at most a second. A signal or
+ * supervisor_wake() ends the sleep early. */
 void supervisor_sleep(uint64_t until_ms);
 void supervisor_wake(void);
 
 struct hook {
     const char *option, *command;
-    const char *candidate;            /* May be NULL */
-    const struct settings *variables; /* May be NULL */
-    uint64_t timeout_ms;              /* Then its process group is killed */
-    const char *limit;                /* That time, for a message */
-    bool is_quiet;                    /* Its failure is not reported */
+    const char *candidate;            /* The value of $TIERKV_CANDIDATE; may be NULL */
+    const struct settings *variables; /* Extra environment variables; may be NULL */
+    uint64_t timeout_ms;              /* After this time the hook's process group is killed */
+    const char *limit;                /* How error messages name the timeout */
+    bool is_quiet;                    /* Print no message if the hook fails */
 };
-/* Runs the hook with the shell. CLI_NO: it has failed. CLI_FAILED: it gave no verdict. Both are reported. */
+/* Runs the hook with the shell. Returns CLI_NO if its exit code is not 0, and CLI_FAILED if it
+ * could not start or had to be killed. Prints a message in both cases. */
 int supervisor_hook(const struct hook *hook);
-/* The exit code of the last hook that gave a verdict. */
+/* Returns the exit code of the last hook that has finished. */
 int supervisor_hook_code(void);
 
-/* Starts the command. First all processes of the previous one get SIGTERM, and SIGKILL after `grace_ms`. An
- * exit code. */
+/* Starts the command, and returns an exit code. First stops all processes of the previous command
+ * with SIGTERM, and with SIGKILL after `grace_ms`. */
 int supervisor_restart(char **arguments, const struct settings *variables, uint64_t grace_ms);
 void supervisor_signal(int number);
 /* Replaces this process by the command. */

@@ -1,4 +1,6 @@
-/* See sweep.h. A list has the names of the files, each with a NUL behind it. */
+/* Removes the old folder trees of tierkv sync, but keeps files that others have put there. Each
+ * tree has a list file with the names of the files that sync wrote, each name followed by a NUL.
+ * sweep.h has the rules. */
 #include "client/cli/delivery/sweep.h"
 
 #include "base/file.h"
@@ -20,7 +22,7 @@ static FTS *walk_open(char *tree)
     return fts_open((char *[]){tree, NULL}, FTS_PHYSICAL | FTS_NOCHDIR | FTS_XDEV, NULL);
 }
 
-/* Its path within the tree. NULL: it is a folder. */
+/* Returns the entry's path relative to the tree, or NULL if the entry is a folder. */
 static const char *file_name(const FTSENT *entry, const char *tree)
 {
     const int kind = entry->fts_info;
@@ -29,7 +31,8 @@ static const char *file_name(const FTSENT *entry, const char *tree)
                : NULL;
 }
 
-/* Without fsync: if the mark is lost, the tree is kept. */
+/* Creates the file that marks the tree as a draft. It needs no fsync: if the mark is lost, the tree
+ * is merely kept. */
 bool sweep_begin(const char *tree)
 {
     char path[PATH_MAX];
@@ -52,7 +55,8 @@ static bool is_key(const FTSENT *entry, const char *name, const struct settings 
     return key != NULL && disk_file_is(AT_FDCWD, entry->fts_path, key->value, key->value_len, 0);
 }
 
-/* `keys` NULL: all files. */
+/* Writes the tree's list file, and removes its draft mark. Lists only the files whose name and
+ * content match one of `keys`, or all files if `keys` is NULL. */
 static bool list_write(char *tree, const struct settings *keys)
 {
     char path[PATH_MAX], *text = NULL;
@@ -117,7 +121,8 @@ static bool list_read(FILE *list, struct settings *names)
     return is_good && ferror(list) == 0;
 }
 
-/* `names` NULL: all files. Folders go if they are empty. */
+/* Deletes the tree's files that are in `names`, or all files if `names` is NULL. Also deletes empty
+ * folders. */
 static bool files_remove(char *tree, const struct settings *names)
 {
     FTS *walk = walk_open(tree);

@@ -1,8 +1,11 @@
-/* tierkv sync: DIR is a symbolic link to a tree in the folder .tierkv-trees.DIR beside it.
+/* tierkv sync: writes each key as a file below the folder DIR. DIR is a symbolic link to a tree of
+ * files in the folder .tierkv-trees.DIR beside it. A change builds a new tree (the "candidate"),
+ * and then switches the link atomically.
  *
- * Files that do not change are hard links into the tree before, so they need no write and no fsync. That tree
- * stays until the next switch, for readers that are in it. Older trees are removed, and so are leftovers of
- * kill -9: see sweep.h. */
+ * Unchanged files are hard links into the previous tree, so they need no write and no fsync. The
+ * previous tree stays until the next switch, for readers that still use it. Older trees are
+ * removed, and so are leftovers of kill -9: see sweep.h.
+ */
 #include "base/file.h"
 #include "client/cli/delivery/delivery.h"
 #include "client/cli/delivery/disk.h"
@@ -22,11 +25,12 @@
 
 struct sync {
     struct output output;
-    const char *prefix; /* As it was typed */
+    const char *prefix; /* The PREFIX argument, as the user typed it */
     char trees[PATH_MAX];
-    char previous[PATH_MAX]; /* Name of the tree before the last switch; empty: not known */
-    struct settings
-        seen; /* A struct stat for each path in the last tree, to restore deleted files */
+    char previous[PATH_MAX]; /* Name of the tree before the last switch; empty if unknown */
+    /* A struct stat for each path in the last tree, so that a file that someone has deleted is
+     * restored with its owner and mode. */
+    struct settings seen;
 };
 
 /* ---- Trees ---- */
@@ -62,7 +66,7 @@ static bool tree_path(const struct sync *sync, const char *name, char ret_path[P
     return snprintf(ret_path, PATH_MAX, "%s/%s", sync->trees, name) < PATH_MAX;
 }
 
-/* The tree that DIR points to. Empty: none. */
+/* Gets the name of the tree that DIR points to, or "" if there is none. */
 static void present_name(const struct sync *sync, char ret_name[PATH_MAX])
 {
     char target[PATH_MAX] = "";
@@ -72,15 +76,16 @@ static void present_name(const struct sync *sync, char ret_name[PATH_MAX])
     snprintf(ret_name, PATH_MAX, "%s", is_ours ? basename(target) : "");
 }
 
-/* NULL: there are none. */
+/* Opens the folder that holds the trees. Returns NULL if it is missing or cannot be opened. */
 static DIR *trees_open(const struct sync *sync)
 {
     const int fd = file_open(AT_FDCWD, sync->trees, O_DIRECTORY | O_NOFOLLOW, 0);
     return fd >= 0 ? fdopendir(fd) : NULL;
 }
 
-/* Release 0.3 lists no files. A file is of sync if it equals its key at the tree's revision. Without that
- * revision, the present keys must do. */
+/* Writes the missing file lists (see sweep.h) of trees from release 0.3. A file counts as written
+ * by sync if it equals its key's value at the tree's revision. If that revision cannot be read, the
+ * present keys are compared instead. */
 static void trees_adopt(const struct sync *sync, const struct snapshot *snapshot)
 {
     char *prefix = cli_folder(sync->prefix), path[PATH_MAX];
@@ -113,7 +118,9 @@ static bool is_in(int tree, const struct setting *setting, const struct output *
     return tree >= 0 && disk_file_is(tree, setting->name, setting->value, setting->value_len, mode);
 }
 
-/* A link fails where its folder is missing. The file is then written, which makes the folder. */
+/* Fills the candidate: hard-links unchanged files from the tree `present`, and writes the others. A
+ * link fails if its folder does not exist yet. That file is then written, which creates the folder.
+ */
 static int candidate_fill(struct output *output, const struct settings *settings, int present)
 {
     const int fresh = file_open(AT_FDCWD, output->candidate, O_DIRECTORY, 0);
@@ -133,7 +140,8 @@ static int candidate_fill(struct output *output, const struct settings *settings
     return code;
 }
 
-/* chmod() keeps the bit by which files inherit the folder's group. */
+/* Gives a folder the mode that suits files with `file_mode`. Keeps the setgid bit, by which files
+ * inherit the folder's group. */
 static bool folder_open_up(const char *path, mode_t file_mode)
 {
     struct stat status;
@@ -150,7 +158,8 @@ static int candidate_write(struct sync *sync, const struct snapshot *snapshot, i
     struct output *output = &sync->output;
     char name[32];
     snprintf(name, sizeof(name), "%" PRIu64 ".XXXXXX", snapshot->position.revision);
-    /* Each tree has its own mode. Whoever may read the present one must still get there. */
+    /* The folder of all trees is open to everybody, so that readers of the present tree can always
+     * reach it. Each tree restricts access by its own mode. */
     if ((file_folder_make(AT_FDCWD, sync->trees, 0700) != 0 && errno != EEXIST) ||
         !folder_open_up(sync->trees, 0444) || !tree_path(sync, name, output->candidate) ||
         mkdtemp(output->candidate) == NULL || !sweep_begin(output->candidate) ||
@@ -160,8 +169,9 @@ static int candidate_write(struct sync *sync, const struct snapshot *snapshot, i
     return candidate_fill(output, &snapshot->layers[0], present);
 }
 
+/* The context of the walks that carry owners and modes over from one tree to the next. */
 struct heritage {
-    const char *present; /* Path of that tree */
+    const char *present; /* The path of the tree that is in use */
     size_t candidate_len;
     struct settings *seen;
 };
@@ -201,7 +211,8 @@ static bool entry_inherit(const FTSENT *entry, const void *context)
     return !is_heir || disk_access_keep(entry->fts_path, old_path, &old, true);
 }
 
-/* Others reach no file of a tree that they may not enter. */
+/* Warns if a file in the tree is world-readable. Stays silent if other users cannot enter the tree,
+ * because they then reach none of its files. */
 static void modes_warn(struct output *output, int tree, const struct settings *settings)
 {
     struct stat status;

@@ -1,4 +1,4 @@
-/* See template.h. */
+/* Fills in the templates of tierkv render, line by line. A field is {{key}} or {{key:-default}}. */
 #include "client/cli/delivery/template.h"
 
 #include "client/cli/rows.h"
@@ -9,7 +9,7 @@
 
 #define TEMPLATE_BYTES_MAX (16u << 20)
 
-/* Two bytes. `end` if they are absent. */
+/* Finds the two-byte string `pair` between `at` and `end`. Returns `end` if it is absent. */
 static const char *pair_find(const char *at, const char *end, const char *pair)
 {
     const char *found = at < end ? memmem(at, (size_t)(end - at), pair, 2) : NULL;
@@ -24,7 +24,8 @@ static const char *blanks_before(const char *start, const char *end)
     return end;
 }
 
-/* Takes the text between the braces. False: the key is missing. */
+/* Writes the value of one field, whose text between the braces runs from `name` to `end`. Returns
+ * false if the key is missing and the field has no default. */
 static bool field_write(FILE *out, const char *name, const char *end,
                         const struct settings *settings)
 {
@@ -41,8 +42,8 @@ static bool field_write(FILE *out, const char *name, const char *end,
     return found != NULL || mark < end;
 }
 
-/* The braces that close a field, or `end`. Pairs of braces belong to the default of a key, as in {{v:-${X}}}. If
- * its braces are no pairs, the first two close the field. */
+/* Finds the "}}" that closes a field, or returns `end`. Balanced braces belong to the default, as
+ * in {{v:-${X}}}. If the default's braces are unbalanced, the first "}}" closes the field. */
 static const char *close_find(const char *name, const char *end)
 {
     const char *first = pair_find(name, end, "}}"), *mark = pair_find(name, first, ":-");

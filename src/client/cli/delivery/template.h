@@ -1,14 +1,17 @@
-/* Templates with {{key}} and {{key:-default}}. As in a shell, the default also replaces an empty value. Blanks
- * inside the braces, at either end, do not count. Values are copied as they are, and never filled in again. */
+/* Templates with the fields {{key}} and {{key:-default}}. As in a shell, the default also replaces
+ * an empty value. Blanks after {{ and before }} are ignored. Values are inserted verbatim, so a
+ * field inside a value is not expanded. */
 #ifndef TIERKV_CLIENT_CLI_DELIVERY_TEMPLATE_H
 #define TIERKV_CLIENT_CLI_DELIVERY_TEMPLATE_H
 
 #include "base/syntax/settings.h"
 
-/* From malloc. NULL: a failure, which is reported. */
+/* Reads a template file into a string that the caller frees. On failure, prints the reason and
+ * returns NULL. */
 char *template_read(const char *path);
-/* `path` is for messages. Free *ret_text in any case. An exit code; failures are reported. CLI_NO: a key is
- * missing, or braces are not closed. */
+/* Fills in the template `text` from `settings`. `path` is only used in messages. Prints any error,
+ * and returns an exit code: CLI_NO if a key is missing or a field is not closed. Free *ret_text
+ * even after a failure. */
 int template_fill(const char *path, const char *text, const struct settings *settings,
                   char **ret_text, size_t *ret_n);
 

@@ -1,4 +1,7 @@
-/* See variables.h. */
+/* Turns keys into environment variables, for tierkv exec and for .env files. The keys of each
+ * prefix (a "layer") are converted, and then override the variables of earlier layers. The
+ * conversion fails if a key is not valid or not safe as a variable, or if two keys of a layer get
+ * the same name. */
 #include "client/cli/delivery/variables.h"
 
 #include "base/syntax/syntax.h"
@@ -12,9 +15,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Linux starts no program with a longer NAME=VALUE. */
+/* Linux refuses to start a program if one NAME=VALUE string is longer than this. */
 #define VARIABLE_BYTES_MAX ((128u << 10) - 1)
-/* A longer chain of references may stay out of order. */
+/* Limits the recursion that orders variables by their $NAME references. A longer chain of
+ * references may stay out of order. */
 #define REFERENCES_DEPTH_MAX 1000
 
 static bool is_allowed(const struct cli *cli, const struct setting *variable)
@@ -33,7 +37,8 @@ static char letter_convert(char letter)
     return (char)(isalnum((unsigned char)letter) ? toupper((unsigned char)letter) : '_');
 }
 
-/* Changes the name in place. Returns what is wrong, or NULL. */
+/* Converts a key's name in place to a variable name, and checks the variable. Returns NULL, or the
+ * reason why the key cannot be a variable. */
 static const char *variable_convert(const struct cli *cli, struct setting *variable)
 {
     for (size_t i = 0; i < variable->name_len; i++) {
@@ -56,7 +61,9 @@ static const char *variable_convert(const struct cli *cli, struct setting *varia
                                      : "it decides which code runs; --allow NAME accepts that";
 }
 
-/* A folder becomes part of its variables' names. So it does of references to those that stand earlier in it. */
+/* Rewrites the references in the value of a key that is in a folder. The folder becomes part of
+ * each variable's name, so $HOST in db/URL must become $DB_HOST. This applies only to references to
+ * earlier keys of the same folder. Returns false if out of memory. */
 static bool references_rename(const struct settings *layer, const struct setting *key,
                               struct setting *variable)
 {
@@ -102,7 +109,8 @@ static bool references_rename(const struct settings *layer, const struct setting
     return true;
 }
 
-/* Adds those of `lower` that `variables` lacks. Both are sorted, and of equal names the first counts. */
+/* Adds each variable of `lower` that `variables` lacks. Both lists must be sorted. If `lower`
+ * repeats a name, the first entry wins. */
 static int underlay(struct settings *variables, const struct settings *lower)
 {
     const size_t n_sorted = variables->n;
@@ -119,7 +127,8 @@ static int underlay(struct settings *variables, const struct settings *lower)
     return CLI_OK;
 }
 
-/* A name that has kept its lower case also comes in capitals, unless the layer has that variable. */
+/* Adds an upper-case copy of each variable whose name has lower-case letters, unless a variable
+ * with the upper-case name exists. */
 static int capitals_add(struct settings *variables)
 {
     struct settings capitals = {0};
@@ -137,6 +146,8 @@ static int capitals_add(struct settings *variables)
     return code;
 }
 
+/* Converts the keys of one prefix to sorted variables. Prints any error, and returns an exit code.
+ */
 static int layer_convert(const struct cli *cli, const struct settings *layer,
                          struct settings *variables)
 {
@@ -156,7 +167,8 @@ static int layer_convert(const struct cli *cli, const struct settings *layer,
         if ((key->shape & SHAPE_VARIABLE) != 0 && strcasecmp(key->name, variable->name) == 0) {
             memcpy(variable->name, key->name, key->name_len);
         }
-        /* Only a rendered file has references. A command gets the text. */
+        /* $NAME counts as a reference only in a rendered file (--to). exec passes the text
+         * literally. */
         variable->shape = cli->to != NULL ? key->shape : 0;
         if (strchr(key->name, '/') != NULL && format_has_references(variable) &&
             !references_rename(layer, key, variable)) {
@@ -172,7 +184,8 @@ static int layer_convert(const struct cli *cli, const struct settings *layer,
     return CLI_OK;
 }
 
-/* `originals`: the variables without their copies in capitals. */
+/* Warns about each upper-case copy that replaces a different value from an earlier prefix or from
+ * the environment. `originals` holds the variables without those copies. */
 static void replacements_tell(const struct cli *cli, const struct settings *variables,
                               const struct settings *originals)
 {
@@ -192,7 +205,8 @@ static void replacements_tell(const struct cli *cli, const struct settings *vari
     }
 }
 
-/* Gives the next places to the variables that this one refers to, and then to itself. */
+/* Assigns the next output positions: first to the variables that `found` refers to, recursively,
+ * and then to `found` itself. */
 static void place_give(struct settings *variables, const struct setting *found, uint32_t *last,
                        size_t depth)
 {
@@ -200,7 +214,7 @@ static void place_give(struct settings *variables, const struct setting *found, 
     if (variable->place != 0 || depth == REFERENCES_DEPTH_MAX) {
         return;
     }
-    variable->place = UINT32_MAX; /* Ends a circle */
+    variable->place = UINT32_MAX; /* Marks it as visited, which stops a cycle of references */
     for (const char *at = format_has_references(variable) ? variable->value : "";
          (at = strchr(at, '$')) != NULL;) {
         at += at[1] == '{' ? 2 : 1;
@@ -213,7 +227,8 @@ static void place_give(struct settings *variables, const struct setting *found, 
     variable->place = ++*last;
 }
 
-/* A shell expands a reference only after its variable is set, and that may be in another layer. */
+/* Orders the variables so that each comes after the variables that it refers to. A shell can only
+ * expand a variable that is already set, and that variable may come from a later layer. */
 static int references_order(struct settings *variables)
 {
     struct turn *turns = calloc(variables->n + 1, sizeof(*turns));

@@ -1,11 +1,13 @@
-/* Keys as environment variables: db/host becomes DB_HOST, and db_host from .env both db_host and DB_HOST. */
+/* Turns keys into environment variables. The key db/host becomes DB_HOST. A key db_host that was
+ * imported from a .env file becomes both db_host and DB_HOST. */
 #ifndef TIERKV_CLIENT_CLI_DELIVERY_VARIABLES_H
 #define TIERKV_CLIENT_CLI_DELIVERY_VARIABLES_H
 
 #include "client/cli/delivery/snapshot.h"
 
-/* Fills empty `variables`, sorted; later layers win. Free them in any case. An exit code; failures are reported.
- * CLI_NO: a key cannot be a variable. */
+/* Fills the empty list `variables` from the snapshot, sorted by name; later prefixes win. Prints
+ * any error, and returns an exit code: CLI_NO if a key cannot be a variable. Free `variables` even
+ * after a failure. */
 int variables_make(const struct cli *cli, const struct snapshot *snapshot,
                    struct settings *variables);
 

@@ -1,4 +1,4 @@
-/* See dump.h. */
+/* Recognizes and reads the JSON dumps of TierKV, Consul and etcd, for import and diff. */
 #include "client/cli/files/dump.h"
 
 #include "base/base64.h"
@@ -8,10 +8,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A parsed text takes up to 50 times its size. */
+/* A larger text is scanned before it is parsed, because its JSON tree takes up to 50 times as much
+ * memory. */
 #define SMALL_BYTES (64u << 10)
 
-/* The value of a member of checked JSON. NULL: there is none, or `object` is NULL or no object. */
+/* Finds a member of `object`, which is JSON text that was already validated, and returns the start
+ * of its value. Returns NULL if the member is missing, or if `object` is NULL or not an object. */
 static const char *member_find(const char *object, const char *quoted_name)
 {
     struct body_item item;
@@ -120,7 +122,8 @@ bool dump_is_error(const json_t *root)
     return has_only(root, members) && has(error, "code") && has(error, "message");
 }
 
-/* Both stores may leave out what is empty. */
+/* Decodes the Base64 member `name` into a buffer that the caller frees. A missing or null member
+ * counts as empty, because etcd and Consul may omit empty values. */
 static bool coded_read(const json_t *object, const char *name, char **ret_bytes, size_t *ret_n)
 {
     const json_t *member = json_object_get(object, name);

@@ -1,5 +1,5 @@
-/* The JSON that tierkv export, consul kv export and etcdctl get -w json print, and the lists of Consul's API.
- * No I/O. */
+/* Recognizes and reads "dumps": the JSON output of `tierkv export`, `consul kv export` and `etcdctl
+ * get -w json`, and the key lists of Consul's API. No I/O. */
 #ifndef TIERKV_CLIENT_CLI_FILES_DUMP_H
 #define TIERKV_CLIENT_CLI_FILES_DUMP_H
 
@@ -7,13 +7,15 @@
 
 enum dump_kind { DUMP_NONE, DUMP_TIERKV, DUMP_CONSUL, DUMP_ETCD };
 
-/* `root` may be NULL. *ret_is_certain is false for a bare list of keys, which settings may look like, too. */
+/* Returns which kind of dump `root` is; `root` may be NULL. Sets *ret_is_certain to false for a
+ * plain list of keys, because a configuration file could look the same. */
 enum dump_kind dump_kind(const json_t *root, bool *ret_is_certain);
-/* Fills an empty input, unsorted. Returns what is wrong, or NULL. */
+/* Fills an empty `input` with the dump's keys, unsorted. Returns an error message, or NULL. */
 const char *dump_read(enum dump_kind kind, const json_t *root, struct input *input);
-/* Whether it is what TierKV or etcd send in place of a list. */
+/* Whether `root` looks like an error response of TierKV or etcd. */
 bool dump_is_error(const json_t *root);
-/* Whether it is worth parsing the text to find out. It looks at a large text without building its tree. */
+/* Whether the text could be a dump, and so is worth parsing. Scans a large text without building a
+ * JSON tree. */
 bool dump_may_be(const char *text, size_t n);
 
 #endif

@@ -1,4 +1,5 @@
-/* See export.h. */
+/* tierkv export with --format or --to: writes the keys of a prefix as one configuration file, or as
+ * a directory with one file for each key. */
 #include "client/cli/files/export.h"
 
 #include "base/file.h"
@@ -54,7 +55,8 @@ static int properties_print(const struct cli *cli, const struct format *format,
     return code;
 }
 
-/* It may have dot files, such as .git. */
+/* Creates the directory if needed, and checks that it is empty. Dot files such as .git are allowed.
+ */
 static int directory_prepare(const char *path)
 {
     DIR *directory =
@@ -91,7 +93,7 @@ static int directory_write(const char *path, const struct settings *settings)
     return code == CLI_OK ? tree_write(path, settings, FILE_MODE) : code;
 }
 
-/* `format` NULL: as files. */
+/* Whether `format` can represent all the settings. A NULL format means one file for each key. */
 static bool can_express(const struct format *format, const struct settings *settings)
 {
     struct format_error error;
@@ -106,7 +108,8 @@ static bool can_express(const struct format *format, const struct settings *sett
     return can;
 }
 
-/* Marks the expiring one where a field clashes with another that has the name of one of its folders. */
+/* Looks for a key that clashes with key `i` because it has the name of one of its folders, such as
+ * a and a/b. If the output cannot hold both and one of them expires, marks that key in `is_out`. */
 static void clashes_mark(const struct format *format, const struct settings *settings, size_t i,
                          bool *is_out)
 {
@@ -123,8 +126,8 @@ static void clashes_mark(const struct format *format, const struct settings *set
     }
 }
 
-/* Leaves out and names the expiring keys that the output cannot hold: they come and go, and must not fail an export
- * of the fields beside them. An exit code. */
+/* Removes the expiring keys that the output cannot hold, and prints their names. Such keys come and
+ * go, so they must not fail the export of the other keys. Returns an exit code. */
 static int misfits_leave(const struct format *format, const char *folder, struct settings *settings,
                          struct transients *transients)
 {

@@ -1,10 +1,11 @@
-/* tierkv export with --format or --to: a prefix as files that import reads back. */
+/* tierkv export with --format or --to: writes a prefix as files that tierkv import can read back.
+ */
 #ifndef TIERKV_CLIENT_CLI_FILES_EXPORT_H
 #define TIERKV_CLIENT_CLI_FILES_EXPORT_H
 
 #include "client/cli/cli.h"
 
-/* An exit code; failures are reported. */
+/* Exports the keys below `prefix`. Prints any error, and returns an exit code. */
 int export_files(struct cli *cli, const char *prefix);
 
 #endif

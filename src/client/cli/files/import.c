@@ -1,5 +1,5 @@
-/* tierkv import FILE|DIR: writes what differs in one transaction, if none of those keys has changed since the
- * comparison. */
+/* tierkv import FILE|DIR: compares the input with the cluster, and writes the keys that differ in
+ * one transaction. The transaction fails if any of those keys has changed since the comparison. */
 #include "client/cli/import/import.h"
 #include "base/progress.h"
 #include "client/cli/files/input.h"
@@ -24,8 +24,10 @@ struct comparison {
     struct plan *plan;
 };
 
-/* ---- The plan ---- */
+/* ---- Planning the changes ---- */
 
+/* Adds the put or delete of one differing key to the plan, and prints it in a dry run. `own` is the
+ * key in the input, and `stored` the key in the cluster; either may be NULL. */
 static int difference_plan(void *context, const struct tierkv_row *own,
                            const struct tierkv_row *stored)
 {
@@ -108,7 +110,9 @@ static int hotfix_name(void *context, const struct tierkv_row *own, const struct
     return CLI_OK;
 }
 
-/* A promotion writes only the keys that differed at the start. It stands, whatever fails here. */
+/* After a rollout, warns about keys that differ from the file because another client wrote them
+ * meanwhile. The promotion only writes the keys that differed at the start. A failure here does not
+ * undo the promotion. */
 static void hotfixes_warn(struct cli *cli, const struct input *input)
 {
     struct hotfixes hotfixes = {.cli = cli};
@@ -124,7 +128,9 @@ static int differences_write(struct cli *cli, const char *path, const struct inp
                              struct rollout_outset *outset, struct changes *changes)
 {
     struct plan plan = {.changes = changes, .in_steps = import_options.in_steps};
-    cli->level = TIERKV_LEVEL_CONSISTENT; /* Nothing guards the keys that seem equal */
+    /* Compare with a linearizable read, because the transaction has no conditions on the keys that
+     * seem unchanged. */
+    cli->level = TIERKV_LEVEL_CONSISTENT;
     cli->compares_ttls = true;
     int code = input_check(cli, path, input);
     code = code == CLI_OK ? rollout_outset_read(outset) : code;
@@ -132,8 +138,8 @@ static int differences_write(struct cli *cli, const char *path, const struct inp
     code = code == CLI_OK
                ? input_compare(cli, input, difference_plan, &(struct comparison){input, &plan})
                : code;
-    code =
-        code == CLI_OK ? cli_print_finish() : code; /* The differences stand before the refusals */
+    /* Flush the printed differences, so that they appear before any error message. */
+    code = code == CLI_OK ? cli_print_finish() : code;
     code = code == CLI_OK && input->is_folder ? rehearsal_files_check(&plan) : code;
     code = code == CLI_OK ? rollout_write(&plan, outset, input->prefix) : code;
     rivals_free(&outset->rivals);
@@ -147,7 +153,8 @@ static int differences_write(struct cli *cli, const char *path, const struct inp
     return code;
 }
 
-/* Plans the put of a row of an export. `is_blind`: the user may not see whether the key exists. */
+/* Adds the put of one exported key to the plan. `is_blind` means that the user has no right to see
+ * whether the key exists. */
 static int row_plan(struct plan *plan, const struct tierkv_row *own,
                     const struct tierkv_row *stored, bool is_blind)
 {
@@ -160,11 +167,14 @@ static int row_plan(struct plan *plan, const struct tierkv_row *own,
         put.ttl_ms = put.ttl_ms != 0 ? put.ttl_ms : CALL_PERMANENT;
         return plan_add(plan, put, PLAN_UNGUARDED);
     }
-    /* A key that is made meanwhile must not get a TTL. */
+    /* If the put creates a key with a TTL, require that the key is still absent. A key that another
+     * client creates meanwhile must not get the TTL. */
     const bool must_be_absent = stored == NULL && put.ttl_ms != 0 && !cli->include_transient;
     return plan_add(plan, put, must_be_absent ? 0 : PLAN_UNGUARDED);
 }
 
+/* Plans a put for each key of an export. Lists the stored keys alongside, if the user may, to learn
+ * their leases, locks and TTLs. */
 static int all_plan(const struct input *input, struct plan *plan)
 {
     struct cli *cli = plan->changes->cli;
@@ -191,7 +201,8 @@ static int all_plan(const struct input *input, struct plan *plan)
     return code;
 }
 
-/* An export without further options may have any size, and needs no right to read. */
+/* Writes all keys of an export in batches, without comparing values. So the export may have any
+ * size, and the user needs no right to read. Used if no option asks for a comparison. */
 static int all_write(const struct input *input, struct changes *changes)
 {
     struct plan plan = {.changes = changes};

@@ -1,5 +1,8 @@
-/* See input.h. A dump is known by its content, whatever --format says. Every other file is known by its name
- * or by --format. */
+/* Reads the input of import and diff, and compares it with the keys in the cluster.
+ *
+ * An unmistakable dump of TierKV, Consul or etcd is recognized by its content, whatever --format
+ * says. For any other file, --format or the file's name gives the format.
+ */
 #include "client/cli/files/input.h"
 
 #include "base/key.h"
@@ -18,7 +21,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-/* In the first page of a file of bbolt. */
+/* The magic number in the first page of a bbolt file, by which a snapshot of etcd is recognized. */
 #define SNAPSHOT_MAGIC    "\xed\xda\x0c\xed"
 #define SNAPSHOT_MAGIC_AT 16
 #define WARNINGS_MAX      10
@@ -63,7 +66,8 @@ static bool stays_whole(const char *path)
     return ending != NULL && (strcasecmp(ending, ".toml") == 0 || strcasecmp(ending, ".ini") == 0);
 }
 
-/* Reads the text if it is a dump. *format is set for other JSON, unless it is known. */
+/* Reads the file into `input` if it is a dump. If the text looks like JSON and *format is NULL,
+ * also sets *format to JSON. Returns an exit code. */
 static int dump_try(const struct cli *cli, const char *path, const char *bytes, size_t n,
                     const struct format **format, struct input *input)
 {
@@ -98,7 +102,7 @@ static int dump_try(const struct cli *cli, const char *path, const char *bytes, 
     return fault == NULL ? CLI_OK : cli_file_fail(path, "%s", fault);
 }
 
-/* In any encoding. */
+/* Whether the bytes are an HTML page, in any supported text encoding. */
 static bool is_web_page(const char *bytes, size_t n)
 {
     struct text text = {0};
@@ -109,7 +113,8 @@ static bool is_web_page(const char *bytes, size_t n)
     return result;
 }
 
-/* A dump goes into the input, anything else into the fields. */
+/* Parses a file. The keys of a dump go into input->rows, and the keys of any other file into
+ * `settings`. */
 static int file_parse(const struct cli *cli, const char *path, const char *bytes, size_t n,
                       struct settings *settings, struct input *input)
 {
@@ -145,7 +150,8 @@ static int file_parse(const struct cli *cli, const char *path, const char *bytes
     input->has_shapes = true;
     input->is_env = format == format_named("env");
     for (size_t i = 0, n_warnings = 0; i < read.n; i++) {
-        /* Whether a reference stays one depends on the stored key, so notes_give() tells. */
+        /* notes_give() warns about $NAME references later, because it depends on the stored key
+         * whether they stay references. */
         if (read.list[i].loss != NULL && (read.list[i].shape & SHAPE_REFERENCES) == 0) {
             input_warn(path, read.list[i].line, read.list[i].name, read.list[i].loss, &n_warnings);
         }
@@ -179,7 +185,8 @@ static int path_read(const struct cli *cli, const char *path, struct settings *s
 
 /* ---- Keys ---- */
 
-/* From malloc, with a NUL behind it. */
+/* Returns `before` followed by the `n` bytes and a NUL, or NULL if out of memory. The caller frees
+ * the result. */
 static char *joined(const char *before, const char *bytes, size_t n)
 {
     char *text = calloc(1, strlen(before) + n + 1);
@@ -189,7 +196,7 @@ static char *joined(const char *before, const char *bytes, size_t n)
     return text;
 }
 
-/* False: out of memory. */
+/* Copies the settings into input->rows and input->origins. Returns false if out of memory. */
 static bool settings_take(const struct settings *settings, struct input *input)
 {
     input->rows = calloc(settings->n + 1, sizeof(*input->rows));
@@ -212,7 +219,8 @@ static bool settings_take(const struct settings *settings, struct input *input)
     return good;
 }
 
-/* Puts the folder `into` before all keys. They give up the folder `old`, if they lie in it. */
+/* Puts the folder `into` before each key. If the keys begin with the folder `old`, `into` replaces
+ * it. Fails if only some of the keys begin with `old`. */
 static int keys_move(const char *path, struct input *input, const char *old, const char *into)
 {
     const char *inside = NULL, *outside = NULL;
@@ -250,7 +258,8 @@ static bool has_key_in(const struct input *input, const char *folder)
     return false;
 }
 
-/* An export may name the folder of its keys. Any other dump may be of the very folder `into`. */
+/* Moves the keys into the folder of --into. If an export names its own folder, that folder is
+ * replaced. The keys of any other dump may already be in `into`, and then keep their names. */
 static int into_apply(const char *path, const char *into, bool is_dump, struct input *input)
 {
     char *old = cli_folder(input->prefix != NULL ? input->prefix : "");
@@ -282,7 +291,9 @@ int input_read(const struct cli *cli, const char *path, struct input *input)
     if (code == CLI_OK && (is_dump || settings_take(&settings, input))) {
         code = import_options.into != NULL ? into_apply(path, import_options.into, is_dump, input)
                                            : CLI_OK;
-        if (!input->has_shapes) { /* Fields are sorted, and `origins` must keep their order */
+        if (!input->has_shapes) {
+            /* The rows of a configuration file are already sorted, and must stay in step with
+             * `origins`. */
             qsort(input->rows, input->n, sizeof(*input->rows), by_key);
         }
     } else if (code == CLI_OK) {
@@ -323,7 +334,9 @@ static bool is_stored(const struct cli *cli, const struct input *part, const str
            !(cli->compares_ttls && transient_loses_ttl(cli, own, stored));
 }
 
-/* A file equals its key with its byte-order mark, or without one that a rule refuses. `stored` may be NULL. */
+/* Compares one key of the input with `stored`, which may be NULL, and calls `differs` if they
+ * differ. A file also counts as equal if the stored value only lacks a byte-order mark that a rule
+ * forbids. */
 static int own_compare(struct cli *cli, const struct input *part, const struct tierkv_row *own,
                        const struct tierkv_row *stored, input_differs *differs, void *context)
 {
@@ -334,7 +347,8 @@ static int own_compare(struct cli *cli, const struct input *part, const struct t
     return is_stored(cli, part, &wanted, stored) ? CLI_OK : differs(context, &wanted, stored);
 }
 
-/* Compares with all keys of the part's prefix. `is_whole`: also with those that the part lacks. */
+/* Compares the rows of `part` with the stored keys below its prefix. If `is_whole`, a stored key
+ * that `part` lacks is a difference too. */
 static int part_compare(struct cli *cli, const struct input *part, bool is_whole,
                         input_differs *differs, void *context)
 {
@@ -357,7 +371,8 @@ static int part_compare(struct cli *cli, const struct input *part, bool is_whole
     return code;
 }
 
-/* The rows from `first` on that share their first folder, with all that their keys have in common. */
+/* Returns a view of the rows from index `first` on that share their top-level folder. The view's
+ * prefix is the longest common prefix of their keys. */
 static struct input part_from(const struct input *input, size_t first)
 {
     struct tierkv_row *rows = &input->rows[first];
@@ -380,7 +395,8 @@ static struct input part_from(const struct input *input, size_t first)
     return part;
 }
 
-/* Fills in `origins` for the part's rows. Raises *highest to the highest place below its prefix. */
+/* Records in `origins` what the cluster stores for each row of `part`. Raises *highest to the
+ * highest "place" seen, which is the position in a file that a key's flags record. */
 static int part_survey(struct cli *cli, const struct input *part, struct input_origin *origins,
                        uint32_t *highest)
 {
@@ -401,13 +417,16 @@ static int part_survey(struct cli *cli, const struct input *part, struct input_o
             origins[i].is_stored = true;
             origins[i].has_stored_value = part->is_env && row_equal(&part->rows[i], stored, false);
         } else if (i == part->n && part->origins == NULL) {
-            break; /* Only a whole input owns the rest of its prefix */
+            /* A view from part_from() ends at its last key. Only the whole input covers the rest of
+             * its prefix. */
+            break;
         }
     }
     rows_close(&rows);
     return code;
 }
 
+/* Sets the flags of a configuration file's rows, after reading the flags of the stored keys. */
 static int flags_give(struct cli *cli, const struct input *input)
 {
     uint32_t highest = 0;
@@ -426,7 +445,8 @@ int input_compare(struct cli *cli, const struct input *input, input_differs *dif
     if (code == CLI_OK && (input->prefix != NULL || input->is_export)) {
         return part_compare(cli, input, true, differs, context);
     }
-    /* The store may be far larger than the input. */
+    /* Without a prefix, compare folder by folder, because the store may be far larger than the
+     * input. */
     for (size_t first = 0; first < input->n && code == CLI_OK;) {
         const struct input part = part_from(input, first);
         code = part_compare(cli, &part, false, differs, context);

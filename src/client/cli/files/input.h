@@ -1,60 +1,75 @@
-/* What import and diff read: a configuration file, a directory tree, or a dump of TierKV, Consul or etcd. */
+/* The input of import and diff: a configuration file, a directory tree, or a dump of TierKV, Consul
+ * or etcd.
+ *
+ * The keys of a configuration file get "format flags", which record each key's type and quoting
+ * (its "shape") and its order in the file: see base/syntax/hint.h.
+ */
 #ifndef TIERKV_CLIENT_CLI_FILES_INPUT_H
 #define TIERKV_CLIENT_CLI_FILES_INPUT_H
 
 #include "base/syntax/settings.h"
 #include "client/cli/rows.h"
 
+/* Where a row stood in its configuration file, and what the cluster stores under its key. */
 struct input_origin {
     size_t line;
-    uint32_t position; /* Among the names of the file, from 0 on */
+    uint32_t position; /* The row's index in the file's order, from 0 */
     uint32_t shape;
-    const char *loss; /* As in its field */
+    const char *loss; /* A warning about what the key cannot preserve, or NULL */
     uint64_t stored_flags;
     bool is_stored;
-    bool has_stored_value; /* Known only for .env */
+    bool has_stored_value; /* The stored value equals the file's; only set for .env */
 };
 
 struct input {
-    struct tierkv_row *rows; /* By key, which includes --into */
+    struct tierkv_row *rows; /* Sorted by key. The keys already include the folder of --into */
     size_t n;
-    char *prefix; /* It stands for all keys that begin so. NULL: only for those that it names */
+    /* The input describes all keys with this prefix. If NULL, it describes only the keys that it
+     * contains. */
+    char *prefix;
     size_t prefix_len;
-    const char *doubt; /* Why keys that it lacks must not be deleted; NULL: they may */
-    bool is_export;    /* Of tierkv export */
-    bool may_be_page;  /* It may be the last page of a list, which nothing marks */
-    bool has_flags;    /* Else its rows get format flags: notes.h */
-    bool has_shapes;   /* They replace the stored shapes */
+    const char *doubt; /* The reason why --delete must be refused, or NULL */
+    bool is_export;    /* The input is the output of tierkv export */
+    /* The input may be just the last page of a list, which looks like a complete list. */
+    bool may_be_page;
+    bool has_flags; /* The input has its own flags for each key */
+    /* The input is a configuration file, whose format flags replace the stored ones. */
+    bool has_shapes;
     bool is_env, is_folder;
-    struct input_origin *origins; /* With has_shapes: one for each row */
+    struct input_origin *origins; /* One entry for each row; valid if has_shapes */
     const char *path;
-    char *document; /* With has_shapes: the bytes of the file */
+    char *document; /* The bytes of the file; set if has_shapes */
     size_t document_len;
-    struct settings skipped; /* The names in a folder that were not read */
+    struct settings skipped; /* The names of the directory's entries that were not read */
 };
 
-/* Follows --into and --format. "-" is standard input. An exit code; failures are reported. Call input_free() in
- * any case. */
+/* Reads a file or directory, and applies --into and --format. The path "-" is standard input.
+ * Prints any error, and returns an exit code. Call input_free() even after a failure. */
 int input_read(const struct cli *cli, const char *path, struct input *input);
 void input_free(struct input *input);
-/* Whether a key of the prefix belongs to a skipped file, or lies below one. It is neither compared nor deleted. */
+/* Whether a stored key corresponds to a skipped file, or lies in a skipped folder. Such a key is
+ * neither compared nor deleted. */
 bool input_skips(const struct input *input, const struct tierkv_row *stored);
 
-/* Says so on standard error, with the line of the file. Counts in *n_warnings, and falls silent after a few. */
+/* Prints the warning `loss` about the key `name`, with file and line, to standard error. Counts the
+ * warnings in *n_warnings, and prints only the first few. */
 void input_warn(const char *path, size_t line, const char *name, const char *loss,
                 size_t *n_warnings);
 
-/* The flags that an import gives the key. `stored` may be NULL. */
+/* Returns the flags that an import gives the key `own`. `stored` is the present key, or NULL. */
 uint64_t input_flags(const struct input *input, const struct tierkv_row *own,
                      const struct tierkv_row *stored);
 
-/* Gets a key that differs. One of the two is NULL if the key is absent there. Returns an exit code. */
+/* The callback for a key that differs. `own` is NULL if the input lacks the key, and `stored` is
+ * NULL if the cluster lacks it. Returns an exit code. */
 typedef int input_differs(void *context, const struct tierkv_row *own,
                           const struct tierkv_row *stored);
-/* Compares with the cluster. Before that it gives the rows their format flags, which depend on the stored ones. */
+/* Compares the input with the cluster, and calls `differs` for each difference. First sets the
+ * rows' format flags, which depend on the stored flags. Returns an exit code. */
 int input_compare(struct cli *cli, const struct input *input, input_differs *differs,
                   void *context);
-/* As row_difference_print(), or one line with ~ if only shapes or places differ. */
+/* Prints a difference like row_difference_print(). If only the format flags differ, prints a single
+ * line that begins with ~. */
 void input_difference_print(struct cli *cli, const struct tierkv_row *before,
                             const struct tierkv_row *after);
 

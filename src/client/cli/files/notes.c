@@ -1,4 +1,10 @@
-/* See notes.h. The stored keys tell which release may render them, and so which layout new flags get. */
+/* Chooses the format flags of the keys that are imported from a configuration file. These flags
+ * record a key's type and quoting (its "shape"), and its position in the file (its "place"). Flags
+ * that can hold both are called a "note".
+ *
+ * There are three bit layouts, which different releases can read: see base/syntax/hint.h. The flags
+ * already stored show which releases may render these keys, and so decide the layout of new flags.
+ */
 #include "client/cli/files/notes.h"
 
 #include "client/cli/files/places.h"
@@ -13,7 +19,7 @@ enum layout { LAYOUT_FORMER, LAYOUT_COMMON, LAYOUT_WIDE };
 struct notes {
     const struct input *input;
     enum layout layout;
-    bool is_forced; /* By --for-release: stored flags of another layout are replaced */
+    bool is_forced; /* --for-release was given, so stored flags of another layout are replaced */
     size_t n_warnings;
 };
 
@@ -38,8 +44,12 @@ static void warn(struct notes *notes, size_t i, const char *loss)
     input_warn(input->path, input->origins[i].line, input->rows[i].key, loss, &notes->n_warnings);
 }
 
-/* Wide: release 0.4 has imported the file, and 0.3 misreads it already. Former: most keys exist, and none has a
- * note or needs one. */
+/* Chooses the layout from the stored flags:
+ *
+ * - wide, if release 0.4 has imported the file, so that release 0.3 already misreads the keys;
+ * - former (as in release 0.3), if most keys exist, and no key has or needs a note;
+ * - common otherwise.
+ */
 static enum layout layout_find(const struct input *input)
 {
     size_t n_plain = 0;
@@ -62,9 +72,14 @@ static enum layout layout_find(const struct input *input)
     return !has_notes && n_plain > input->n / 2 ? LAYOUT_FORMER : LAYOUT_COMMON;
 }
 
-/* A value that stays keeps its meaning, whatever happens in other lines. Only its own quotes change that, which a
- * note shows: SHAPE_LOOSE_WORDS without SHAPE_REFERENCES marks text that the file does not protect with quotes.
- * To release 0.3 all is text, and to 0.4 each $word is a reference. */
+/* Decides whether a $word in row `i` of a .env file is a variable reference or plain text. Warns
+ * about doubtful cases, and returns the shape to store.
+ *
+ * An unchanged value keeps its meaning, whatever happens in other lines. Only a change of its own
+ * quotes alters the meaning, and the stored note shows such a change: SHAPE_LOOSE_WORDS without
+ * SHAPE_REFERENCES marks text that the file does not protect with quotes. Release 0.3 treats every
+ * $word as text, and release 0.4 treats every $word as a reference.
+ */
 static uint32_t words_settle(struct notes *notes, size_t i)
 {
     const struct input *input = notes->input;
@@ -105,6 +120,7 @@ static uint32_t words_settle(struct notes *notes, size_t i)
     return origin->shape;
 }
 
+/* Gives row `i` flags in the layout of release 0.3, and warns if they cannot hold its shape. */
 static void former_give(struct notes *notes, size_t i, uint32_t shape)
 {
     struct tierkv_row *row = &notes->input->rows[i];
@@ -121,6 +137,8 @@ static void former_give(struct notes *notes, size_t i, uint32_t shape)
     }
 }
 
+/* Gives row `i` flags in the common or wide layout. Keeps the stored flags if they mean the same.
+ */
 static void note_give(struct notes *notes, size_t i, uint32_t shape, uint32_t place)
 {
     struct tierkv_row *row = &notes->input->rows[i];
@@ -136,14 +154,16 @@ static void note_give(struct notes *notes, size_t i, uint32_t shape, uint32_t pl
         row->flags = stored;
     } else if (notes->layout == LAYOUT_COMMON && notes->input->origins[i].is_stored &&
                !shape_is_in_flags(stored) && shape_has_marks(&setting)) {
-        /* Only a stored key without a note suggests that release 0.3 is in use. */
+        /* This warning is only for a stored key without a note, which suggests that release 0.3 is
+         * in use. */
         warn(notes, i,
              "is a list with a form like no or 0644, which tierkv 0.3 renders as a string. For "
              "such hosts, quote the item, or import with --for-release 0.3");
     }
 }
 
-/* Returns the places in the order of the file, from malloc. NULL: out of memory. */
+/* Chooses a place for each row. Returns an array in the file's order, which the caller frees, or
+ * NULL if out of memory. */
 static uint32_t *places_find(const struct input *input, uint32_t highest)
 {
     uint32_t *places = calloc(input->n + 1, sizeof(*places));
@@ -155,7 +175,8 @@ static uint32_t *places_find(const struct input *input, uint32_t highest)
         is_new = is_new && !origin->is_stored;
         is_sorted = is_sorted && origin->position == i;
     }
-    /* Keys without places come out sorted. If the file is so too, they need not change. */
+    /* Keys without places are rendered in sorted order. So if the file is sorted too, existing keys
+     * need no places, and stay unchanged. */
     if (places != NULL && (is_new || highest != 0 || !is_sorted) &&
         !places_assign(places, input->n, input->prefix != NULL ? highest : 0)) {
         free(places);

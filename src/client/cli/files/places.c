@@ -1,5 +1,10 @@
-/* See places.h. The longest rising sequence stays. The others go into its gaps, and a gap that is too narrow
- * takes in its neighbours. */
+/* Gives each name of a file a "place", a number that increases in the file's order, and changes few
+ * of the stored places.
+ *
+ * 1. Keep the longest increasing subsequence of the stored places.
+ * 2. Spread the other names over the gaps in that subsequence.
+ * 3. If a gap is too narrow, renumber more and more of its neighbours too.
+ */
 #include "client/cli/files/places.h"
 
 #include "base/number.h"
@@ -10,7 +15,8 @@
 #define FIRST_PLACE (SHAPE_PLACE_END / 8)
 #define STEP_MAX    1024
 
-/* Round steps leave the low bits of a place 0, as the common flags of a deep name need: see shape.h. */
+/* Rounds a step down to a power of two. The low bits of places then stay 0, which the common flag
+ * layout needs for deeply nested names: see base/syntax/hint.h. */
 static size_t step_round(size_t step)
 {
     while ((step & (step - 1)) != 0) {
@@ -19,10 +25,11 @@ static size_t step_round(size_t step)
     return step;
 }
 
-/* Clears all places outside the longest rising sequence. */
+/* Zeroes all places outside the longest increasing subsequence. Returns false if out of memory. */
 static bool rising_keep(uint32_t *places, size_t n)
 {
-    /* ends[k] is the lowest last place of a sequence of k + 1. lengths[i] is of the longest that ends at i. */
+    /* ends[k] is the lowest place that ends an increasing subsequence of length k + 1. lengths[i]
+     * is the length of the longest such subsequence that ends at index i. */
     uint32_t *ends = calloc(2 * n + 1, sizeof(*ends));
     size_t longest = 0;
     if (ends == NULL) {
@@ -57,7 +64,8 @@ static bool rising_keep(uint32_t *places, size_t n)
     return true;
 }
 
-/* Numbers the run without places that begins at `begin`. Returns the end of what it has numbered. */
+/* Numbers the run of names without places that starts at index `begin`, and its neighbours if the
+ * gap is too narrow. Returns the index after the last name that was numbered. */
 static size_t run_fill(uint32_t *places, size_t n, size_t begin)
 {
     size_t end = begin;
@@ -68,7 +76,8 @@ static size_t run_fill(uint32_t *places, size_t n, size_t begin)
         const size_t low = begin > 0 ? places[begin - 1] : 0;
         const size_t high = end < n ? places[end] : SHAPE_PLACE_END;
         size_t step = step_round((high - low) / (end - begin + 1));
-        /* Once neighbours move, they make room for further names too. */
+        /* If neighbours must move anyway, require a step of at least 4, to leave room for future
+         * names. */
         if (step >= (more == 1 ? 1 : 4) || end - begin == n) {
             step = begin == 0 || end == n ? number_least(step, STEP_MAX) : step;
             for (size_t i = begin; i < end; i++) {

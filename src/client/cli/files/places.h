@@ -6,9 +6,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* `places` has the stored place of each name, in the order of the file; 0: none. Makes them rise, and keeps as
- * many as it can. If none has a place, they follow `after` if there is room. `n` is at most SETTINGS_NAMES_MAX.
- * False: out of memory. */
+/* Makes `places` strictly increasing, and keeps as many of its numbers as possible. On entry it has
+ * the stored number of each name in the file's order, or 0 for a name without one. If all are 0,
+ * the new numbers start above `after`, provided that there is room. `n` is at most
+ * SETTINGS_NAMES_MAX. Returns false if out of memory. */
 bool places_assign(uint32_t *places, size_t n, uint32_t after);
 
 #endif

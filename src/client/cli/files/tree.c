@@ -1,4 +1,5 @@
-/* See tree.h. */
+/* Reads a directory tree as keys, and writes keys as a directory tree, with one file for each key.
+ */
 #include "client/cli/files/tree.h"
 
 #include "base/file.h"
@@ -13,7 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* No server takes a larger value. */
+/* The size limit of a file. No server accepts a larger value. */
 #define FILE_BYTES_MAX (16u << 20)
 
 /* ---- Reading ---- */
@@ -62,7 +63,8 @@ int tree_read(const char *path, struct settings *settings, struct settings *skip
             code = skipped_add(entry->fts_path + name_at, skipped);
         }
     }
-    if (code == CLI_OK && errno != 0) { /* The walk clears it at its end */
+    if (code == CLI_OK && errno != 0) {
+        /* fts_read() sets errno to 0 at the regular end of the walk, so this is an error. */
         code = cli_report_errno(path);
     }
     fts_close(walk);
@@ -113,7 +115,8 @@ mode_t tree_folder_mode(mode_t file_mode)
     return S_IRWXU | file_mode | (file_mode & 0444) >> 2;
 }
 
-/* False: see errno. */
+/* Writes one setting as a file below `root`, and creates its folders. Returns false and sets errno
+ * on failure. */
 static bool setting_write(int root, const struct setting *setting, mode_t mode)
 {
     const char *name = setting->name, *part = name;

@@ -7,16 +7,20 @@
 
 #include <sys/types.h>
 
-/* Adds the files below `path`, unsorted. The names of dot files, links and special files go to `skipped`, sorted. */
+/* Adds the files below `path` to `settings`, unsorted. Adds the names of dot files, symbolic links
+ * and special files to `skipped`, sorted. */
 int tree_read(const char *path, struct settings *settings, struct settings *skipped);
-/* Why one of the sorted settings cannot be a file. NULL: it can. */
+/* Returns the reason why `setting` cannot be a file, or NULL if it can. `settings` is the sorted
+ * list that contains it. */
 const char *tree_name_fault(const struct settings *settings, const struct setting *setting);
-/* Whether the sorted settings can be files: no name leaves the tree, or is both a file and a folder. */
+/* Checks that the sorted settings can be files: no name may lead out of the tree, or be both a file
+ * and a folder. */
 int tree_check(const struct settings *settings);
-/* Writes checked settings into an empty directory, without a sync. Files get `mode`. An empty value whose name ends
- * with a slash is a folder, as in Consul. */
+/* Writes settings that have passed tree_check() into an empty directory, without fsync. Files get
+ * `mode`. An empty value whose name ends with a slash becomes a folder, as in Consul. */
 int tree_write(const char *path, const struct settings *settings, mode_t mode);
-/* Lets those enter a folder who may read its files. */
+/* Returns the mode for a folder, so that everybody who may read files with `file_mode` may enter
+ * it. */
 mode_t tree_folder_mode(mode_t file_mode);
 
 #endif

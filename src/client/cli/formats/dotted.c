@@ -1,4 +1,5 @@
-/* See dotted.h. */
+/* Implements --dotted: flattens nested keys and lists into Java property names, such as server.port
+ * and hosts[0].name. */
 #include "client/cli/formats/dotted.h"
 
 #include "client/cli/formats/outline.h"
@@ -6,18 +7,22 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* Each item of a list repeats the list's name. A larger result is refused. */
+/* Limits the total size of the generated names. It can far exceed the input, because each item of a
+ * list repeats the list's name. */
 #define NAMES_BYTES_MAX (64u << 20)
 
 struct dotter {
     struct settings *dotted;
     struct text name;
     size_t names_bytes;
-    size_t source; /* The index of the setting at hand; its properties keep it as their line */
+    /* The index of the setting being converted. Its properties store this in `line`, so that a
+     * collision can name its source. */
+    size_t source;
     struct format_error *error;
 };
 
-/* The folder of a further document stays, for the writer. */
+/* Whether byte `at` of the name is a slash that becomes a dot. The slash after a document folder
+ * such as ---2/ stays, because the file writer needs it to separate the documents. */
 static bool joins_levels(const struct setting *setting, size_t at)
 {
     return outline_opens_level(setting, at) &&
@@ -51,7 +56,8 @@ static bool is_null(const char *text, size_t n)
     return (word != NULL && strcmp(word, "null") == 0) || (n == 4 && memcmp(text, "null", n) == 0);
 }
 
-/* As in Spring, null and an empty list are an empty value, and an empty map is nothing. */
+/* Adds the properties for a parsed value, recursively. As in Spring, null and an empty list give an
+ * empty value, and an empty map gives no property. */
 static bool node_add(struct dotter *dotter, const struct outline_node *node)
 {
     if (node->n_members == 0 && node->kind != OUTLINE_OBJECT) {
@@ -76,6 +82,7 @@ static bool node_add(struct dotter *dotter, const struct outline_node *node)
     return ok;
 }
 
+/* Converts one setting to a property, or to several properties if its value is a list. */
 static bool setting_add(struct dotter *dotter, const struct setting *setting)
 {
     dotter->name.n = 0;
@@ -90,7 +97,8 @@ static bool setting_add(struct dotter *dotter, const struct setting *setting)
     struct cursor cursor = {setting->value, 1, &ignored};
     struct outline outline = outline_begin(&cursor);
     const struct outline_node *list = outline_list_parse(&outline, setting);
-    /* Without a hint that it was bare, ~ may well be a folder. */
+    /* A null becomes an empty value. ~ counts as null only if it is known to be unquoted YAML,
+     * because it could also be a path. */
     const bool is_empty = (setting->shape & SHAPE_QUOTED) == 0 &&
                           is_null(setting->value, setting->value_len) &&
                           ((setting->shape & SHAPE_BARE) != 0 || *setting->value == 'n');

@@ -1,4 +1,5 @@
-/* See formats.h. */
+/* The table of configuration file formats, and the functions that read and write a file in any of
+ * them. */
 #include "client/cli/formats/formats.h"
 
 #include "base/json/body_value.h"
@@ -12,7 +13,7 @@
 #include <strings.h>
 
 struct format {
-    const char *name, *alias; /* Also the extensions */
+    const char *name, *alias; /* Both are also recognized as file extensions */
     syntax_reader *read;
     syntax_writer *write;
     bool may_be_latin1;
@@ -97,7 +98,8 @@ bool format_write(const struct format *format, const struct settings *settings, 
     return true;
 }
 
-/* As 2x or 3d. It stays bare to be safe, but no parser takes it for a number or a time. */
+/* Whether the value is a number followed by letters, such as 2x or 3d. To be safe, such a value
+ * stays unquoted in YAML, but no parser reads it as a number or a time. */
 static bool is_number_with_unit(const char *value)
 {
     const char *rest = value + strspn(value, SYNTAX_DIGITS ".");
@@ -105,7 +107,7 @@ static bool is_number_with_unit(const char *value)
            !(rest == value + 1 && *value == '0' && *rest == 'x');
 }
 
-/* NULL: nothing. */
+/* Returns a warning if writing the setting in this format may change its meaning, or else NULL. */
 static const char *loss_of(const struct format *format, const struct setting *setting)
 {
     const char *value = setting->value;

@@ -1,5 +1,6 @@
-/* Configuration files: .env, .properties, JSON and YAML. Nested names are joined by a slash, arrays become JSON
- * text, and scalars stay as typed. Nothing is expanded or executed. No I/O. */
+/* Reads and writes configuration files: .env, .properties, JSON and YAML. Nested names are joined
+ * by a slash, arrays become JSON text, and scalars keep their spelling. Nothing is expanded or
+ * executed. No I/O. */
 #ifndef TIERKV_CLIENT_CLI_FORMATS_FORMATS_H
 #define TIERKV_CLIENT_CLI_FORMATS_FORMATS_H
 
@@ -9,7 +10,8 @@
 
 struct format;
 
-/* By one of FORMAT_NAMES, or by a path such as app.yml or .env.production. NULL: there is none. */
+/* These two functions find a format by its name (see FORMAT_NAMES), or by a path such as app.yml or
+ * .env.production. They return NULL if no format matches. */
 const struct format *format_named(const char *name);
 const struct format *format_of_path(const char *path);
 
@@ -17,21 +19,27 @@ const struct format *format_of_path(const char *path);
  * follows it. */
 bool format_decode(const char *bytes, size_t n, char **ret_text, size_t *ret_n,
                    struct format_error *ret_error);
-/* Decodes and reads the bytes of a file. The settings are sorted and their names differ. Free them after success. */
+/* Decodes and parses the bytes of a file. The resulting settings are sorted, and have unique names.
+ * The caller frees them after success. */
 bool format_read(const struct format *format, const char *bytes, size_t n,
                  struct settings *ret_settings, struct format_error *ret_error);
-/* Writes sorted settings in the order of their places, so that format_read() returns them. Else the error names the
- * one that the format cannot express. Only YAML's bare forms get JSON's spelling. *ret_text comes from malloc. */
+/* Writes sorted settings as the text of a file, in the order of their `place` fields. format_read()
+ * returns the same settings from that text, except that JSON output respells values that only YAML
+ * can leave unquoted. Fails if the format cannot express a setting; the error then names it. The
+ * caller frees *ret_text. */
 bool format_write(const struct format *format, const struct settings *settings, char **ret_text,
                   size_t *ret_n, struct format_error *ret_error);
-/* False: the written file may mean something else than the imported one. The warning names the first such key. */
+/* Whether writing the settings in this format keeps the meaning that they had in the imported file.
+ * If not, *ret_warning names the first affected key. */
 bool format_keeps_all(const struct format *format, const struct settings *settings,
                       struct format_error *ret_warning);
 
-/* Makes JSON and YAML write the value as a string, or else without quotes. */
+/* Sets the value's type for JSON and YAML output: a string if `is_string`, and otherwise unquoted.
+ */
 void format_type_set(struct setting *setting, bool is_string);
 
-/* Whether the text is JSON by the rules of PATCH. *ret_is_nested: it is an object or an array. */
+/* Whether the text is valid JSON by the rules of the server's PATCH request. Sets *ret_is_nested if
+ * the text is an object or an array. */
 bool format_is_json(const char *text, size_t n, bool *ret_is_nested,
                     struct format_error *ret_error);
 

@@ -59,7 +59,7 @@ static bool characters_read(struct cursor *cursor, struct text *out)
     return cursor_take(cursor, "\"") || expected(cursor, "a closing quote in this line");
 }
 
-/* Begins after the opening quote. */
+/* Parses a string. The cursor must be just after the opening quote. */
 static const struct outline_node *string_read(struct outline *outline)
 {
     struct text text = {0};
@@ -100,7 +100,8 @@ static bool members_read(struct outline *outline, struct outline_node *parent, s
         if (member.value == NULL || !outline_add(outline, parent, member)) {
             return false;
         }
-        /* Refused here, so that the rest of the file takes no memory. */
+        /* Check the limit on names while parsing, so that the rest of an oversized file takes no
+         * memory. */
         if (outline->is_file && member.value->n_members == 0 &&
             ++outline->n_values > SETTINGS_NAMES_MAX) {
             return syntax_fail(cursor->error, cursor->line, "more than %d names; split the file",
@@ -113,7 +114,9 @@ static bool members_read(struct outline *outline, struct outline_node *parent, s
     return outline_close(outline, parent);
 }
 
-/* Begins after the opening bracket. Each item becomes text at once: a node is far larger. */
+/* Parses an array into a single node that holds its JSON text. The cursor must be just after the
+ * opening bracket. Each item is turned into text at once, because a tree node takes far more
+ * memory. */
 static const struct outline_node *packed_read(struct outline *outline, size_t depth)
 {
     struct cursor *cursor = outline->cursor;

@@ -1,9 +1,17 @@
-/* See layers.h. Each document of a later layer is laid over its partner among the earlier ones, or else appended.
+/* Merges the settings of several prefixes ("layers") into one file; later layers win. A YAML or
+ * .properties file may have several documents. The keys of the second document are in the folder
+ * ---2/, and so on.
  *
- * Spring reads the active documents in order, and the last value wins. So appending is always right, and a document
- * gets a partner only if merging means the same under every set of profiles.
- * A Kubernetes object's partner has its kind and name.
- * All other layers are overlaid key by key, which pairs their documents by number. */
+ * Each document of a later layer is merged into its "partner" among the earlier documents, or is
+ * appended if it has none. The partner depends on the kind of file:
+ *
+ * - Spring reads the active documents in order, and the last value wins. So appending is always
+ *   right, and a document gets a partner only if merging means the same under every set of
+ *   profiles.
+ * - A Kubernetes object's partner has the same kind and name. The merge fails if the partner is
+ *   ambiguous, or if an incomplete object has none.
+ * - All other layers are merged key by key, which pairs their documents by number.
+ */
 #include "client/cli/formats/layers.h"
 
 #include "base/array.h"
@@ -19,14 +27,14 @@
 enum pairing { PAIRING_NUMBER, PAIRING_CONDITION, PAIRING_OBJECT };
 
 struct document {
-    struct settings settings; /* Sorted, and named without the document's folder */
-    size_t number;            /* From 1 on */
-    bool is_imported;         /* At least one setting has a place */
-    bool is_taken;            /* The layer at hand has added or changed this document */
+    struct settings settings; /* Sorted; the names lack the document's folder */
+    size_t number;            /* The document's position in the file, from 1 */
+    bool is_imported;         /* Came from a file: a setting has a stored position */
+    bool is_taken;            /* The current layer has added or changed this document */
 };
 
 struct documents {
-    struct document *list; /* By number */
+    struct document *list; /* Sorted by document number */
     size_t n, capacity;
 };
 
@@ -58,7 +66,7 @@ static struct document *document_numbered(const struct documents *documents, siz
     return NULL;
 }
 
-/* NULL: out of memory. */
+/* Appends an empty document, and returns it. Returns NULL if out of memory. */
 static struct document *document_append(struct documents *documents, size_t number)
 {
     if (!array_reserve(&documents->list, &documents->capacity, documents->n + 1)) {
@@ -74,7 +82,7 @@ static int by_number(const void *left, const void *right)
     return (a->number > b->number) - (a->number < b->number);
 }
 
-/* False: out of memory. */
+/* Splits a layer's settings into documents. Returns false if out of memory. */
 static bool documents_split(const struct settings *layer, struct documents *documents)
 {
     for (size_t i = 0; i < layer->n; i++) {
@@ -98,7 +106,8 @@ static bool documents_split(const struct settings *layer, struct documents *docu
     return true;
 }
 
-/* Copies the document's settings into its folder in `joined`. False: out of memory. */
+/* Copies the document's settings to `joined`, with the document's folder before each name. Returns
+ * false if out of memory. */
 static bool document_store(const struct document *document, struct settings *joined)
 {
     struct text name = {0};
@@ -137,7 +146,8 @@ static bool is_below_spring(const struct setting *setting)
            strncmp(name, "spring.", strlen("spring.")) == 0;
 }
 
-/* Whether `other` has each condition of `settings`, in the same spelling. */
+/* Whether `other` has each activation condition of `settings`, such as
+ * spring.config.activate.on-profile, with the same spelling and value. */
 static bool conditions_are_in(const struct settings *settings, const struct settings *other)
 {
     for (size_t i = 0; i < settings->n; i++) {
@@ -153,9 +163,16 @@ static bool conditions_are_in(const struct settings *settings, const struct sett
     return true;
 }
 
-/* Adds an entry for each setting, sorted. Its name is common to all spellings of the property, and to all items of
- * a list: db/max-size and db.maxSize[0] give dbmaxsize. Its value is the spelling by which an overlay replaces the
- * setting. Two properties may share a name, which only prevents a merge. False: out of memory. */
+/* Builds a sorted index that reveals different spellings of one Spring property. It has an entry
+ * for each setting:
+ *
+ * - The entry's name is normalized, and is the same for all items of a list: db/max-size and
+ *   db.maxSize[0] both give dbmaxsize.
+ * - The entry's value is the exact spelling that a later layer must use to replace the setting.
+ *
+ * Two different properties may get the same name, which only prevents a merge. Returns false if out
+ * of memory.
+ */
 static bool spellings_collect(const struct settings *settings, enum overlay_kind kind,
                               struct settings *spellings)
 {
@@ -186,7 +203,9 @@ static bool spellings_collect(const struct settings *settings, enum overlay_kind
     return true;
 }
 
-/* Whether a property of `upper` would keep a rival in `lower`. A merge replaces a rival of the same spelling. */
+/* Whether `lower` would still set a property that `upper` sets too. Both lists come from
+ * spellings_collect(). If `is_merged`, a property with the same spelling does not count, because
+ * the merge replaces it. */
 static bool has_rival(const struct settings *lower, const struct settings *upper, bool is_merged)
 {
     for (size_t i = 0; i < lower->n; i++) {
@@ -199,7 +218,8 @@ static bool has_rival(const struct settings *lower, const struct settings *upper
     return false;
 }
 
-/* Whether a map of `settings` is a value in `other`. Spring keeps both, but one document of YAML cannot. */
+/* Whether a name is a map in `settings`, but a plain value in `other`. Spring keeps both, but a
+ * single YAML document cannot hold both. */
 static bool has_map_for_value(const struct settings *settings, const struct settings *other)
 {
     for (size_t i = 0; i < settings->n; i++) {
@@ -217,14 +237,17 @@ static bool has_map_for_value(const struct settings *settings, const struct sett
     return false;
 }
 
-/* Searches backwards for a document with the same conditions, but not past one that sets a property of `upper`. */
+/* Finds the partner of a Spring document: the last earlier document with the same activation
+ * conditions. The search goes backwards, and gives up at a document that would override a property
+ * of `upper`. Returns false if out of memory. */
 static bool profile_partner_find(const struct merger *merger, const struct document *upper,
                                  struct document **ret_partner)
 {
     const struct settings *own = &upper->settings;
     const bool has_conditions = !conditions_are_in(own, &(struct settings){0});
 
-    /* A key like ---2/port that was put by hand names its document. */
+    /* A key like ---2/port that was written by hand, not imported, selects its document by number.
+     */
     if (upper->number > 1 && !upper->is_imported && !has_conditions) {
         *ret_partner = document_numbered(&merger->result, upper->number);
         return true;
@@ -264,7 +287,8 @@ static bool is_object(const struct settings *settings)
     return field_find(settings, "apiVersion") != NULL && field_find(settings, "kind") != NULL;
 }
 
-/* A document that lacks the field agrees with every other. */
+/* Whether both documents have the same value in the field `name`. A missing field matches any
+ * value. */
 static bool agree_on(const struct document *a, const struct document *b, const char *name)
 {
     const struct setting *first = field_find(&a->settings, name);
@@ -272,8 +296,9 @@ static bool agree_on(const struct document *a, const struct document *b, const c
     return first == NULL || second == NULL || strcmp(first->value, second->value) == 0;
 }
 
-/* The partner is the one object that agrees with `upper`. Among several, or none, the number decides.
- * `is_alone`: the layer has no other document. */
+/* Finds the partner of a Kubernetes object: the earlier object with the same kind, name and
+ * namespace. If several objects match, or none, the document number decides. `is_alone` says that
+ * `upper` is its layer's only document. Sets *ret_partner to NULL for a new object. */
 static bool object_partner_find(const struct merger *merger, const struct document *upper,
                                 bool is_alone, struct document **ret_partner)
 {
@@ -312,7 +337,8 @@ static bool object_partner_find(const struct merger *merger, const struct docume
         match = changes_namespace || renames ? numbered : NULL;
     }
     if (match == NULL && !is_object(&upper->settings)) {
-        /* A fragment cannot stand alone. Over a single object, it may also change the kind. */
+        /* A document without apiVersion and kind cannot be appended as a new object. But if there
+         * is only one document on each side, they are merged even if their kinds differ. */
         if (!is_alone || merger->result.n > 1) {
             return syntax_fail(merger->error, 0,
                                "document %zu of an overlay fits no earlier object; a new one needs "
@@ -327,7 +353,8 @@ static bool object_partner_find(const struct merger *merger, const struct docume
 
 /* ---- Layers ---- */
 
-/* Only YAML and .properties have documents. */
+/* Chooses how documents are paired, by whether the keys look like Spring settings or Kubernetes
+ * objects. Only YAML and .properties files can have several documents. */
 static enum pairing pairing_find(const struct settings *layers, size_t n,
                                  const struct format *format, bool is_dotted)
 {
@@ -353,7 +380,7 @@ static enum pairing pairing_find(const struct settings *layers, size_t n,
     return pairing;
 }
 
-/* Lays the document over its partner. Without one, it comes last. */
+/* Merges the document into `partner`, or appends it to the result if `partner` is NULL. */
 static bool document_lay(struct merger *merger, const struct document *upper,
                          struct document *partner)
 {
@@ -411,7 +438,8 @@ static bool layer_add_by_key(const struct merger *merger, const struct settings 
                              struct settings *joined)
 {
     struct settings dotted = {0};
-    /* Dots come first, so that server.port in one layer replaces server/port in another. */
+    /* Convert to dotted names before merging, so that server.port in one layer replaces server/port
+     * in another. */
     bool ok = !merger->is_dotted || dotted_make(layer, &dotted, merger->error);
 
     if (ok && !overlay_add(joined, merger->is_dotted ? &dotted : layer, merger->kind)) {

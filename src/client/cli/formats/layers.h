@@ -1,14 +1,17 @@
-/* Joins the settings of several prefixes into those of one file, which may have several documents. No I/O. */
+/* Merges the settings of several prefixes ("layers") into the settings of one file, which may have
+ * several YAML or .properties documents. No I/O. */
 #ifndef TIERKV_CLIENT_CLI_FORMATS_LAYERS_H
 #define TIERKV_CLIENT_CLI_FORMATS_LAYERS_H
 
 #include "client/cli/formats/formats.h"
 
-/* Fills empty `joined`, sorted, from `n` sorted layers, of which later ones win. Free it in any case. `format` is
- * NULL for a template. Fails if dotted names collide, or if it is unclear which object a document changes. */
+/* Merges `n` sorted layers into the empty list `joined`, which ends up sorted. Later layers win.
+ * `format` is NULL for a template. Fails if dotted names collide, or if it is unclear which
+ * Kubernetes object a document changes. Free `joined` even after a failure. */
 bool layers_merge(const struct settings *layers, size_t n, const struct format *format,
                   bool is_dotted, struct settings *joined, struct format_error *ret_error);
-/* Whether merged YAML keeps two keys that may be one setting, such as maxSize and max-size. Names the first pair. */
+/* Whether the merged YAML would keep two keys that may mean one setting, such as maxSize and
+ * max-size. If so, *ret_warning names the first such pair. */
 bool layers_have_respelling(const struct settings *layers, size_t n, const struct format *format,
                             struct format_error *ret_warning);
 
