@@ -73,15 +73,18 @@ static int name_check(enum issue_kind kind, const char *name)
     if (strcasecmp(name, AUTHORITY_FILES) == 0) {
         return cli_usage_error("the files of the authority have the name ", name);
     }
-    return issue_names_node(name) ? cli_usage_error("NAME must not end with ", ISSUE_NODE_SUFFIX)
-                                  : CLI_OK;
+    if (issue_names_node(name)) {
+        return cli_usage_error("NAME must not end with ", ISSUE_NODE_SUFFIX);
+    }
+    return CLI_OK;
 }
 
 static int host_add(const struct job *job, const char *host)
 {
-    return issue_host_add(job->order.hosts, host)
-               ? CLI_OK
-               : cli_usage_error("this is no DNS name or IP address, without a port: ", host);
+    if (!issue_host_add(job->order.hosts, host)) {
+        return cli_usage_error("this is no DNS name or IP address, without a port: ", host);
+    }
+    return CLI_OK;
 }
 
 /* Adds the hosts of the existing certificate to the new one, so that a renewal without HOST
@@ -109,17 +112,28 @@ static int hosts_collect(struct job *job, char **hosts, int n)
     snprintf(identity, sizeof(identity), "%s" ISSUE_NODE_SUFFIX, job->order.name);
     const char *const always[] = {job->order.name, identity, "localhost", "127.0.0.1", "::1"};
     job->order.hosts = GENERAL_NAMES_new();
-    int code = job->order.hosts != NULL ? CLI_OK : cli_no_memory();
-    for (size_t i = 0; i < sizeof(always) / sizeof(always[0]) && code == CLI_OK; i++) {
-        code = host_add(job, always[i]);
+    if (job->order.hosts == NULL) {
+        return cli_no_memory();
     }
-    for (int i = 0; i < n && code == CLI_OK; i++) {
-        code = issue_names_node(hosts[i])
-                   ? cli_usage_error("HOST must not end with ", ISSUE_NODE_SUFFIX)
-                   : host_add(job, hosts[i]);
+    for (size_t i = 0; i < sizeof(always) / sizeof(always[0]); i++) {
+        const int code = host_add(job, always[i]);
+        if (code != CLI_OK) {
+            return code;
+        }
     }
-    return code == CLI_OK && n == 0 && job->former.certificate != NULL ? former_hosts_add(job)
-                                                                       : code;
+    for (int i = 0; i < n; i++) {
+        if (issue_names_node(hosts[i])) {
+            return cli_usage_error("HOST must not end with ", ISSUE_NODE_SUFFIX);
+        }
+        const int code = host_add(job, hosts[i]);
+        if (code != CLI_OK) {
+            return code;
+        }
+    }
+    if (n == 0 && job->former.certificate != NULL) {
+        return former_hosts_add(job);
+    }
+    return CLI_OK;
 }
 
 /* ---- Reading existing files ---- */
@@ -192,7 +206,12 @@ static int former_read(struct job *job)
 static int object_print(json_t *root)
 {
     char *text = json_dumps(root, JSON_COMPACT);
-    const int code = text != NULL ? cli_print_text(text) : cli_no_memory();
+    int code;
+    if (text != NULL) {
+        code = cli_print_text(text);
+    } else {
+        code = cli_no_memory();
+    }
     free(text);
     json_decref(root);
     return code;
@@ -200,7 +219,10 @@ static int object_print(json_t *root)
 
 static int json_print(const struct job *job, const char *end)
 {
-    json_t *hosts = job->order.hosts != NULL ? json_array() : NULL;
+    json_t *hosts = NULL;
+    if (job->order.hosts != NULL) {
+        hosts = json_array();
+    }
     for (int i = 0; i < sk_GENERAL_NAME_num(job->order.hosts); i++) {
         char host[HOST_BYTES];
         if (host_text(sk_GENERAL_NAME_value(job->order.hosts, i), host)) {
@@ -284,7 +306,10 @@ static int job_finish(struct job *job, const struct key_pair *authority)
     }
     const int code =
         pair_write(&job->paths, &job->made, authority != NULL && certificates_options.renew);
-    return code == CLI_OK ? result_print(job) : code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    return result_print(job);
 }
 
 static int authority_make(struct job *job)
@@ -309,29 +334,44 @@ static int authority_make(struct job *job)
 
 static int holder_paths_make(struct job *job)
 {
-    int code = name_check(job->order.kind, job->order.name);
-    for (size_t i = 0; code == CLI_OK && job->order.name[i] != '\0'; i++) {
+    const int code = name_check(job->order.kind, job->order.name);
+    if (code != CLI_OK) {
+        return code;
+    }
+    for (size_t i = 0; job->order.name[i] != '\0'; i++) {
         const char byte = job->order.name[i];
         job->file_name[i] = (char)(is_plain(job->order.kind, (unsigned char)byte) ? byte : '_');
     }
-    return code == CLI_OK
-               ? pair_paths_make(certificates_options.folder, job->file_name, &job->paths)
-               : code;
+    return pair_paths_make(certificates_options.folder, job->file_name, &job->paths);
 }
 
 static int holder_make(struct job *job, char **hosts, int n)
 {
     int code = holder_paths_make(job);
-    code = code == CLI_OK ? authority_read(job) : code;
-    code = code == CLI_OK ? former_read(job) : code;
-    if (code == CLI_OK && certificates_options.renew && job->order.kind == ISSUE_NODE && n == 0 &&
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = authority_read(job);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = former_read(job);
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (certificates_options.renew && job->order.kind == ISSUE_NODE && n == 0 &&
         job->former.certificate == NULL) {
         fprintf(stderr, "tierkv: there is no %s whose hosts --renew could keep: name each HOST\n",
                 job->paths.certificate);
-        code = CLI_NO;
+        return CLI_NO;
     }
-    code = code == CLI_OK && job->order.kind == ISSUE_NODE ? hosts_collect(job, hosts, n) : code;
-    return code == CLI_OK ? job_finish(job, &job->authority) : code;
+    if (job->order.kind == ISSUE_NODE) {
+        code = hosts_collect(job, hosts, n);
+        if (code != CLI_OK) {
+            return code;
+        }
+    }
+    return job_finish(job, &job->authority);
 }
 
 /* Loads the certificate to revoke into job->former. The NAME argument is a holder's name or, if it
@@ -340,35 +380,55 @@ static int revoked_read(struct job *job)
 {
     const char *ending = strrchr(job->order.name, '.');
     snprintf(job->paths.certificate, sizeof(job->paths.certificate), "%s", job->order.name);
-    const int code =
-        ending != NULL && strcmp(ending, ".pem") == 0 ? CLI_OK : holder_paths_make(job);
-    if (code == CLI_OK && pair_existing(&job->paths) == NULL) {
+    if (ending == NULL || strcmp(ending, ".pem") != 0) {
+        const int code = holder_paths_make(job);
+        if (code != CLI_OK) {
+            return code;
+        }
+    }
+    if (pair_existing(&job->paths) == NULL) {
         fprintf(stderr, "tierkv: there is no certificate %s\n", job->paths.certificate);
         return CLI_NO;
     }
-    return code == CLI_OK ? pair_read(&job->paths, false, &job->former) : code;
+    return pair_read(&job->paths, false, &job->former);
+}
+
+/* Returns the reason why the authority cannot revoke the certificate, or NULL if it can. */
+static const char *revocation_obstacle(const struct key_pair *authority, X509 *certificate)
+{
+    if (X509_cmp(certificate, authority->certificate) == 0) {
+        return "that is the authority itself";
+    }
+    if (X509_verify(certificate, authority->key) != 1) {
+        return "another authority has signed it";
+    }
+    if ((X509_get_key_usage(authority->certificate) & KU_CRL_SIGN) == 0) {
+        return "the authority lacks the key usage cRLSign";
+    }
+    return NULL;
 }
 
 static int holder_revoke(struct job *job)
 {
     int code = authority_read(job);
-    code = code == CLI_OK ? revoked_read(job) : code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = revoked_read(job);
     if (code != CLI_OK) {
         return code;
     }
     X509 *certificate = job->former.certificate;
-    const char *obstacle =
-        X509_cmp(certificate, job->authority.certificate) == 0 ? "that is the authority itself"
-        : X509_verify(certificate, job->authority.key) != 1    ? "another authority has signed it"
-        : (X509_get_key_usage(job->authority.certificate) & KU_CRL_SIGN) == 0
-            ? "the authority lacks the key usage cRLSign"
-            : NULL;
+    const char *obstacle = revocation_obstacle(&job->authority, certificate);
     if (obstacle != NULL) {
         fprintf(stderr, "tierkv: %s cannot be revoked: %s\n", job->paths.certificate, obstacle);
         return CLI_NO;
     }
     code = revoke_certificate(&job->authority_paths, &job->authority, certificate);
-    return code == CLI_OK ? revocation_print(job) : code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    return revocation_print(job);
 }
 
 int cli_run_certificates(struct cli *cli, char **arguments, int n)
@@ -397,11 +457,17 @@ int cli_run_certificates(struct cli *cli, char **arguments, int n)
         certificates_options.days != 0 ? (int)certificates_options.days : job.order.days;
     job.order.name = n >= 2 ? arguments[1] : NULL;
     int code = pair_paths_make(certificates_options.folder, AUTHORITY_FILES, &job.authority_paths);
-    if (code == CLI_OK) {
-        code = revokes  ? holder_revoke(&job)
-               : n == 1 ? authority_make(&job)
-                        : holder_make(&job, arguments + 2, n - 2);
+    if (code != CLI_OK) {
+        goto done;
     }
+    if (revokes) {
+        code = holder_revoke(&job);
+    } else if (n == 1) {
+        code = authority_make(&job);
+    } else {
+        code = holder_make(&job, arguments + 2, n - 2);
+    }
+done:
     GENERAL_NAMES_free(job.order.hosts);
     key_pair_close(&job.made);
     key_pair_close(&job.authority);

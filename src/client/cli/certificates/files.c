@@ -34,9 +34,13 @@ int pair_paths_make(const char *folder, const char *name, struct pair_paths *ret
 const char *pair_existing(const struct pair_paths *paths)
 {
     struct stat status;
-    return lstat(paths->certificate, &status) == 0 ? paths->certificate
-           : lstat(paths->key, &status) == 0       ? paths->key
-                                                   : NULL;
+    if (lstat(paths->certificate, &status) == 0) {
+        return paths->certificate;
+    }
+    if (lstat(paths->key, &status) == 0) {
+        return paths->key;
+    }
+    return NULL;
 }
 
 int pair_read(const struct pair_paths *paths, bool with_key, struct key_pair *ret_pair)
@@ -63,9 +67,10 @@ int pair_read(const struct pair_paths *paths, bool with_key, struct key_pair *re
     if (ret_pair->key == NULL) {
         return file_fail(paths->key, "this is no key in the format PEM");
     }
-    return X509_check_private_key(ret_pair->certificate, ret_pair->key) == 1
-               ? CLI_OK
-               : file_fail(paths->key, "this is not the key of the certificate beside it");
+    if (X509_check_private_key(ret_pair->certificate, ret_pair->key) != 1) {
+        return file_fail(paths->key, "this is not the key of the certificate beside it");
+    }
+    return CLI_OK;
 }
 
 struct draft {
@@ -88,6 +93,18 @@ static bool access_set(int fd, const struct draft *draft)
            fchmod(fd, old.st_mode & (draft->is_key ? 0660 : 0664)) == 0;
 }
 
+/* Writes the draft's text, key or certificate to `fd`. `out` is a BIO on the same descriptor. */
+static bool content_write(int fd, BIO *out, const struct draft *draft, const struct key_pair *pair)
+{
+    if (pair == NULL) {
+        return dprintf(fd, "%s", draft->text) > 0;
+    }
+    if (draft->is_key) {
+        return PEM_write_bio_PrivateKey(out, pair->key, NULL, NULL, 0, NULL, NULL) == 1;
+    }
+    return PEM_write_bio_X509(out, pair->certificate) == 1;
+}
+
 static int draft_write(struct draft *draft, const struct key_pair *pair)
 {
     snprintf(draft->temporary, sizeof(draft->temporary), "%s" DRAFT_SUFFIX, draft->path);
@@ -97,13 +114,11 @@ static int draft_write(struct draft *draft, const struct key_pair *pair)
         return file_fail(draft->path, strerror(errno));
     }
     BIO *out = BIO_new_fd(fd, BIO_NOCLOSE);
-    const bool good =
-        out != NULL &&
-        (pair == NULL    ? dprintf(fd, "%s", draft->text) > 0
-         : draft->is_key ? PEM_write_bio_PrivateKey(out, pair->key, NULL, NULL, 0, NULL, NULL)
-                         : PEM_write_bio_X509(out, pair->certificate)) == 1 &&
-        access_set(fd, draft) && file_sync(fd) == 0;
-    const int code = good ? CLI_OK : file_fail(draft->path, strerror(errno));
+    int code = CLI_OK;
+    if (out == NULL || !content_write(fd, out, draft, pair) || !access_set(fd, draft) ||
+        file_sync(fd) != 0) {
+        code = file_fail(draft->path, strerror(errno));
+    }
     BIO_free(out);
     close(fd);
     return code;
@@ -111,11 +126,17 @@ static int draft_write(struct draft *draft, const struct key_pair *pair)
 
 static int draft_publish(const struct draft *draft, bool replaces)
 {
-    /* Unlike rename(), link() refuses to overwrite a file that another process has just created. */
-    return (replaces ? file_rename(AT_FDCWD, draft->temporary, draft->path)
-                     : link(draft->temporary, draft->path)) == 0
-               ? CLI_OK
-               : file_fail(draft->path, strerror(errno));
+    int result;
+    if (replaces) {
+        result = file_rename(AT_FDCWD, draft->temporary, draft->path);
+    } else {
+        /* Unlike rename(), link() refuses to overwrite a file that another process just created. */
+        result = link(draft->temporary, draft->path);
+    }
+    if (result != 0) {
+        return file_fail(draft->path, strerror(errno));
+    }
+    return CLI_OK;
 }
 
 /* Creates the folder if needed, writes all drafts, gives them their final names, and syncs the
@@ -123,9 +144,10 @@ static int draft_publish(const struct draft *draft, bool replaces)
 static int drafts_commit(const struct pair_paths *paths, struct draft *drafts, size_t n,
                          const struct key_pair *pair, bool replaces)
 {
-    int code = file_folder_make(AT_FDCWD, paths->folder, 0755) == 0 || errno == EEXIST
-                   ? CLI_OK
-                   : file_fail(paths->folder, strerror(errno));
+    if (file_folder_make(AT_FDCWD, paths->folder, 0755) != 0 && errno != EEXIST) {
+        return file_fail(paths->folder, strerror(errno));
+    }
+    int code = CLI_OK;
     for (size_t i = 0; i < n && code == CLI_OK; i++) {
         code = draft_write(&drafts[i], pair);
     }
@@ -137,9 +159,13 @@ static int drafts_commit(const struct pair_paths *paths, struct draft *drafts, s
             file_unlink(AT_FDCWD, drafts[i].temporary);
         }
     }
-    return code != CLI_OK || file_path_sync(paths->folder) == 0
-               ? code
-               : file_fail(paths->folder, strerror(errno));
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (file_path_sync(paths->folder) != 0) {
+        return file_fail(paths->folder, strerror(errno));
+    }
+    return CLI_OK;
 }
 
 int pair_write(const struct pair_paths *paths, const struct key_pair *pair, bool replaces)

@@ -75,9 +75,14 @@ static bool file_inherit(struct successor *next, const char *text)
 {
     bool good = true;
     while (good && *text != '\0') {
-        BIO *in =
-            strncmp(text, LIST_BEGIN, strlen(LIST_BEGIN)) == 0 ? BIO_new_mem_buf(text, -1) : NULL;
-        X509_CRL *former = in != NULL ? PEM_read_bio_X509_CRL(in, NULL, NULL, NULL) : NULL;
+        BIO *in = NULL;
+        X509_CRL *former = NULL;
+        if (strncmp(text, LIST_BEGIN, strlen(LIST_BEGIN)) == 0) {
+            in = BIO_new_mem_buf(text, -1);
+        }
+        if (in != NULL) {
+            former = PEM_read_bio_X509_CRL(in, NULL, NULL, NULL);
+        }
         if (former != NULL && X509_CRL_verify(former, next->authority->key) == 1) {
             good = former_inherit(next, former);
             text += strlen(text) - BIO_ctrl_pending(in);
@@ -151,10 +156,17 @@ int revoke_certificate(const struct pair_paths *paths, const struct key_pair *au
     if (lock < 0) {
         return cli_report_errno(paths->folder);
     }
-    int code = flock(lock, LOCK_EX) == 0
-                   ? cli_file_read(paths->certificate, FILE_BYTES_MAX, &text, &n)
-                   : cli_report_errno(paths->folder);
-    code = text != NULL ? file_rewrite(paths, text, authority, certificate) : code;
+    int code;
+    if (flock(lock, LOCK_EX) != 0) {
+        code = cli_report_errno(paths->folder);
+        goto done;
+    }
+    code = cli_file_read(paths->certificate, FILE_BYTES_MAX, &text, &n);
+    if (text == NULL) {
+        goto done;
+    }
+    code = file_rewrite(paths, text, authority, certificate);
+done:
     free(text);
     close(lock);
     return code;

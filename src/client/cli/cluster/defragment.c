@@ -44,7 +44,9 @@ static void entry_add(struct tour *tour, json_t *entry, int code)
     if (json_array_append_new(tour->nodes, entry) != 0) {
         code = cli_no_memory();
     }
-    tour->code = tour->code != CLI_OK ? tour->code : code;
+    if (tour->code == CLI_OK) {
+        tour->code = code;
+    }
 }
 
 static void failure_add(struct tour *tour, const char *name, int error, const char *text)
@@ -102,14 +104,17 @@ static void node_visit(struct tour *tour, const char *name, const char *endpoint
     json_t *answer = NULL;
     int error = survey_client_open(tour->cli, endpoint, tour->cli->timeout_ms, &client);
 
-    error = error == 0 ? round_follow(client, name, &answer) : error;
+    if (error == 0) {
+        error = round_follow(client, name, &answer);
+    }
     if (client != NULL && error != 0 &&
         (strcmp(client->code, "invalid_query") == 0 || strcmp(client->code, "no_such_path") == 0)) {
-        error =
-            is_relayed
-                ? call_fail(client, TIERKV_UNREACHABLE,
-                            "its address is out of reach: upgrade all members to 0.6.0 or later")
-                : call_write(client, &call, &answer);
+        if (is_relayed) {
+            error = call_fail(client, TIERKV_UNREACHABLE,
+                              "its address is out of reach: upgrade all members to 0.6.0 or later");
+        } else {
+            error = call_write(client, &call, &answer);
+        }
     }
     if (error == TIERKV_NOT_FOUND) {
         failure_add(tour, name, TIERKV_REFUSED,

@@ -172,10 +172,13 @@ __attribute__((format(printf, 3, 4))) static void note(struct judge *judge, enum
     json_t *message = json_vsprintf(format, arguments);
     va_end(arguments);
     const char *advice = kinds[finding].advice, *gap = strstr(advice, "NAME");
-    json_t *filled = gap != NULL && judge->name != NULL
-                         ? json_sprintf("%.*s%s%s", (int)(gap - advice), advice, judge->name,
-                                        gap + strlen("NAME"))
-                         : json_string(advice);
+    json_t *filled;
+    if (gap != NULL && judge->name != NULL) {
+        filled = json_sprintf("%.*s%s%s", (int)(gap - advice), advice, judge->name,
+                              gap + strlen("NAME"));
+    } else {
+        filled = json_string(advice);
+    }
     json_t *entry = json_pack("{s:s,s:s?,s:o?,s:o}", "code", kinds[finding].code, "member",
                               judge->name, "message", message, "advice", filled);
     judge->no_memory |= json_array_append_new(judge->findings, entry) != 0;
@@ -738,6 +741,17 @@ static void harm_withdraw(struct judge *judge, bool has_quorum)
     }
 }
 
+static const char *overall_status(const struct judge *judge, bool is_safe)
+{
+    if (judge->survey->view == NULL) {
+        return "unknown";
+    }
+    if (!is_safe) {
+        return "critical";
+    }
+    return json_array_size(judge->findings) > 0 ? "warning" : "healthy";
+}
+
 json_t *judge_cluster(const struct survey *survey, uint64_t now_s)
 {
     struct judge judge = {
@@ -766,10 +780,7 @@ json_t *judge_cluster(const struct survey *survey, uint64_t now_s)
     harm_withdraw(&judge, has_quorum);
     const bool is_safe =
         has_quorum && !judge.states_differ && !judge.is_split && !judge.refuses_writes;
-    const char *status = survey->view == NULL                  ? "unknown"
-                         : !is_safe                            ? "critical"
-                         : json_array_size(judge.findings) > 0 ? "warning"
-                                                               : "healthy";
+    const char *status = overall_status(&judge, is_safe);
     /* Disabled authentication is reported, but not as a finding, because a cluster may be open on
      * purpose. Only a leader is sure to know the current setting. */
     json_t *auth =

@@ -124,9 +124,13 @@ static void node_watch(struct replacement *job)
     phase = phase_of(&job->seen);
     const bool is_abandoned = row_number(json_object_get(job->seen.status, "raft"),
                                          "last_contact_ms") > job->cli->timeout_ms;
-    if (job->is_relayed && survey_node_is_silent(&job->seen)
-            ? leader_feeds(job)
-            : phase != NULL && phase->receives && !is_abandoned) {
+    bool is_receiving;
+    if (job->is_relayed && survey_node_is_silent(&job->seen)) {
+        is_receiving = leader_feeds(job);
+    } else {
+        is_receiving = phase != NULL && phase->receives && !is_abandoned;
+    }
+    if (is_receiving) {
         job->advanced_ms = cli_now_ms(CLOCK_MONOTONIC);
     }
 }
@@ -266,7 +270,10 @@ static int returner_find(struct replacement *job, struct survey *survey)
         return returner_check(job, row_text(view->status, "cluster_id"));
     }
     job->joins_by_itself |= row == NULL || row_says(row, "role", "observer");
-    return job->joins_by_itself ? CLI_OK : returner_await(job, began_ms);
+    if (job->joins_by_itself) {
+        return CLI_OK;
+    }
+    return returner_await(job, began_ms);
 }
 
 /* ---- Changing the membership ---- */
@@ -287,19 +294,31 @@ static bool repetition_helps(const struct replacement *job, int result)
                       : result == TIERKV_OUTCOME_UNKNOWN || result == TIERKV_UNAVAILABLE);
 }
 
+/* Sends the request that lets the new node join, if it needs one. Returns 0 or a TIERKV_ code. */
+static int request_send(const struct replacement *job)
+{
+    if (job->joins_by_itself) {
+        return 0;
+    }
+    if (lacks_incarnation(job)) {
+        return client_leave(job->cli->client, &job->node);
+    }
+    return tierkv_member_replace(job->cli->client, job->old, &job->node, job->cli->force);
+}
+
 static void request_run(void *context)
 {
     struct replacement *job = context;
     struct tierkv_client *client = job->cli->client;
     for (bool may_have_begun = false;; call_sleep(client, LOOK_EVERY_MS)) {
-        const int result =
-            job->joins_by_itself ? 0
-            : lacks_incarnation(job)
-                ? client_leave(client, &job->node)
-                : tierkv_member_replace(client, job->old, &job->node, job->cli->force);
+        const int result = request_send(job);
         may_have_begun |= result == TIERKV_OUTCOME_UNKNOWN;
         if (!repetition_helps(job, result)) {
-            job->result = result != 0 && may_have_begun ? TIERKV_OUTCOME_UNKNOWN : result;
+            if (result != 0 && may_have_begun) {
+                job->result = TIERKV_OUTCOME_UNKNOWN;
+            } else {
+                job->result = result;
+            }
             return;
         }
     }

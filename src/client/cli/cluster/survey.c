@@ -53,7 +53,10 @@ static char *page_get(struct tierkv_client *client, const char *target, uint64_t
 /* Parses `text` as JSON, and frees it. Returns NULL if `text` is NULL or invalid. */
 static json_t *json_take(char *text)
 {
-    json_t *root = text != NULL ? json_loads(text, 0, NULL) : NULL;
+    if (text == NULL) {
+        return NULL;
+    }
+    json_t *root = json_loads(text, 0, NULL);
     free(text);
     return root;
 }
@@ -81,9 +84,11 @@ static void readiness_get(struct tierkv_client *client, struct survey_node *node
 static bool metrics_get(struct tierkv_client *client, struct survey_node *node, uint64_t until_ms)
 {
     long status = 200;
-    node->metrics = json_object_get(node->status, "metrics") != NULL || *node->member != '\0'
-                        ? strdup(row_text(node->status, "metrics"))
-                        : page_get(client, "/metrics", until_ms, &status);
+    if (json_object_get(node->status, "metrics") != NULL || *node->member != '\0') {
+        node->metrics = strdup(row_text(node->status, "metrics"));
+    } else {
+        node->metrics = page_get(client, "/metrics", until_ms, &status);
+    }
     return status == 200 && node->metrics != NULL;
 }
 
@@ -147,7 +152,9 @@ static void node_try(const struct cli *cli, struct survey_node *node)
                                     ? number_least((cli->timeout_ms + 2) / 3, SURVEY_RELAY_MS_MAX)
                                     : (cli->timeout_ms + 1) / 2;
     node->error = survey_client_open(cli, node->endpoint, timeout_ms, &client);
-    node->error = client != NULL ? pages_get(client, node) : node->error;
+    if (client != NULL) {
+        node->error = pages_get(client, node);
+    }
     snprintf(node->error_text, sizeof(node->error_text), "%s",
              client != NULL ? tierkv_client_error_text(client)
                             : "its address is missing or invalid");
@@ -398,7 +405,9 @@ static int failures_report(const struct survey *survey)
                     node->endpoint, node->cause);
         } else {
             fprintf(stderr, "tierkv: %s\n", node->error_text);
-            code = code == CLI_UNAVAILABLE ? cli_exit_of(node->error) : code;
+            if (code == CLI_UNAVAILABLE) {
+                code = cli_exit_of(node->error);
+            }
         }
     }
     return code;

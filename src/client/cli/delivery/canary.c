@@ -164,9 +164,9 @@ static int stage_weigh(struct canary *canary, size_t layer, const struct stage *
     }
     typing_free(&canary->typing);
     canary->typing = (struct typing){0};
-    status = status != 0
-                 ? status
-                 : typing_read(canary->cli, canary->prefixes->texts[layer], &canary->typing);
+    if (status == 0) {
+        status = typing_read(canary->cli, canary->prefixes->texts[layer], &canary->typing);
+    }
     canary->weighed = status == 0 ? offer : (struct offer){0};
     canary->offered = is_wanted ? canary->weighed : (struct offer){0};
     memcpy(canary->loaded, canary->weighed.id, STAGE_ID_BYTES);
@@ -182,7 +182,9 @@ int canary_read(void *context, uint64_t *ret_revision)
     for (size_t i = 0; canary->is_on && i < canary->prefixes->n && status == 0; i++) {
         status = stage_read(canary->cli->client, canary->prefixes->texts[i], &stage);
         *ret_revision = canary->read[i] = stage.read;
-        status = status == 0 ? stage_weigh(canary, i, &stage) : status;
+        if (status == 0) {
+            status = stage_weigh(canary, i, &stage);
+        }
         canary->refused = status == TIERKV_REFUSED ? canary->prefixes->texts[i] : NULL;
     }
     stage_free(&stage);
@@ -197,8 +199,7 @@ static bool layer_merge(const struct settings *base, const struct plan *changes,
                         struct settings *merged)
 {
     const struct setting *next = base->list;
-    bool is_good = true;
-    for (size_t i = 0; i < changes->n && is_good; i++) {
+    for (size_t i = 0; i < changes->n; i++) {
         if ((omitted >> i % KEY_BITS & 1) != 0) {
             continue;
         }
@@ -212,20 +213,30 @@ static bool layer_merge(const struct settings *base, const struct plan *changes,
                                        .flags = change->flags};
         /* A key that ends with a slash marks a folder. Snapshots omit such keys. */
         const bool is_marker = old == NULL && row.key[row.key_len - 1] == '/';
-        is_good = is_marker || (old != NULL ? old->revision : 0) == changes->conditions[i].number;
-        for (; is_good && old != NULL && next <= old; next++) {
-            is_good = next == old || settings_copy(merged, next) != NULL;
+        if (!is_marker && (old != NULL ? old->revision : 0) != changes->conditions[i].number) {
+            return false;
         }
-        is_good =
-            is_good && (change->change != TIERKV_CHANGE_PUT || row_to_setting(&row, skip, merged));
-        for (size_t k = 0; is_good && change->change == TIERKV_CHANGE_PUT && k < typing->n; k++) {
+        for (; old != NULL && next <= old; next++) {
+            if (next != old && settings_copy(merged, next) == NULL) {
+                return false;
+            }
+        }
+        if (change->change != TIERKV_CHANGE_PUT) {
+            continue;
+        }
+        if (!row_to_setting(&row, skip, merged)) {
+            return false;
+        }
+        for (size_t k = 0; k < typing->n; k++) {
             typing_apply(&typing->forms[k], &row, &merged->list[merged->n - 1]);
         }
     }
-    for (size_t i = (size_t)(next - base->list); i < base->n && is_good; i++) {
-        is_good = settings_copy(merged, &base->list[i]) != NULL;
+    for (size_t i = (size_t)(next - base->list); i < base->n; i++) {
+        if (settings_copy(merged, &base->list[i]) == NULL) {
+            return false;
+        }
     }
-    return is_good && settings_sort(merged) == NULL;
+    return settings_sort(merged) == NULL;
 }
 
 /* Copies `base` to `merged`, and applies the candidate's changes to the prefix with index `layer`.

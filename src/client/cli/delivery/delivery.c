@@ -168,10 +168,14 @@ static int keys_read(struct delivery *delivery, struct snapshot *snapshot)
     } else if (refusal == 401 || refusal == 403) {
         cache_drop(&delivery->cache);
     }
-    delivery->read_ms = status == 0 ? cli_now_ms(CLOCK_MONOTONIC) : delivery->read_ms;
     delivery->failure_told = status;
-    delivery->revision_read = status == 0 ? snapshot->position.revision : 0;
-    return status == 0 ? CLI_OK : cli_exit_of(status);
+    if (status != 0) {
+        delivery->revision_read = 0;
+        return cli_exit_of(status);
+    }
+    delivery->read_ms = cli_now_ms(CLOCK_MONOTONIC);
+    delivery->revision_read = snapshot->position.revision;
+    return CLI_OK;
 }
 
 static int hook_run(struct delivery *delivery, const struct hook *hook)
@@ -237,7 +241,10 @@ static int reload_run(struct delivery *delivery)
         return CLI_OK;
     }
     delivery->owes_reload = hook_run(delivery, &reload) != CLI_OK;
-    return delivery->owes_reload ? CLI_FAILED : output_judge(delivery, progress_save(delivery));
+    if (delivery->owes_reload) {
+        return CLI_FAILED;
+    }
+    return output_judge(delivery, progress_save(delivery));
 }
 
 /* Returns the revision to name in reports about this delivery: the last change of the host's own
@@ -269,8 +276,10 @@ static int output_switch(struct delivery *delivery, bool differs, bool is_candid
     if (is_candidate) {
         supervisor_trial_set(true);
     }
-    const int code =
-        differs ? output_judge(delivery, delivery->output->commit(delivery->output)) : CLI_OK;
+    int code = CLI_OK;
+    if (differs) {
+        code = output_judge(delivery, delivery->output->commit(delivery->output));
+    }
     if (differs && delivery->stamp >= 0) {
         stamp_share(delivery->stamp, delivery->output->path);
     }
@@ -282,8 +291,51 @@ static int output_switch(struct delivery *delivery, bool differs, bool is_candid
     return code;
 }
 
-/* Delivers one snapshot: prepares and checks the output, switches to it, and runs --reload.
- * `is_candidate` says whether the snapshot includes a rollout's changes. */
+/* Prepares and checks the output, writes the cache and the stamp, and switches to the new output.
+ * Sets *ret_differs if the output has changed. */
+static int output_update(struct delivery *delivery, struct snapshot *snapshot, bool is_candidate,
+                         bool *ret_differs)
+{
+    const struct output *output = delivery->output;
+    bool differs = false;
+    int code = candidate_make(delivery, snapshot, &differs);
+    if (code != CLI_OK) {
+        return code;
+    }
+    /* With --signal, a running command keeps its old variables. It never tests a later snapshot, so
+     * that snapshot cannot pass the cache's trial. */
+    const bool may_cache =
+        delivery->revision_read != 0 && !is_candidate &&
+        (delivery_options.signal == NULL || !output->has_state || delivery->cache.trial_ms == 0);
+    if (may_cache) {
+        cache_prepare(&delivery->cache, snapshot, differs);
+    }
+    if (!is_candidate) {
+        census_take(&delivery->census, snapshot);
+    }
+    delivery->position = snapshot->position;
+    const bool is_first_start = output->path == NULL && !output->has_state;
+    delivery->owes_reload |= differs && !is_first_start && delivery_options.reload != NULL;
+    code = output_judge(delivery, progress_save(delivery));
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = output_switch(delivery, differs, is_candidate);
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (!is_candidate) {
+        canary_base_keep(&delivery->canary, CANARY_BASE_CHECKED, snapshot);
+    }
+    if (may_cache) {
+        cache_trial_begin(&delivery->cache, snapshot, differs);
+    }
+    *ret_differs = differs;
+    return CLI_OK;
+}
+
+/* Delivers one snapshot: updates the output, runs --reload, and records the result in the host's
+ * status report. `is_candidate` says whether the snapshot includes a rollout's changes. */
 static int deliver(struct delivery *delivery, struct snapshot *snapshot, bool is_candidate)
 {
     const struct cli *cli = delivery->cli;
@@ -291,50 +343,29 @@ static int deliver(struct delivery *delivery, struct snapshot *snapshot, bool is
     bool differs = false;
     delivery->revision_tried =
         is_candidate ? delivery->canary.offered.revision : cause_of(delivery, snapshot);
-    int code = candidate_make(delivery, snapshot, &differs);
-    /* With --signal, a running command keeps its old variables. It never tests a later snapshot, so
-     * that snapshot cannot pass the cache's trial. */
-    const bool may_cache =
-        delivery->revision_read != 0 && !is_candidate &&
-        (delivery_options.signal == NULL || !output->has_state || delivery->cache.trial_ms == 0);
-    if (code == CLI_OK && may_cache) {
-        cache_prepare(&delivery->cache, snapshot, differs);
-    }
-    if (code == CLI_OK && !is_candidate) {
-        census_take(&delivery->census, snapshot);
-    }
-    if (code == CLI_OK) {
-        delivery->position = snapshot->position;
-        const bool is_first_start = output->path == NULL && !output->has_state;
-        delivery->owes_reload |= differs && !is_first_start && delivery_options.reload != NULL;
-        code = output_judge(delivery, progress_save(delivery));
-    }
-    code = code == CLI_OK ? output_switch(delivery, differs, is_candidate) : code;
-    if (code == CLI_OK && !is_candidate) {
-        canary_base_keep(&delivery->canary, CANARY_BASE_CHECKED, snapshot);
-    }
-    if (code == CLI_OK && may_cache) {
-        cache_trial_begin(&delivery->cache, snapshot, differs);
-    }
-    if (code == CLI_OK) {
-        output->has_state = true;
-        code = reload_run(delivery);
-        if (differs && output->path != NULL) {
-            cli_print_revision(snapshot->position.revision, cli->json);
-        }
-    } else {
+    int code = output_update(delivery, snapshot, is_candidate, &differs);
+    if (code != CLI_OK) {
         fprintf(stderr, "tierkv: %srevision %" PRIu64 " is not delivered%s\n",
                 is_candidate ? "the candidate of " : "", delivery->revision_tried,
                 output->has_state ? "; the old state stays" : "");
+        goto done;
     }
-    if (code == CLI_OK && is_candidate) {
+    output->has_state = true;
+    code = reload_run(delivery);
+    if (differs && output->path != NULL) {
+        cli_print_revision(snapshot->position.revision, cli->json);
+    }
+    if (code != CLI_OK) {
+        goto done;
+    }
+    if (is_candidate) {
         canary_delivered(&delivery->canary, true, differs);
     }
-    if (code == CLI_OK) {
-        delivery->revision_used = differs || delivery->revision_used == 0 ? delivery->revision_tried
-                                                                          : delivery->revision_used;
-        standing_apply(&delivery->standing, snapshot->position.revision);
+    if (differs || delivery->revision_used == 0) {
+        delivery->revision_used = delivery->revision_tried;
     }
+    standing_apply(&delivery->standing, snapshot->position.revision);
+done:
     output->clean(output);
     return code;
 }
@@ -484,7 +515,10 @@ static bool chores_run(struct delivery *delivery, uint64_t until_ms)
 {
     struct canary *canary = &delivery->canary;
     const int death = supervisor_death_take();
-    const enum canary_health health = death < 0 ? canary_health_run(canary) : CANARY_SAME;
+    enum canary_health health = CANARY_SAME;
+    if (death < 0) {
+        health = canary_health_run(canary);
+    }
     cache_trial_judge(&delivery->cache);
     const bool is_alone = death < 0 && health == CANARY_SAME && is_cut_off(delivery);
     canary_alarm(canary);
@@ -589,13 +623,17 @@ static int follow(struct delivery *delivery, int code)
                        : 2 * retry_ms < RETRY_MS_MAX ? 2 * retry_ms
                                                      : RETRY_MS_MAX;
         }
-        /* After a failure, the pause counts from the start of the wait. A watch that fails after a
-         * long wait may have lost only its own node, so the other nodes are asked at once. */
-        pause_until(delivery, is_served && code == CLI_OK
-                                  ? cli_now_ms(CLOCK_MONOTONIC) + delivery_options.settle_ms
-                                  : began_ms + OUTAGE_RETRY_MS);
+        if (is_served && code == CLI_OK) {
+            pause_until(delivery, cli_now_ms(CLOCK_MONOTONIC) + delivery_options.settle_ms);
+        } else {
+            /* This pause counts from the start of the wait. A watch that fails after a long wait
+             * may have lost only its own node, so the other nodes are asked at once. */
+            pause_until(delivery, began_ms + OUTAGE_RETRY_MS);
+        }
         (void)chores_run(delivery, 0); /* Must run even if there was no pause */
-        code = is_over(delivery, code) ? code : round_run(delivery, renewal_take(delivery));
+        if (!is_over(delivery, code)) {
+            code = round_run(delivery, renewal_take(delivery));
+        }
     }
     if (code == CLI_REFUSED) {
         /* Perhaps only the watch was refused. Read once more: keys_read() deletes the cache if the
@@ -714,37 +752,58 @@ static int supervised_run(struct delivery *delivery)
     return code;
 }
 
+/* Checks the number of prefixes, and reads the options of the output and of the cache. */
+static int arguments_read(struct delivery *delivery, char **prefixes, size_t n)
+{
+    if (n > PREFIXES_MAX) {
+        return cli_usage_error("too many prefixes, from this one on: ", prefixes[PREFIXES_MAX]);
+    }
+    const int code = options_read(delivery->output);
+    if (code != CLI_OK) {
+        return code;
+    }
+    return cache_options_read(delivery);
+}
+
 int delivery_run(struct output *output, char **prefixes, size_t n)
 {
     struct delivery delivery = {.cli = output->cli, .output = output, .stamp = -1};
-    int code = n <= PREFIXES_MAX ? options_read(output)
-                                 : cli_usage_error("too many prefixes, from this one on: ",
-                                                   prefixes[PREFIXES_MAX]);
-    code = code == CLI_OK ? cache_options_read(&delivery) : code;
+    int code = arguments_read(&delivery, prefixes, n);
     const int named = standing_open(&delivery.standing, output->cli, output->command);
-    code = code == CLI_OK ? named : code;
+    if (code == CLI_OK) {
+        code = named;
+    }
     for (size_t i = 0; code == CLI_OK && i < n; i++) {
         delivery.prefixes.texts[delivery.prefixes.n++] = cli_folder(prefixes[i]);
-        code = delivery.prefixes.texts[i] != NULL ? CLI_OK : cli_no_memory();
+        if (delivery.prefixes.texts[i] == NULL) {
+            code = cli_no_memory();
+        }
     }
     delivery.census = (struct census){.cli = output->cli, .prefixes = &delivery.prefixes};
     spread_apply(output->cli, output->cli->client);
     delivery.canary = (struct canary){
         .cli = output->cli, .prefixes = &delivery.prefixes, .standing = &delivery.standing};
-    code = code == CLI_OK ? canary_open(&delivery.canary, output) : code;
-    if (code == CLI_OK && output->path != NULL) {
-        code = progress_load(&delivery);
+    if (code != CLI_OK) {
+        goto done;
     }
-    if (code == CLI_OK && output->path != NULL && delivery.canary.is_on &&
-        delivery.cache.path == NULL) {
+    code = canary_open(&delivery.canary, output);
+    if (code != CLI_OK) {
+        goto done;
+    }
+    if (output->path != NULL) {
+        code = progress_load(&delivery);
+        if (code != CLI_OK) {
+            goto done;
+        }
+    }
+    if (output->path != NULL && delivery.canary.is_on && delivery.cache.path == NULL) {
         fputs("tierkv: warning: without --cache, a host that crashes during a rollout keeps the "
               "candidate until the cluster answers\n",
               stderr);
     }
-    if (code == CLI_OK) {
-        memo_take_over(&delivery);
-        code = supervised_run(&delivery);
-    }
+    memo_take_over(&delivery);
+    code = supervised_run(&delivery);
+done:
     if (delivery.stamp >= 0) {
         close(delivery.stamp);
     }

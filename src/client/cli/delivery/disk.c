@@ -58,8 +58,14 @@ bool disk_create(const char *path, const char *bytes, size_t n, mode_t mode)
 {
     file_unlink(AT_FDCWD, path);
     const int fd = file_open(AT_FDCWD, path, O_WRONLY | O_CREAT | O_EXCL, 0600);
-    const bool is_written = fd >= 0 && file_write(fd, bytes, n, 0) == 0 && fchmod(fd, mode) == 0;
-    return fd >= 0 && file_close(fd, is_written ? file_sync(fd) : -1) == 0;
+    if (fd < 0) {
+        return false;
+    }
+    int result = -1;
+    if (file_write(fd, bytes, n, 0) == 0 && fchmod(fd, mode) == 0) {
+        result = file_sync(fd);
+    }
+    return file_close(fd, result) == 0;
 }
 
 /* Copies the ACL of `old_path` to `fd`. Copying the mode is not enough: with an ACL, the group bits
@@ -102,9 +108,16 @@ bool disk_replace(const char *path, const char *bytes, size_t n)
 {
     char fresh[PATH_MAX], folder[PATH_MAX];
     snprintf(folder, sizeof(folder), "%.*s.", (int)(basename(path) - path), path);
-    const int lock =
-        disk_name_beside(path, "new", fresh) ? file_open(AT_FDCWD, folder, O_DIRECTORY, 0) : -1;
-    const bool is_ready =
-        lock >= 0 && flock(lock, LOCK_EX) == 0 && disk_create(fresh, bytes, n, 0600);
-    return lock >= 0 && file_close(lock, is_ready ? file_publish(fresh, path) : -1) == 0;
+    if (!disk_name_beside(path, "new", fresh)) {
+        return false;
+    }
+    const int lock = file_open(AT_FDCWD, folder, O_DIRECTORY, 0);
+    if (lock < 0) {
+        return false;
+    }
+    int result = -1;
+    if (flock(lock, LOCK_EX) == 0 && disk_create(fresh, bytes, n, 0600)) {
+        result = file_publish(fresh, path);
+    }
+    return file_close(lock, result) == 0;
 }

@@ -67,9 +67,10 @@ static int candidate_write(struct exec *exec)
         return CLI_NO;
     }
     exec->file = memfd_create("candidate", MFD_CLOEXEC);
-    const int code = exec->file >= 0 && file_write(exec->file, text, n, FILE_STREAM) == 0
-                         ? CLI_OK
-                         : cli_report_errno("--check");
+    int code = CLI_OK;
+    if (exec->file < 0 || file_write(exec->file, text, n, FILE_STREAM) != 0) {
+        code = cli_report_errno("--check");
+    }
     snprintf(exec->output.candidate, PATH_MAX, "/proc/%d/fd/%d", getpid(), exec->file);
     free(text);
     return code;
@@ -90,11 +91,14 @@ static int exec_prepare(struct output *output, const struct snapshot *snapshot, 
 {
     struct exec *exec = (struct exec *)output;
     int code = variables_make(output->cli, snapshot, &exec->next);
-    code = code == CLI_OK ? size_check(exec) : code;
+    if (code == CLI_OK) {
+        code = size_check(exec);
+    }
     *ret_differs = !output->has_state || !are_equal(&exec->present, &exec->next);
-    return code == CLI_OK && *ret_differs && delivery_options.check_command != NULL
-               ? candidate_write(exec)
-               : code;
+    if (code != CLI_OK || !*ret_differs || delivery_options.check_command == NULL) {
+        return code;
+    }
+    return candidate_write(exec);
 }
 
 static int exec_commit(struct output *output)
@@ -107,9 +111,10 @@ static int exec_commit(struct output *output)
         supervisor_signal(exec->signal);
         return CLI_OK;
     }
-    return output->cli->follow
-               ? supervisor_restart(exec->command, &exec->present, output->command_timeout_ms)
-               : CLI_OK;
+    if (!output->cli->follow) {
+        return CLI_OK;
+    }
+    return supervisor_restart(exec->command, &exec->present, output->command_timeout_ms);
 }
 
 static void exec_clean(struct output *output)

@@ -51,9 +51,10 @@ static int poll_run(struct lookout *lookout, const char *query, uint64_t wait_ms
     char *header = standing_header(lookout->standing, lookout->read, lookout->busy_ms);
     const struct call call = {
         .method = "GET", .target = target, .header = header, .wait_ms = wait_ms};
-    const int status = target != NULL && header != NULL
-                           ? call_write(lookout->client, &call, ret_root)
-                           : TIERKV_NO_MEMORY;
+    int status = TIERKV_NO_MEMORY;
+    if (target != NULL && header != NULL) {
+        status = call_write(lookout->client, &call, ret_root);
+    }
     free(header);
     free(target);
     return status;

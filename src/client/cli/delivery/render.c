@@ -86,7 +86,9 @@ static int text_make(struct render *render, const struct snapshot *snapshot, cha
 {
     struct settings settings = {0};
     int code = layers_join(render, snapshot, &settings);
-    code = code == CLI_OK ? text_write(render, &settings, ret_text, ret_n) : code;
+    if (code == CLI_OK) {
+        code = text_write(render, &settings, ret_text, ret_n);
+    }
     settings_free(&settings);
     return code;
 }

@@ -131,8 +131,12 @@ int snapshot_read(struct cli *cli, const struct prefixes *prefixes, snapshot_pre
     for (;;) {
         uint64_t least = 0;
         int status = prelude(context, &least);
-        status = status != 0 ? status : snapshot_try(cli, prefixes, least, snapshot);
-        status = status == 0 && snapshot->position.revision < least ? TIERKV_GONE : status;
+        if (status == 0) {
+            status = snapshot_try(cli, prefixes, least, snapshot);
+        }
+        if (status == 0 && snapshot->position.revision < least) {
+            status = TIERKV_GONE;
+        }
         /* Retry two temporary failures: the history may drop the revision between two pages of a
          * list, and at boot the nodes may not be listening yet. */
         const bool may_pass =
@@ -213,9 +217,10 @@ static bool is_foreign(const char *path)
     if (fd < 0) {
         return lstat(path, &status) == 0;
     }
-    const ssize_t n = fstat(fd, &status) == 0 && S_ISREG(status.st_mode)
-                          ? read(fd, found, sizeof(found) - 1)
-                          : -1;
+    ssize_t n = -1;
+    if (fstat(fd, &status) == 0 && S_ISREG(status.st_mode)) {
+        n = read(fd, found, sizeof(found) - 1);
+    }
     close(fd);
     return n != 0 && fnmatch(CACHE_PATTERN, found, FNM_EXTMATCH) != 0;
 }
@@ -234,11 +239,18 @@ int snapshot_save(const char *path, const struct prefixes *prefixes,
         is_good =
             layer_append(json_object_get(root, "layers"), prefixes->texts[i], &snapshot->layers[i]);
     }
-    char *text = is_good ? json_dumps(root, JSON_COMPACT) : NULL;
+    char *text = NULL;
+    if (is_good) {
+        text = json_dumps(root, JSON_COMPACT);
+    }
     json_decref(root);
-    const int code = text == NULL                             ? cli_no_memory()
-                     : disk_replace(path, text, strlen(text)) ? CLI_OK
-                                                              : cli_report_errno(path);
+    if (text == NULL) {
+        return cli_no_memory();
+    }
+    int code = CLI_OK;
+    if (!disk_replace(path, text, strlen(text))) {
+        code = cli_report_errno(path);
+    }
     free(text);
     return code;
 }

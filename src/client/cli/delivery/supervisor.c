@@ -158,7 +158,10 @@ int supervisor_death_take(void)
 void supervisor_trial_set(bool is_on_trial)
 {
     self.is_on_trial = is_on_trial;
-    const int code = is_on_trial ? -1 : supervisor_death_take();
+    if (is_on_trial) {
+        return;
+    }
+    const int code = supervisor_death_take();
     if (code >= 0) {
         self.has_failed = code != 0;
         end_with(code);

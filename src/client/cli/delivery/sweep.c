@@ -36,9 +36,10 @@ static const char *file_name(const FTSENT *entry, const char *tree)
 bool sweep_begin(const char *tree)
 {
     char path[PATH_MAX];
-    const int fd = disk_name_alike(tree, "draft", path)
-                       ? file_open(AT_FDCWD, path, O_WRONLY | O_CREAT | O_NOFOLLOW, 0600)
-                       : -1;
+    if (!disk_name_alike(tree, "draft", path)) {
+        return false;
+    }
+    const int fd = file_open(AT_FDCWD, path, O_WRONLY | O_CREAT | O_NOFOLLOW, 0600);
     return fd >= 0 && close(fd) == 0;
 }
 
@@ -62,7 +63,10 @@ static bool list_write(char *tree, const struct settings *keys)
     char path[PATH_MAX], *text = NULL;
     size_t n = 0;
     FILE *list = open_memstream(&text, &n);
-    FTS *walk = list != NULL ? walk_open(tree) : NULL;
+    if (list == NULL) {
+        return false;
+    }
+    FTS *walk = walk_open(tree);
     bool is_good = walk != NULL;
     for (const FTSENT *entry; is_good && (entry = fts_read(walk)) != NULL;) {
         const char *name = file_name(entry, tree);
@@ -72,11 +76,11 @@ static bool list_write(char *tree, const struct settings *keys)
     if (walk != NULL) {
         fts_close(walk);
     }
-    is_good = list != NULL && fclose(list) == 0 && is_good &&
-              disk_name_alike(tree, "files", path) && disk_create(path, text, n, 0600) &&
-              mark_remove(tree, "draft");
+    const bool is_listed = fclose(list) == 0 && is_good;
+    const bool is_written = is_listed && disk_name_alike(tree, "files", path) &&
+                            disk_create(path, text, n, 0600) && mark_remove(tree, "draft");
     free(text);
-    return is_good;
+    return is_written;
 }
 
 bool sweep_note(char *tree)
@@ -119,6 +123,22 @@ static bool list_read(FILE *list, struct settings *names)
     free(name);
     settings_sort(names);
     return is_good && ferror(list) == 0;
+}
+
+/* Reads the tree's list file into `names`. A missing list counts as empty. */
+static bool list_load(const char *tree, struct settings *names)
+{
+    char path[PATH_MAX];
+    if (!disk_name_alike(tree, "files", path)) {
+        return false;
+    }
+    FILE *list = fopen(path, "re");
+    if (list == NULL) {
+        return errno == ENOENT;
+    }
+    const bool is_read = list_read(list, names);
+    fclose(list);
+    return is_read;
 }
 
 /* Deletes the tree's files that are in `names`, or all files if `names` is NULL. Also deletes empty
@@ -169,15 +189,9 @@ bool sweep_tree(char *path)
     if (!is_tree(path, &status)) {
         return true;
     }
-    char mark[PATH_MAX];
     const bool is_draft = mark_exists(path, "draft");
-    FILE *list = disk_name_alike(path, "files", mark) ? fopen(mark, "re") : NULL;
     struct settings names = {0};
-    const bool is_read = list != NULL ? list_read(list, &names) : errno == ENOENT;
-    if (list != NULL) {
-        fclose(list);
-    }
-    const bool is_done = is_read && files_remove(path, is_draft ? NULL : &names) &&
+    const bool is_done = list_load(path, &names) && files_remove(path, is_draft ? NULL : &names) &&
                          rest_keep(path) && mark_remove(path, "files") &&
                          mark_remove(path, "draft");
     settings_free(&names);

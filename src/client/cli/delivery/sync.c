@@ -80,7 +80,10 @@ static void present_name(const struct sync *sync, char ret_name[PATH_MAX])
 static DIR *trees_open(const struct sync *sync)
 {
     const int fd = file_open(AT_FDCWD, sync->trees, O_DIRECTORY | O_NOFOLLOW, 0);
-    return fd >= 0 ? fdopendir(fd) : NULL;
+    if (fd < 0) {
+        return NULL;
+    }
+    return fdopendir(fd);
 }
 
 /* Writes the missing file lists (see sweep.h) of trees from release 0.3. A file counts as written
@@ -89,7 +92,10 @@ static DIR *trees_open(const struct sync *sync)
 static void trees_adopt(const struct sync *sync, const struct snapshot *snapshot)
 {
     char *prefix = cli_folder(sync->prefix), path[PATH_MAX];
-    DIR *trees = prefix != NULL ? trees_open(sync) : NULL;
+    if (prefix == NULL) {
+        return;
+    }
+    DIR *trees = trees_open(sync);
     for (const struct dirent *entry; trees != NULL && (entry = readdir(trees)) != NULL;) {
         if (!tree_path(sync, entry->d_name, path) || !sweep_is_unknown(path)) {
             continue;
@@ -250,27 +256,36 @@ static int sync_prepare(struct output *output, const struct snapshot *snapshot, 
     }
     char name[PATH_MAX], path[PATH_MAX];
     present_name(sync, name);
-    const int present = *name != '\0' && tree_path(sync, name, path)
-                            ? file_open(AT_FDCWD, path, O_DIRECTORY, 0)
-                            : -1;
+    int present = -1;
+    if (*name != '\0' && tree_path(sync, name, path)) {
+        present = file_open(AT_FDCWD, path, O_DIRECTORY, 0);
+    }
     modes_warn(output, present, settings);
     size_t n_same = 0;
     while (n_same < settings->n && is_in(present, &settings->list[n_same], output)) {
         n_same++;
     }
     *ret_differs = present < 0 || n_same < settings->n || walk(path, NULL, NULL) != (ssize_t)n_same;
-    int code = *ret_differs ? candidate_write(sync, snapshot, present) : CLI_OK;
-    if (code == CLI_OK && *ret_differs && present >= 0 && delivery_options.mode == NULL &&
-        walk(output->candidate, entry_inherit,
-             &(struct heritage){path, strlen(output->candidate), &sync->seen}) < 0) {
-        code = cli_report_errno(output->candidate);
+    int code = CLI_OK;
+    if (*ret_differs) {
+        code = candidate_write(sync, snapshot, present);
+        if (code != CLI_OK) {
+            goto done;
+        }
+        if (present >= 0 && delivery_options.mode == NULL &&
+            walk(output->candidate, entry_inherit,
+                 &(struct heritage){path, strlen(output->candidate), &sync->seen}) < 0) {
+            code = cli_report_errno(output->candidate);
+            goto done;
+        }
     }
-    if (code == CLI_OK && output->cli->follow && delivery_options.mode == NULL) {
+    if (output->cli->follow && delivery_options.mode == NULL) {
         char *tree = *ret_differs ? output->candidate : path;
         settings_free(&sync->seen);
         (void)walk(tree, entry_remember, &(struct heritage){tree, strlen(tree), &sync->seen});
         settings_sort(&sync->seen);
     }
+done:
     if (present >= 0) {
         close(present);
     }
@@ -297,7 +312,10 @@ static int sync_commit(struct output *output)
             output->path, strerror(errno), output->path);
         return CLI_FAILED;
     }
-    return file_publish(link, output->path) == 0 ? CLI_OK : cli_report_errno(output->path);
+    if (file_publish(link, output->path) != 0) {
+        return cli_report_errno(output->path);
+    }
+    return CLI_OK;
 }
 
 static void sync_clean(struct output *output)
@@ -341,9 +359,10 @@ int cli_run_sync(struct cli *cli, char **arguments, int n)
                                    .path = path,
                                    .has_state = exists && S_ISLNK(status.st_mode)},
                         .prefix = arguments[0]};
-    const int code = disk_name_alike(path, "trees", sync.trees)
-                         ? delivery_run(&sync.output, arguments, 1)
-                         : cli_report_errno(path);
+    if (!disk_name_alike(path, "trees", sync.trees)) {
+        return cli_report_errno(path);
+    }
+    const int code = delivery_run(&sync.output, arguments, 1);
     settings_free(&sync.seen);
     return code;
 }

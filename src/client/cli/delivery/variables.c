@@ -61,22 +61,12 @@ static const char *variable_convert(const struct cli *cli, struct setting *varia
                                      : "it decides which code runs; --allow NAME accepts that";
 }
 
-/* Rewrites the references in the value of a key that is in a folder. The folder becomes part of
- * each variable's name, so $HOST in db/URL must become $DB_HOST. This applies only to references to
- * earlier keys of the same folder. Returns false if out of memory. */
-static bool references_rename(const struct settings *layer, const struct setting *key,
-                              struct setting *variable)
+/* Writes the key's value to `out`. A reference to an earlier key of the same folder gets that key's
+ * full variable name. `name` is scratch space for the folder plus any name in the value. */
+static void references_write(FILE *out, const struct settings *layer, const struct setting *key,
+                             char *name, size_t folder_len)
 {
-    const size_t folder_len = (size_t)(basename(key->name) - key->name);
-    char *name = malloc(folder_len + key->value_len + 1), *block = NULL;
-    size_t block_len = 0;
-    FILE *out = name != NULL ? open_memstream(&block, &block_len) : NULL;
-    if (out == NULL) {
-        free(name);
-        return false;
-    }
     memcpy(name, key->name, folder_len);
-    fprintf(out, "%s%c", variable->name, '\0'); /* Name and value share one block */
     for (const char *at = key->value; *at != '\0';) {
         if (fputc(*at++, out) != '$') {
             continue;
@@ -97,8 +87,27 @@ static bool references_rename(const struct settings *layer, const struct setting
             at += n;
         }
     }
+}
+
+/* Rewrites the references in the value of a key that is in a folder. The folder becomes part of
+ * each variable's name, so $HOST in db/URL must become $DB_HOST. This applies only to references to
+ * earlier keys of the same folder. Returns false if out of memory. */
+static bool references_rename(const struct settings *layer, const struct setting *key,
+                              struct setting *variable)
+{
+    const size_t folder_len = (size_t)(basename(key->name) - key->name);
+    char *name = malloc(folder_len + key->value_len + 1), *block = NULL;
+    size_t block_len = 0;
+    if (name == NULL) {
+        return false;
+    }
+    FILE *out = open_memstream(&block, &block_len);
+    if (out != NULL) {
+        fprintf(out, "%s%c", variable->name, '\0'); /* Name and value share one block */
+        references_write(out, layer, key, name, folder_len);
+    }
     free(name);
-    if (fclose(out) != 0 || block == NULL) {
+    if (out == NULL || fclose(out) != 0 || block == NULL) {
         free(block);
         return false;
     }
@@ -132,16 +141,20 @@ static int underlay(struct settings *variables, const struct settings *lower)
 static int capitals_add(struct settings *variables)
 {
     struct settings capitals = {0};
-    int code = CLI_OK;
-    for (size_t i = 0; i < variables->n && code == CLI_OK; i++) {
+    int code;
+    for (size_t i = 0; i < variables->n; i++) {
         struct setting *copy = settings_copy(&capitals, &variables->list[i]);
-        code = copy != NULL ? CLI_OK : cli_no_memory();
-        for (size_t k = 0; copy != NULL && k < copy->name_len; k++) {
+        if (copy == NULL) {
+            code = cli_no_memory();
+            goto done;
+        }
+        for (size_t k = 0; k < copy->name_len; k++) {
             copy->name[k] = letter_convert(copy->name[k]);
         }
     }
     settings_sort(&capitals);
-    code = code == CLI_OK ? underlay(variables, &capitals) : code;
+    code = underlay(variables, &capitals);
+done:
     settings_free(&capitals);
     return code;
 }
@@ -248,6 +261,26 @@ static int references_order(struct settings *variables)
     return CLI_OK;
 }
 
+/* Lets `upper`, the variables of one prefix, override `variables`. Without --keep-case, first
+ * records them in `originals`, and adds their upper-case copies. */
+static int layer_add(const struct cli *cli, struct settings *upper, struct settings *variables,
+                     struct settings *originals)
+{
+    if (cli_item(cli, "keep-case") == NULL) {
+        if (!overlay_add(originals, upper, OVERLAY_FLAT)) {
+            return cli_no_memory();
+        }
+        const int code = capitals_add(upper);
+        if (code != CLI_OK) {
+            return code;
+        }
+    }
+    if (!overlay_add(variables, upper, OVERLAY_FLAT)) {
+        return cli_no_memory();
+    }
+    return CLI_OK;
+}
+
 int variables_make(const struct cli *cli, const struct snapshot *snapshot,
                    struct settings *variables)
 {
@@ -257,12 +290,8 @@ int variables_make(const struct cli *cli, const struct snapshot *snapshot,
     for (size_t i = 0; i < PREFIXES_MAX && code == CLI_OK; i++) {
         struct settings upper = {0};
         code = layer_convert(cli, &snapshot->layers[i], &upper);
-        if (code == CLI_OK && cli_item(cli, "keep-case") == NULL) {
-            code = overlay_add(&originals, &upper, OVERLAY_FLAT) ? capitals_add(&upper)
-                                                                 : cli_no_memory();
-        }
-        if (code == CLI_OK && !overlay_add(variables, &upper, OVERLAY_FLAT)) {
-            code = cli_no_memory();
+        if (code == CLI_OK) {
+            code = layer_add(cli, &upper, variables, &originals);
         }
         n_layers += upper.n > 0;
         settings_free(&upper);
@@ -271,5 +300,8 @@ int variables_make(const struct cli *cli, const struct snapshot *snapshot,
         replacements_tell(cli, variables, &originals);
     }
     settings_free(&originals);
-    return code == CLI_OK && n_layers > 1 ? references_order(variables) : code;
+    if (code != CLI_OK || n_layers <= 1) {
+        return code;
+    }
+    return references_order(variables);
 }

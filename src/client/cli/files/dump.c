@@ -40,7 +40,10 @@ bool dump_may_be(const char *text, size_t n)
 {
     struct body_range root;
     struct body_error error;
-    char *room = n > SMALL_BYTES ? malloc(n) : NULL;
+    if (n <= SMALL_BYTES) {
+        return true;
+    }
+    char *room = malloc(n);
     if (room == NULL) {
         return true;
     }

@@ -59,10 +59,10 @@ static int properties_print(const struct cli *cli, const struct format *format,
  */
 static int directory_prepare(const char *path)
 {
-    DIR *directory =
-        file_folder_make(AT_FDCWD, path, tree_folder_mode(FILE_MODE)) == 0 || errno == EEXIST
-            ? opendir(path)
-            : NULL;
+    if (file_folder_make(AT_FDCWD, path, tree_folder_mode(FILE_MODE)) != 0 && errno != EEXIST) {
+        return cli_report_errno(path);
+    }
+    DIR *directory = opendir(path);
     if (directory == NULL) {
         return cli_report_errno(path);
     }
@@ -71,8 +71,10 @@ static int directory_prepare(const char *path)
         is_empty = entry->d_name[0] == '.';
     }
     closedir(directory);
-    return is_empty ? CLI_OK
-                    : cli_file_fail(path, "is not empty; tierkv sync keeps a directory current");
+    if (!is_empty) {
+        return cli_file_fail(path, "is not empty; tierkv sync keeps a directory current");
+    }
+    return CLI_OK;
 }
 
 static bool is_dot_file(const char *name)
@@ -83,14 +85,20 @@ static bool is_dot_file(const char *name)
 static int directory_write(const char *path, const struct settings *settings)
 {
     int code = tree_check(settings);
-    for (size_t i = 0; i < settings->n && code == CLI_OK; i++) {
+    if (code != CLI_OK) {
+        return code;
+    }
+    for (size_t i = 0; i < settings->n; i++) {
         const char *name = settings->list[i].name;
         if (is_dot_file(name)) {
-            code = cli_file_fail(path, "\"%s\" would be a dot file, which import skips", name);
+            return cli_file_fail(path, "\"%s\" would be a dot file, which import skips", name);
         }
     }
-    code = code == CLI_OK ? directory_prepare(path) : code;
-    return code == CLI_OK ? tree_write(path, settings, FILE_MODE) : code;
+    code = directory_prepare(path);
+    if (code != CLI_OK) {
+        return code;
+    }
+    return tree_write(path, settings, FILE_MODE);
 }
 
 /* Whether `format` can represent all the settings. A NULL format means one file for each key. */
@@ -159,6 +167,43 @@ static int misfits_leave(const struct format *format, const char *folder, struct
     return CLI_OK;
 }
 
+/* Reads the keys below `folder` into `settings`, which the caller frees. Warns about expiring keys,
+ * and writes the output. */
+static int folder_export(struct cli *cli, const char *folder, struct settings *settings)
+{
+    uint64_t revision = cli->revision;
+    struct transients transients = {0};
+    const int status = rows_to_settings(cli, folder, true, &revision, &transients, settings);
+    if (status != 0) {
+        return cli_report(cli, status);
+    }
+    const struct format *format = cli->to == NULL ? format_named(cli->format) : NULL;
+    if (transients.n_freed > 0 && !can_express(format, settings)) {
+        const int code = misfits_leave(format, folder, settings, &transients);
+        if (code != CLI_OK) {
+            return code;
+        }
+    }
+    if (transients.n_left_out > 0) {
+        fprintf(stderr, "tierkv: left out %zu key%s that an import would make permanent\n",
+                transients.n_left_out, transients.n_left_out == 1 ? "" : "s");
+    } else if (transients.n_freed > 0) {
+        fprintf(stderr,
+                "tierkv: warning: %zu key%s a lease, a lock or a TTL, which this output does not "
+                "show. --only-permanent leaves such keys out\n",
+                transients.n_freed, transients.n_freed == 1 ? " has" : "s have");
+    } else if (settings->n == 0) {
+        fprintf(stderr, "tierkv: warning: there is no key below \"%s\"\n", folder);
+    }
+    if (cli->to != NULL) {
+        return directory_write(cli->to, settings);
+    }
+    if (format == format_named("properties")) {
+        return properties_print(cli, format, settings);
+    }
+    return text_print(format, settings);
+}
+
 int export_files(struct cli *cli, const char *prefix)
 {
     if (cli->format != NULL && cli->to != NULL) {
@@ -167,33 +212,10 @@ int export_files(struct cli *cli, const char *prefix)
     }
     struct settings settings = {0};
     char *folder = cli_folder(prefix);
-    uint64_t revision = cli->revision;
     if (folder == NULL) {
         return cli_no_memory();
     }
-    struct transients transients = {0};
-    const int status = rows_to_settings(cli, folder, true, &revision, &transients, &settings);
-    int code = status == 0 ? CLI_OK : cli_report(cli, status);
-    const struct format *format = cli->to == NULL ? format_named(cli->format) : NULL;
-    if (code == CLI_OK && transients.n_freed > 0 && !can_express(format, &settings)) {
-        code = misfits_leave(format, folder, &settings, &transients);
-    }
-    if (code == CLI_OK && transients.n_left_out > 0) {
-        fprintf(stderr, "tierkv: left out %zu key%s that an import would make permanent\n",
-                transients.n_left_out, transients.n_left_out == 1 ? "" : "s");
-    } else if (code == CLI_OK && transients.n_freed > 0) {
-        fprintf(stderr,
-                "tierkv: warning: %zu key%s a lease, a lock or a TTL, which this output does not "
-                "show. --only-permanent leaves such keys out\n",
-                transients.n_freed, transients.n_freed == 1 ? " has" : "s have");
-    } else if (code == CLI_OK && settings.n == 0) {
-        fprintf(stderr, "tierkv: warning: there is no key below \"%s\"\n", folder);
-    }
-    if (code == CLI_OK) {
-        code = cli->to != NULL                        ? directory_write(cli->to, &settings)
-               : format == format_named("properties") ? properties_print(cli, format, &settings)
-                                                      : text_print(format, &settings);
-    }
+    const int code = folder_export(cli, folder, &settings);
     settings_free(&settings);
     free(folder);
     return code;

@@ -124,6 +124,40 @@ static void hotfixes_warn(struct cli *cli, const struct input *input)
     }
 }
 
+/* Checks the input, fills `plan` with its differences from the cluster, and writes the plan. */
+static int compare_and_write(struct cli *cli, const char *path, const struct input *input,
+                             struct rollout_outset *outset, struct plan *plan)
+{
+    int code = input_check(cli, path, input);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = rollout_outset_read(outset);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = document_check(cli, input);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = input_compare(cli, input, difference_plan, &(struct comparison){input, plan});
+    if (code != CLI_OK) {
+        return code;
+    }
+    /* Flush the printed differences, so that they appear before any error message. */
+    code = cli_print_finish();
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (input->is_folder) {
+        code = rehearsal_files_check(plan);
+        if (code != CLI_OK) {
+            return code;
+        }
+    }
+    return rollout_write(plan, outset, input->prefix);
+}
+
 static int differences_write(struct cli *cli, const char *path, const struct input *input,
                              struct rollout_outset *outset, struct changes *changes)
 {
@@ -132,16 +166,7 @@ static int differences_write(struct cli *cli, const char *path, const struct inp
      * seem unchanged. */
     cli->level = TIERKV_LEVEL_CONSISTENT;
     cli->compares_ttls = true;
-    int code = input_check(cli, path, input);
-    code = code == CLI_OK ? rollout_outset_read(outset) : code;
-    code = code == CLI_OK ? document_check(cli, input) : code;
-    code = code == CLI_OK
-               ? input_compare(cli, input, difference_plan, &(struct comparison){input, &plan})
-               : code;
-    /* Flush the printed differences, so that they appear before any error message. */
-    code = code == CLI_OK ? cli_print_finish() : code;
-    code = code == CLI_OK && input->is_folder ? rehearsal_files_check(&plan) : code;
-    code = code == CLI_OK ? rollout_write(&plan, outset, input->prefix) : code;
+    const int code = compare_and_write(cli, path, input, outset, &plan);
     rivals_free(&outset->rivals);
     if (code == CLI_OK && plan.n > 0 && !cli->dry_run && cli_item(cli, "rollout") != NULL) {
         hotfixes_warn(cli, input);
@@ -191,11 +216,12 @@ static int all_plan(const struct input *input, struct plan *plan)
         while (has_stored && row_compare(stored, own) < 0) {
             has_stored = rows_next(&rows, &stored) == CLI_OK && stored != NULL;
         }
-        code =
-            rows.status == 0 || rows.status == TIERKV_REFUSED || rows.status == TIERKV_GONE
-                ? row_plan(plan, own, has_stored && row_compare(stored, own) == 0 ? stored : NULL,
-                           rows.status == TIERKV_REFUSED)
-                : cli_report(cli, rows.status);
+        if (rows.status != 0 && rows.status != TIERKV_REFUSED && rows.status != TIERKV_GONE) {
+            code = cli_report(cli, rows.status);
+            break;
+        }
+        code = row_plan(plan, own, has_stored && row_compare(stored, own) == 0 ? stored : NULL,
+                        rows.status == TIERKV_REFUSED);
     }
     rows_close(&rows);
     return code;
@@ -207,7 +233,9 @@ static int all_write(const struct input *input, struct changes *changes)
 {
     struct plan plan = {.changes = changes};
     int code = all_plan(input, &plan);
-    code = code == CLI_OK ? rehearsal_run(&plan) : code;
+    if (code == CLI_OK) {
+        code = rehearsal_run(&plan);
+    }
     for (size_t i = 0; i < plan.n && code == CLI_OK; i++) {
         const uint64_t *present = &plan.conditions[i].number;
         progress_show(i + 1, plan.n, "import: key %zu of %zu", i + 1, plan.n);
@@ -215,7 +243,10 @@ static int all_write(const struct input *input, struct changes *changes)
             changes_add(changes, &plan.operations[i], *present != PLAN_UNGUARDED ? present : NULL);
     }
     plan_free(&plan);
-    return code == CLI_OK ? changes_finish(changes) : code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    return changes_finish(changes);
 }
 
 /* ---- The command ---- */
@@ -238,26 +269,32 @@ static int file_import(struct cli *cli, const char *path)
         .is_import = true};
     for (bool is_due = code == CLI_OK; is_due; is_due = code == RIVALS_AGAIN) {
         changes = (struct changes){.cli = cli};
-        code = input.is_export && !has_file_options(cli) && !cli->delete
-                   ? all_write(&input, &changes)
-                   : differences_write(cli, path, &input, &outset, &changes);
+        if (input.is_export && !has_file_options(cli) && !cli->delete) {
+            code = all_write(&input, &changes);
+        } else {
+            code = differences_write(cli, path, &input, &outset, &changes);
+        }
     }
     changes_close(&changes);
     input_free(&input);
-    if (code == CLI_OK && cli->dry_run) {
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (cli->dry_run) {
         transients_report(&changes.transients);
         return cli_print_finish();
     }
-    return code == CLI_OK ? rollout_report(&changes) : code;
+    return rollout_report(&changes);
 }
 
 int cli_run_import(struct cli *cli, char **arguments, int n)
 {
     const int n_sources = n + (copy_options.from_etcd != NULL) + (copy_options.from_consul != NULL);
     if (copy_options.abort) {
-        return n_sources == 0 && !cli->dry_run
-                   ? revisions_abort(cli)
-                   : cli_usage_error("--abort takes no source, and has no dry run", "");
+        if (n_sources != 0 || cli->dry_run) {
+            return cli_usage_error("--abort takes no source, and has no dry run", "");
+        }
+        return revisions_abort(cli);
     }
     if (copy_options.revisions != NULL &&
         (copy_options.from_etcd == NULL || (strcmp(copy_options.revisions, "keep") != 0 &&
@@ -295,5 +332,8 @@ int cli_run_import(struct cli *cli, char **arguments, int n)
         rollout_options_read(cli, &(struct rollout_options){0}) != CLI_OK) {
         return CLI_USAGE;
     }
-    return n == 0 ? import_copy(cli) : file_import(cli, arguments[0]);
+    if (n == 0) {
+        return import_copy(cli);
+    }
+    return file_import(cli, arguments[0]);
 }

@@ -42,8 +42,10 @@ void input_free(struct input *input)
 
 static int format_fail(const char *path, const struct format_error *error)
 {
-    return error->line == 0 ? cli_file_fail(path, "%s", error->message)
-                            : cli_file_fail(path, "line %zu: %s", error->line, error->message);
+    if (error->line == 0) {
+        return cli_file_fail(path, "%s", error->message);
+    }
+    return cli_file_fail(path, "line %zu: %s", error->line, error->message);
 }
 
 void input_warn(const char *path, size_t line, const char *name, const char *loss,
@@ -74,13 +76,20 @@ static int dump_try(const struct cli *cli, const char *path, const char *bytes, 
     struct format_error error;
     char *text = NULL;
     if (!format_decode(bytes, n, &text, &n, &error)) {
-        return *format != NULL ? CLI_OK : format_fail(path, &error);
+        if (*format != NULL) {
+            return CLI_OK;
+        }
+        return format_fail(path, &error);
     }
     const char first = text[strspn(text, " \t\r\n")];
     json_t *root = NULL;
     if (first == '{' || first == '[') {
-        *format = *format != NULL ? *format : format_named("json");
-        root = dump_may_be(text, n) ? row_json_load(text, n) : NULL;
+        if (*format == NULL) {
+            *format = format_named("json");
+        }
+        if (dump_may_be(text, n)) {
+            root = row_json_load(text, n);
+        }
     }
     free(text);
     bool is_certain;
@@ -99,7 +108,10 @@ static int dump_try(const struct cli *cli, const char *path, const char *bytes, 
             "the file looks like an error from a server. For settings, add --format json";
     }
     json_decref(root);
-    return fault == NULL ? CLI_OK : cli_file_fail(path, "%s", fault);
+    if (fault != NULL) {
+        return cli_file_fail(path, "%s", fault);
+    }
+    return CLI_OK;
 }
 
 /* Whether the bytes are an HTML page, in any supported text encoding. */
@@ -127,9 +139,10 @@ static int file_parse(const struct cli *cli, const char *path, const char *bytes
     }
     if (format == NULL && stays_whole(path)) {
         fprintf(stderr, "tierkv: %s: a TOML or INI file is one value, under its own name\n", path);
-        return settings_add(settings, basename(path), strlen(basename(path)), bytes, n) != NULL
-                   ? CLI_OK
-                   : cli_no_memory();
+        if (settings_add(settings, basename(path), strlen(basename(path)), bytes, n) == NULL) {
+            return cli_no_memory();
+        }
+        return CLI_OK;
     }
     const int code = dump_try(cli, path, bytes, n, &format, input);
     if (code != CLI_OK || input->rows != NULL) {
@@ -167,13 +180,17 @@ static int path_read(const struct cli *cli, const char *path, struct settings *s
     size_t n = 0;
     if (strcmp(path, "-") != 0 && stat(path, &status) == 0 && S_ISDIR(status.st_mode)) {
         input->is_folder = true;
-        return cli->format == NULL
-                   ? tree_read(path, settings, &input->skipped)
-                   : cli_usage_error(
-                         "each file of a directory is one value: leave out --format for ", path);
+        if (cli->format != NULL) {
+            return cli_usage_error("each file of a directory is one value: leave out --format for ",
+                                   path);
+        }
+        return tree_read(path, settings, &input->skipped);
     }
     int code = cli_file_read(path, SIZE_MAX, &bytes, &n);
-    code = code == CLI_OK ? file_parse(cli, path, bytes, n, settings, input) : code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = file_parse(cli, path, bytes, n, settings, input);
     if (input->has_shapes) {
         input->document = bytes;
         input->document_len = n;
@@ -270,9 +287,12 @@ static int into_apply(const char *path, const char *into, bool is_dump, struct i
     free(input->prefix);
     input->prefix = cli_folder(into);
     input->prefix_len = input->prefix != NULL ? strlen(input->prefix) : 0;
-    const int code = old != NULL && input->prefix != NULL
-                         ? keys_move(path, input, old, input->prefix)
-                         : cli_no_memory();
+    int code;
+    if (old != NULL && input->prefix != NULL) {
+        code = keys_move(path, input, old, input->prefix);
+    } else {
+        code = cli_no_memory();
+    }
     free(old);
     return code;
 }
@@ -288,17 +308,21 @@ int input_read(const struct cli *cli, const char *path, struct input *input)
     *input = (struct input){.path = path};
     int code = path_read(cli, path, &settings, input);
     const bool is_dump = input->rows != NULL;
-    if (code == CLI_OK && (is_dump || settings_take(&settings, input))) {
-        code = import_options.into != NULL ? into_apply(path, import_options.into, is_dump, input)
-                                           : CLI_OK;
-        if (!input->has_shapes) {
-            /* The rows of a configuration file are already sorted, and must stay in step with
-             * `origins`. */
-            qsort(input->rows, input->n, sizeof(*input->rows), by_key);
-        }
-    } else if (code == CLI_OK) {
-        code = cli_no_memory();
+    if (code != CLI_OK) {
+        goto done;
     }
+    if (!is_dump && !settings_take(&settings, input)) {
+        code = cli_no_memory();
+        goto done;
+    }
+    if (import_options.into != NULL) {
+        code = into_apply(path, import_options.into, is_dump, input);
+    }
+    /* A configuration file's rows are already sorted, and must stay in step with `origins`. */
+    if (!input->has_shapes) {
+        qsort(input->rows, input->n, sizeof(*input->rows), by_key);
+    }
+done:
     settings_free(&settings);
     return code;
 }
@@ -343,8 +367,14 @@ static int own_compare(struct cli *cli, const struct input *part, const struct t
     if (is_stored(cli, part, own, stored)) {
         return CLI_OK;
     }
-    const struct tierkv_row wanted = part->has_shapes ? *own : rulebook_unmarked(cli, own);
-    return is_stored(cli, part, &wanted, stored) ? CLI_OK : differs(context, &wanted, stored);
+    struct tierkv_row wanted = *own;
+    if (!part->has_shapes) {
+        wanted = rulebook_unmarked(cli, own);
+    }
+    if (is_stored(cli, part, &wanted, stored)) {
+        return CLI_OK;
+    }
+    return differs(context, &wanted, stored);
 }
 
 /* Compares the rows of `part` with the stored keys below its prefix. If `is_whole`, a stored key
@@ -365,7 +395,9 @@ static int part_compare(struct cli *cli, const struct input *part, bool is_whole
             code = differs(context, NULL, stored);
         }
         own += order <= 0;
-        code = code == CLI_OK && order >= 0 ? rows_next(&rows, &stored) : code;
+        if (code == CLI_OK && order >= 0) {
+            code = rows_next(&rows, &stored);
+        }
     }
     rows_close(&rows);
     return code;
@@ -430,19 +462,27 @@ static int part_survey(struct cli *cli, const struct input *part, struct input_o
 static int flags_give(struct cli *cli, const struct input *input)
 {
     uint32_t highest = 0;
-    int code = CLI_OK;
-    for (size_t first = 0; first < input->n && code == CLI_OK;) {
+    for (size_t first = 0; first < input->n;) {
         const struct input part = input->prefix != NULL ? *input : part_from(input, first);
-        code = part_survey(cli, &part, &input->origins[first], &highest);
+        const int code = part_survey(cli, &part, &input->origins[first], &highest);
+        if (code != CLI_OK) {
+            return code;
+        }
         first += part.n;
     }
-    return code == CLI_OK ? notes_give(cli, input, highest) : code;
+    return notes_give(cli, input, highest);
 }
 
 int input_compare(struct cli *cli, const struct input *input, input_differs *differs, void *context)
 {
-    int code = input->has_shapes ? flags_give(cli, input) : CLI_OK;
-    if (code == CLI_OK && (input->prefix != NULL || input->is_export)) {
+    int code = CLI_OK;
+    if (input->has_shapes) {
+        code = flags_give(cli, input);
+        if (code != CLI_OK) {
+            return code;
+        }
+    }
+    if (input->prefix != NULL || input->is_export) {
         return part_compare(cli, input, true, differs, context);
     }
     /* Without a prefix, compare folder by folder, because the store may be far larger than the

@@ -111,7 +111,11 @@ bool places_assign(uint32_t *places, size_t n, uint32_t after)
         return false;
     }
     for (size_t i = 0; i < n;) {
-        i = places[i] == 0 ? run_fill(places, n, i) : i + 1;
+        if (places[i] == 0) {
+            i = run_fill(places, n, i);
+        } else {
+            i++;
+        }
     }
     return true;
 }

@@ -37,10 +37,11 @@ static bool property_add(struct dotter *dotter, const char *value, size_t n, uin
                            "--dotted would write more than %d names, or %u MiB of them",
                            SETTINGS_NAMES_MAX, NAMES_BYTES_MAX >> 20);
     }
+    if (dotter->name.failed) {
+        return syntax_fail_memory(dotter->error);
+    }
     struct setting *property =
-        dotter->name.failed
-            ? NULL
-            : settings_add(dotter->dotted, dotter->name.bytes, dotter->name.n, value, n);
+        settings_add(dotter->dotted, dotter->name.bytes, dotter->name.n, value, n);
     if (property == NULL) {
         return syntax_fail_memory(dotter->error);
     }
@@ -102,11 +103,13 @@ static bool setting_add(struct dotter *dotter, const struct setting *setting)
     const bool is_empty = (setting->shape & SHAPE_QUOTED) == 0 &&
                           is_null(setting->value, setting->value_len) &&
                           ((setting->shape & SHAPE_BARE) != 0 || *setting->value == 'n');
-    const bool ok = list != NULL
-                        ? node_add(dotter, list)
-                        : outline_is_empty_map(setting) ||
-                              property_add(dotter, setting->value,
-                                           is_empty ? 0 : setting->value_len, setting->shape);
+    bool ok = true;
+    if (list != NULL) {
+        ok = node_add(dotter, list);
+    } else if (!outline_is_empty_map(setting)) {
+        ok =
+            property_add(dotter, setting->value, is_empty ? 0 : setting->value_len, setting->shape);
+    }
     outline_free(&outline);
     return ok;
 }
@@ -131,12 +134,16 @@ bool dotted_make(const struct settings *settings, struct settings *dotted,
     }
     free(turns);
     free(dotter.name.bytes);
-    const struct setting *twin = ok ? settings_sort(dotted) : NULL;
-    return twin == NULL
-               ? ok
-               : syntax_fail(ret_error, 0, "\"%.150s\" and \"%.150s\" collide: both become %.150s",
-                             settings->list[twin[-1].line].name, settings->list[twin->line].name,
-                             twin->name);
+    if (!ok) {
+        return false;
+    }
+    const struct setting *twin = settings_sort(dotted);
+    if (twin == NULL) {
+        return true;
+    }
+    return syntax_fail(ret_error, 0, "\"%.150s\" and \"%.150s\" collide: both become %.150s",
+                       settings->list[twin[-1].line].name, settings->list[twin->line].name,
+                       twin->name);
 }
 
 bool dotted_is_advised(const struct settings *settings, struct format_error *ret_warning)

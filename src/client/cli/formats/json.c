@@ -63,10 +63,11 @@ static bool characters_read(struct cursor *cursor, struct text *out)
 static const struct outline_node *string_read(struct outline *outline)
 {
     struct text text = {0};
-    struct outline_node *node = characters_read(outline->cursor, &text)
-                                    ? outline_node_new(outline, OUTLINE_STRING, text.bytes, text.n)
-                                    : NULL;
+    struct outline_node *node = NULL;
 
+    if (characters_read(outline->cursor, &text)) {
+        node = outline_node_new(outline, OUTLINE_STRING, text.bytes, text.n);
+    }
     if (node != NULL && !outline->is_file) {
         const char *next = outline->cursor->at;
         node->is_bare = next[0] == ' ' && strspn(next + 1, ":,]}") > 0;
@@ -123,26 +124,34 @@ static const struct outline_node *packed_read(struct outline *outline, size_t de
     const struct outline_node *kept = outline->newest;
     const size_t line = cursor->line, n_values = outline->n_values;
     struct text text = {0};
-    bool ok = true;
+    struct outline_node *node = NULL;
 
     text_add(&text, "[", 1);
-    while (ok && !token_take(cursor, "]")) {
+    while (!token_take(cursor, "]")) {
         const struct outline_node *item = value_read(outline, depth + 1);
         if (item != NULL) {
             outline_to_json(item, false, &text);
         }
         outline_drop(outline, kept);
         outline->n_values = n_values;
-        ok = item != NULL &&
-             (token_take(cursor, ",") || *cursor->at == ']' || expected(cursor, "a comma or ]"));
+        if (item == NULL) {
+            goto done;
+        }
+        if (!token_take(cursor, ",") && *cursor->at != ']') {
+            expected(cursor, "a comma or ]");
+            goto done;
+        }
     }
     text_add(&text, "]", 1);
-    ok = ok && (!text.failed || syntax_fail_memory(cursor->error));
-    struct outline_node *node =
-        ok ? outline_node_new(outline, OUTLINE_PACKED, text.bytes, text.n) : NULL;
+    if (text.failed) {
+        syntax_fail_memory(cursor->error);
+        goto done;
+    }
+    node = outline_node_new(outline, OUTLINE_PACKED, text.bytes, text.n);
     if (node != NULL) {
         node->line = line;
     }
+done:
     free(text.bytes);
     return node;
 }
@@ -180,9 +189,12 @@ const struct outline_node *outline_parse_json(struct outline *outline)
     struct cursor *cursor = outline->cursor;
 
     space_skip(cursor);
-    const struct outline_node *root = *cursor->at == '\0'
-                                          ? outline_node_new(outline, OUTLINE_OBJECT, "", 0)
-                                          : value_read(outline, 0);
+    const struct outline_node *root;
+    if (*cursor->at == '\0') {
+        root = outline_node_new(outline, OUTLINE_OBJECT, "", 0);
+    } else {
+        root = value_read(outline, 0);
+    }
     space_skip(cursor);
     if (root != NULL && *cursor->at != '\0') {
         expected(cursor, "the end of the file after one JSON value");
