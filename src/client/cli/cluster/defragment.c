@@ -58,7 +58,7 @@ static void failure_add(struct tour *tour, const char *name, int error, const ch
 
 /* Starts a defragmentation on the member `name`, and polls until it has finished. Each request is
  * short and names the member, so this works through any proxy. */
-static int round_follow(struct tierkv_client *client, const char *name, json_t **ret_answer)
+static int start_and_poll(struct tierkv_client *client, const char *name, json_t **ret_answer)
 {
     const uint64_t began_ms = exchange_now_ms();
     char target[SURVEY_NAME_BYTES + 64];
@@ -92,7 +92,8 @@ static int round_follow(struct tierkv_client *client, const char *name, json_t *
 /* Defragments one node, and records the result. Releases before 0.6 accept no member name in the
  * request, so they get one blocking request instead. A separate client for this endpoint ensures
  * that no retry goes to another node. */
-static void node_visit(struct tour *tour, const char *name, const char *endpoint, bool is_relayed)
+static void defragment_node(struct tour *tour, const char *name, const char *endpoint,
+                            bool is_relayed)
 {
     static const struct call call = {.method = "POST",
                                      .target = "/defragment",
@@ -105,7 +106,7 @@ static void node_visit(struct tour *tour, const char *name, const char *endpoint
     int error = survey_client_open(tour->cli, endpoint, tour->cli->timeout_ms, &client);
 
     if (error == 0) {
-        error = round_follow(client, name, &answer);
+        error = start_and_poll(client, name, &answer);
     }
     if (client != NULL && error != 0 &&
         (strcmp(client->code, "invalid_query") == 0 || strcmp(client->code, "no_such_path") == 0)) {
@@ -132,7 +133,7 @@ static void node_visit(struct tour *tour, const char *name, const char *endpoint
 }
 
 /* Defragments the first node that answers among the configured endpoints. */
-static void first_visit(struct tour *tour)
+static void defragment_first_endpoint(struct tour *tour)
 {
     struct tierkv_client *client = tour->cli->client;
     json_t *status = NULL;
@@ -143,11 +144,11 @@ static void first_visit(struct tour *tour)
         tour->code = cli_report(tour->cli, error);
         return;
     }
-    node_visit(tour, row_text(status, "id"), client->endpoints.texts[client->cursor], false);
+    defragment_node(tour, row_text(status, "id"), client->endpoints.texts[client->cursor], false);
     json_decref(status);
 }
 
-static void member_visit(struct tour *tour, const struct survey_member *member)
+static void defragment_member(struct tour *tour, const struct survey_member *member)
 {
     const char *name = row_text(member->row, "id");
 
@@ -157,13 +158,13 @@ static void member_visit(struct tour *tour, const struct survey_member *member)
     if (member->node->error == 0 && !row_says(member->node->status, "id", name)) {
         failure_add(tour, name, TIERKV_UNREACHABLE, "another node answers at its address");
     } else {
-        node_visit(tour, name, member->node->endpoint, *member->node->member != '\0');
+        defragment_node(tour, name, member->node->endpoint, *member->node->member != '\0');
     }
 }
 
 /* Defragments all members, or only the member that --node names. The leader comes last, because its
  * disks matter most to clients. */
-static void members_visit(struct tour *tour)
+static void defragment_members(struct tour *tour)
 {
     static struct survey survey;
 
@@ -171,7 +172,7 @@ static void members_visit(struct tour *tour)
     for (int leads = 0; leads <= 1; leads++) {
         for (size_t i = 0; i < survey.n_members; i++) {
             if (json_is_true(json_object_get(survey.members[i].row, "leader")) == leads) {
-                member_visit(tour, &survey.members[i]);
+                defragment_member(tour, &survey.members[i]);
             }
         }
     }
@@ -191,9 +192,9 @@ int cli_run_defragment(struct cli *cli, char **arguments, int n)
     }
     struct tour tour = {.cli = cli, .nodes = json_array()};
     if (node_options.cluster || node_options.node != NULL) {
-        members_visit(&tour);
+        defragment_members(&tour);
     } else {
-        first_visit(&tour);
+        defragment_first_endpoint(&tour);
     }
     if (cli->json && json_array_size(tour.nodes) > 0) {
         fputs("{\"nodes\":", stdout);

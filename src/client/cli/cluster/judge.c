@@ -384,7 +384,7 @@ static bool key_write(FILE *out, const char *before, const json_t *row, const ch
 #define HIDDEN_LISTED_MAX 16 /* /status lists at most this many unreadable key ranges */
 
 /* Adds the finding for a damaged index, with the keys and key ranges that may be unreadable. */
-static void hidden_judge(struct judge *judge, const json_t *places)
+static void report_damaged_index(struct judge *judge, const json_t *places)
 {
     char *names = NULL;
     size_t bytes = 0;
@@ -414,7 +414,7 @@ static void hidden_judge(struct judge *judge, const json_t *places)
 }
 
 /* Adds the finding for `n_lost` values that could not be repaired, with their keys. */
-static void lost_judge(struct judge *judge, uint64_t n_lost, const json_t *keys)
+static void report_lost_values(struct judge *judge, uint64_t n_lost, const json_t *keys)
 {
     char *names = NULL;
     size_t bytes = 0;
@@ -448,7 +448,7 @@ static void damage_judge(struct judge *judge, const json_t *damage)
                    n_segments = row_number(damage, "segments"),
                    n_files = row_number(damage, "history_files");
     if (json_is_true(json_object_get(damage, "index"))) {
-        hidden_judge(judge, json_object_get(damage, "hidden"));
+        report_damaged_index(judge, json_object_get(damage, "hidden"));
     }
     const json_t *records = json_object_get(damage, "lost_records");
     const size_t n_records = json_array_size(records);
@@ -459,7 +459,7 @@ static void damage_judge(struct judge *judge, const json_t *damage)
              plural(n_records), kind, n_records > 1 ? ", and more" : "");
     }
     if (n_lost > n_records) {
-        lost_judge(judge, n_lost - n_records, json_object_get(damage, "lost_keys"));
+        report_lost_values(judge, n_lost - n_records, json_object_get(damage, "lost_keys"));
     }
     if (n_waiting > 0) {
         note(judge, FINDING_REPAIR_WAITS,
@@ -707,7 +707,7 @@ static void import_judge(struct judge *judge, const json_t *import)
 }
 
 /* Sets `advice` in each finding whose present advice contains `text`. */
-static void advice_withdraw(struct judge *judge, const char *text, const char *advice)
+static void replace_advice(struct judge *judge, const char *text, const char *advice)
 {
     for (size_t i = 0; i < json_array_size(judge->findings); i++) {
         json_t *finding = json_array_get(judge->findings, i);
@@ -718,26 +718,26 @@ static void advice_withdraw(struct judge *judge, const char *text, const char *a
 }
 
 /* Replaces advice that could lose data, or cannot work, in the cluster's present condition. */
-static void harm_withdraw(struct judge *judge, bool has_quorum)
+static void replace_harmful_advice(struct judge *judge, bool has_quorum)
 {
     static const char *const harms[] = {"members replace", "empty", "delete", "force-new-cluster"};
     for (size_t i = 0; judge->is_split && i < sizeof(harms) / sizeof(harms[0]); i++) {
-        advice_withdraw(judge, harms[i], "Leave this as it is until only one cluster runs.");
+        replace_advice(judge, harms[i], "Leave this as it is until only one cluster runs.");
     }
     if (judge->has_check) {
-        advice_withdraw(judge, "force-new-cluster",
-                        "Get the disks to work again. Do not force a new cluster meanwhile: a node "
-                        "that checks its index may have the last writes.");
+        replace_advice(judge, "force-new-cluster",
+                       "Get the disks to work again. Do not force a new cluster meanwhile: a node "
+                       "that checks its index may have the last writes.");
     }
     if (judge->has_rebuild) {
-        advice_withdraw(judge, "force-new-cluster",
-                        "Start the missing voters, or wait for the rebuild. Do not force a new "
-                        "cluster meanwhile: the rebuilding node may have the last writes.");
+        replace_advice(judge, "force-new-cluster",
+                       "Start the missing voters, or wait for the rebuild. Do not force a new "
+                       "cluster meanwhile: the rebuilding node may have the last writes.");
     }
     if (!has_quorum) {
-        advice_withdraw(judge, "members replace",
-                        "Bring it back with its data if you can, and delete nothing: replacing it "
-                        "needs a quorum.");
+        replace_advice(judge, "members replace",
+                       "Bring it back with its data if you can, and delete nothing: replacing it "
+                       "needs a quorum.");
     }
 }
 
@@ -777,7 +777,7 @@ json_t *judge_cluster(const struct survey *survey, uint64_t now_s)
 
     const int quorum = judge.n_voters / 2 + 1;
     const bool has_quorum = judge.leader != NULL && judge.n_working >= quorum;
-    harm_withdraw(&judge, has_quorum);
+    replace_harmful_advice(&judge, has_quorum);
     const bool is_safe =
         has_quorum && !judge.states_differ && !judge.is_split && !judge.refuses_writes;
     const char *status = overall_status(&judge, is_safe);

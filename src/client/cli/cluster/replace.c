@@ -67,7 +67,7 @@ static const struct phase *phase_of(const struct survey_node *seen)
     return NULL;
 }
 
-static bool stands_still(const struct replacement *job)
+static bool has_stalled(const struct replacement *job)
 {
     return cli_now_ms(CLOCK_MONOTONIC) >= job->advanced_ms + job->cli->timeout_ms;
 }
@@ -104,7 +104,7 @@ static bool is_within(const json_t *row, const char *age, uint64_t ms)
 
 /* Whether the leader reports that it is bringing the new node up to date. Used while the node
  * itself cannot be asked, because it has not received the users yet. */
-static bool leader_feeds(struct replacement *job)
+static bool leader_is_replicating(struct replacement *job)
 {
     const json_t *row = leader_ask(job);
     return is_within(row, "lastContactMs", job->cli->timeout_ms) &&
@@ -126,7 +126,7 @@ static void node_watch(struct replacement *job)
                                          "last_contact_ms") > job->cli->timeout_ms;
     bool is_receiving;
     if (job->is_relayed && survey_node_is_silent(&job->seen)) {
-        is_receiving = leader_feeds(job);
+        is_receiving = leader_is_replicating(job);
     } else {
         is_receiving = phase != NULL && phase->receives && !is_abandoned;
     }
@@ -149,7 +149,7 @@ static void incarnation_take(struct replacement *job)
 static int returner_check(struct replacement *job, const char *cluster_id)
 {
     const struct survey_node *seen = &job->seen;
-    while (seen->error == TIERKV_REFUSED && !stands_still(job)) {
+    while (seen->error == TIERKV_REFUSED && !has_stalled(job)) {
         if (job->joins_by_itself || strcmp(seen->reason, "refused") == 0) {
             return CLI_OK;
         }
@@ -195,7 +195,7 @@ static int returner_await(struct replacement *job, uint64_t since_ms)
         }
         progress_show(0, 0, "replace: waiting for the node");
         poll(NULL, 0, LOOK_EVERY_MS);
-    } while (!stands_still(job));
+    } while (!has_stalled(job));
     if (job->leader.error != 0) {
         fprintf(stderr, "tierkv: %s\n", job->leader.error_text);
     } else {
@@ -286,10 +286,10 @@ static bool lacks_incarnation(const struct replacement *job)
 /* Whether to retry the request. A conflict (409) is retried only if the new node has the old
  * member's address. The old member is then known to be gone, and only the node's own join request
  * is briefly in the way. */
-static bool repetition_helps(const struct replacement *job, int result)
+static bool should_retry(const struct replacement *job, int result)
 {
     const bool conflicts = tierkv_client_status(job->cli->client) == 409;
-    return !stands_still(job) &&
+    return !has_stalled(job) &&
            (conflicts ? job->has_old_address
                       : result == TIERKV_OUTCOME_UNKNOWN || result == TIERKV_UNAVAILABLE);
 }
@@ -313,7 +313,7 @@ static void request_run(void *context)
     for (bool may_have_begun = false;; call_sleep(client, LOOK_EVERY_MS)) {
         const int result = request_send(job);
         may_have_begun |= result == TIERKV_OUTCOME_UNKNOWN;
-        if (!repetition_helps(job, result)) {
+        if (!should_retry(job, result)) {
             if (result != 0 && may_have_begun) {
                 job->result = TIERKV_OUTCOME_UNKNOWN;
             } else {
@@ -341,7 +341,7 @@ static void history_watch(struct replacement *job)
             copied_bytes = row_number(history, "copied_bytes");
             job->advanced_ms = cli_now_ms(CLOCK_MONOTONIC);
         }
-        if (stands_still(job)) {
+        if (has_stalled(job)) {
             fprintf(stderr,
                     "tierkv: %s is a member, but still copies the history. Replace no other member "
                     "until tierkv health no longer says so\n",
@@ -377,7 +377,7 @@ static int change_watch(struct replacement *job)
     }
     job->advanced_ms = cli_now_ms(CLOCK_MONOTONIC);
     while (has_answered && phase_of(&job->seen) != NULL) {
-        if (stands_still(job)) {
+        if (has_stalled(job)) {
             fprintf(stderr,
                     "tierkv: %s does not have the data yet (%s); see "
                     "tierkv health\n",

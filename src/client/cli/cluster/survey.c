@@ -163,7 +163,7 @@ static void node_try(const struct cli *cli, struct survey_node *node)
 
 /* Whether to ask again, because a load balancer may have routed the request to an empty node, which
  * knows no members. */
-static bool has_gone_astray(const struct cli *cli, const struct survey_node *node)
+static bool may_be_misrouted(const struct cli *cli, const struct survey_node *node)
 {
     const struct endpoints *endpoints = &cli->client->endpoints;
     return node->error == 0 && node->members == NULL &&
@@ -177,7 +177,7 @@ void survey_node_ask(const struct cli *cli, struct survey_node *node)
     int n = 0;
     do {
         node_try(cli, node);
-    } while (has_gone_astray(cli, node) && ++n < NODE_TRIES_MAX && exchange_now_ms() < until_ms);
+    } while (may_be_misrouted(cli, node) && ++n < NODE_TRIES_MAX && exchange_now_ms() < until_ms);
 }
 
 void survey_node_close(struct survey_node *node)
@@ -205,30 +205,30 @@ void survey_node_relay(struct survey_node *node, const char *endpoint, const cha
 
 /* ---- Rounds ---- */
 
-struct errand {
+struct node_query {
     const struct cli *cli;
     struct survey_node *node;
     struct thread thread;
 };
 
-static void errand_run(void *context)
+static void run_node_query(void *context)
 {
-    const struct errand *errand = context;
-    survey_node_ask(errand->cli, errand->node);
+    const struct node_query *node_query = context;
+    survey_node_ask(node_query->cli, node_query->node);
 }
 
 static void round_run(const struct cli *cli, struct survey_node *nodes, size_t n)
 {
-    struct errand errands[ENDPOINTS_MAX + SURVEY_MEMBERS_MAX];
+    struct node_query queries[ENDPOINTS_MAX + SURVEY_MEMBERS_MAX];
     for (size_t i = 0; i < n; i++) {
-        errands[i] = (struct errand){.cli = cli, .node = &nodes[i]};
-        (void)thread_start(&errands[i].thread, "survey", errand_run, &errands[i]);
+        queries[i] = (struct node_query){.cli = cli, .node = &nodes[i]};
+        (void)thread_start(&queries[i].thread, "survey", run_node_query, &queries[i]);
     }
     for (size_t i = 0; i < n; i++) {
-        if (errands[i].thread.started) {
-            thread_join(&errands[i].thread);
+        if (queries[i].thread.started) {
+            thread_join(&queries[i].thread);
         } else {
-            errand_run(&errands[i]);
+            run_node_query(&queries[i]);
         }
     }
 }

@@ -120,7 +120,7 @@ void canary_reject(struct canary *canary, const struct offer *offer)
  * rejected, or that another candidate takes precedence over. Otherwise loads its changes and sets
  * canary->weighed, and also canary->offered if the host should take it. Returns 0 or a TIERKV_
  * code. */
-static int stage_weigh(struct canary *canary, size_t layer, const struct stage *stage)
+static int consider_rollout(struct canary *canary, size_t layer, const struct stage *stage)
 {
     struct offer offer = {
         .layer = layer, .revision = stage->revision, .ttl_ms = row_number(stage->plan, "ttl_ms")};
@@ -183,7 +183,7 @@ int canary_read(void *context, uint64_t *ret_revision)
         status = stage_read(canary->cli->client, canary->prefixes->texts[i], &stage);
         *ret_revision = canary->read[i] = stage.read;
         if (status == 0) {
-            status = stage_weigh(canary, i, &stage);
+            status = consider_rollout(canary, i, &stage);
         }
         canary->refused = status == TIERKV_REFUSED ? canary->prefixes->texts[i] : NULL;
     }
@@ -265,8 +265,8 @@ bool canary_merge(const struct canary *canary, const struct snapshot *base, stru
 
 /* Returns a bit mask of the candidate's changes that have no effect on this host. A change has no
  * effect if a later prefix overrides its key, or if the output is the same without it. */
-static uint32_t hidden_find(const struct canary *canary, struct output *output,
-                            const struct snapshot *base, const struct snapshot *merged)
+static uint32_t find_ineffective_changes(const struct canary *canary, struct output *output,
+                                         const struct snapshot *base, const struct snapshot *merged)
 {
     const size_t layer = canary->weighed.layer, skip = strlen(canary->prefixes->texts[layer]);
     struct snapshot partial = {0};
@@ -315,7 +315,7 @@ void canary_preview(struct canary *canary, struct output *output, const struct s
         trial.is_unaffected = output->is_same(output, base, &merged);
         if (!trial.is_unaffected && canary->previewed_sum != revisions_sum(base)) {
             canary->previewed_sum = revisions_sum(base);
-            trial.hidden = hidden_find(canary, output, base, &merged);
+            trial.hidden = find_ineffective_changes(canary, output, base, &merged);
         }
         standing_trial_set(canary->standing, &trial);
     }
@@ -373,7 +373,7 @@ static int check_run(const struct canary *canary)
 
 /* Adds the result of a health check to the host's status report. The report holds totals for the
  * candidate, because the import that drives the rollout does not see every report. */
-static void check_note(struct canary *canary, bool has_passed)
+static void record_health_check(struct canary *canary, bool has_passed)
 {
     const uint64_t now_ms = cli_now_ms(CLOCK_MONOTONIC);
     struct standing_trial trial = canary->standing->trial;
@@ -388,7 +388,7 @@ static void check_note(struct canary *canary, bool has_passed)
 void canary_farewell(struct canary *canary)
 {
     if (canary->health != NULL && *canary->taken.id != '\0') {
-        check_note(canary, check_run(canary) == CLI_OK);
+        record_health_check(canary, check_run(canary) == CLI_OK);
     }
 }
 
@@ -412,7 +412,7 @@ enum canary_health canary_health_run(struct canary *canary)
     if (*canary->taken.id == '\0') {
         return was_failing && verdict == CLI_OK ? CANARY_RECOVERED : CANARY_SAME;
     }
-    check_note(canary, verdict == CLI_OK);
+    record_health_check(canary, verdict == CLI_OK);
     if (canary->n_failures < HEALTH_FAILURES_MAX) {
         canary->is_urgent |= canary->n_failures == 1;
         return CANARY_SAME;

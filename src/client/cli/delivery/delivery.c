@@ -117,7 +117,7 @@ static int progress_save(const struct delivery *delivery)
 
 /* Moves the file that remembers a rejected candidate from its old name to its present name. Up to
  * release 0.6, it had the same extension as the cache or output beside it. */
-static void memo_take_over(const struct delivery *delivery)
+static void migrate_rejection_file(const struct delivery *delivery)
 {
     const char *beside =
         delivery->cache.path != NULL ? delivery->cache.path : delivery->output->path;
@@ -190,7 +190,7 @@ static int hook_run(struct delivery *delivery, const struct hook *hook)
 
 /* Records a failure of the output in the host's status report, and returns `code` unchanged. The
  * report gets only a general message, because the details may quote a value. */
-static int output_judge(struct delivery *delivery, int code)
+static int record_output_failure(struct delivery *delivery, int code)
 {
     if (code != CLI_OK) {
         standing_fail(&delivery->standing, delivery->revision_tried, "%s; see the host's log",
@@ -212,7 +212,8 @@ static int candidate_make(struct delivery *delivery, const struct snapshot *snap
         standing_fail(&delivery->standing, delivery->revision_tried, "a prefix has no keys");
         return CLI_NO;
     }
-    const int code = output_judge(delivery, output->prepare(output, snapshot, ret_differs));
+    const int code =
+        record_output_failure(delivery, output->prepare(output, snapshot, ret_differs));
     /* --check gets an absolute path, because some programs, such as nginx, do not resolve a
      * relative path from the working directory. */
     char path[PATH_MAX];
@@ -244,14 +245,14 @@ static int reload_run(struct delivery *delivery)
     if (delivery->owes_reload) {
         return CLI_FAILED;
     }
-    return output_judge(delivery, progress_save(delivery));
+    return record_output_failure(delivery, progress_save(delivery));
 }
 
 /* Returns the revision to name in reports about this delivery: the last change of the host's own
  * keys. If that change is already applied, the cause lies on the host, or in a deletion that no
  * watch has seen. A retry then keeps the revision that failed before, so that it does not blame an
  * unrelated write. */
-static uint64_t cause_of(const struct delivery *delivery, const struct snapshot *snapshot)
+static uint64_t revision_to_report(const struct delivery *delivery, const struct snapshot *snapshot)
 {
     const struct standing *standing = &delivery->standing;
     uint64_t newest = 0;
@@ -278,7 +279,7 @@ static int output_switch(struct delivery *delivery, bool differs, bool is_candid
     }
     int code = CLI_OK;
     if (differs) {
-        code = output_judge(delivery, delivery->output->commit(delivery->output));
+        code = record_output_failure(delivery, delivery->output->commit(delivery->output));
     }
     if (differs && delivery->stamp >= 0) {
         stamp_share(delivery->stamp, delivery->output->path);
@@ -316,7 +317,7 @@ static int output_update(struct delivery *delivery, struct snapshot *snapshot, b
     delivery->position = snapshot->position;
     const bool is_first_start = output->path == NULL && !output->has_state;
     delivery->owes_reload |= differs && !is_first_start && delivery_options.reload != NULL;
-    code = output_judge(delivery, progress_save(delivery));
+    code = record_output_failure(delivery, progress_save(delivery));
     if (code != CLI_OK) {
         return code;
     }
@@ -342,7 +343,7 @@ static int deliver(struct delivery *delivery, struct snapshot *snapshot, bool is
     struct output *output = delivery->output;
     bool differs = false;
     delivery->revision_tried =
-        is_candidate ? delivery->canary.offered.revision : cause_of(delivery, snapshot);
+        is_candidate ? delivery->canary.offered.revision : revision_to_report(delivery, snapshot);
     int code = output_update(delivery, snapshot, is_candidate, &differs);
     if (code != CLI_OK) {
         fprintf(stderr, "tierkv: %srevision %" PRIu64 " is not delivered%s\n",
@@ -372,7 +373,7 @@ done:
 
 /* Rolls back from a candidate, trying the stored bases from `first` on. If the newest base fails
  * --check, the last delivered base is used, because the host must drop the candidate anyway. */
-static void base_return(struct delivery *delivery, enum canary_base first)
+static void roll_back_to_base(struct delivery *delivery, enum canary_base first)
 {
     for (enum canary_base base = first; base < CANARY_BASES && delivery->has_candidate; base++) {
         struct snapshot kept = {0};
@@ -409,14 +410,14 @@ static int live_deliver(struct delivery *delivery, struct snapshot *live)
         canary_alarm(canary);
     }
     if (code != CLI_OK && (code = deliver(delivery, live, false)) != CLI_OK) {
-        base_return(delivery, CANARY_BASE_CHECKED);
+        roll_back_to_base(delivery, CANARY_BASE_CHECKED);
     }
     return code;
 }
 
 /* Fills `snapshot` with the keys of the last read, if they are stored as a base and no watch has
  * seen a change. A step of a rollout then needs no download of the keys. */
-static void reading_recall(const struct delivery *delivery, struct snapshot *snapshot)
+static void reuse_last_read(const struct delivery *delivery, struct snapshot *snapshot)
 {
     for (size_t i = 0; i < delivery->prefixes.n; i++) {
         if (lookout_rests(delivery->lookouts[i])) {
@@ -463,7 +464,7 @@ static int round_run(struct delivery *delivery, bool may_use_cache)
         census_take(&delivery->census, &cached);
     }
     if (!may_use_cache) { /* Reuse the stored keys, except at the start and after SIGHUP. */
-        reading_recall(delivery, &live);
+        reuse_last_read(delivery, &live);
     }
     int code = keys_read_settled(delivery, &live);
     /* The cache may be used after a failed read, unless a node has denied access (401 or 403). */
@@ -511,7 +512,7 @@ static bool is_cut_off(const struct delivery *delivery)
 /* Does the periodic work between rounds: health check, cache trial and urgent reports. Rolls back a
  * failed candidate; otherwise sleeps until `until_ms` at the latest. Returns true if a new round
  * should start. */
-static bool chores_run(struct delivery *delivery, uint64_t until_ms)
+static bool run_periodic_work(struct delivery *delivery, uint64_t until_ms)
 {
     struct canary *canary = &delivery->canary;
     const int death = supervisor_death_take();
@@ -543,14 +544,14 @@ static bool chores_run(struct delivery *delivery, uint64_t until_ms)
     canary_reject(canary, &canary->taken);
     canary->is_urgent = !is_alone;
     canary_alarm(canary);
-    base_return(delivery, CANARY_BASE_NEWEST);
+    roll_back_to_base(delivery, CANARY_BASE_NEWEST);
     return true;
 }
 
 static void pause_until(struct delivery *delivery, uint64_t until_ms)
 {
     while (supervisor_end() < 0 && cli_now_ms(CLOCK_MONOTONIC) < until_ms) {
-        (void)chores_run(delivery, until_ms);
+        (void)run_periodic_work(delivery, until_ms);
     }
 }
 
@@ -570,7 +571,7 @@ static int change_await(struct delivery *delivery, uint64_t until_ms)
                 return lookout_report(delivery->lookouts[i]);
             }
         }
-        if (chores_run(delivery, until_ms)) {
+        if (run_periodic_work(delivery, until_ms)) {
             break;
         }
     }
@@ -630,7 +631,7 @@ static int follow(struct delivery *delivery, int code)
              * may have lost only its own node, so the other nodes are asked at once. */
             pause_until(delivery, began_ms + OUTAGE_RETRY_MS);
         }
-        (void)chores_run(delivery, 0); /* Must run even if there was no pause */
+        (void)run_periodic_work(delivery, 0); /* Must run even if there was no pause */
         if (!is_over(delivery, code)) {
             code = round_run(delivery, renewal_take(delivery));
         }
@@ -696,7 +697,7 @@ static int cache_options_read(struct delivery *delivery)
 
 /* Before tierkv exits, reports a failed start or a failed command to the cluster. No later poll
  * would carry that report. */
-static void failure_leave(struct delivery *delivery)
+static void report_failure_at_exit(struct delivery *delivery)
 {
     if (supervisor_has_failed()) {
         standing_fail(&delivery->standing, delivery->revision_used,
@@ -735,7 +736,7 @@ static int supervised_run(struct delivery *delivery)
         fputs("tierkv: returning to the base before the end\n", stderr);
         supervisor_linger();
         canary_farewell(&delivery->canary);
-        base_return(delivery, CANARY_BASE_NEWEST);
+        roll_back_to_base(delivery, CANARY_BASE_NEWEST);
     }
     /* If the host was asked to stop, tell the nodes, so that nobody waits for it. A host that has
      * failed stays listed for a minute. */
@@ -746,7 +747,7 @@ static int supervised_run(struct delivery *delivery)
     }
     cache_close(&delivery->cache);
     if (cli->follow) {
-        failure_leave(delivery);
+        report_failure_at_exit(delivery);
     }
     supervisor_close();
     return code;
@@ -801,7 +802,7 @@ int delivery_run(struct output *output, char **prefixes, size_t n)
               "candidate until the cluster answers\n",
               stderr);
     }
-    memo_take_over(&delivery);
+    migrate_rejection_file(&delivery);
     code = supervised_run(&delivery);
 done:
     if (delivery.stamp >= 0) {

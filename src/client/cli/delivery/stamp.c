@@ -64,7 +64,7 @@ bool stamp_write(int fd, const struct stamp *stamp)
 
 /* Migrates a stamp file that has the name used up to release 0.6. If such a file exists, an older
  * release ran last, so its content replaces the present stamp. */
-static bool former_take_over(int fd, const char *output, struct stamp *stamp)
+static bool migrate_old_stamp(int fd, const char *output, struct stamp *stamp)
 {
     char path[PATH_MAX];
     if (!disk_name_alike(output, "stamp", path)) {
@@ -92,7 +92,7 @@ int stamp_open(const char *output, struct stamp *ret_stamp)
     }
     struct stamp stamp = {0};
     stamp_read(fd, &stamp);
-    if (!former_take_over(fd, output, &stamp)) {
+    if (!migrate_old_stamp(fd, output, &stamp)) {
         return file_close(fd, -1);
     }
     stamp_share(fd, output);

@@ -148,7 +148,7 @@ static int candidate_fill(struct output *output, const struct settings *settings
 
 /* Gives a folder the mode that suits files with `file_mode`. Keeps the setgid bit, by which files
  * inherit the folder's group. */
-static bool folder_open_up(const char *path, mode_t file_mode)
+static bool set_folder_mode(const char *path, mode_t file_mode)
 {
     struct stat status;
     if (lstat(path, &status) != 0) {
@@ -167,9 +167,9 @@ static int candidate_write(struct sync *sync, const struct snapshot *snapshot, i
     /* The folder of all trees is open to everybody, so that readers of the present tree can always
      * reach it. Each tree restricts access by its own mode. */
     if ((file_folder_make(AT_FDCWD, sync->trees, 0700) != 0 && errno != EEXIST) ||
-        !folder_open_up(sync->trees, 0444) || !tree_path(sync, name, output->candidate) ||
+        !set_folder_mode(sync->trees, 0444) || !tree_path(sync, name, output->candidate) ||
         mkdtemp(output->candidate) == NULL || !sweep_begin(output->candidate) ||
-        !folder_open_up(output->candidate, output->mode)) {
+        !set_folder_mode(output->candidate, output->mode)) {
         return cli_report_errno(sync->trees);
     }
     return candidate_fill(output, &snapshot->layers[0], present);

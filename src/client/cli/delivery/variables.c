@@ -120,7 +120,7 @@ static bool references_rename(const struct settings *layer, const struct setting
 
 /* Adds each variable of `lower` that `variables` lacks. Both lists must be sorted. If `lower`
  * repeats a name, the first entry wins. */
-static int underlay(struct settings *variables, const struct settings *lower)
+static int add_missing_variables(struct settings *variables, const struct settings *lower)
 {
     const size_t n_sorted = variables->n;
     for (size_t i = 0; i < lower->n; i++) {
@@ -153,7 +153,7 @@ static int capitals_add(struct settings *variables)
         }
     }
     settings_sort(&capitals);
-    code = underlay(variables, &capitals);
+    code = add_missing_variables(variables, &capitals);
 done:
     settings_free(&capitals);
     return code;
@@ -199,8 +199,8 @@ static int layer_convert(const struct cli *cli, const struct settings *layer,
 
 /* Warns about each upper-case copy that replaces a different value from an earlier prefix or from
  * the environment. `originals` holds the variables without those copies. */
-static void replacements_tell(const struct cli *cli, const struct settings *variables,
-                              const struct settings *originals)
+static void warn_of_replacements(const struct cli *cli, const struct settings *variables,
+                                 const struct settings *originals)
 {
     for (size_t i = 0; i < variables->n; i++) {
         const struct setting *variable = &variables->list[i];
@@ -220,8 +220,8 @@ static void replacements_tell(const struct cli *cli, const struct settings *vari
 
 /* Assigns the next output positions: first to the variables that `found` refers to, recursively,
  * and then to `found` itself. */
-static void place_give(struct settings *variables, const struct setting *found, uint32_t *last,
-                       size_t depth)
+static void assign_position(struct settings *variables, const struct setting *found, uint32_t *last,
+                            size_t depth)
 {
     struct setting *variable = &variables->list[found - variables->list];
     if (variable->place != 0 || depth == REFERENCES_DEPTH_MAX) {
@@ -234,7 +234,7 @@ static void place_give(struct settings *variables, const struct setting *found, 
         const struct setting *target =
             settings_find(variables, at, strspn(at, SYNTAX_LETTERS SYNTAX_DIGITS "_"));
         if (target != NULL) {
-            place_give(variables, target, last, depth + 1);
+            assign_position(variables, target, last, depth + 1);
         }
     }
     variable->place = ++*last;
@@ -255,7 +255,7 @@ static int references_order(struct settings *variables)
     }
     syntax_turns_sort(turns, variables->n);
     for (size_t i = 0; i < variables->n; i++) {
-        place_give(variables, turns[i].first, &last, 0);
+        assign_position(variables, turns[i].first, &last, 0);
     }
     free(turns);
     return CLI_OK;
@@ -297,7 +297,7 @@ int variables_make(const struct cli *cli, const struct snapshot *snapshot,
         settings_free(&upper);
     }
     if (code == CLI_OK && originals.n > 0) {
-        replacements_tell(cli, variables, &originals);
+        warn_of_replacements(cli, variables, &originals);
     }
     settings_free(&originals);
     if (code != CLI_OK || n_layers <= 1) {

@@ -136,8 +136,8 @@ static void clashes_mark(const struct format *format, const struct settings *set
 
 /* Removes the expiring keys that the output cannot hold, and prints their names. Such keys come and
  * go, so they must not fail the export of the other keys. Returns an exit code. */
-static int misfits_leave(const struct format *format, const char *folder, struct settings *settings,
-                         struct transients *transients)
+static int drop_unfit_expiring_keys(const struct format *format, const char *folder,
+                                    struct settings *settings, struct transients *transients)
 {
     bool *is_out = calloc(settings->n + 1, sizeof(*is_out));
     size_t n = 0;
@@ -179,7 +179,7 @@ static int folder_export(struct cli *cli, const char *folder, struct settings *s
     }
     const struct format *format = cli->to == NULL ? format_named(cli->format) : NULL;
     if (transients.n_freed > 0 && !can_express(format, settings)) {
-        const int code = misfits_leave(format, folder, settings, &transients);
+        const int code = drop_unfit_expiring_keys(format, folder, settings, &transients);
         if (code != CLI_OK) {
             return code;
         }

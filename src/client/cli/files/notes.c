@@ -80,7 +80,7 @@ static enum layout layout_find(const struct input *input)
  * SHAPE_REFERENCES marks text that the file does not protect with quotes. Release 0.3 treats every
  * $word as text, and release 0.4 treats every $word as a reference.
  */
-static uint32_t words_settle(struct notes *notes, size_t i)
+static uint32_t classify_dollar_words(struct notes *notes, size_t i)
 {
     const struct input *input = notes->input;
     const struct input_origin *origin = &input->origins[i];
@@ -121,7 +121,7 @@ static uint32_t words_settle(struct notes *notes, size_t i)
 }
 
 /* Gives row `i` flags in the layout of release 0.3, and warns if they cannot hold its shape. */
-static void former_give(struct notes *notes, size_t i, uint32_t shape)
+static void set_former_flags(struct notes *notes, size_t i, uint32_t shape)
 {
     struct tierkv_row *row = &notes->input->rows[i];
     const bool had_marks = shape_marks_drop(shape, row->value, &row->value_len);
@@ -139,7 +139,7 @@ static void former_give(struct notes *notes, size_t i, uint32_t shape)
 
 /* Gives row `i` flags in the common or wide layout. Keeps the stored flags if they mean the same.
  */
-static void note_give(struct notes *notes, size_t i, uint32_t shape, uint32_t place)
+static void set_note_flags(struct notes *notes, size_t i, uint32_t shape, uint32_t place)
 {
     struct tierkv_row *row = &notes->input->rows[i];
     const uint64_t stored = notes->input->origins[i].stored_flags;
@@ -202,11 +202,11 @@ int notes_give(const struct cli *cli, const struct input *input, uint32_t highes
         return cli_no_memory();
     }
     for (size_t i = 0; i < input->n; i++) {
-        const uint32_t shape = words_settle(&notes, i);
+        const uint32_t shape = classify_dollar_words(&notes, i);
         if (notes.layout == LAYOUT_FORMER) {
-            former_give(&notes, i, shape);
+            set_former_flags(&notes, i, shape);
         } else {
-            note_give(&notes, i, shape, places[input->origins[i].position]);
+            set_note_flags(&notes, i, shape, places[input->origins[i].position]);
         }
     }
     free(places);
