@@ -1,15 +1,18 @@
-/* tierkvd: the composition root. Reads the configuration, opens the parts from
- * the disk upwards, waits for a signal, and closes them from the network
- * downwards.
+/* The main program of tierkvd. Reads the settings, opens the node's parts in the order below, and
+ * waits for a signal. Then closes the parts, from the network down to the disk.
  *
  *   settings ▶ data directory ▶ tiers ▶ replica ▶ front loops ▶ DNS ▶ checker ▶ joiner
  *
- * node/triage.h decides what becomes of damaged data. A node that meets damage closes, and opens again.
+ * A node that finds damaged data closes and opens again, within the same process. node/triage.h
+ * then decides what to do about the damage.
  *
- * A part that cannot go on (a failed fsync, a damaged log) ends the process at
- * once with status 1: what was acknowledged is in the logs of a majority, and
- * flushing once more might make things worse. The first SIGTERM or SIGINT
- * drains, a second one ends the process at once. */
+ * A part that cannot continue (after a failed fsync, or with a damaged log) ends the process at
+ * once with status 1. Acknowledged writes are safe in the logs of a majority, and another flush
+ * might make things worse.
+ *
+ * The first SIGTERM or SIGINT lets the running requests finish. A second signal ends the process at
+ * once.
+ */
 #include "api/etcd/call.h"
 #include "api/etcd/rpc.h"
 #include "api/routes.h"
@@ -43,11 +46,11 @@
 #define ERROR_TEXT_BYTES 512
 #define DAMAGED_DRAIN_MS 200
 
-/* The parts above those of node/node.h. */
+/* The services that run on top of the storage and the replica, which struct node holds. */
 static struct {
     struct triage triage;
     struct stand_by stand_by;
-    struct feed *feed; /* From the replica to the server */
+    struct feed *feed; /* Passes changes from the replica to the HTTP server's watches */
     struct backups *backups;
     struct monitor *monitor;
     struct http_server *http;
@@ -57,8 +60,7 @@ static struct {
     struct tiers_cost_tiers tier_prices, tier_latencies;
 } program;
 
-/* --------------------------------------------------------------------------
- * events of the parts */
+/* ---- Callbacks ---- */
 
 static void on_changes(void *context, const struct tiers_record *const *records, size_t n,
                        uint64_t revision, const struct tiers_record *const *formers,
@@ -76,6 +78,7 @@ static void on_erased(void *context, uint64_t revision, const void *from, size_t
     erased_add(feed_erased(program.feed), revision, &keys);
 }
 
+/* Does the main thread's periodic work. Returns true if the node has to close and open again. */
 static bool must_reopen(void *context)
 {
     const struct node *node = context;
@@ -86,7 +89,7 @@ static bool must_reopen(void *context)
     return triage_turn(&program.triage);
 }
 
-/* As /readyz says. */
+/* Whether the node can serve, by the same test as the /readyz endpoint. */
 static bool is_ready(void *context)
 {
     const struct node *node = context;
@@ -103,9 +106,10 @@ static bool is_ready(void *context)
     return true;
 }
 
-/* -------------------------------------------------------------------------------------
- * starting */
+/* ---- Starting ---- */
 
+/* Chooses the numbers of event loops and connections, and divides the memory among the node's
+ * parts. */
 static int sizes_choose(struct node *node)
 {
     const struct config *config = &node->config;
@@ -125,7 +129,7 @@ static int sizes_choose(struct node *node)
     return 0;
 }
 
-/* The settings that are lists of numbers. The configuration has checked them. */
+/* Parses the settings tier_prices and tier_latencies. config_load has already validated both. */
 static int figures_read(struct node *node)
 {
     if (!tiers_cost_tiers_parse(node->config.tier_prices, &program.tier_prices) ||
@@ -262,6 +266,8 @@ static int stand_by_open(struct node *node)
                : node_fail("clients cannot be served", error_text);
 }
 
+/* Starts the services that the node's state allows. A node that is checking, rebuilding or isolated
+ * serves no keys. */
 static int services_open(struct node *node)
 {
     if (node->state == NODE_CHECKING || node->state == NODE_REBUILDING) {
@@ -303,11 +309,9 @@ static enum triage_result node_open(struct node *node)
     return result == TRIAGE_OPEN && services_open(node) != 0 ? TRIAGE_FAILED : result;
 }
 
-/* -------------------------------------------------------------------------------------
- * stopping */
+/* ---- Stopping ---- */
 
-/* Closes what is open, from the network downwards. -1: the last flush failed.
- */
+/* Closes all open parts, from the network down to the disk. Returns -1 if the last flush failed. */
 static int node_close(struct node *node, bool is_final)
 {
     int result = 0;
@@ -316,11 +320,13 @@ static int node_close(struct node *node, bool is_final)
     stand_by_stop(&program.stand_by);
     triage_close(&program.triage);
     checker_stop(program.checker);
-    /* First, while clients can still be told the new leader. */
+    /* Transfer leadership before the HTTP server stops, so that it can still tell clients the new
+     * leader. */
     if (node->replica != NULL && program.http != NULL) {
         replica_hand_over(node->replica);
     }
-    /* Requests that wait for a damaged state are better off at another member. */
+    /* If the state is damaged, wait only briefly for running requests. Their clients do better to
+     * retry at another member. */
     const uint64_t drain_ms = node->damage.finding != FINDING_NOTHING
                                   ? number_least(node->config.drain_timeout, DAMAGED_DRAIN_MS)
                                   : node->config.drain_timeout;
@@ -340,7 +346,8 @@ static int node_close(struct node *node, bool is_final)
     feed_free(program.feed);
     int error = storage_close(&node->storage);
     if (node->damage.finding != FINDING_NOTHING && has_run) {
-        damage_note_keep(&node->damage); /* The log has all that was not flushed */
+        /* A failed flush is no error here, because the Raft log has all unflushed changes. */
+        damage_note_keep(&node->damage);
     } else if (error != 0) {
         result = node_fail("last flush failed", tiers_strerror(error));
     }
@@ -354,8 +361,8 @@ static int node_close(struct node *node, bool is_final)
     return result;
 }
 
-/* Runs the node, as often as it has to start anew. -1: it could not start, or its last flush
- * failed. */
+/* Opens, runs and closes the node, and repeats that whenever the node has to restart. Returns -1 if
+ * the node could not start, or if its last flush failed. */
 static int node_run(struct node *node, int argc, char **argv)
 {
     const struct service service = {.config = &node->config,
@@ -379,11 +386,12 @@ static int node_run(struct node *node, int argc, char **argv)
     }
 }
 
-/* Libraries allocate before main. */
+/* Runs huge_pages_open before the constructors of libraries, which allocate memory before main. */
 __attribute__((section(".preinit_array"),
                used)) static void (*const first_step)(void) = huge_pages_open;
 
-/* Reads and checks the settings, with the library that they may name. Changes no file. */
+/* Reads and validates the settings, and loads the placement policy, which may be a shared library.
+ * Changes no file. */
 static int settings_load(struct node *node, int argc, char **argv, enum config_action *ret_action,
                          char *error_text, size_t error_text_size)
 {

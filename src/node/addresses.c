@@ -1,4 +1,4 @@
-/* See addresses.h. */
+/* Resolves and reserves a node's listen addresses, and chooses the addresses that it advertises. */
 #include "node/addresses.h"
 
 #include "base/clock.h"
@@ -16,7 +16,8 @@
 #include <sys/resource.h>
 #include <sys/socket.h>
 
-/* Tells what a name stands for. Debian's /etc/hosts gives the machine's own name the address 127.0.1.1. */
+/* Logs the IP addresses to which a host name was bound, with a warning if all are loopback
+ * addresses. For example, Debian's /etc/hosts maps the machine's own name to 127.0.1.1. */
 static void bound_tell(const char *host, const char *listen, const struct listeners *listeners)
 {
     char bound[LISTENERS_MAX * SOURCE_TEXT_BYTES + 1] = "";
@@ -77,6 +78,8 @@ uint64_t descriptors_raise(void)
     return setrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_max : soft;
 }
 
+/* Waits until the host name in `listen` is resolved. Returns 0, 1 if a signal asks to stop, or -1
+ * after logging `failure`. Sets *reloads if SIGHUP arrives meanwhile. */
 static int name_await(const char *listen, const char *failure, bool *reloads)
 {
     const uint64_t asked_ns = clock_now_ns();
@@ -134,7 +137,8 @@ static const char *told(const char *setting, const struct addresses_port *port)
     return *setting != '\0' ? setting : port->listen;
 }
 
-/* A listener on every address is reached at the host that other clients are told. */
+/* Chooses the advertised address of the etcd API. A wildcard host, such as 0.0.0.0, is replaced by
+ * the host of the advertised HTTP address. */
 static void etcd_told_choose(struct addresses *addresses, const struct config *config)
 {
     const char *wanted = told(config->etcd_address, &addresses->etcd);

@@ -1,4 +1,5 @@
-/* Where a node listens, and which addresses it tells others. Main thread. */
+/* The addresses on which a node listens, and those that it advertises to clients and peers. Main
+ * thread only. */
 #ifndef TIERKV_NODE_ADDRESSES_H
 #define TIERKV_NODE_ADDRESSES_H
 
@@ -9,36 +10,41 @@
 #include <stdint.h>
 
 struct addresses_port {
-    char listen[300];          /* With the port that was chosen if it was 0. Empty: not wanted */
+    /* HOST:PORT, with port 0 replaced by the chosen port. Empty if this listener is disabled. */
+    char listen[300];
     struct listeners reserved; /* Holds the port until its server listens */
 };
 
-/* All zeros when the process starts. A port that was chosen is kept when the node starts again. */
+/* All addresses of a node. Must be zeroed when the process starts. An automatically chosen port is
+ * kept when the node reopens. The fields *_told hold the advertised addresses. */
 struct addresses {
     struct addresses_port http, raft, consul, etcd, metrics;
     const char *http_told, *raft_told;
-    char etcd_told[256]; /* Empty: there is no gRPC */
+    char etcd_told[256]; /* Empty if etcd's gRPC API is disabled */
 };
 
-/* Waits for the addresses of the names to listen on, so that no later step of the start waits for them. Returns 0; 1: a
- * signal asks to stop; or -1 after logging the name that has none. */
+/* Resolves the host names of the listen addresses, so that no later step of the start waits for
+ * DNS. Returns 0 on success, 1 if a signal asks to stop, or -1 after logging a name that cannot be
+ * resolved. */
 int addresses_look_up(const struct config *config);
-/* Reserves the ports of the settings, and borrows those. Returns NULL, or who cannot be served; the
- * cause is then in `error_text`. */
+/* Reserves the configured ports, and chooses the advertised addresses. `addresses` keeps pointers
+ * into `config`. Returns NULL on success. Otherwise returns a message such as "peers cannot be
+ * served", with the cause in `error_text`. */
 const char *addresses_open(struct addresses *addresses, const struct config *config,
                            char *error_text, size_t error_text_size);
-/* Gives up the reservations. The texts stay. */
+/* Closes the sockets that reserve the ports. The address strings stay valid. */
 void addresses_release(struct addresses *addresses);
 
-/* Checks that the process can listen on every address of HOST:PORT, and that nobody else does.
- * Listeners with SO_REUSEPORT would not notice that.
+/* Checks that the process can listen on every address of HOST:PORT, and that no other process
+ * listens there. A listener with SO_REUSEPORT would not notice such a conflict.
  *
- * If the port is 0, it chooses one that is free at all addresses. So the node can tell others its
- * address before it listens. The sockets in *ret_reserved keep the port for listeners with
- * SO_REUSEPORT or SO_REUSEADDR. They never listen themselves. The port stays reserved until
- * *ret_reserved is closed. With a given port *ret_reserved is empty.
+ * If PORT is 0, chooses a port that is free on all addresses, so that the node can advertise it
+ * before listening. The sockets in *ret_reserved hold that port until they are closed. They never
+ * listen, and a listener with SO_REUSEPORT or SO_REUSEADDR can still bind the port. If PORT is not
+ * 0, *ret_reserved is empty.
  *
- * ret_address gets the address with the port. Returns 0, or -1 with one sentence.
+ * ret_address receives HOST:PORT with the actual port. Returns 0, or -1 with a message in
+ * error_text.
  */
 int listen_reserve(const char *listen, char *ret_address, size_t address_size,
                    struct listeners *ret_reserved, char *error_text, size_t error_text_size);

@@ -1,4 +1,4 @@
-/* See boot_id.h. */
+/* Computes the boot ID as a hash of the random boot_id of Linux. */
 #include "node/boot_id.h"
 
 #include "base/file.h"

@@ -1,10 +1,10 @@
-/* Tells one boot of a machine from all others. Any thread. */
+/* The boot ID is a number that changes whenever the machine boots. Any thread may read it. */
 #ifndef TIERKV_NODE_BOOT_ID_H
 #define TIERKV_NODE_BOOT_ID_H
 
 #include <stdint.h>
 
-/* 0: the system does not tell. */
+/* Returns the boot ID, or 0 if it cannot be read. */
 uint64_t boot_id_read(void);
 
 #endif

@@ -1,4 +1,8 @@
-/* See capacity.h. Defaults give way to settings, and clients never get the descriptors that the log needs. */
+/* Divides the file descriptors among event loops, client connections and health checks.
+ *
+ * If descriptors are scarce, default values are lowered before values that the operator has set.
+ * Clients never get the descriptors that the Raft log needs.
+ */
 #include "node/capacity.h"
 
 #include "base/control_groups.h"
@@ -8,23 +12,28 @@
 #include <sched.h>
 #include <stdio.h>
 
-/* Beside client connections: files of the log and the cold tier, peers, rings, DNS, and this many loops and runs of
- * health checks. */
+/* Descriptors that are not available for client connections. They cover the files of the log and
+ * the cold tier, peers, io_uring and DNS. They also cover LOOPS_RESERVED event loops and
+ * CHECK_RUNS_RESERVED running health checks. */
 #define DESCRIPTORS_RESERVED 512
 #define LOOPS_RESERVED       2
 #define CHECK_RUNS_RESERVED  64
-/* Each further loop always has about the first number. The second adds further listeners, and 8 closed connections that
- * linger. Only the first lowers a connections_max that was set. */
+/* Descriptors for each event loop beyond LOOPS_RESERVED. A loop always holds about
+ * LOOP_DESCRIPTORS_IDLE. LOOP_DESCRIPTORS also counts additional listeners, and 8 closed
+ * connections that linger. If the operator has set connections_max, only LOOP_DESCRIPTORS_IDLE
+ * counts against it. */
 #define LOOP_DESCRIPTORS_IDLE 18
 #define LOOP_DESCRIPTORS      32
-/* Loops may take this part of all descriptors from the default number of connections. */
+/* If connections_max has its default, event loops may take 1/LOOPS_DIVISOR of all descriptors, even
+ * if fewer connections then fit. */
 #define LOOPS_DIVISOR 8
-/* A busy loop can keep several MiB in spare buffers and in the allocator's cache. They must fit into the eighth of the
- * memory that the budget leaves free. */
+/* Limits the default number of event loops by the memory. A busy loop can keep several MiB in spare
+ * buffers and in the allocator's cache. These bytes must fit into the eighth of the memory that the
+ * budget leaves free. */
 #define MEMORY_BYTES_PER_LOOP (128u << 20)
-#define LOOPS_MAX             256 /* As for the setting */
+#define LOOPS_MAX             256 /* Also the maximum of the setting http_loops */
 #define CONNECTIONS_MIN       64
-#define CORES_MAX             8192 /* Of Linux */
+#define CORES_MAX             8192 /* The most cores that Linux supports */
 
 uint64_t capacity_cores(const char *root)
 {

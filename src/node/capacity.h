@@ -1,10 +1,11 @@
-/* How many loops, connections and health checks a node can afford. Main thread. */
+/* Computes how many event loops, connections and health checks a node can afford. Main thread only.
+ */
 #ifndef TIERKV_NODE_CAPACITY_H
 #define TIERKV_NODE_CAPACITY_H
 
 #include "runtime/settings/config.h"
 
-/* What the process may use. */
+/* The resources that the process may use. */
 struct capacity_limits {
     uint64_t cores;
     uint64_t memory_bytes;
@@ -13,13 +14,15 @@ struct capacity_limits {
 
 struct capacity {
     unsigned loops;
-    uint32_t connections_max; /* Below the setting if descriptors are short */
+    uint32_t connections_max; /* Lower than the setting if there are too few descriptors */
     uint64_t check_runs_max;
 };
 
-/* The cores that the affinity and the CPU quota allow. At least 1. `root`: see base/control_groups.h. */
+/* Returns the number of cores that the CPU affinity and the CPU quota allow, at least 1. `root` is
+ * a prefix for the cgroup paths, and is "" except in tests. */
 uint64_t capacity_cores(const char *root);
-/* No I/O. 0, or -1 with error_text: there are too few descriptors. */
+/* Computes the capacity from the settings and the limits, without any I/O. Returns 0, or -1 with
+ * error_text if there are too few descriptors. */
 int capacity_plan(const struct config *config, const struct capacity_limits *limits,
                   struct capacity *ret_capacity, char *error_text, size_t error_text_size);
 

@@ -1,4 +1,4 @@
-/* See damage_note.h. */
+/* Records damage of the node's state, in memory and in the file `damaged`. */
 #include "node/damage_note.h"
 
 #include "base/file.h"
@@ -11,7 +11,8 @@
 #include <stdio.h>
 #include <string.h>
 
-/* No release has written an empty file. */
+/* Sets the finding from the file `damaged`. An empty file is the operator's request for a rebuild,
+ * because no release of tierkvd writes an empty one. */
 static void file_take(struct damage_note *note)
 {
     char reason[DAMAGE_REASON_BYTES];
@@ -87,7 +88,8 @@ void damage_note_keep(const struct damage_note *note)
 void damage_note_remove(struct damage_note *note)
 {
     if (note->finding != FINDING_NOTHING) {
-        (void)file_unlink(AT_FDCWD, note->path); /* If it stays, the next process checks again */
+        /* A failure is harmless: the next process then checks the index again. */
+        (void)file_unlink(AT_FDCWD, note->path);
         damage_note_set(note, FINDING_NOTHING, "", "");
     }
 }

@@ -1,7 +1,12 @@
-/* Holds the finding about the live state, while the node closes and opens again.
+/* Remembers which problem (the *finding*) the node's current state has, while the node closes and
+ * opens again.
  *
- * A start does not check a large index. So the reason also goes to the file DIR/state/N/damaged, which vanishes with
- * its state. To the next process that file is a reason to check, and no proof. Main thread, unless marked otherwise. */
+ * A normal start does not check a large index, and could miss the damage. So the reason is also
+ * written to the file DIR/state/N/damaged, which is deleted together with state N. The next process
+ * takes that file as a reason to check the index, not as proof of damage.
+ *
+ * Main thread only, unless a function says otherwise.
+ */
 #ifndef TIERKV_NODE_DAMAGE_NOTE_H
 #define TIERKV_NODE_DAMAGE_NOTE_H
 
@@ -13,31 +18,37 @@
 
 #define DAMAGE_REASON_BYTES 2048
 
-/* Begins as zeros, but for the mutex, and lasts as long as the process. */
+/* A finding and its description. Zero the struct and initialise the mutex before use. The note
+ * lives as long as the process. */
 struct damage_note {
-    uint64_t state; /* Of the data directory. 0: the next damage_note_open reads the file */
+    /* The number N of the state in the data directory. If 0, the next damage_note_open reads the
+     * file. */
+    uint64_t state;
     char path[PATH_MAX];
     pthread_mutex_t mutex;
-    _Atomic enum damage_finding
-        finding;      /* While there is one, only the main thread changes the rest */
-    const char *part; /* Who has met it */
+    /* The problem that was found. While a finding is set, only the main thread changes the other
+     * fields. */
+    _Atomic enum damage_finding finding;
+    const char *part; /* The step that failed, as a log message such as "tiers not opened" */
     char reason[DAMAGE_REASON_BYTES];
 };
 
-/* Before the engine opens. If the live state is another one than before, the finding becomes what its file says. From now
- * on a crash within the index writes the file, too. */
+/* Attaches the note to the current state of `datadir`; call this before the engine opens. If that
+ * state is not the same as at the last call, loads the finding from its file `damaged`. From now
+ * on, a crash while accessing the index also writes that file. */
 void damage_note_open(struct damage_note *note, const struct datadir *datadir);
-/* Any thread. Only the first finding counts. `part` is borrowed for ever. */
+/* Records a finding, unless the note already has one. `part` is not copied, and must stay valid
+ * forever. Any thread may call this. */
 void damage_note_report(struct damage_note *note, enum damage_finding finding, const char *part,
                         const char *reason);
 /* Replaces the finding. */
 void damage_note_set(struct damage_note *note, enum damage_finding finding, const char *part,
                      const char *reason);
-/* Any thread. */
+/* Copies the description of the finding to ret_reason. Any thread may call this. */
 void damage_note_reason(struct damage_note *note, char *ret_reason, size_t size);
-/* Writes the file. There must be a finding. */
+/* Writes the reason to the file `damaged`, for the next process. The note must have a finding. */
 void damage_note_keep(const struct damage_note *note);
-/* Forgets the finding, and removes the file. */
+/* Forgets the finding, and removes the file `damaged`. */
 void damage_note_remove(struct damage_note *note);
 
 #endif

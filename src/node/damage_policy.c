@@ -1,5 +1,9 @@
-/* See damage_policy.h. A cell lists actions. The node takes the first one that its settings allow, and that it has not
- * tried. If none is left, it refuses to start. */
+/* The table that decides what a node does about damaged data.
+ *
+ * The row is the problem that was found. The column says whether another member could send a state.
+ * Each cell lists actions. The node takes the first action that is allowed and that it has not
+ * tried yet. If none is left, the node refuses to start.
+ */
 #include "node/damage_policy.h"
 
 #include <assert.h>

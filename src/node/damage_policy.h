@@ -1,44 +1,52 @@
-/* Decides what a node does about its stored data. Pure: triage.h gathers the facts, and acts. */
+/* Decides what a node does about a problem with its stored data. The functions have no side
+ * effects: triage.h gathers the facts, and carries out the action. */
 #ifndef TIERKV_NODE_DAMAGE_POLICY_H
 #define TIERKV_NODE_DAMAGE_POLICY_H
 
 #include "tiers/finding.h"
 
-/* How long one page must stay unreadable, while its disk reads others. A node may then replace its index without a loss, */
+/* An index page counts as stuck if it stays unreadable for this long, while the disk reads other
+ * pages. The node may then replace its index, provided that no data is lost. */
 #define DAMAGE_STUCK_MS 10000
-/* and then it may give up what that page had. */
+/* An index page counts as a bad sector if it stays unreadable for this long. The node may then give
+ * up the data in that page. */
 #define DAMAGE_BAD_SECTOR_MS 90000
 
 enum damage_finding {
     FINDING_NOTHING,
 
-    /* No proof of damage */
+    /* Signs of damage that are not yet proof: */
     FINDING_NOTE,       /* An earlier process has left the file `damaged` */
     FINDING_READ_ERROR, /* The index cannot be read now */
 
-    /* What this process has just seen of the state */
-    FINDING_STUCK_PAGE, /* See DAMAGE_STUCK_MS */
-    FINDING_BAD_SECTOR, /* See DAMAGE_BAD_SECTOR_MS */
+    /* Problems of the state that this process has seen itself: */
+    FINDING_STUCK_PAGE, /* An index page has been unreadable for DAMAGE_STUCK_MS */
+    FINDING_BAD_SECTOR, /* An index page has been unreadable for DAMAGE_BAD_SECTOR_MS */
     FINDING_NO_INDEX,
-    FINDING_DAMAGED_BLOCKS, /* The node could serve the other keys */
-    FINDING_DAMAGED_STATE,  /* It cannot run: LMDB's pages, or an internal record */
+    /* Blocks of the index are damaged, but the node could serve the keys in other blocks. */
+    FINDING_DAMAGED_BLOCKS,
+    /* LMDB's pages or an internal record are damaged, so the node cannot run. */
+    FINDING_DAMAGED_STATE,
     FINDING_NO_SEGMENTS,
-    FINDING_ORDER, /* The operator has made an empty file `damaged` */
+    FINDING_ORDER, /* The operator has requested a rebuild by creating an empty file `damaged`. */
 
-    /* What a new state does not help */
-    FINDING_LOST_DISK,  /* One of the two directories is empty, or the data is an old copy */
-    FINDING_WRONG_DATA, /* The file `node.wrong` exists, as for a state that differs */
-    FINDING_MISMATCH,   /* The two directories are of different stores or times */
-    FINDING_BAD_LOG,    /* The replica cannot read its log, or cannot go on with it */
-    FINDING_OTHER,      /* A disk that is not mounted, a missing right, a later format */
+    /* Problems that a new copy of the state would not solve: */
+    FINDING_LOST_DISK, /* data-dir or cold-dir is empty, or the data is an old copy */
+    /* The file `node.wrong` exists, for example because the state differs from the cluster's. */
+    FINDING_WRONG_DATA,
+    FINDING_MISMATCH, /* data-dir and cold-dir come from different stores or times */
+    FINDING_BAD_LOG,  /* The replica cannot read its log, or cannot go on with it */
+    /* Any other failure, such as an unmounted disk, a missing permission or a newer format. */
+    FINDING_OTHER,
     FINDINGS_N
 };
 
-/* Whether a member could send a state. Not the same as whether this state is the only one (state/machine/store.h). */
+/* Whether another member could send this node a copy of the state. SOURCES_NONE is not the same as
+ * is_only_state in state/machine/store.h, which means that the cluster has exactly one member. */
 enum damage_sources {
     SOURCES_SOME,
     SOURCES_NONE,
-    SOURCES_UNKNOWN, /* The log or the identity cannot be read */
+    SOURCES_UNKNOWN, /* The Raft log or the node's identity file cannot be read */
     SOURCES_REMOVED, /* The leader says that this node is no member */
     SOURCES_N
 };
@@ -46,14 +54,16 @@ enum damage_sources {
 enum damage_salvage { SALVAGE_OFF, SALVAGE_PREVIEW, SALVAGE_ON, SALVAGE_SETTINGS_N };
 
 enum damage_action {
-    ACTION_REFUSE,    /* Exit with status 1, and change nothing */
-    ACTION_SERVE,     /* Open the state as it is */
-    ACTION_ISOLATE,   /* The same, but answer only probes */
-    ACTION_CHECK,     /* Read the whole index, again each second while that fails */
-    ACTION_CHECK_LOG, /* Read its bad blocks each second, until one returns or their proof grows */
-    ACTION_REBUILD,   /* Get the whole state from another member */
-    ACTION_REINDEX,   /* Write LMDB's pages anew, unless a read error would cost a key */
-    ACTION_REINDEX_LOSSY, /* Write them anew without the pages that cannot be read */
+    ACTION_REFUSE,  /* Exit with status 1, and change nothing */
+    ACTION_SERVE,   /* Open the state as it is */
+    ACTION_ISOLATE, /* Open the state as it is, but answer only health probes */
+    ACTION_CHECK,   /* Read the whole index, and retry each second while reading fails */
+    /* Retry the unreadable blocks of the Raft log each second, until one can be read or they count
+     * as damaged. */
+    ACTION_CHECK_LOG,
+    ACTION_REBUILD,       /* Get the whole state from another member */
+    ACTION_REINDEX,       /* Copy the index to a new file, unless a read error would lose a key */
+    ACTION_REINDEX_LOSSY, /* Copy the index to a new file, without its unreadable pages */
     ACTION_PREVIEW,       /* Log what a salvage would lose, and exit */
     ACTION_SALVAGE,       /* Give up the damaged keys */
     ACTION_REJOIN,        /* Leave the cluster, delete the data, and join again */
@@ -63,14 +73,19 @@ enum damage_action {
 struct damage_facts {
     enum damage_finding finding;
     enum damage_sources sources;
-    enum damage_salvage salvage; /* The settings */
+    enum damage_salvage salvage; /* The value of the setting `salvage` */
     bool may_rejoin;
-    bool is_log_in_doubt; /* Blocks of it cannot be read, and time can prove more about them */
-    unsigned tried; /* A bit for each action that is not to be repeated before the node serves */
+    /* Blocks of the Raft log cannot be read, but have not failed long enough to count as lost for
+     * good. */
+    bool is_log_in_doubt;
+    /* Has the bit 1 << action for each action that must not be repeated until the node has served
+     * again. */
+    unsigned tried;
 };
 
 enum damage_action damage_policy_decide(const struct damage_facts *facts);
-/* `unreadable_ms`: how long the same page has been TIERS_FOUND_UNREADABLE_PAGE, without a break. */
+/* Converts a finding of the storage engine to a finding of the node. `unreadable_ms` is how long
+ * the same page has been TIERS_FOUND_UNREADABLE_PAGE without a break. */
 enum damage_finding damage_finding_of(enum tiers_finding finding, uint64_t unreadable_ms);
 
 #endif

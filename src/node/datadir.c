@@ -1,13 +1,17 @@
-/* Opens a data directory. Runs on the main thread at start.
+/* Opens a node's data directory, and creates, replaces and removes the states in it. datadir.h
+ * shows the layout.
  *
- * A new directory gets state/CURRENT last, by a rename. If CURRENT exists, the layout is complete.
- * If a start was interrupted, the next one simply repeats it.
+ * The main thread opens the directory at each start:
  *
- * An existing state needs its own cold directory. If that is empty or missing, for example because
- * a disk is not mounted, the start fails. In the same way, a new state needs an empty cold
+ * - It creates and locks the data directory and the cold directory.
+ * - If state/CURRENT exists, it checks that the two directories belong together (pairing.h). Only
+ *   then does it remove leftover states.
+ * - Otherwise it creates the first state. CURRENT is written last, by a rename, so the layout is
+ *   complete whenever CURRENT exists. The next start simply repeats an interrupted one.
+ *
+ * An existing state needs its own cold directory. The start fails if that directory is empty or
+ * missing, for example because a disk is not mounted. Likewise, a new state needs an empty cold
  * directory.
- *
- * Nothing is removed before the two directories are known to belong together (pairing.h).
  */
 #include "node/datadir.h"
 
@@ -36,20 +40,22 @@
 #include <unistd.h>
 
 #define CURRENT_MAGIC "tierkv-state "
-/* In version 2 the number stands there twice. From version 3 on the version follows again: see datadir_upgrade. */
+/* Format versions of the file CURRENT. From version 2 on, the file has the state's number twice.
+ * From version 3 on, it also repeats the version at its end. datadir_upgrade raises the version. */
 #define CURRENT_VERSION     2
 #define CURRENT_VERSION_MAX 5
 
 #define CURRENT_NAMES "CURRENT(\\.new)?"
 #define WRONG_NAMES   "node\\.wrong"
 
-/* With less free space a start needs the room of an unfinished state. */
+/* With less free disk space than this, a start removes a partly transferred state to gain room. */
 #define START_BYTES (64u << 20)
 
-/* State while opening. `datadir` is complete at the end. */
+/* The context of one operation on the directories. When opening, `datadir` is filled step by step.
+ */
 struct opening {
     struct datadir datadir;
-    struct own_files own; /* Has the error text */
+    struct own_files own; /* Also holds the caller's buffer for the error text */
     char *current_path;
     struct pairing pairing;
 };
@@ -69,7 +75,8 @@ static int fail_errno(const struct opening *opening, const char *action, const c
     return file_explain(action, path, opening->own.error_text, opening->own.error_text_size);
 }
 
-/* The caller must free() the path. Returns NULL if out of memory, and sets the error text. */
+/* Formats a path, which the caller must free(). If out of memory, sets the error text and returns
+ * NULL. */
 __attribute__((format(printf, 2, 3))) static char *path_make(const struct opening *opening,
                                                              const char *format, ...)
 {
@@ -85,7 +92,7 @@ __attribute__((format(printf, 2, 3))) static char *path_make(const struct openin
     return NULL;
 }
 
-/* ---------------------------------------------------------------------------------- file system */
+/* ---- File system ---- */
 
 /* Creates the directory if it does not exist. */
 static int directory_make(const struct opening *opening, const char *path)
@@ -104,7 +111,7 @@ static int directory_make(const struct opening *opening, const char *path)
     return S_ISDIR(status.st_mode) ? 0 : fail(opening, "%s is not a directory", path);
 }
 
-/* Returns 1, 0, or -1 after a failure. */
+/* Returns 1 if the path exists, 0 if it does not, or -1 after setting the error text. */
 static int exists(const struct opening *opening, const char *path)
 {
     return file_exists(path, opening->own.error_text, opening->own.error_text_size);
@@ -135,7 +142,7 @@ static int lock_take(const struct opening *opening, const char *directory, int *
     return result;
 }
 
-/* -------------------------------------------------------------------------------------- CURRENT */
+/* ---- The file CURRENT ---- */
 
 /* Reads decimal digits and the newline after them. Returns false if there is anything else. */
 static bool number_read(const char **at, uint64_t *ret_number)
@@ -199,7 +206,7 @@ static int current_write(const struct datadir *datadir, uint64_t state, char *er
                : file_explain("write", path, error_text, error_text_size);
 }
 
-/* ---- Owners ---- */
+/* ---- Owner files ---- */
 
 static int owner_put(const struct own_files *own, const char *directory, const struct owner *owner)
 {
@@ -216,13 +223,16 @@ static uint64_t random_id(void)
     return id;
 }
 
-/* Continues with that id, or with a new one if it is 0. */
+/* Sets the owner ID that marks this node's directories: `id`, or a new random ID if `id` is 0. */
 static void owner_choose(struct opening *opening, uint64_t id)
 {
     opening->own.id = opening->datadir.owner_id = id != 0 ? id : random_id();
 }
 
-/* Notes a start in both directories. `forgets`: the cold one names no member any more. */
+/* Writes a new random start ID to the owner files of both directories. Until the cold directory has
+ * the new ID, the data directory also names the previous one, so the two still match after a crash.
+ * With `forgets`, the member name and the cluster ID are cleared from the cold directory's owner
+ * file. */
 static int owners_write(const struct datadir *datadir, const struct own_files *own, bool forgets)
 {
     struct owner cold;
@@ -286,7 +296,8 @@ static int state_folder_make(const struct opening *opening, const char *parent, 
     return result;
 }
 
-/* Makes both folders of a state, with the lowest number from *state on that nobody else uses. */
+/* Creates the folders of a new state in the cold directory and in the data directory. Advances
+ * *state to the first number that is free in both. */
 static int state_begin(const struct opening *opening, uint64_t *state)
 {
     const struct datadir *datadir = &opening->datadir;
@@ -323,6 +334,8 @@ static int others_remove(const struct opening *opening, uint64_t kept)
 
 /* ---- Opening ---- */
 
+/* Creates the first state of a directory without a file CURRENT. Fails if either directory already
+ * holds data. */
 static int first_state_create(struct opening *opening)
 {
     const struct datadir *datadir = &opening->datadir;
@@ -345,7 +358,9 @@ static int first_state_create(struct opening *opening)
     return found == 0 && state_create(opening, 1) == 0 ? live_paths_make(opening) : -1;
 }
 
-/* Keeps a state whose transfer can resume. All others were removed before it began. */
+/* Removes all states except the live one. But if an unfinished state transfer can resume, removes
+ * nothing and sets datadir->next. The other states were already removed before that transfer began.
+ */
 static int leftovers_remove(struct opening *opening)
 {
     struct datadir *datadir = &opening->datadir;
@@ -360,6 +375,8 @@ static int leftovers_remove(struct opening *opening)
     return others_remove(opening, datadir->state);
 }
 
+/* Finds the live state that CURRENT names, checks its cold directory, and removes leftover states.
+ */
 static int state_find(struct opening *opening)
 {
     const struct datadir *datadir = &opening->datadir;
@@ -380,7 +397,8 @@ static int state_find(struct opening *opening)
     return has_cold > 0 ? leftovers_remove(opening) : -1;
 }
 
-/* Call opening_close() in either case. */
+/* Initialises `opening` and builds its paths. The caller must call opening_close(), even after a
+ * failure. */
 static int opening_begin(struct opening *opening, const char *directory, const char *cold_directory,
                          char *error_text, size_t error_text_size)
 {
@@ -415,6 +433,7 @@ static void opening_close(struct opening *opening)
     free(opening->current_path);
 }
 
+/* Fails if the data directory and the cold directory are the same directory. */
 static int apart_check(const struct opening *opening)
 {
     const struct datadir *datadir = &opening->datadir;
@@ -426,7 +445,12 @@ static int apart_check(const struct opening *opening)
                : 0;
 }
 
-/* A mount point usually belongs to root, so a missing disk looks like a missing right. A directory in use has its lock file. */
+/* Creates the directory if needed, and locks it.
+ *
+ * If that fails and the directory has no lock file, the error text asks whether the disk is
+ * mounted. A directory that a node has used has a lock file. A mount point usually belongs to root,
+ * so a missing disk looks like a missing permission.
+ */
 static int directory_take(const struct opening *opening, const char *directory, int *ret_fd)
 {
     char path[PATH_MAX];
@@ -481,9 +505,10 @@ int datadir_open(const char *directory, const char *cold_directory, struct datad
     return 0;
 }
 
-/* ---- An open directory ---- */
+/* ---- Operations on an open directory ---- */
 
-/* Borrows the paths. */
+/* Returns a context for an operation on an open directory. The context borrows the paths of
+ * `datadir`, so do not close it. */
 static struct opening opening_of(const struct datadir *datadir, char *error_text,
                                  size_t error_text_size)
 {
@@ -500,8 +525,9 @@ bool datadir_has_segments(const struct datadir *datadir)
     return named_files_count(datadir->cold_path, SEGMENT_NAMES) != 0;
 }
 
-/* Those releases removed other states at each start. So only the one before the live state and the one after it can
- * be left. Nothing tells them from an operator's copy. */
+/* Warns about state folders that releases 0.1 to 0.3 may have left behind. These releases removed
+ * other states at each start, so only the numbers just before and after the live state can remain.
+ * The folders are not removed, because they cannot be told from an operator's copy. */
 static void neighbours_tell(const struct datadir *datadir)
 {
     for (uint64_t state = datadir->state - 1; state <= datadir->state + 1; state += 2) {
@@ -555,7 +581,8 @@ int datadir_next(struct datadir *datadir, struct datadir_next *ret_next, char *e
 {
     const struct opening opening = opening_of(datadir, error_text, error_text_size);
     datadir->next = datadir->state + 1;
-    /* A full disk may have prevented that at the start. The live state would then never be removed. */
+    /* Mark the live state as this node's, in case a full disk prevented that at the start. An
+     * unmarked state would never be removed. */
     if (own_state_is_marked(&opening.own, datadir->state_directory, datadir->state) == 0 &&
         datadir_adopt(datadir, error_text, error_text_size) != 0) {
         return -1;
@@ -634,8 +661,9 @@ void datadir_discard(struct datadir *datadir)
     datadir_close(datadir);
 }
 
-/* ---- Data that is of no use ---- */
+/* ---- Detecting and deleting unusable data, for a rejoin ---- */
 
+/* Returns why the data in the two directories is unusable, or NULL if no such reason is found. */
 static const char *loss_find(struct opening *opening)
 {
     if (named_files_count(opening->datadir.directory, WRONG_NAMES) > 0) {
@@ -672,7 +700,8 @@ const char *datadir_loss(const char *directory, const char *cold_directory)
     return loss;
 }
 
-/* Takes the lock, and writes a block to its file. */
+/* Tests that the directory can be locked and written, by writing a block to its lock file. Then
+ * undoes the write and releases the lock. */
 static int lock_try(const struct opening *opening, const char *directory)
 {
     static const char block[4096];
@@ -691,7 +720,8 @@ static int lock_try(const struct opening *opening, const char *directory)
     return result;
 }
 
-/* Whether both can be made, locked and written. It leaves nothing in the way of a disk that is yet to be mounted. */
+/* Checks that both directories can be created, locked and written. Removes the directories that it
+ * has created, so that nothing is in the way of a disk that is mounted later. */
 static int directories_try(const struct opening *opening)
 {
     const char *data = opening->datadir.directory, *cold = opening->datadir.cold_directory;
@@ -723,7 +753,8 @@ int datadir_member_check(const char *directory, const char *cold_directory,
     return result;
 }
 
-/* Releases 0.1 to 0.3 name no owner, so their cold data may be that of another member. It is kept. */
+/* Moves cold data that has no owner file to COLD_DIR/kept.TIME. Releases 0.1 to 0.3 wrote no owner
+ * file, so such data may belong to another member and must not be deleted. */
 static int unowned_set_aside(const struct opening *opening)
 {
     const struct datadir *datadir = &opening->datadir;
@@ -740,8 +771,12 @@ static int unowned_set_aside(const struct opening *opening)
     return own_cold_move(&opening->own, datadir->cold_directory, kept);
 }
 
-/* The new state gets a number that no earlier one had. If the disk was only unmounted and returns, its files are
- * then not taken for those of this state. The owner stays, so that they can be removed then. */
+/* Removes the node's states, history, log and identity, and creates an empty state.
+ *
+ * The new state's number is the current time, so no earlier state had it. If a disk was only
+ * unmounted and returns, its files are thus not mistaken for those of the new state. The owner ID
+ * stays the same, so that the node can then remove those files.
+ */
 static int state_renew(struct opening *opening)
 {
     const struct datadir *datadir = &opening->datadir;

@@ -1,27 +1,32 @@
-/* The data directory of a node: its layout, its lock, and which state is live.
+/* The data directory of a node: its layout, its lock, and which state is live. A *state* is a
+ * numbered copy of the node's data. The node runs on the *live* state, and receives a replacement
+ * under another number.
  *
- *   DIR/lock                held exclusively while the node runs
- *   DIR/tierkv-owner        also in COLD_DIR and in each folder N: whose it is (owner.h)
- *   DIR/node                identity (src/cluster/peer)
- *   DIR/node.wrong          the cluster knows the node with other data (src/cluster/replica)
- *   DIR/node.differs        beside it: the state differs from the cluster's
- *   DIR/exposure            the node listens beyond loopback only with TLS (protection.h)
- *   DIR/restore             from which backup the data comes (restore.h)
- *   DIR/trace-secret        hashes the keys of the access trace (tracing.h)
- *   DIR/log/                Raft's log
- *   DIR/raft/               the log of release 0.1, until the replica has taken it over
- *   DIR/cold/               unless cold_dir is given
- *   DIR/state/CURRENT       names the live state N: "tierkv-state 2\nN\nN\n" or "tierkv-state 3\nN\nN\n3\n"
- *   DIR/state/N/warm/       warm tier
- *   DIR/state/N/manifest    of a copied state (src/cluster/replica/transfer/manifest.h)
- *   DIR/state/N/damaged     why this state has to be checked (damage_note.h)
- *   COLD_DIR/N/             cold tier
- *   COLD_DIR/history/       earlier versions of keys (src/cluster/history)
- *   COLD_DIR/kept.TIME/     cold data without an owner, moved aside by a rejoin. Only the operator removes it
- *   COLD_DIR/lock           held like DIR/lock
+ *   DIR/lock               locked exclusively while the node runs
+ *   DIR/tierkv-owner       marks a folder as the node's (owner.h); also in COLD_DIR and each N
+ *   DIR/node               the node's identity (src/cluster/peer)
+ *   DIR/node.wrong         the cluster expects other data on this node (src/cluster/replica)
+ *   DIR/node.differs       together with node.wrong: the state differs from the cluster's
+ *   DIR/exposure           the node listens beyond loopback only with TLS (protection.h)
+ *   DIR/restore            names the backup from which the data comes (restore.h)
+ *   DIR/trace-secret       secret for hashing the keys of the access trace (tracing.h)
+ *   DIR/log/               the Raft log
+ *   DIR/raft/              the log of release 0.1, until the replica has taken it over
+ *   DIR/cold/              serves as COLD_DIR unless cold_dir is set
+ *   DIR/state/CURRENT      names the live state N: "tierkv-state 2\nN\nN\n"
+ *                          or "tierkv-state 3\nN\nN\n3\n"
+ *   DIR/state/N/warm/      the warm tier
+ *   DIR/state/N/manifest   describes a copied state (src/cluster/replica/transfer/manifest.h)
+ *   DIR/state/N/damaged    says why this state has to be checked (damage_note.h)
+ *   COLD_DIR/N/            the cold tier
+ *   COLD_DIR/history/      earlier versions of keys (src/cluster/history)
+ *   COLD_DIR/kept.TIME/    cold data without an owner, which a rejoin has moved aside;
+ *                          only the operator removes it
+ *   COLD_DIR/lock          locked like DIR/lock
  *
- * The node's directories with another N are left from an interrupted replacement, or hold the previous state. A start
- * removes them. Everything else is the operator's, and stays (own_files.h).
+ * The node's folders with another N hold the previous state, or are left from an interrupted
+ * replacement. A start removes them, unless their transfer can resume. All other files belong to
+ * the operator, and stay (own_files.h).
  */
 #ifndef TIERKV_NODE_DATADIR_H
 #define TIERKV_NODE_DATADIR_H
@@ -30,92 +35,108 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The struct owns the paths. The directories of the states and of the cold tier exist. */
+/* An open data directory. The struct owns its path strings. state_directory and cold_directory
+ * exist on disk. */
 struct datadir {
     int lock_fd;
     int cold_lock_fd;
     uint64_t state; /* Number of the live state */
-    uint64_t next;  /* Of the state that datadir_next has begun, also in an earlier run; 0: none */
+    /* Number of the state that datadir_next has begun, possibly in an earlier run. 0 if there is
+     * none. */
+    uint64_t next;
     uint64_t owner_id;
-    unsigned version;      /* Of its format: see datadir_upgrade */
-    char *log_path;        /* The replica makes it */
-    char *former_log_path; /* May be missing */
+    unsigned version;      /* Format version of the directory: see datadir_upgrade */
+    char *log_path;        /* The replica creates this folder */
+    char *former_log_path; /* The log folder of release 0.1; may not exist */
     char *identity_path;
-    char *warm_path;    /* Its parent exists */
-    char *cold_path;    /* Exists */
-    char *history_path; /* The replica makes it */
+    char *warm_path;    /* May not exist yet, but its parent folder does */
+    char *cold_path;    /* The live state's cold folder, which always exists */
+    char *history_path; /* The replica creates this folder */
     char *manifest_path;
     char *directory;
     char *state_directory;
     char *cold_directory;
 };
 
-/* Takes the locks. Creates missing directories with mode 0700, but not their parents. If
- * `cold_directory` is "", DIR/cold is used.
+/* Opens and locks the data directory and the cold directory. Creates missing directories with mode
+ * 0700, but not their parents. If `cold_directory` is "", DIR/cold is used.
  *
- * Returns 0, or -1 with one sentence in error_text that names path and cause. Possible causes: not
- * writable, in use by another process, unknown version, or the cold directory of another node.
+ * Returns 0, or -1 with the path and the cause in error_text. For example, a directory may be
+ * read-only, be in use by another process, have an unknown format version, or belong to another
+ * node.
  */
 int datadir_open(const char *directory, const char *cold_directory, struct datadir *ret_datadir,
                  char *error_text, size_t error_text_size);
-/* Whether the live state has cold segments, or the disk cannot tell. */
+/* Whether the live state has cold segments. Also true if its folder cannot be read. */
 bool datadir_has_segments(const struct datadir *datadir);
-/* Notes the start in both directories, and marks those of releases 0.1 to 0.3 as the node's. Call it
- * once the engine has accepted the cold segments.
- * Returns 0, or -1 with the reason: the next start then checks the content again. */
+/* Records this start in the owner files of both directories. Also marks folders from releases 0.1
+ * to 0.3, which have no owner file, as this node's. Call it once the engine has accepted the cold
+ * segments.
+ *
+ * Returns 0, or -1 with error_text. After a failure, the next start checks the directories' content
+ * again.
+ */
 int datadir_adopt(const struct datadir *datadir, char *error_text, size_t error_text_size);
-/* Notes in the cold directory which member uses it. Returns 0, DATADIR_NO_CLUSTER, or -1 with the reason. */
+/* datadir_sign writes the member's name and cluster ID to the owner file of the cold directory.
+ * Returns 0, DATADIR_NO_CLUSTER if the node is in no cluster yet, or -1 with error_text. */
 #define DATADIR_NO_CLUSTER 1
 int datadir_sign(const struct datadir *datadir, char *error_text, size_t error_text_size);
 
 /* Where to put the next state: its directories and its manifest. */
 struct datadir_next {
-    char *warm_path; /* Does not exist, but its parent does */
-    char *cold_path; /* Exists */
+    char *warm_path; /* This folder does not exist yet, but its parent does */
+    char *cold_path; /* This folder already exists */
     char *manifest_path;
 };
-/* Removes the rest of an earlier attempt and returns the paths. Call datadir_next_free() on them.
- * Returns 0, or -1 with the reason. Any thread, one at a time. */
+/* Creates the folders for the next state, after removing the remains of an earlier attempt. The
+ * caller frees *ret_next with datadir_next_free(). Returns 0, or -1 with error_text. Any thread may
+ * call this, but only one at a time. */
 int datadir_next(struct datadir *datadir, struct datadir_next *ret_next, char *error_text,
                  size_t error_text_size);
-/* The paths of that state, as it is. Waits for no disk. False: there is none, or memory is short. */
+/* Gets the paths of a next state that was already begun, without any disk access. Returns false if
+ * there is no such state, or if out of memory. */
 bool datadir_next_find(const struct datadir *datadir, struct datadir_next *ret_next);
 void datadir_next_free(struct datadir_next *next);
 /* Makes the next state the live one from the next datadir_open() on, by one atomic rename. The
  * state must be complete and durable. */
 int datadir_next_commit(const struct datadir *datadir, char *error_text, size_t error_text_size);
-/* Makes the releases before that cluster version refuse the directory for its format. They would call its index damaged.
- * Not during or after datadir_next_commit(). Returns 0, or -1 with the reason. */
+/* Raises the directory's format version, so that releases older than `cluster_version` refuse to
+ * open it. They would otherwise report its index as damaged. Must not be called during or after
+ * datadir_next_commit(). Returns 0, or -1 with error_text. */
 int datadir_upgrade(struct datadir *datadir, unsigned cluster_version, char *error_text,
                     size_t error_text_size);
 
-/* Not while the replica runs. Returns 0, or -1 with the reason. */
+/* Removes the files of the history. The replica must not be running. Returns 0, or -1 with
+ * error_text. */
 int datadir_history_remove(const struct datadir *datadir, char *error_text, size_t error_text_size);
-/* For a node that has never been in a cluster: removes its identity, its log and its history. Returns 0, or
- * -1 with the reason. */
+/* Removes the identity, the log and the history of a node that has never been in a cluster. Returns
+ * 0, or -1 with error_text. */
 int datadir_node_remove(const struct datadir *datadir, char *error_text, size_t error_text_size);
-/* For a directory that no node has used: removes all that these functions have made in it, and
- * closes it. */
+/* Removes the states and other files that this module has created in the directories, and closes
+ * `datadir`. Use it only if no node has run on them. */
 void datadir_discard(struct datadir *datadir);
 
-/* For directories that are not open. Why their data is of no use; NULL: it is whole or absent, or cannot be read. */
+/* Returns why the data in the two directories is unusable, for example because one disk is lost.
+ * Returns NULL if the data is complete, is absent from both, or cannot be read. The directories
+ * must not be open. */
 const char *datadir_loss(const char *directory, const char *cold_directory);
-/* The member that a node is about to give up, as its cluster knows it. */
+/* The membership that a node gives up when it rejoins, as the cluster knows it. */
 struct datadir_member {
     const char *name;
     uint64_t cluster_id;
 };
-/* Whether that member may give up the data in the cold directory, and could then make, lock and write both
- * directories. Returns 0, or -1 with the reason. */
+/* Checks that `member` may delete the data in the cold directory, and that both directories can be
+ * created, locked and written. Returns 0, or -1 with error_text. */
 int datadir_member_check(const char *directory, const char *cold_directory,
                          const struct datadir_member *member, char *error_text,
                          size_t error_text_size);
-/* Repeats that check, and removes the member's identity and data. Cold data that names no owner is moved aside
- * instead. After an interruption datadir_loss() still names a loss. Returns 0, or -1 with the reason. */
+/* Removes the member's identity and data, after checking again that the member may do so. Cold data
+ * without an owner file is moved aside instead. If the call is interrupted, datadir_loss() still
+ * reports the data as unusable. Returns 0, or -1 with error_text. */
 int datadir_empty(const char *directory, const char *cold_directory,
                   const struct datadir_member *member, char *error_text, size_t error_text_size);
 
-/* Releases the locks. */
+/* Releases the locks, and frees the paths. */
 void datadir_close(struct datadir *datadir);
 
 #endif

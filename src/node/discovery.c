@@ -1,4 +1,5 @@
-/* See discovery.h. Runs on the joiner's thread. */
+/* Decides whether a new node joins a cluster, creates one, or waits, by asking each listed node for
+ * its status. To *found* a cluster means to create it. Runs on the joiner's thread. */
 #include "node/discovery.h"
 
 #include "cluster/replica/status.h"
@@ -10,13 +11,15 @@
 
 struct discovery {
     const struct discovery_options *options;
-    char first[256]; /* Of the list */
+    char first[256]; /* The first address in options->endpoints */
     bool first_is_self;
     bool any_in_cluster;
     size_t n_empty;
     unsigned n_voters;
-    uint64_t voters[REPLICA_MEMBERS_MAX]; /* Incarnations: the list may name a node twice */
-    char obstacle[900]; /* Why this node must not found the cluster; empty if it may */
+    /* The future voters, each identified by its incarnation (the random ID of its data directory),
+     * because the list may name a node twice. */
+    uint64_t voters[REPLICA_MEMBERS_MAX];
+    char obstacle[900]; /* Why this node must not create the cluster; empty if it may */
 };
 
 static void voter_count(struct discovery *discovery, uint64_t incarnation)
@@ -31,6 +34,7 @@ static void voter_count(struct discovery *discovery, uint64_t incarnation)
     }
 }
 
+/* Asks the node at `address` for its status, and records the answer in `discovery`. */
 static void address_visit(struct discovery *discovery, const char *address, bool first)
 {
     const struct discovery_options *options = discovery->options;

@@ -1,8 +1,9 @@
-/* Asks every node in a list once. Finds out whether one of them is in a cluster. If none is, it
- * decides whether this node founds one.
+/* Asks every node in a list once whether it is in a cluster. If none is, decides whether this node
+ * *founds* (creates) the cluster.
  *
- * The first node in the list founds the cluster once all others report that they are empty. A
- * founder that lost its disk does not found another one, because the others report their cluster.
+ * The first node in the list founds the cluster once all others report that they are empty. If that
+ * node later loses its disk, it does not found a second cluster, because the others report the
+ * existing one.
  */
 #ifndef TIERKV_NODE_DISCOVERY_H
 #define TIERKV_NODE_DISCOVERY_H
@@ -11,26 +12,29 @@
 
 struct discovery_options {
     struct node_client *node_client;
-    const char *endpoints;       /* Client addresses, separated by commas */
-    const char *initial_cluster; /* The list begins with it. NULL: this node founds nothing */
+    const char *endpoints; /* HTTP addresses of the nodes to ask, separated by commas */
+    /* The initial members' addresses, with which `endpoints` begins. If NULL, this node never
+     * founds a cluster. */
+    const char *initial_cluster;
     const char *http_address;
     uint64_t incarnation;
     /* Called when another node has answered. May be NULL. */
     void (*met)(void *context, const struct neighbour *neighbour);
-    /* Whether to stop early. */
+    /* Called before each request. Returns true to end the discovery early. */
     bool (*stopping)(void *context);
-    void *context; /* For both functions */
+    void *context; /* Passed to both callbacks */
 };
 
 enum discovery_result {
-    DISCOVERY_JOIN,  /* A node is in a cluster, or may be: ask it */
+    DISCOVERY_JOIN,  /* A listed node is, or may be, in a cluster: ask to join */
     DISCOVERY_FOUND, /* This node founds the cluster */
-    DISCOVERY_WAIT,  /* Neither; `reason` tells what is missing and what would help */
-    DISCOVERY_SILENT /* No TierKV node answers. Never the result with `initial_cluster` */
+    DISCOVERY_WAIT,  /* Try again later; ret_reason says what is missing and what would help */
+    DISCOVERY_SILENT /* No TierKV node answers. Only returned if `initial_cluster` is NULL */
 };
 
-/* Blocks for at most one second for each address. With DISCOVERY_FOUND, *ret_voters is the number of
- * different nodes in initial_cluster that are to vote. */
+/* Asks all nodes in options->endpoints, and returns what this node should do. Blocks for at most
+ * one second for each address. With DISCOVERY_FOUND, *ret_voters is the number of distinct nodes in
+ * initial_cluster that will be voters. */
 enum discovery_result discovery_run(const struct discovery_options *options, unsigned *ret_voters,
                                     char *ret_reason, size_t size);
 

@@ -1,6 +1,9 @@
-/* See dns_service.h. Answers come from this node's own catalog, as a `stale` read does: names are still
- * found while the cluster has no leader. A query has no identity, so it finds what the user anonymous may
- * read. The DNS server's thread. */
+/* Answers DNS queries from this node's own copy of the service catalog. Like a `stale` read, this
+ * works even while the cluster has no leader.
+ *
+ * A query carries no identity, so it finds only what the user `anonymous` may read. Lookups run on
+ * the DNS server's thread.
+ */
 #include "node/dns_service.h"
 
 #include "front/dns/server.h"
@@ -22,7 +25,8 @@ static struct dns_instance instance_of(const struct naming_item *node)
                                  .address = ""};
 }
 
-/* Each of the instances seen has the same chance to be in it. */
+/* A random sample of at most DNS_INSTANCES_MAX service instances. Each instance seen has the same
+ * chance to be in the sample (reservoir sampling). */
 struct sample {
     struct dns_instance *instances;
     int n_seen;
@@ -62,7 +66,8 @@ static bool tags_search(void *context, const struct naming_match *match)
     return !search->is_found;
 }
 
-/* Looks at all nodes, since no index has the ends of their names. */
+/* Whether the name of a visible catalog node is a subdomain of `suffix`. Scans all nodes, because
+ * there is no index by suffix. */
 static bool has_node_below(const struct naming_catalog *catalog, const struct naming_filter *filter,
                            const char *suffix)
 {
@@ -77,7 +82,8 @@ static bool has_node_below(const struct naming_catalog *catalog, const struct na
     return false;
 }
 
-/* A node that has just started would deny names that were registered meanwhile. */
+/* Whether the replica has caught up with the cluster since it started. Before that, the server
+ * would deny names that were registered while this node was down. */
 static bool has_caught_up(struct dns_service *service)
 {
     if (!service->caught_up) {
@@ -88,6 +94,9 @@ static bool has_caught_up(struct dns_service *service)
     return service->caught_up;
 }
 
+/* Looks up a DNS question in the catalog. Returns the number of matches, of which at most
+ * DNS_INSTANCES_MAX are stored in ret_instances. For a suffix question, only returns whether any
+ * name matches. Returns -1 if the replica has not caught up. */
 static int names_find(void *context, const struct dns_question *question, bool is_local,
                       struct dns_instance *ret_instances)
 {

@@ -9,22 +9,23 @@
 
 #include <stddef.h>
 
-/* All zeros: closed. */
+/* A zeroed struct is a closed service. */
 struct dns_service {
-    /* With the port that was chosen if it was 0. It is kept when the node starts again */
+    /* HOST:PORT, with port 0 replaced by the chosen port. The address is kept when the node
+     * reopens. */
     char listen[300];
     struct dns_names names;
     struct replica *replica;
-    bool trusts_all; /* Until there are users, other machines may ask, too */
+    bool trusts_all; /* While no users exist, also trust queries from other machines */
     struct dns_server *server;
-    /* The server's thread */
+    /* While the DNS server runs, only its thread uses the fields below. */
     bool caught_up;
-    struct naming_catalog catalog; /* Of the last look-up */
+    struct naming_catalog catalog; /* The snapshot of the catalog that the last lookup used */
     struct grants *grants;
 };
 
-/* `listen` is HOST:PORT, or empty: then nothing happens. All arguments stay until the service is
- * closed. Returns 0, or -1 with one sentence. */
+/* Starts the DNS server on `listen` (HOST:PORT), or does nothing if `listen` is empty. The
+ * arguments must stay valid until the service is closed. Returns 0, or -1 with error_text. */
 int dns_service_open(struct dns_service *service, const char *listen, const char *datacenter,
                      struct replica *replica, bool trusts_all, char *error_text,
                      size_t error_text_size);

@@ -1,5 +1,13 @@
-/* See huge_pages.h. The allocator always asks for them (memory.c), and a flag of the process overrules it. Pages that
- * are huge stay so until the allocator returns a part of them. */
+/* Switches transparent huge pages on and off for the process.
+ *
+ * The allocator always asks for huge pages (memory.c), but the process flag PR_SET_THP_DISABLE
+ * overrules it. Existing huge pages stay huge until the allocator returns a part of them.
+ *
+ * A *turn* is one call of huge_pages_turn, ten times a second. Each turn sets the flag from the
+ * load and the size of the process. When huge pages become allowed, or the heap's size has settled,
+ * a *pass* over the heap merges (*collapses*) small pages into huge ones, a few in each turn.
+ * *Waste* is untouched memory that huge pages make resident.
+ */
 #include "node/huge_pages.h"
 
 #include "base/file.h"
@@ -18,30 +26,36 @@
 #define MADV_COLLAPSE 25 /* Since Linux 6.1 */
 #endif
 
-/* With larger pages, a huge one has 32 or 512 MiB, and the node takes none. */
+/* The node uses huge pages only with this base page size. With larger base pages, a huge page has
+ * 32 or 512 MiB. */
 #define PAGE_BYTES 4096u
 #define HUGE_BYTES (2ull << 20)
-/* Of the program, and of each loop's allocator cache and stack. */
+/* The expected waste: a fixed amount for the program, plus an amount for each event loop's
+ * allocator cache and stack. */
 #define WASTE_BYTES      (64ull << 20)
 #define WASTE_LOOP_BYTES (32ull << 20)
-/* A process is busy once it has used BUSY_US of processor time beyond a third of a core. */
+/* The process counts as busy once its CPU time beyond CALM_TURN_US in each turn (a third of a core)
+ * adds up to BUSY_US. */
 #define CALM_TURN_US 33000
 #define BUSY_US      1500000ull
-/* In one turn. Each stops page faults while the kernel copies. */
+/* The most huge pages to collapse in one turn. Each collapse blocks page faults while the kernel
+ * copies. */
 #define COLLAPSES_MAX 8
-/* The heap has settled if its size has kept within a huge page for this many turns. */
+/* The heap has settled if its size has changed by at most one huge page for this many turns. */
 #define SETTLED_TURNS 20
-/* A larger mapping is no heap, but reserved addresses. */
+/* Mappings larger than this are skipped: they are reserved address space, not heap. */
 #define MAPPING_BYTES_MAX (16ull << 30)
 
 static struct {
-    bool are_forbidden; /* By whoever started the process */
+    bool are_forbidden; /* The process was started with huge pages disabled */
     bool are_allowed;
-    uint64_t waste_bytes; /* 0: the process gets none */
+    uint64_t waste_bytes; /* The expected waste, or 0 if the process must not use huge pages */
     uint64_t processor_us, excess_us;
     uint64_t steady_bytes, steady_turns;
     uintptr_t collapse_at;
-    uint64_t collapse_room_bytes; /* That the pass over the heap may still add. 0: it is over */
+    /* Resident memory that the current pass over the heap may still add. 0 if no pass is running.
+     */
+    uint64_t collapse_room_bytes;
 } pages;
 
 static void pages_allow(bool is_wanted)
@@ -57,7 +71,8 @@ void huge_pages_open(void)
     pages_allow(false);
 }
 
-/* The waste must fit into the eighth that the budget leaves free. */
+/* Decides whether huge pages may be used at all. The kernel must offer them, and the budget must be
+ * at least 1 GiB. The waste must fit into the eighth of the budget that is left free. */
 void huge_pages_plan(uint64_t memory_bytes, unsigned loops)
 {
     char mode[64];
@@ -70,7 +85,9 @@ void huge_pages_plan(uint64_t memory_bytes, unsigned loops)
         are_offered && memory_bytes >> 30 != 0 && waste <= memory_bytes / 8 ? waste : 0;
 }
 
-/* Makes a huge page of small ones, if a quarter of them is in use. False: it has not tried. */
+/* Asks the kernel to collapse the small pages at `start` into one huge page. Returns false without
+ * asking if less than a quarter of them is resident, or if the pass may not add that much memory.
+ */
 static bool page_collapse(void *start)
 {
     unsigned char states[HUGE_BYTES / PAGE_BYTES];
@@ -89,7 +106,8 @@ static bool page_collapse(void *start)
     return true;
 }
 
-/* One step of the pass. By itself, the kernel converts about 100 MiB a minute for the whole host. */
+/* Continues the pass over the heap, and collapses up to COLLAPSES_MAX huge pages. Left to itself,
+ * the kernel converts only about 100 MiB a minute for the whole host. */
 static void heap_collapse(void)
 {
     static const char anonymous[] = " rw-p 00000000 00:00 0 ";
@@ -123,7 +141,7 @@ static bool is_busy(const struct rusage *usage)
 {
     const uint64_t us = (uint64_t)(usage->ru_utime.tv_sec + usage->ru_stime.tv_sec) * 1000000 +
                         (uint64_t)(usage->ru_utime.tv_usec + usage->ru_stime.tv_usec);
-    /* The work of a start does not count. */
+    /* The first call adds nothing, so that the CPU time of the startup does not count. */
     const uint64_t excess =
         pages.excess_us + (pages.processor_us != 0 ? us - pages.processor_us : 0);
     pages.processor_us = us;
@@ -141,7 +159,8 @@ static uint64_t anonymous_bytes(void)
                : 0;
 }
 
-/* True once after each change. While the heap changes, the allocator splits huge pages again. */
+/* Returns true once after each change of the heap's size, when the size has been stable for
+ * SETTLED_TURNS. While the heap still changes, the allocator would split huge pages again. */
 static bool has_settled(uint64_t bytes)
 {
     if (bytes > pages.steady_bytes + HUGE_BYTES || bytes + HUGE_BYTES < pages.steady_bytes) {
@@ -157,7 +176,8 @@ void huge_pages_turn(void)
     (void)getrusage(RUSAGE_SELF, &usage);
     const uint64_t waste = pages.waste_bytes;
     const bool has_load = is_busy(&usage);
-    /* The peak spares a small idle process the look at its size. */
+    /* Check the peak resident size first, so that a small idle process need not read its size from
+     * /proc. */
     const bool may_want = waste != 0 && (has_load || (uint64_t)usage.ru_maxrss >= waste >> 10);
     const uint64_t bytes = may_want ? anonymous_bytes() : 0;
     const bool is_wanted = may_want && (has_load || bytes >= waste);
@@ -165,7 +185,8 @@ void huge_pages_turn(void)
     if (changes) {
         pages_allow(is_wanted);
     }
-    /* A pass adds memory, so it begins only below half of the smallest budget that covers the waste. */
+    /* A pass adds resident memory, so start one only while the process is smaller than 4 * waste.
+     * That is half of the smallest budget for which huge_pages_plan allows huge pages. */
     if (is_wanted && (changes || has_settled(bytes)) && bytes < 4 * waste) {
         pages.collapse_at = 0;
         pages.collapse_room_bytes = waste / 2;

@@ -1,7 +1,15 @@
-/* Sends POST /join through libtierkv, which tries the endpoints and follows redirects to the
- * leader. The request can be repeated safely. So the joiner handles every failure in the same way:
- * it waits, and asks again. The pause doubles each time up to a limit. Only attempts 1, 2, 4, 8 and
- * so on are logged, so that a cluster that is down for a day does not fill the log. */
+/* The joiner thread makes this node a member of a cluster, and then watches that membership.
+ *
+ * - A new node asks to join, or creates (*founds*) the cluster if discovery.h says so.
+ * - A node that may already be a member first asks the leader whether it is still listed.
+ * - After joining, the thread checks each second whether the node hears from a leader. If not, it
+ *   finds out whether the node was removed, or was replaced by a copy.
+ *
+ * The request POST /join goes through libtierkv, which tries the endpoints and follows redirects to
+ * the leader. The request is safe to repeat, so the joiner retries after every failure. The pause
+ * doubles each time, up to a limit. Only attempts 1, 2, 4, 8 and so on are logged, so that a
+ * cluster that is down for a day does not fill the log.
+ */
 #include "node/joiner.h"
 
 #include "base/thread.h"
@@ -17,35 +25,35 @@
 #define REQUEST_TIMEOUT_MS 5000
 #define COPY_TIMEOUT_MS    1000
 #define WATCH_MS           1000
-/* After this number of checks in a row without a leader, the node asks what has become of its
- * membership. */
+/* After this many checks in a row without a leader, the node asks the others whether it is still a
+ * member. */
 #define LONELY_MOST    3
 #define PAUSE_MS_LEAST 100
 #define PAUSE_MS_MOST  3000
-/* A node believes that it was removed after the leader has not listed it this number of times in a
- * row. */
+/* The node considers itself removed once it was missing from the leader's member list this many
+ * times in a row. */
 #define MISSED_MOST     5
 #define MISSED_PAUSE_MS 500
 
 enum outcome {
-    OUTCOME_AGAIN, /* See joiner.reason */
+    OUTCOME_AGAIN, /* Try again; joiner.reason says why the attempt failed */
     OUTCOME_JOINED,
     OUTCOME_FOUNDS, /* This node founds the cluster */
-    OUTCOME_OUT,    /* It is no longer a member */
+    OUTCOME_OUT,    /* This node is no longer a member */
 };
 
 struct joiner {
     struct joiner_options options;
     struct tierkv_client *client; /* NULL if there is nobody to join */
-    struct thread thread;         /* Its lock is for replacing the client */
+    struct thread thread;         /* The thread's lock protects the replacement of `client` */
     bool stranger_told;
-    bool is_listed;        /* The leader has listed this node */
-    bool unanswered;       /* A server took the last request, but did not answer it */
-    bool barred;           /* The last request has failed for its identity, or for TLS */
-    unsigned missed;       /* How often in a row the leader did not list this node */
-    unsigned n_voters;     /* Of the cluster that this node is to found */
-    char reason[1200];     /* Why the last try failed */
-    char endpoints[16384]; /* Whom to ask */
+    bool is_listed;    /* The leader has listed this node */
+    bool unanswered;   /* A server took the last request, but did not answer it */
+    bool barred;       /* The last request failed because of this node's credentials, or of TLS */
+    unsigned missed;   /* How often in a row the leader did not list this node */
+    unsigned n_voters; /* Number of voters in the cluster that this node will found */
+    char reason[1200]; /* Why the last try failed */
+    char endpoints[16384]; /* HTTP addresses of the nodes to ask, separated by commas */
 };
 
 /* Whether the node at `address` uses this node's data directory, or a copy of it. This process
@@ -96,7 +104,9 @@ static enum discovery_result cluster_discover(struct joiner *joiner, bool foundi
                          sizeof(joiner->reason));
 }
 
-/* The leader agrees only if the member is dead, and had this node's addresses. */
+/* With the option replaces_itself, asks the leader to remove the old member that has this node's
+ * name. The leader agrees only if that member is dead and had this node's addresses. A refusal is
+ * appended to joiner->reason. */
 static void place_clear(struct joiner *joiner)
 {
     struct tierkv_node lost = joiner->options.node;
@@ -116,14 +126,19 @@ static void refusal_tell(const struct joiner *joiner, bool is_refused)
     }
 }
 
-/* `if_member`: the leader has just listed this node. The request must not undo a removal that overtakes it. */
+/* Sends one join request. After a failure, joiner->reason says why.
+ *
+ * Pass `if_member` if the leader has just listed this node. The request then only updates an
+ * existing member, so that it cannot undo a removal that happened meanwhile.
+ */
 static enum outcome joining_request(struct joiner *joiner, bool if_member)
 {
     const struct joiner_options *options = &joiner->options;
     const struct client_join join = {.etcd_address = options->etcd_address,
                                      .observer = options->observer,
                                      .if_member = if_member};
-    /* Release 0.1 has no such path, and so does not make an observer a voter. */
+    /* An observer joins through its own URL path. Release 0.1 lacks that path, so it refuses the
+     * request instead of adding the node as a voter. */
     const int error = client_join(joiner->client, &options->node, join);
     if (error == 0) {
         return OUTCOME_JOINED;
@@ -148,7 +163,8 @@ static enum outcome joining_request(struct joiner *joiner, bool if_member)
     return OUTCOME_AGAIN;
 }
 
-/* Asks at the addresses that this node knows by now: a leader may have told it of new ones. */
+/* Asks the cluster whether this node is a member. First refreshes the endpoints, because this node
+ * may have learned new addresses from a leader. */
 static void membership_look(struct joiner *joiner, struct membership *membership)
 {
     if (joiner->options.members != NULL) {
@@ -188,7 +204,8 @@ static void stranger_tell(struct joiner *joiner, const char *stranger)
     log_warning("a setting names a node of another cluster", LOG_TEXT("reason", reason));
 }
 
-/* Makes the client ask only these addresses. Returns false if that fails or changes nothing. */
+/* Replaces the client by one that sends to `address`, which may be a list. Returns false if that
+ * fails, or if the thread is stopping. */
 static bool client_point(struct joiner *joiner, const char *address)
 {
     struct tierkv_client *client;
@@ -228,7 +245,9 @@ static bool was_taken_in(const struct joiner *joiner)
            (options->is_taken_in != NULL && options->is_taken_in(options->context));
 }
 
-/* For a node that cannot ask the others. If a leader talks to it and its row is right, it need not. */
+/* Decides the outcome of an attempt in which other nodes could not be asked, because of credentials
+ * or TLS. The node still counts as joined if it hears from a leader, and its entry in the member
+ * table is up to date. */
 static enum outcome barred_conclude(struct joiner *joiner)
 {
     const struct joiner_options *options = &joiner->options;
@@ -242,11 +261,11 @@ static enum outcome barred_conclude(struct joiner *joiner)
     return OUTCOME_AGAIN;
 }
 
-/* One attempt of a node that may be a member already.
+/* Makes one attempt to join, for a node that may already be a member.
  *
- * A node that has been a member sends no request unless the leader lists it. The same holds for a
- * node that was removed before it knew that it had joined. A node that was stopped while it joined
- * goes on in the same cluster.
+ * Without the option `returns`, a node that has been a member sends no join request unless the
+ * leader lists it. The same holds for a node that was removed before it knew that it had joined. A
+ * node that was stopped while joining continues with the same cluster.
  */
 static enum outcome member_try(struct joiner *joiner)
 {
@@ -258,7 +277,8 @@ static enum outcome member_try(struct joiner *joiner)
         if (membership.barred) {
             return barred_conclude(joiner);
         }
-        /* Perhaps there is no leader because the members do not find each other. */
+        /* Look for the members' current addresses. There may be no leader because the members
+         * cannot find each other. */
         cluster_discover(joiner, false);
         silence_explain(joiner, membership.stranger);
         return OUTCOME_AGAIN;
@@ -273,7 +293,8 @@ static enum outcome member_try(struct joiner *joiner)
         options->copy_found(options->context, membership.address);
         return OUTCOME_AGAIN;
     }
-    /* A node that returns still finds itself in its old state. Only the leader knows when it has its place. */
+    /* With the option `returns`, always send a join request. The node's old state may still list it
+     * as a member, and only the leader knows whether it is one. */
     joiner->is_listed = membership.type == MEMBERSHIP_MEMBER && !options->returns;
     if (options->is_member(options->context) && !options->returns) {
         return OUTCOME_JOINED;
@@ -282,10 +303,12 @@ static enum outcome member_try(struct joiner *joiner)
                                                    : OUTCOME_AGAIN;
 }
 
+/* Makes one attempt to join or to found a cluster, for a node that has never been in one. */
 static enum outcome newcomer_try(struct joiner *joiner)
 {
     const struct joiner_options *options = &joiner->options;
-    /* A new client reads the files again, which somebody may have corrected. */
+    /* After a failure of credentials or TLS, open a new client. It rereads the token and
+     * certificate files, which the operator may have corrected. */
     if (joiner->barred && !client_point(joiner, options->endpoints)) {
         return OUTCOME_AGAIN;
     }
@@ -344,11 +367,12 @@ static bool attempt_conclude(struct joiner *joiner, enum outcome outcome, uint64
     }
 }
 
-/* Finds out whether this node still has its place.
+/* Asks the leader whether this node is still a member, and corrects the node's entry if needed.
  *
  * A member that no longer hears from a leader may have been removed, because nobody tells a removed
- * node. Or a copy of the node was started while the node was out of reach, and has taken its place.
- * If the copy has ended, this node takes its place back. The same holds for an address that another node had meanwhile.
+ * node. Or a copy of the node may have taken over the membership while the node was unreachable. If
+ * that copy has stopped, this node registers its own addresses again. It also does so if another
+ * node was using one of these addresses meanwhile.
  */
 static enum outcome place_check(struct joiner *joiner, bool is_outdated)
 {
@@ -361,7 +385,9 @@ static enum outcome place_check(struct joiner *joiner, bool is_outdated)
     }
     joiner->missed = 0;
     if (membership.type == MEMBERSHIP_UNKNOWN) {
-        cluster_discover(joiner, false); /* The others may be back, at each other's addresses */
+        /* Find out which node is at which address. The members may have restarted with their
+         * addresses swapped. */
+        cluster_discover(joiner, false);
         return OUTCOME_AGAIN;
     }
     if (copy_runs(joiner, membership.address)) {
@@ -387,17 +413,20 @@ static void membership_watch(struct joiner *joiner)
                 (void)place_check(joiner, true);
             }
         } else if (lonely >= LONELY_MOST && place_check(joiner, false) == OUTCOME_OUT) {
-            attempt_conclude(joiner, OUTCOME_OUT, 0); /* Someone may still add it again */
+            /* Report the removal but keep watching, because an operator may add the node again. */
+            attempt_conclude(joiner, OUTCOME_OUT, 0);
         }
     }
 }
 
-/* Repeats attempts until this node has its place in the cluster. Returns false if it never will. */
+/* Retries until this node has joined the cluster. Returns false if the node was removed, if it
+ * founds the cluster instead, or if the thread is stopping. */
 static bool cluster_join(struct joiner *joiner)
 {
     const struct joiner_options *options = &joiner->options;
     uint64_t pause_ms = PAUSE_MS_LEAST;
-    /* A node that was a member may have outdated knowledge about itself. */
+    /* A former member's own member table may be outdated, so such a node also needs the leader's
+     * confirmation. */
     for (uint64_t attempt = 1;
          !options->is_member(options->context) || (options->only_if_known && !joiner->is_listed);
          attempt++) {

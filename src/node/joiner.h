@@ -11,60 +11,67 @@
 
 struct joiner;
 
-/* All texts must live until joiner_stop() has returned. The joiner calls the functions from its own
- * thread, with `context`. */
+/* All strings must stay valid until joiner_stop() has returned. The callbacks run on the joiner's
+ * thread, and receive `context`. */
 struct joiner_options {
     struct node_client *node_client;
-    /* Client addresses of running nodes, separated by commas. Empty: there is nobody to join. */
+    /* HTTP addresses of running nodes, separated by commas. Empty if there is no cluster to join.
+     */
     const char *endpoints;
     struct tierkv_node node;
     const char *etcd_address; /* Where the node serves gRPC, or NULL */
-    /* The setting `join`, for messages: a part of `endpoints`. May be NULL. */
+    /* The value of the setting `join`, used only in messages. Its addresses are also in
+     * `endpoints`. May be NULL. */
     const char *join;
     /* Join without a vote. A node that is a member keeps its role. */
     bool observer;
-    /* For a node that has been a member. If the cluster no longer lists it, it was removed or
-     * replaced, and does not join again. */
+    /* Set this for a node that has been a member. If the cluster no longer lists the node, it was
+     * removed or replaced, and does not join again. */
     bool only_if_known;
-    /* Such a node joins again nevertheless, at its start. */
+    /* Overrides only_if_known at startup: the node joins again even if it was removed. */
     bool returns;
-    /* If the cluster knows this node with other data, the node takes that member's place. */
+    /* If the cluster has a member with this node's name but another data directory, ask the leader
+     * to remove that member, so that this node can join. */
     bool replaces_itself;
-    /* The setting `initial_cluster`: the nodes of a new cluster, separated by commas. The first one
-     * founds it. NULL: this node only joins others. */
+    /* The setting `initial_cluster`: the nodes of a new cluster, separated by commas. The first
+     * node creates the cluster. If NULL, this node only joins an existing cluster. */
     const char *initial_cluster;
-    /* Makes this node found the cluster, which is to have so many voters. Returns false if it cannot. */
+    /* Makes this node create (found) a cluster that will have `n_voters` voters. Returns false if
+     * that is not possible now. */
     bool (*found)(void *context, unsigned n_voters);
-    /* Called when another node has answered. May be NULL. */
+    /* Called when another node with the same cluster ID has answered. May be NULL. */
     void (*met)(void *context, const struct neighbour *neighbour);
-    /* Returns the cluster of this node, or 0 if it has none yet. The joiner then trusts only
-     * members of that cluster. NULL: the node has none. */
+    /* Returns the ID of this node's cluster, or 0 if it has none yet. The joiner trusts only
+     * members of that cluster. A NULL callback counts as 0. */
     uint64_t (*cluster_id)(void *context);
-    /* Whether this node is already a member with these addresses. */
+    /* Whether this node is already a member, with the addresses in `node`. */
     bool (*is_member)(void *context);
-    /* Whether this node's own copy of the configuration contains the node. If the leader's does
-     * not, the node was removed. NULL: no. */
+    /* Whether this node's own member list contains the node. If so, and the leader's list does not,
+     * the node was removed. A NULL callback counts as false. */
     bool (*is_taken_in)(void *context);
-    /* Whether the node has recently heard from a leader. NULL: the thread ends when the node has
-     * joined. */
+    /* Whether the node has recently heard from a leader. If this callback is NULL, the thread ends
+     * once the node has joined. */
     bool (*is_led)(void *context);
-    /* Whether this member must join again, because its row is outdated. May be NULL */
+    /* Whether this member must repeat its join request, because the member table has its old
+     * addresses or version. May be NULL. */
     bool (*is_outdated)(void *context);
-    /* Writes `endpoints` anew, with the client addresses that this node knows by now. May be NULL. */
+    /* Writes an up-to-date list of endpoints, with all HTTP addresses that this node now knows. May
+     * be NULL. */
     void (*members)(void *context, char *ret_endpoints, size_t size);
     /* Called when the cluster no longer lists this node and the node will not join again. May be
      * NULL. */
     void (*removal_found)(void *context);
-    /* Called with the reason why the cluster refuses this node, or with "". May be NULL. */
+    /* Called with the reason why the cluster refuses this node, or with "" if there is no refusal.
+     * May be NULL. */
     void (*refused)(void *context, const char *reason);
     /* Called when the node at `address` has taken this node's place with a copy of the data
      * directory. Either of the two may be the copy. */
     void (*copy_found)(void *context, const char *address);
-    uint64_t run; /* As GET /status of this process reports it */
+    uint64_t run; /* The ID of this process, as GET /status reports it in the field `run` */
     void *context;
 };
 
-/* Returns 0 or a TIERKV_ code (tierkv/client.h). */
+/* Starts the joiner thread. Returns 0 or a TIERKV_ error code (tierkv/client.h). */
 int joiner_start(const struct joiner_options *options, struct joiner **ret_joiner);
 /* Stops the thread, even during an attempt. `joiner` may be NULL. */
 void joiner_stop(struct joiner *joiner);

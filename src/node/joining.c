@@ -1,4 +1,9 @@
-/* See joining.h. The joiner calls this file's functions on its own thread. */
+/* Connects the joiner thread (joiner.h) to the settings and the replica, and leaves the cluster at
+ * shutdown if leave_on_stop is set.
+ *
+ * Most static functions are the joiner's callbacks, and run on its thread. The *founder* is the
+ * node that creates (*founds*) a new cluster.
+ */
 #include "node/joining.h"
 
 #include "base/clock.h"
@@ -17,11 +22,12 @@
 #include <string.h>
 
 #define NEIGHBOUR_TIMEOUT_MS 2000
-/* After this time without a word from the leader, it may be out of reach for good. */
+/* After this time without a message from the leader, the node counts as having no leader. */
 #define LEADER_SILENT_MS 3000
-/* A leader calls an absent member with each heartbeat, but no more often than this. */
+/* A leader tries to reach an absent member with each heartbeat, but at most once in this interval.
+ */
 #define RECALL_MS      100
-#define LEAVE_MS_MAX   5000 /* Of each attempt */
+#define LEAVE_MS_MAX   5000 /* Timeout of each request to leave the cluster */
 #define LEAVE_ATTEMPTS 2
 
 static unsigned addresses_count(const char *list)
@@ -43,7 +49,9 @@ void joining_prepare(struct joining *joining, const struct config *config, struc
     const char *initial_cluster = config->initial_cluster;
     joining->config = config;
     neighbour_list_next(&initial_cluster, joining->founder, sizeof(joining->founder));
-    if (!joining->founds) { /* For a founder that was stopped right after its restore */
+    if (!joining->founds) {
+        /* Until discovery has counted the voters, assume that all listed nodes vote. A founder that
+         * was stopped right after restoring a backup needs this default. */
         joining->initial_voters = addresses_count(config->initial_cluster);
     }
 }
@@ -82,9 +90,9 @@ bool joining_neighbour_ask(struct joining *joining, const char *http_address,
     return true;
 }
 
-/* Collects the addresses to ask, separated by commas: the nodes in the settings, and the members
- * as this node last knew them. Another member may have this node's former address. The founder comes
- * first. */
+/* Collects the addresses to ask, separated by commas: the nodes in the settings, and the members as
+ * this node last knew them. The founder comes first. This node's former address is included,
+ * because another member may now have it. */
 static void endpoints_collect(void *context, char *ret_text, size_t size)
 {
     const struct joining *joining = context;
@@ -106,14 +114,17 @@ static void endpoints_collect(void *context, char *ret_text, size_t size)
     }
 }
 
-/* A voter without a leader calls all others within two election timeouts. */
+/* Postpones founding by three election timeouts. A surviving voter of an earlier cluster would be
+ * noticed in that time, because a voter without a leader contacts all others within two timeouts.
+ */
 static void founding_defer(struct joining *joining)
 {
     joining->founds_from_ms = clock_now_ms() + 3 * joining->config->election_timeout;
 }
 
-/* Founds the cluster: the main thread starts the replica again as the founder. Not while members outside
- * initial_cluster, which have kept their data, still call this node. */
+/* Founds the cluster, by asking the main thread to restart the replica as the founder. Returns
+ * false if this node is not empty, or if founding is postponed. It is postponed while members of an
+ * earlier cluster, outside initial_cluster, still contact this node. */
 static bool cluster_found(void *context, unsigned n_voters)
 {
     struct joining *joining = context;
@@ -156,8 +167,9 @@ static bool is_registered(void *context)
     return status.registered;
 }
 
-/* A leader of version 0.1.0 leaves out the address for gRPC. And a node that was stopped right after it joined
- * starts without knowing whom to tell its new addresses or version. */
+/* Whether this node's entry in the member table has outdated addresses or an outdated version. That
+ * has two causes. A leader of version 0.1.0 omits the gRPC address. And a node that was stopped
+ * right after joining restarts without knowing whom to tell about changes. */
 static bool is_outdated(void *context)
 {
     const struct joining *joining = context;
@@ -228,7 +240,8 @@ static void copy_found(void *context, const char *address)
     service_fail("raft", reason);
 }
 
-/* Why this node cannot become an observer by its settings; NULL: it can, or is a member already. */
+/* Returns why the settings do not let this node join as an observer. Returns NULL if they do, if
+ * `observer` is not set, or if the node is already a member. */
 static const char *observer_obstacle(const struct joining *joining, const char *http_address,
                                      const struct replica_status *status)
 {
@@ -243,7 +256,8 @@ static const char *observer_obstacle(const struct joining *joining, const char *
                                        : NULL;
 }
 
-/* The usual mistake: the node ran once before it got the settings of its cluster. */
+/* Warns if this node is a cluster of one, although its settings name other nodes. Usually the node
+ * was started once before it got these settings. */
 static void solitude_tell(const struct joining *joining, const struct replica_status *status)
 {
     const struct config *config = joining->config;
@@ -258,8 +272,9 @@ static void solitude_tell(const struct joining *joining, const struct replica_st
     }
 }
 
-/* A new node joins. A member whose address or version has changed reports that. A former member
- * finds out whether it still belongs to the cluster. */
+/* Checks the settings, and starts the joiner. A new node then joins. A member whose address or
+ * version has changed reports that. A former member finds out whether it still belongs to the
+ * cluster. */
 int joining_start(struct joining *joining, struct replica *replica, const char *http_address,
                   const char *raft_address, const char *etcd_address, const char **ret_reason)
 {
@@ -327,7 +342,9 @@ static bool never_stops(void *context)
     return false;
 }
 
-/* Another cluster at a member's address would confirm that this node is no member. */
+/* Asks the cluster to remove this node. Looks for the leader of the node's own cluster first,
+ * because another cluster at a member's address would wrongly confirm that the node is gone.
+ * Returns 0, or an error with the cause in ret_reason. */
 static int leave_ask(struct joining *joining, const struct tierkv_node *node, char *ret_reason,
                      size_t size)
 {
@@ -359,7 +376,8 @@ static void cluster_leave(struct joining *joining)
     if (*joining->endpoints == '\0' || cluster_id(joining) == 0) {
         return;
     }
-    /* The node may have won an election since its stop began, and no longer serves this request. */
+    /* Transfer leadership before each attempt. This node may have won an election since its
+     * shutdown began, and could not serve the request, because its HTTP server has stopped. */
     for (int i = 0; i < LEAVE_ATTEMPTS; i++) {
         replica_hand_over(joining->replica);
         if (leave_ask(joining, &node, reason, sizeof(reason)) == 0) {

@@ -1,5 +1,6 @@
-/* Decides how this node gets its place in the cluster, and notices if it was removed or copied.
- * Controls the joiner by the settings and by what the replica knows. */
+/* Decides whether this node joins a cluster or creates (*founds*) one, and notices if the node was
+ * removed or copied. Controls the joiner thread (joiner.h), based on the settings and the replica's
+ * status. */
 #ifndef TIERKV_NODE_JOINING_H
 #define TIERKV_NODE_JOINING_H
 
@@ -9,40 +10,47 @@
 
 #include <stdbool.h>
 
-/* All zeros when the process starts. joining_start() sets some members; the others survive a
+/* Must be zeroed when the process starts. The fields that joining_start() does not set survive a
  * restart of the replica. */
 struct joining {
     struct joiner *joiner;
     struct node_client node_client;
     const struct config *config;
     struct replica *replica;
-    const char *http_address, *raft_address; /* Advertised */
-    const char *etcd_address;                /* The same; empty: none */
-    char endpoints[16384];                   /* To ask: two settings and the members */
-    char founder[256];       /* The first node in initial_cluster; empty if not set */
-    char obstacle[512];      /* Why joining_start() has failed */
-    uint64_t founds_from_ms; /* Until then, members of an earlier cluster may object */
-    unsigned initial_voters; /* The nodes of initial_cluster, but for those known to be observers */
+    const char *http_address, *raft_address; /* This node's advertised addresses */
+    const char *etcd_address;                /* The advertised gRPC address, or empty */
+    /* The addresses to ask: those in initial_cluster and join, and those of the known members. */
+    char endpoints[16384];
+    char founder[256];  /* The first node in initial_cluster; empty if not set */
+    char obstacle[512]; /* Why joining_start() has failed */
+    /* The earliest time to found a cluster. Until then, the node waits to see whether members of an
+     * earlier cluster contact it. */
+    uint64_t founds_from_ms;
+    unsigned initial_voters; /* Number of nodes in initial_cluster, not counting known observers */
     bool founds;             /* This node founds the cluster of initial_cluster */
 };
 
-/* Call this before the replica starts: reads from the settings who founds the cluster. */
+/* Reads from the settings which node founds the cluster, and how to authenticate to other nodes.
+ * Call this before the replica starts. */
 void joining_prepare(struct joining *joining, const struct config *config, struct tls *tls);
 /* Whether a replica with a new directory begins as a cluster of one. */
 bool joining_bootstraps(const struct joining *joining);
-/* Call this before clients are served. A node that founds a cluster may be a member
- * that lost its disk. It waits here for as long as a leader takes to call it, which ends the process. */
+/* If this node has just founded a cluster, sleeps for as long as an existing leader would need to
+ * contact it. The node may really be a member that has lost its disk; such a contact then ends the
+ * process. Call this before serving clients. */
 void joining_await_objection(const struct joining *joining, const struct replica *replica);
-/* For replica_options.neighbour_ask. */
+/* Asks the node at `http_address` for its identity, and returns false if it does not answer.
+ * Implements the callback replica_options.neighbour_ask. */
 bool joining_neighbour_ask(struct joining *joining, const char *http_address,
                            struct replica_neighbour *ret_neighbour);
 
-/* Starts a thread that does what this node needs to be a member. Borrows the addresses. Returns 0,
- * or -1 with one line. */
+/* Starts the thread that joins the cluster and keeps the membership up to date. The address strings
+ * are borrowed. Returns 0, or -1 with a message in *ret_reason. */
 int joining_start(struct joining *joining, struct replica *replica, const char *http_address,
                   const char *raft_address, const char *etcd_address, const char **ret_reason);
-/* Call this before the replica stops, when no client is served any more. `is_final`: the process ends, so the node
- * follows the setting leave_on_stop. */
+/* Stops the joiner thread. `is_final` means that the process is ending; the node then leaves the
+ * cluster if leave_on_stop says so. Call this after the HTTP server has stopped, and before the
+ * replica stops. */
 void joining_stop(struct joining *joining, bool is_final);
 
 #endif

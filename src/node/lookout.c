@@ -1,4 +1,10 @@
-/* See lookout.h. */
+/* A thread that searches for a *rival*: a second cluster that has the same origin as this node's,
+ * for example after a forced recovery or a restore.
+ *
+ * In each round, once a second, the thread requests the status of the members that this node has
+ * lost contact with. It may then try the addresses in the settings. The first rival found is
+ * reported to the replica.
+ */
 #include "node/lookout.h"
 
 #include "base/thread.h"
@@ -9,7 +15,8 @@
 
 #define ROUND_MS       1000
 #define ASK_TIMEOUT_MS 1000
-/* An election is no reason to ask. */
+/* A member or the leader counts as missing only after this time, so that a normal election causes
+ * no requests. */
 #define MISSED_MS 1500
 
 struct lookout {
@@ -17,11 +24,14 @@ struct lookout {
     struct node_client *node_client;
     const struct config *config;
     struct thread thread;
-    struct replica_status status; /* At the beginning of the round */
-    size_t first; /* The member at whose address a rival was found last. It is asked first */
+    struct replica_status status; /* The replica's status at the start of the current round */
+    /* Index of the member to ask first: the one at whose address a rival was last found. */
+    size_t first;
 };
 
-/* A node that has only got the address of a member has another name. */
+/* Whether `other` serves a rival cluster. Its cluster ID must differ from ours. It must also either
+ * have a member's name and Raft address, or report a cluster that is related to ours. The address
+ * alone proves nothing, because an unrelated node may have been given it. */
 static bool is_rival(const struct replica_status *status, const struct neighbour *other)
 {
     if (other->cluster_id == 0 || other->cluster_id == status->cluster_id || other->wrong_data) {
@@ -91,8 +101,13 @@ static bool is_member_address(const struct replica_status *status, const char *a
     return false;
 }
 
-/* A standby that has taken over still has the old site in its settings. A node that has crashed soon after it
- * joined has no other addresses. */
+/* Asks the addresses in `list` that belong to no member, and returns true if a rival answers. Asks
+ * only in two cases:
+ *
+ * - This cluster was recovered or restored. A standby site that has taken over still has the old
+ *   site in its settings.
+ * - This node has no leader. If it crashed soon after joining, it knows no other addresses.
+ */
 static bool setting_ask(struct lookout *lookout, const char *list)
 {
     char address[256];

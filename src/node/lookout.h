@@ -1,7 +1,10 @@
-/* Looks for another cluster of the same origin (replica/health/rival.h), which need not call this one.
+/* Searches for a second cluster with the same origin as this node's (replica/health/rival.h). The
+ * search is needed because such a cluster may never contact this one.
  *
- * A thread asks who is at the client address of each member that this node misses. A node without a leader, or
- * of a recovered or restored cluster, also asks at the other addresses of its settings. */
+ * A thread asks which node answers at the HTTP address of each unreachable member. If this node has
+ * no leader, or its cluster was recovered or restored, the thread also tries the addresses in the
+ * settings join and initial_cluster.
+ */
 #ifndef TIERKV_NODE_LOOKOUT_H
 #define TIERKV_NODE_LOOKOUT_H
 
@@ -11,10 +14,12 @@
 
 struct lookout;
 
-/* Borrows all three. NULL: no memory, or no thread. */
+/* Starts the thread. The arguments must stay valid until lookout_stop. Returns NULL if out of
+ * memory, or if the thread cannot be created. */
 struct lookout *lookout_start(struct replica *replica, struct node_client *node_client,
                               const struct config *config);
-/* Waits for at most one question, which takes up to a second. `lookout` may be NULL. */
+/* Stops the thread and frees `lookout`, which may be NULL. Waits up to a second for a running
+ * request. */
 void lookout_stop(struct lookout *lookout);
 
 #endif

@@ -1,4 +1,5 @@
-/* See membership_probe.h. Runs on the joiner's thread. */
+/* Finds the leader of this node's cluster, and looks this node up in the leader's member list. All
+ * requests block the calling thread. */
 #include "node/membership_probe.h"
 
 #include "node/neighbour.h"
@@ -11,7 +12,9 @@
 
 #define ASK_TIMEOUT_MS 1000
 
-/* Only the leader's list is up to date, and only it reports the progress of each member. */
+/* Parses a member list in JSON, and looks for the leader and for the member `name`. The membership
+ * stays unknown unless the list comes from the leader, because other lists may be outdated. Only
+ * the leader's list has the field matchIndex. */
 static void members_read(const char *text, const char *name, struct membership *membership)
 {
     json_t *root = json_loads(text, 0, NULL);
@@ -46,12 +49,15 @@ static void members_read(const char *text, const char *name, struct membership *
 /* How far this node trusts the answer from an address. */
 enum trust {
     TRUST_NONE,
-    /* An old release that does not name its cluster. Its list of members may help this node, which
-     * also recognises itself by its incarnation. But it must not make this node give up. */
+    /* The answer is from an old release that does not report its cluster ID. Believe it if it lists
+     * this node, which also recognises itself by its incarnation (the ID of its data directory).
+     * Never conclude from it that this node was removed. */
     TRUST_GOOD_NEWS,
     TRUST_FULL
 };
 
+/* Asks the node at `address` for its cluster ID, and returns how far its member list can be
+ * trusted. */
 static enum trust trust_find(const struct membership_probe_options *options, const char *address,
                              struct membership *membership)
 {
@@ -74,7 +80,8 @@ static enum trust trust_find(const struct membership_probe_options *options, con
     return TRUST_NONE;
 }
 
-/* Leaves the membership unknown unless a leader of the node's own cluster answers at that address. */
+/* Asks the node at `address` for its member list. The membership stays unknown unless that node
+ * leads this node's own cluster. A follower's answer still sets membership->leader. */
 static void node_ask(const struct membership_probe_options *options, const char *address,
                      struct membership *membership)
 {

@@ -16,19 +16,20 @@ enum membership_type { MEMBERSHIP_UNKNOWN, MEMBERSHIP_MEMBER, MEMBERSHIP_NONE };
 
 struct membership {
     enum membership_type type;
-    char address[256];      /* Of the node, as the leader knows it; empty unless it is a member */
-    char raft_address[256]; /* The same for peers */
-    char leader[256];       /* The leader that answered; empty if unknown */
-    char stranger[256];     /* The first node of another cluster; empty if there was none */
-    bool barred;            /* A node could not be asked: see NODE_CLIENT_BARRED */
+    /* This node's HTTP address as the leader knows it; empty unless the node is a member. */
+    char address[256];
+    char raft_address[256]; /* This node's Raft address as the leader knows it, or empty */
+    char leader[256];       /* Address of the leader that answered; empty if unknown */
+    char stranger[256];     /* The first address at which another cluster answered, or empty */
+    bool barred; /* A request failed because of credentials or TLS (NODE_CLIENT_BARRED) */
 };
 
 struct membership_probe_options {
     struct node_client *node_client;
-    const char *endpoints; /* Client addresses, separated by commas */
+    const char *endpoints; /* HTTP addresses of the nodes to ask, separated by commas */
     const char *name;
     uint64_t cluster_id; /* The node's own cluster; 0 if unknown */
-    /* Whether to stop early. */
+    /* Called before each address is tried. Returns true to end the probe early. */
     bool (*stopping)(void *context);
     void *context;
 };

@@ -1,4 +1,5 @@
-/* See memory.h. */
+/* Divides the memory budget among the node's parts, and configures the allocator (jemalloc or
+ * glibc). */
 #include "node/memory.h"
 
 #include "node/huge_pages.h"
@@ -11,18 +12,20 @@
 #include <stdlib.h>
 #include <sys/types.h>
 
-#define DECAY_S_MAX 10 /* jemalloc's default */
-#define ARENAS      4  /* As in malloc_conf */
+#define DECAY_S_MAX 10 /* The longest time to keep freed pages; jemalloc's default */
+#define ARENAS      4  /* Must equal narenas in malloc_conf below */
 
-/* Read by jemalloc before main.
+/* The options of jemalloc, which reads them before main.
  *
- * - The budget of the hot tier is a promise about resident memory. So a thread of jemalloc's own gives
- *   freed pages back: see memory_allocator_fit.
- * - Few arenas: records are allocated on one thread and freed on another, and each arena keeps pages.
- * - libh2o takes 4 KiB for each request. A thread would cache only 20 of those, and hundreds of
- *   requests are under way.
- * - Huge pages, where the kernel leaves that to programs: a look-up in a large hot tier misses fewer
- *   translations. huge_pages.h decides when the process gets any. */
+ * - The hot tier's budget limits resident memory. So a background thread of jemalloc returns freed
+ *   pages to the kernel: see memory_allocator_fit.
+ * - There are few arenas, because each arena retains pages, and records are allocated on one thread
+ *   and freed on another.
+ * - Thread caches are enlarged. libh2o allocates 4 KiB for each request, and hundreds of requests
+ *   run at once. By default a thread would cache only 20 such blocks.
+ * - jemalloc asks for huge pages, so that lookups in a large hot tier cause fewer TLB misses.
+ *   huge_pages.h decides when the process really gets them.
+ */
 extern const char *malloc_conf;
 const char *malloc_conf = "background_thread:true,dirty_decay_ms:1000,muzzy_decay_ms:0,narenas:4,"
                           "tcache_nslots_small_min:512,tcache_nslots_small_max:512,thp:always";
@@ -42,8 +45,12 @@ uint64_t memory_bytes_of(const struct config *config)
     return memory_budget_default(container_bytes, machine_bytes, config->hot_bytes != 0);
 }
 
-/* The reserve must hold freed pages until they go back, and the unused parts of huge pages. A page that is used
- * again before that costs no fault. So pages stay a second for each GiB, but no longer than one beside a hot tier of a set size. */
+/* Sets how long jemalloc keeps freed pages before it returns them to the kernel.
+ *
+ * Reusing a kept page saves a page fault. But kept pages, like the unused parts of huge pages, must
+ * fit into the reserve of the memory budget. So pages stay for one second per GiB of budget, up to
+ * DECAY_S_MAX. If hot_bytes is set, they stay for at most one second.
+ */
 void memory_allocator_fit(const struct config *config)
 {
     int (*control)(const char *, void *, size_t *, void *, size_t);
@@ -52,14 +59,18 @@ void memory_allocator_fit(const struct config *config)
     ssize_t decay_ms = 1000 * (ssize_t)(gib < seconds_max ? gib : seconds_max);
 
     *(void **)&control = dlsym(RTLD_DEFAULT, "mallctl");
-    if (control == NULL) { /* Built without jemalloc. glibc would make eight arenas for each core */
+    if (control == NULL) {
+        /* The program was built without jemalloc. Limit the arenas of glibc, which would create
+         * eight for each core. */
         if (getenv("MALLOC_ARENA_MAX") == NULL) {
             (void)mallopt(M_ARENA_MAX, ARENAS);
         }
         return;
     }
     (void)control("arenas.dirty_decay_ms", NULL, NULL, &decay_ms, sizeof(decay_ms));
-    for (int i = 0; i < ARENAS; i++) { /* It fails for an arena that is not made yet */
+    for (int i = 0; i < ARENAS; i++) {
+        /* Also update the existing arenas. The call fails harmlessly for an arena that does not
+         * exist yet. */
         char name[48];
         snprintf(name, sizeof(name), "arena.%d.dirty_decay_ms", i);
         (void)control(name, NULL, NULL, &decay_ms, sizeof(decay_ms));

@@ -1,19 +1,23 @@
-/* Shares the memory of the process by the settings (runtime/memory_budget.h), and tunes the allocator. Main thread. */
+/* Divides the process's memory among its parts according to the settings (runtime/memory_budget.h),
+ * and tunes the allocator. Main thread only. */
 #ifndef TIERKV_NODE_MEMORY_H
 #define TIERKV_NODE_MEMORY_H
 
 #include "runtime/memory_budget.h"
 #include "runtime/settings/config.h"
 
-/* The budget of the whole process. */
+/* Returns the memory budget of the whole process: the setting memory_bytes, or a default derived
+ * from the container or machine. */
 uint64_t memory_bytes_of(const struct config *config);
-/* At a start. Settings that are left to `auto` share what memory there is. Logs the result, and fits the allocator. */
+/* Divides the memory budget when the node starts. Parts whose setting is `auto` share the memory
+ * that the others leave. Logs the result, and tunes the allocator. */
 void memory_share(const struct config *config, unsigned loops, struct memory_budget *ret_budget);
-/* After a reload. Only the hot tier changes its share. It may always shrink, even if the node was started with too much.
- * 0, or -1 with error_text: the budget is then unchanged. */
+/* Recomputes the hot tier's share after the settings were reloaded; the other shares stay.
+ * Shrinking is always allowed, even if the node still exceeds its budget. Returns 0, or -1 with
+ * error_text if a larger hot tier does not fit. *budget is then unchanged. */
 int memory_reshare(const struct config *config, unsigned loops, struct memory_budget *budget,
                    char *error_text, size_t error_text_size);
-/* Once a new share is in force. */
+/* Tunes the allocator for the memory settings. Call it after a new budget has been applied. */
 void memory_allocator_fit(const struct config *config);
 
 #endif

@@ -1,4 +1,5 @@
-/* See neighbour.h. Any thread. */
+/* Asks another node for its status over HTTP, and parses lists of addresses. Any thread may call
+ * these functions. */
 #include "node/neighbour.h"
 
 #include "client/library/call.h"

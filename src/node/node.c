@@ -1,4 +1,5 @@
-/* See node.h. */
+/* Opens and closes a node's directories, ports, storage engine and replica, and implements the
+ * callbacks of the engine and the replica. */
 #include "node/node.h"
 
 #include "base/number.h"
@@ -52,7 +53,11 @@ int node_fail(const char *what, const char *reason)
     return -1;
 }
 
-/* ---- Events of the parts, on their threads. triage_turn takes a finding from here ---- */
+/* ---- Callbacks of the engine and the replica ----
+ *
+ * These functions run on the caller's thread. They record damage in node->damage, and triage_turn
+ * reacts to it on the main thread.
+ */
 
 static void on_tiers_stopped(void *context, enum tiers_finding found, const char *reason)
 {
@@ -72,7 +77,9 @@ static void on_replica_damaged(void *context, const char *reason)
                        "raft", reason);
 }
 
-/* An engine that has stopped takes the replica with it. A resync has no engine. */
+/* Handles a failure of the replica. The replica also fails when the engine stops, so if damage is
+ * known, the failure counts as damage and the node reopens. Any other failure ends the process.
+ * That includes failures during a rebuild, when no engine is open. */
 static void on_replica_failed(void *context, const char *reason)
 {
     const struct node *node = context;
@@ -94,7 +101,8 @@ static void on_upgraded(void *context, unsigned cluster_version)
     }
 }
 
-/* False: the node is in no cluster yet. */
+/* Records this member's name and cluster in the cold directory, and logs a failure. Returns false
+ * only if the node is in no cluster yet. */
 static bool directory_sign(const struct node *node)
 {
     char error_text[ERROR_TEXT_BYTES] = "";
@@ -113,8 +121,8 @@ static bool directory_sign_later(void *context)
 
 /* ---- Sizes ---- */
 
-/* Unflushed writes at which applying pauses. A large hot tier must not make the way back after a
- * crash as long. */
+/* Returns the amount of unflushed writes at which the node pauses applying the log. The default is
+ * half of the hot tier, but capped, so that a large hot tier does not make crash recovery slow. */
 static uint64_t dirty_bytes_max(const struct node *node)
 {
     const uint64_t most = 128ull << 20;
@@ -124,7 +132,7 @@ static uint64_t dirty_bytes_max(const struct node *node)
     return node->memory.hot.bytes / 2 < most ? node->memory.hot.bytes / 2 : most;
 }
 
-/* Returns the size of the warm tier, and logs it if the volume has lowered it. */
+/* Returns the size of the warm tier. Logs the size if it was lowered to fit the disk. */
 static uint64_t warm_bytes_fit(const struct node *node)
 {
     const uint64_t bytes = warm_size_choose(&node->config, &node->volume);
@@ -142,7 +150,7 @@ int node_resize(void *context, char *error_text, size_t error_text_size)
     const struct memory_budget before = node->memory;
 
     if (node->storage.tiers == NULL) {
-        return 0; /* The next start shares the memory anew */
+        return 0; /* The engine is closed. The new settings take effect when the node reopens. */
     }
     if (memory_reshare(config, node->capacity.loops, &node->memory, error_text, error_text_size) !=
         0) {
@@ -159,9 +167,10 @@ int node_resize(void *context, char *error_text, size_t error_text_size)
     return 0;
 }
 
-/* ---- What the replica needs ---- */
+/* ---- Options and state transfer callbacks for the replica ---- */
 
-/* Frees `next`. False: a path is too long. */
+/* Copies the paths of `next` to *ret_paths, and frees `next`. Returns false if a path is too long.
+ */
 static bool paths_take(struct datadir_next *next, struct replica_state_paths *ret_paths)
 {
     int n = snprintf(ret_paths->warm, sizeof(ret_paths->warm), "%s", next->warm_path);
@@ -200,7 +209,7 @@ static int state_commit(void *context, char *error_text, size_t error_text_size)
     return datadir_next_commit(&node->datadir, error_text, error_text_size);
 }
 
-/* The main thread starts the node again. */
+/* Asks the main thread to reopen the node, which then runs on the received state. */
 static void state_received(void *context)
 {
     (void)context;
@@ -286,6 +295,8 @@ int node_protection_open(struct node *node)
     return 0;
 }
 
+/* Restores a backup if the settings name one, and opens the data directory. Fails if the node's
+ * identity file is needed but missing. */
 static int directory_open(struct node *node)
 {
     const struct config *config = &node->config;
@@ -353,7 +364,8 @@ enum damage_finding node_tiers_open(struct node *node, char *ret_reason, size_t 
                                         .on_stopped = on_tiers_stopped,
                                         .context = node};
     assert(node->datadir_opened && node->storage.tiers == NULL);
-    /* A new index would take the segments for what a crash has left, unless it can read them. */
+    /* Refuse to open if the index is missing but cold segments exist. With a new index, the engine
+     * would treat segments that it cannot read as leftovers of a crash. */
     if (storage_lacks_index(place.warm_path, ret_reason, size) &&
         datadir_has_segments(&node->datadir)) {
         const size_t n = strlen(ret_reason);
@@ -366,7 +378,8 @@ enum damage_finding node_tiers_open(struct node *node, char *ret_reason, size_t 
                              0);
 }
 
-/* The engine has accepted the directories. */
+/* Marks the directories as this node's, and removes the history if the settings ask for that. Call
+ * it after the engine has accepted the directories. Failures are only logged. */
 static void directory_adopt(const struct node *node)
 {
     char error_text[ERROR_TEXT_BYTES] = "";

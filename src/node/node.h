@@ -1,5 +1,6 @@
-/* The parts of a node below its clients: directories, ports, engine and replica. triage.h decides which of them open.
- * Main thread. After a result of -1 the log has the cause. */
+/* The lower parts of a node: directories, ports, storage engine and replica. triage.h decides which
+ * of them to open. Main thread only. The functions that open a part log the cause before they
+ * return -1. */
 #ifndef TIERKV_NODE_NODE_H
 #define TIERKV_NODE_NODE_H
 
@@ -15,17 +16,19 @@
 
 #include <stdatomic.h>
 
-/* A node opens into one kind of work, and closes completely before it begins another.
+/* The life cycle of a node. To change its kind of work, for example from serving to rebuilding, a
+ * node closes completely and opens again. Reindexing counts as salvaging.
  *
- *   state       from              engine and replica   clients get
- *   closed      closing           no                   no connection
- *   opening     closed            one after the other  no connection
- *   checking    opening           no                   503 "checking"
- *   rebuilding  opening           no                   503 "rebuilding"
- *   salvaging   opening           for a replay         no connection. A reindexing counts as this, too
- *   serving     opening           yes                  answers; errors for unreadable keys
- *   isolated    opening           yes, without peers   503 "wrong_data"
- *   closing     all but closed    one after the other  the answers that are under way */
+ *   state       entered from     engine and replica run   clients get
+ *   closed      closing          no                       no connection
+ *   opening     closed           they start in turn       no connection
+ *   checking    opening          no                       503 "checking"
+ *   rebuilding  opening          no                       503 "rebuilding"
+ *   salvaging   opening          only to replay the log   no connection
+ *   serving     opening          yes                      responses; errors for unreadable keys
+ *   isolated    opening          yes, without peers       503 "wrong_data"
+ *   closing     all but closed   they stop in turn        responses to running requests
+ */
 enum node_state {
     NODE_CLOSED,
     NODE_OPENING,
@@ -37,7 +40,8 @@ enum node_state {
     NODE_CLOSING
 };
 
-/* Lasts as long as the process. */
+/* The settings and parts of the node. The struct lives as long as the process, and survives each
+ * reopening. */
 struct node {
     enum node_state state; /* Only node_enter changes it */
     struct config config;
@@ -47,14 +51,19 @@ struct node {
     struct protection protection;
     struct datadir datadir;
     bool datadir_opened;
-    struct warm_volume volume; /* Measured when the directories open */
-    atomic_bool signs_later;   /* The node was in no cluster when its replica started */
-    bool restored; /* This process has looked after the setting `restore`, and need not again */
+    /* The disk space for the warm tier, measured when the directories are opened. */
+    struct warm_volume volume;
+    /* The node was in no cluster when its replica started, so datadir_sign must be retried. */
+    atomic_bool signs_later;
+    /* The data already comes from a backup, so the setting `restore` is skipped when the node
+     * reopens. */
+    bool restored;
     uint64_t restored_cluster_id;
     struct addresses addresses;
     struct joining joining;
-    struct access_trace *trace; /* Stays open while the node starts anew; NULL: there is none */
-    struct damage_note damage;  /* Engine and replica report to it */
+    /* The access trace, or NULL. It stays open while the node reopens. */
+    struct access_trace *trace;
+    struct damage_note damage; /* Damage that the engine, the replica or a check has found */
     struct log_bad_blocks bad_blocks;
     struct storage storage;
     struct replica *replica;
@@ -70,21 +79,27 @@ void node_enter(struct node *node, enum node_state state);
 /* Logs an error, and returns -1. */
 int node_fail(const char *what, const char *reason);
 
-/* The steps of an opening, in their order. After the first one the node can ask other nodes. 0 or -1. */
+/* Sets up TLS and the audit log, after which the node can send requests to other nodes. Returns 0
+ * or -1. This is the first step of opening a node; the other steps follow below, in order. */
 int node_protection_open(struct node *node);
-int node_place_open(struct node *node); /* Directories, ports and the access trace */
-/* The engine is open if storage.tiers is set, perhaps in spite of a finding. `ret_reason` describes a finding. */
+/* Opens the directories, reserves the ports, and opens the access trace. Returns 0 or -1. */
+int node_place_open(struct node *node);
+/* Opens the storage engine. Returns FINDING_NOTHING, or a problem that `ret_reason` describes. The
+ * engine may be open despite a problem: check node->storage.tiers. */
 enum damage_finding node_tiers_open(struct node *node, char *ret_reason, size_t size);
-/* Without the functions for watches. Their context is the node. */
+/* Returns the options for the replica, with the node as the context of all callbacks. The caller
+ * adds the callbacks for watches. */
 struct replica_options node_replica_options(struct node *node);
 enum damage_finding node_replica_open(struct node *node, const struct replica_options *options,
                                       char *ret_reason, size_t size);
 
-/* Each does nothing to what is not open. */
+/* These two functions close the replica, and the directories, ports, TLS and audit log. Both skip
+ * parts that are not open. */
 void node_replica_close(struct node *node);
 void node_place_close(struct node *node);
 
-/* After a reload: see config_apply. The context is the node. */
+/* Applies new sizes of the tiers after the settings were reloaded. This is a config_apply callback,
+ * and `context` is the node. Returns 0, or -1 with error_text. */
 int node_resize(void *context, char *error_text, size_t error_text_size);
 
 #endif

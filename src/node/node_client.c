@@ -1,4 +1,5 @@
-/* See node_client.h. */
+/* Opens HTTP clients with this node's credentials for requests to other nodes, and explains
+ * failures of TLS and authentication. */
 #include "node/node_client.h"
 
 #include "base/authorities.h"
@@ -28,7 +29,8 @@ static bool has_token(const struct node_client *node_client)
     return node_client != NULL && *node_client->token_file != '\0';
 }
 
-/* The first line. Returns NULL, or why there is no token; `ret_token` is then empty. */
+/* Reads the token from the first line of the token file. Returns NULL on success. Otherwise returns
+ * the reason, and `ret_token` is empty. */
 static const char *token_read(const struct node_client *node_client, char ret_token[TOKEN_BYTES])
 {
     if (file_load(AT_FDCWD, node_client->token_file, ret_token, TOKEN_BYTES) < 0) {
@@ -53,7 +55,8 @@ bool node_client_check(const struct node_client *node_client, char *ret_reason, 
     return fault == NULL;
 }
 
-/* A file that cannot be read adds nothing. The thread that reloads certificates reports it. */
+/* Appends the file at `path` and a newline to `out`. An unreadable file is skipped silently,
+ * because the thread that reloads certificates reports it. */
 static void file_append(FILE *out, const char *path)
 {
     FILE *file = fopen(path, "re");
@@ -70,7 +73,8 @@ static void file_append(FILE *out, const char *path)
     }
 }
 
-/* From malloc; NULL: out of memory. */
+/* Reads the CA certificates for peers and for clients into one string, which the caller frees. If
+ * `of_clients` is empty, uses the system's CA file instead. Returns NULL if out of memory. */
 static char *authorities_read(const char *of_clients, const char *of_peers)
 {
     char *text = NULL;
@@ -95,7 +99,9 @@ static char *authorities_read(const char *of_clients, const char *of_peers)
 
 /* ---- Clients ---- */
 
-/* See exchange_resolver. */
+/* Resolves HOST:PORT for the HTTP client, as its exchange_resolver callback. Returns an allocated
+ * string "HOST:PORT:IP,IP,...", which is empty for an IPv6 literal or an invalid address. Returns
+ * NULL on failure. */
 static char *addresses_find(const char *text, uint64_t ms, const atomic_bool *cancelled)
 {
     struct address address;
@@ -145,7 +151,9 @@ int node_client_open(const struct node_client *node_client, const char *endpoint
         }
     }
     if (has_token(node_client)) {
-        token_read(node_client, token); /* node_client_explain() tells why there is none */
+        /* If the token cannot be read, continue without it. node_client_explain() reports the cause
+         * if a request is refused. */
+        token_read(node_client, token);
     }
     const int error = client_open_trusting(&options, &security, &trust, ret_client);
     if (error == 0) {

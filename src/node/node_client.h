@@ -1,11 +1,13 @@
-/* How this node appears at the client ports of other nodes.
+/* The HTTP client with which this node sends requests to the client ports of other nodes.
  *
- * It shows the peers' certificate, and the token of join_token_file. It trusts the authorities of clients and
- * of peers, and the system's if clients have none. With any certificate it tries TLS first. Unless TLS is
- * required, it asks again without TLS if a node has none: so a cluster can move node by node.
+ * The client presents the node's peer certificate, and the token in join_token_file. It trusts the
+ * CAs for clients and for peers, and the system's CAs if none is set for clients. A node that has
+ * any certificate tries TLS first. Unless TLS is required, it falls back to plain HTTP, so that a
+ * cluster can move to TLS node by node.
  *
- * The files are read for each client. Any thread may call these functions. In place of a struct node_client they
- * take NULL: a node without any of this. */
+ * The files are read again for each new client. Any thread may call these functions. `node_client`
+ * may be NULL, which means no TLS and no token.
+ */
 #ifndef TIERKV_NODE_NODE_CLIENT_H
 #define TIERKV_NODE_NODE_CLIENT_H
 
@@ -16,10 +18,12 @@
 #define NODE_CLIENT_WARNINGS 16
 
 struct node_client {
-    struct tls *tls;        /* NULL: there is none */
-    const char *token_file; /* Empty: there is none */
+    struct tls *tls;        /* NULL if the node has no TLS */
+    const char *token_file; /* Path of the token file, or empty */
     bool requires_tls;
-    _Atomic uint64_t quiet_until_ms[NODE_CLIENT_WARNINGS]; /* By the hash of an address */
+    /* Rate limit for warnings: the earliest time of the next warning, indexed by a hash of the
+     * address. */
+    _Atomic uint64_t quiet_until_ms[NODE_CLIENT_WARNINGS];
 };
 
 enum node_client_result {
@@ -28,21 +32,26 @@ enum node_client_result {
     NODE_CLIENT_BARRED,  /* A node is there, but TLS fails, or it refuses this node's identity */
 };
 
-/* Whether the token can be read. If not, writes one line. */
+/* Returns false, with the cause in ret_reason, if a token file is set but no token can be read from
+ * it. */
 bool node_client_check(const struct node_client *node_client, char *ret_reason, size_t size);
 
-/* Returns 0 or a TIERKV_ code. */
+/* Opens a client for the comma-separated `endpoints`, with this node's credentials. Returns 0 or a
+ * TIERKV_ error code. */
 int node_client_open(const struct node_client *node_client, const char *endpoints,
                      uint32_t timeout_ms, struct tierkv_client **ret_client);
 
-/* Whether the client's last call, with this result, was barred. If so, writes the cause and the remedy. */
+/* Whether the client's last request, which returned `error`, failed because of TLS or refused
+ * credentials. If so, writes the cause and the remedy to ret_reason. */
 bool node_client_explain(const struct node_client *node_client, const struct tierkv_client *client,
                          int error, char *ret_reason, size_t size);
-/* Judges the result of the client's last call. Warns if it was barred, at most once a minute for an address. */
+/* Classifies `error`, the result of the client's last request. Logs a warning for
+ * NODE_CLIENT_BARRED, at most once a minute for each address. */
 enum node_client_result node_client_judge(struct node_client *node_client, const char *address,
                                           const struct tierkv_client *client, int error);
 
-/* Asks the leader to take `node` out of the cluster: see client_leave(). 0, or -1 with the reason. */
+/* Asks the leader to remove `node` from the cluster: see client_leave(). Returns 0, or -1 with the
+ * cause in ret_reason. */
 int node_client_leave(const struct node_client *node_client, const char *endpoints,
                       const struct tierkv_node *node, uint32_t timeout_ms, char *ret_reason,
                       size_t size);

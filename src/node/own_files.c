@@ -1,4 +1,6 @@
-/* See own_files.h. */
+/* Finds, moves and removes the files that a node has created, and leaves the operator's files
+ * alone. Files are recognised by name, and the numbered folders of states by their owner file
+ * (owner.h). */
 #include "node/own_files.h"
 
 #include "base/file.h"
@@ -85,7 +87,8 @@ int own_state_mark(const struct own_files *own, const char *parent, uint64_t sta
                : fail(own, "write to", path);
 }
 
-/* The owner goes last, so that the next start completes the work after a crash. */
+/* Removes the files of a state. The owner file goes last, so that after a crash the next start
+ * still recognises the folder and finishes the removal. */
 int own_state_remove(const struct own_files *own, const char *parent, uint64_t state)
 {
     char path[PATH_MAX];
@@ -95,7 +98,8 @@ int own_state_remove(const struct own_files *own, const char *parent, uint64_t s
                : -1;
 }
 
-/* The next entry whose name is a number. 0: there is none; errno is then 0 unless reading has failed. */
+/* Reads up to the next directory entry whose name is a number, and returns that number. Returns 0
+ * at the end, where errno is 0 unless readdir has failed. */
 static uint64_t state_next(DIR *parent)
 {
     const struct dirent *entry;
@@ -109,7 +113,8 @@ static uint64_t state_next(DIR *parent)
     return 0;
 }
 
-/* The sum of what `visit` returns for the numbers in the folder, or -1. *ret_state: one for which it returned 1. */
+/* Calls `visit` for each state number in `parent`, except `but`. Returns the sum of the results, or
+ * -1 at the first failure. *ret_state receives the last state with a positive result. */
 static int states_visit(const struct own_files *own, const char *parent, uint64_t but,
                         int (*visit)(const struct own_files *, const char *parent, uint64_t state),
                         uint64_t *ret_state)
@@ -154,7 +159,8 @@ uint64_t own_state_unfinished(const struct own_files *own, const char *parent)
     return states_visit(own, parent, 0, is_unfinished, &state) == 1 ? state : 0;
 }
 
-/* A folder that this user may not read is an operator's. */
+/* Returns 1 if the state's folder holds a warm tier or cold segments, 0 if not, or -1 on error. A
+ * folder without read permission belongs to the operator, and gives 0. */
 static int has_data(const struct own_files *own, const char *parent, uint64_t state)
 {
     char path[PATH_MAX];
@@ -181,7 +187,8 @@ int own_history_remove(const struct own_files *own, const char *history)
     return errno == 0 ? 0 : fail(own, "remove files in", history);
 }
 
-/* The name may be absent. */
+/* Moves the entry `name` from the folder `from` to the folder `to`, and syncs both. A missing entry
+ * is no error. */
 static int move(const struct own_files *own, const char *from, const char *to, const char *name)
 {
     char path[PATH_MAX], new_path[PATH_MAX];
@@ -193,7 +200,8 @@ static int move(const struct own_files *own, const char *from, const char *to, c
                : fail(own, "move", path);
 }
 
-/* The history tells the cluster. It goes last, so that the next start completes the work after a crash. */
+/* Moves the states, and then the history. The history goes last because it identifies the cluster,
+ * which the next start needs to finish the move after a crash. */
 int own_cold_move(const struct own_files *own, const char *cold_directory, const char *to)
 {
     uint64_t state;

@@ -1,48 +1,57 @@
-/* What a node makes in its two directories, and how it removes that and nothing else.
+/* Recognises the files that a node has created in its data directory and cold directory, and
+ * removes only those.
  *
- * A state's folder is the node's if its owner (owner.h) names the node and the folder's number. Within the node's
- * folders only files with the names that it gives are removed. A folder that still has other files stays.
+ * Each state (a copy of the node's data) has a numbered folder in `parent`, which is DIR/state or
+ * COLD_DIR. The folder is *marked* as the node's if its owner file (owner.h) has the node's ID and
+ * the folder's number. Even there, only files with names that the node uses are removed. A folder
+ * that still has other files stays.
  *
- * `parent` is DIR/state or COLD_DIR. Unless marked otherwise, functions return 0, or -1 with one sentence in the
- * error text. Any thread; blocks. */
+ * Unless stated otherwise, functions return 0, or -1 with a message in own->error_text. They block,
+ * and any thread may call them.
+ */
 #ifndef TIERKV_NODE_OWN_FILES_H
 #define TIERKV_NODE_OWN_FILES_H
 
 #include <stddef.h>
 #include <stdint.h>
 
-/* For base/named_files.h. */
+/* Regular expression for the file names of cold segments, for use with base/named_files.h. */
 #define SEGMENT_NAMES "[0-9a-f]{16}\\.seg"
 
 struct own_files {
-    uint64_t id; /* Of the owner; 0: none yet */
+    uint64_t id; /* The node's owner ID, or 0 if it has none yet */
     char *error_text;
     size_t error_text_size;
 };
 
-/* 1 if the state's folder is absent or holds nothing, 0 if not, or -1. */
+/* Returns 1 if the state's folder is absent, or is empty except for an owner file. Returns 0
+ * otherwise, or -1 on error. */
 int own_state_is_free(const struct own_files *own, const char *parent, uint64_t state);
-/* 1 if the state's folder names this owner, 0 if not, or -1. */
+/* Returns 1 if the state's folder is marked as this node's, 0 if not, or -1 on error. */
 int own_state_is_marked(const struct own_files *own, const char *parent, uint64_t state);
-/* Gives the state's folder, which exists, this owner. */
+/* Marks the state's folder as this node's, by writing its owner file. The folder must exist. */
 int own_state_mark(const struct own_files *own, const char *parent, uint64_t state);
-/* The caller knows that the folder is the node's. */
+/* Removes a state's files without checking its owner. The caller must know that the folder is this
+ * node's. */
 int own_state_remove(const struct own_files *own, const char *parent, uint64_t state);
-/* Removes the folders that name this owner, except that of the state `kept`. */
+/* Removes all states in `parent` that are marked as this node's, except the state `kept`. */
 int own_states_remove(const struct own_files *own, const char *parent, uint64_t kept);
-/* The marked state that a transfer can resume. 0: none. */
+/* Returns the number of this node's state whose transfer was interrupted and can resume. Returns 0
+ * unless there is exactly one. */
 uint64_t own_state_unfinished(const struct own_files *own, const char *parent);
-/* The number of states, of any owner, that have an index or cold segments; or -1. *ret_state is one of them. */
+/* Counts the states, of any owner, that have an index or cold segments. Returns the count, or -1 on
+ * error. *ret_state receives the number of one such state. */
 int own_states_count(const struct own_files *own, const char *parent, uint64_t *ret_state);
 
-/* The number of files of the history, or -1. */
+/* Returns the number of volume files in the folder `history`, or -1 on error. */
 int own_history_count(const struct own_files *own, const char *history);
 int own_history_remove(const struct own_files *own, const char *history);
 /* Durably moves the states that have data, of any owner, and then the history into the new folder `to`. */
 int own_cold_move(const struct own_files *own, const char *cold_directory, const char *to);
 /* Removes the log, and then the identity, from the data directory. */
 int own_identity_remove(const struct own_files *own, const char *directory);
-/* See named_files_remove. */
+/* Removes the files in `folder` whose names match the regular expression `names`: see
+ * named_files_remove. */
 int own_files_remove(const struct own_files *own, const char *folder, const char *names);
 
 #endif

@@ -1,4 +1,5 @@
-/* See owner.h. */
+/* Reads and writes the file "tierkv-owner", which marks a folder as a node's own. owner.h describes
+ * the format. */
 #include "node/owner.h"
 
 #include "base/file.h"

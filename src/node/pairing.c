@@ -1,4 +1,9 @@
-/* See pairing.h. */
+/* Checks that a data directory and a cold directory belong to the same node, and are from the same
+ * time.
+ *
+ * The check first compares the owner files (owner.h) of both. If these do not settle the question,
+ * it compares the history in the cold directory with the node's cluster ID and Raft log.
+ */
 #include "node/pairing.h"
 
 #include "base/file.h"
@@ -91,7 +96,8 @@ static bool history_is_of(const struct replica_stored *stored, uint64_t cluster_
                                stored->history_cluster_id_before == cluster_id);
 }
 
-/* The history has only entries of its node's log. */
+/* Checks that the history in the cold directory can be this node's. A history holds only entries
+ * from its node's log, so it must not come from another cluster or be ahead of that log. */
 static int history_check(const struct pairing *pairing)
 {
     const struct datadir *datadir = pairing->datadir;
@@ -121,13 +127,15 @@ static int history_check(const struct pairing *pairing)
                       datadir->cold_directory, datadir->directory);
 }
 
-/* Whether the live state's folder in `parent` names that owner. */
+/* Whether the live state's folder in `parent` is marked with the owner ID `id`. */
 static bool live_is_marked(const struct pairing *pairing, const char *parent, uint64_t id)
 {
     return own_state_is_marked(&(struct own_files){.id = id}, parent, pairing->datadir->state) > 0;
 }
 
-/* An owner counts only if an earlier release has not replaced the state since. */
+/* Compares the owner files of the two directories. If their IDs differ, an ID counts only if the
+ * live state's folder has it too. An older release, which writes no owner files, may have replaced
+ * the state since. */
 int pairing_check(const struct pairing *pairing)
 {
     const struct datadir *datadir = pairing->datadir;
@@ -140,7 +148,8 @@ int pairing_check(const struct pairing *pairing)
     } else if (cold->id != owner->id) {
         is_pair = !is_marked && !live_is_marked(pairing, datadir->cold_directory, cold->id);
     } else if (cold->start == owner->start || cold->start == owner->start_before) {
-        /* A snapshot from the same start shows only by its content. */
+        /* A snapshot taken since the last start has the same start ID. So if the data directory may
+         * be a copy, compare the content too. */
         return owner->place == owner_place(datadir->directory) ? 0 : history_check(pairing);
     } else {
         return fail(pairing,
@@ -161,8 +170,12 @@ int pairing_cold_is_used(const struct pairing *pairing)
     return files < 0 ? -1 : files > 0 || pairing->cold_owner.cluster_id != 0;
 }
 
-/* A directory of releases 0.1 to 0.3 names no node, and there may be no index to compare it with.
- * If its history is of the cluster, it passes: datadir_empty() then moves the data aside. */
+/* Checks that the cold directory is unused, or belongs to `member`.
+ *
+ * A directory from releases 0.1 to 0.3 has no owner file, and there may be no index to compare it
+ * with. It passes if its history belongs to the member's cluster; datadir_empty() then moves the
+ * data aside instead of deleting it.
+ */
 int pairing_member_check(const struct pairing *pairing, const struct datadir_member *member)
 {
     const struct datadir *datadir = pairing->datadir;
@@ -174,7 +187,7 @@ int pairing_member_check(const struct pairing *pairing, const struct datadir_mem
         return -1;
     }
     if (cold->cluster_id == 0 && stored.history_cluster_id == 0 && (states == 0 || cold->id != 0)) {
-        return 0; /* It is unused, or its node had only just joined */
+        return 0; /* The cold directory is unused, or its node had only just joined */
     }
     if (cold->id == 0) {
         return history_is_of(&stored, member->cluster_id)

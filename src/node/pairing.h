@@ -1,9 +1,12 @@
-/* Whether a cold directory belongs to a data directory. Changes no file.
+/* Checks whether a cold directory belongs to a data directory. Changes no file.
  *
- * Both name their owner (owner.h). Those of releases 0.1 to 0.3 do not: then the history must fit the node's cluster
- * and log. The engine compares the segments with its index later.
+ * Both directories have an owner file (owner.h), except those from releases 0.1 to 0.3. Without
+ * owner files, the history must match the node's cluster and log. The engine later compares the
+ * cold segments with its index.
  *
- * Unless marked otherwise, functions return 0, or -1 with one sentence in the error text. Main thread. */
+ * Unless stated otherwise, functions return 0, or -1 with a message in own->error_text. Main thread
+ * only.
+ */
 #ifndef TIERKV_NODE_PAIRING_H
 #define TIERKV_NODE_PAIRING_H
 
@@ -12,23 +15,29 @@
 #include "node/owner.h"
 
 struct pairing {
-    const struct datadir *datadir;  /* Borrowed, for its paths and its state */
-    const struct own_files *own;    /* Borrowed, for its error text */
-    struct owner owner, cold_owner; /* As pairing_read has found them */
+    const struct datadir *datadir;  /* Borrowed; provides the paths and the live state's number */
+    const struct own_files *own;    /* Borrowed; provides the buffer for the error text */
+    struct owner owner, cold_owner; /* The owner files of both directories; set by pairing_read */
 };
 
-/* Comes before the others. */
+/* Reads the owner files of both directories. Call it before the other functions. */
 int pairing_read(struct pairing *pairing);
-/* Refuses each directory in the role of the other. */
+/* Fails if data_dir is really a node's cold directory, if cold_dir is really a data directory, or
+ * if either is the folder of a state. */
 int pairing_roles_check(const struct pairing *pairing);
-/* For a data directory that has a state. PAIRING_UNREAD, also with a sentence: a file cannot be read. */
+/* pairing_check checks that the cold directory belongs to the data directory, which must have a
+ * state. Returns 0, -1 for a mismatch, or PAIRING_UNREAD if a file cannot be read. Both failures
+ * set the error text. */
 #define PAIRING_UNREAD (-2)
 int pairing_check(const struct pairing *pairing);
-/* For a data directory that may be lost: whether the cold one may be given up as that member's. */
+/* Checks that the cold directory is unused or belongs to `member`, so that the member may give up
+ * its data. Works even if the data directory is lost. */
 int pairing_member_check(const struct pairing *pairing, const struct datadir_member *member);
-/* Whether any node has left something in the cold directory. Returns 1, 0, or -1. */
+/* Returns 1 if any node has left data or its name in the cold directory, 0 if not, or -1 on error.
+ */
 int pairing_cold_is_used(const struct pairing *pairing);
-/* Says that the cold directory is another's, and then the advice. Returns -1. */
+/* Writes an error text that says that the cold directory belongs to another data directory,
+ * followed by `advice`. Returns -1. */
 int pairing_refuse(const struct pairing *pairing, const char *advice);
 
 #endif

@@ -1,4 +1,5 @@
-/* See placement.h. */
+/* Finds the placement policy that the setting `placement` names: a built-in policy, or one from a
+ * shared library. */
 #include "node/placement.h"
 
 #include "base/file.h"
@@ -58,8 +59,8 @@ static void *copy_open(const char *path)
         sendfile(copy_fd, file_fd, NULL, (size_t)status.st_size) != status.st_size) {
         goto done;
     }
-    /* With "self" in the path, a debugger would read a descriptor of its own. The number may differ from
-     * getpid() in a container. */
+    /* Put the process ID into the path instead of "self", with which a debugger would open its own
+     * descriptor. Read the ID from /proc, because it may differ from getpid() in a container. */
     if (readlink("/proc/self", process, sizeof(process) - 1) < 0) {
         goto done;
     }
@@ -67,7 +68,8 @@ static void *copy_open(const char *path)
     handle = tiers_library_open(copy_path, NULL, 0);
 
 done:
-    /* The descriptor of a loaded copy stays open, since it is the library's name. */
+    /* Keep the descriptor of a loaded copy open, because the library's path in /proc refers to it.
+     */
     if (handle == NULL && copy_fd >= 0) {
         close(copy_fd);
     }
@@ -75,7 +77,7 @@ done:
     return handle;
 }
 
-/* Tells where a relative path was looked for, if no file is there. */
+/* Appends the working directory to `reason` if `path` is relative and does not exist. */
 static void directory_add(const char *path, char reason[REASON_BYTES])
 {
     char directory[PATH_MAX];

@@ -6,8 +6,9 @@
 
 #include <stddef.h>
 
-/* A setting with a slash or a dot is the path of a library, which stays loaded until the process ends.
- * *ret_rule is NULL for the default policy. Returns 0, or -1 with one line in error_text. */
+/* Finds or loads the policy that `setting` names. A value with a slash or a dot is the path of a
+ * library, which stays loaded until the process ends. *ret_rule is NULL for the default policy.
+ * Returns 0, or -1 with one line in error_text. */
 int placement_load(const char *setting, const struct tiers_rule **ret_rule, char *error_text,
                    size_t error_text_size);
 

@@ -1,4 +1,5 @@
-/* See protection.h. */
+/* Sets up TLS and the audit log. Refuses to start a node that other machines could reach without
+ * TLS, with the exceptions in protection.h. */
 #include "node/protection.h"
 
 #include "base/file.h"
@@ -45,9 +46,10 @@ static void sides_read(const struct config *config, struct tls_side_options ret_
     peers->mode = mode_of(config->tls_peers, peers->certificate);
 }
 
-/* ---- Exposure ---- */
+/* ---- Ports that other machines can reach without TLS ---- */
 
-/* A name that does not resolve is refused later, with a better message. */
+/* Whether `listen` resolves to any address that is not a loopback address. Returns false if the
+ * name does not resolve; a later step reports that with a better message. */
 static bool is_beyond_loopback(const char *listen)
 {
     struct addrinfo *found;
@@ -94,7 +96,8 @@ static const char *path_in(const struct config *config, const char *name, char p
     return path;
 }
 
-/* A directory with an identity, but without the file, is one of an earlier release. 1, 0 or -1. */
+/* Returns 1 if the data directory comes from an earlier release that did not require TLS, 0 if not,
+ * or -1 on error. Such a directory has the identity file `node`, but no file `exposure`. */
 static int was_released_open(const struct config *config, char *error_text, size_t error_text_size)
 {
     char path[PATH_BYTES];
@@ -106,6 +109,8 @@ static int was_released_open(const struct config *config, char *error_text, size
     return found < 0 ? -1 : !found;
 }
 
+/* Fails if other machines could use a port without TLS. Only warns if `insecure` is set, or if the
+ * data directory comes from a release that allowed this. */
 static int exposure_check(struct protection *protection, const struct config *config,
                           char *error_text, size_t error_text_size)
 {

@@ -1,8 +1,10 @@
-/* What protects a node: its certificates, its audit trail, and the rule that it listens beyond loopback only
- * with TLS. Main thread.
+/* A node's security setup: its certificates, its audit log, and the rule that it listens beyond
+ * loopback only with TLS. Main thread only.
  *
- * The setting `insecure` lifts the rule. So does a data directory of an earlier release that was open to
- * other machines, until the node has once started safely. DIR/exposure remembers which kind it is. */
+ * The setting `insecure` disables the rule. A data directory from an earlier release is also
+ * exempt, until the node has once started without such an open port. The file DIR/exposure marks a
+ * directory that is not exempt.
+ */
 #ifndef TIERKV_NODE_PROTECTION_H
 #define TIERKV_NODE_PROTECTION_H
 
@@ -11,18 +13,24 @@
 struct audit;
 struct tls;
 
-/* All zeros: closed. */
+/* The struct is all zeros while it is closed. */
 struct protection {
-    struct tls *tls;     /* NULL: there is none */
-    struct audit *audit; /* The same */
-    bool was_open;       /* An earlier release was open to other machines, and this node still is */
-    bool trusts_all; /* Until there are users, clients on other machines may do everything, too */
+    struct tls *tls;     /* NULL if TLS is off */
+    struct audit *audit; /* NULL if there is no audit log */
+    /* The data directory comes from an earlier release, and the node is still reachable without
+     * TLS. */
+    bool was_open;
+    /* While no users exist, remote clients have full access, as local clients do. */
+    bool trusts_all;
 };
 
-/* Before the data directory is opened. Both return 0, or -1 with a message. */
+/* Checks the TLS rule, loads the certificates, and opens the audit log. Call it before the data
+ * directory is opened. Returns 0, or -1 with error_text. */
 int protection_open(struct protection *protection, const struct config *config, char *error_text,
                     size_t error_text_size);
-/* Once the data directory is opened, before it gets an identity. */
+/* Writes the file DIR/exposure, unless the directory is still exempt from the TLS rule. Call it
+ * after the data directory is opened, but before the node's identity file is created. Returns 0, or
+ * -1 with error_text. */
 int protection_store(const struct protection *protection, const struct config *config,
                      char *error_text, size_t error_text_size);
 void protection_close(struct protection *protection);

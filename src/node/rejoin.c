@@ -1,4 +1,14 @@
-/* See rejoin.h. */
+/* Lets a node with unusable data leave its cluster, so that it can join again as an empty node. The
+ * steps:
+ *
+ * - Find the leader of the node's own cluster. Stop if the data has come back meanwhile.
+ * - Check that both directories are this member's, can be written, and have room for the leader's
+ *   state.
+ * - Ask the leader to remove this member.
+ * - Delete the node's data.
+ *
+ * If one of the first three steps fails, nothing is deleted.
+ */
 #include "node/rejoin.h"
 
 #include "base/file.h"
@@ -17,12 +27,15 @@
 #include <string.h>
 #include <sys/stat.h>
 
-/* Half an election timeout apart: the others may still have to replace this node as their leader. */
+/* Number of attempts to find the leader, half an election timeout apart. If this node was the
+ * leader, the others need time to elect a new one. */
 #define PROBES_MAX     12
 #define ASK_TIMEOUT_MS 1000
-/* In election timeouts. The leader takes one to find the member dead. */
+/* Timeout of the request to leave, in election timeouts. The leader needs one election timeout to
+ * decide that the member is dead. */
 #define LEAVE_TIMEOUTS 10
-/* A disk was mounted during the search for the leader. */
+/* A result code: the data is usable again, because its disk was mounted during the search for the
+ * leader. */
 #define DATA_IS_BACK 1
 
 static bool never(void *context)
@@ -31,7 +44,8 @@ static bool never(void *context)
     return false;
 }
 
-/* A node without an identity has only its settings to tell its cluster. 0: no member of one answers. */
+/* Returns the first cluster ID that a node in `endpoints` reports, or 0 if none does. A node
+ * without an identity file can learn its cluster only from these configured addresses. */
 static uint64_t cluster_at(struct node_client *node_client, const char *endpoints)
 {
     char address[256];
@@ -46,7 +60,9 @@ static uint64_t cluster_at(struct node_client *node_client, const char *endpoint
     return 0;
 }
 
-/* Returns the id of the cluster that was asked. */
+/* Tries up to `probes` times to ask the leader whether this node is a member. If `cluster_id` is 0,
+ * asks whichever cluster answers at the configured addresses. Returns the ID of the cluster that
+ * was asked. */
 static uint64_t leader_find(const struct config *config, struct node_client *node_client,
                             uint64_t cluster_id, unsigned probes, struct membership *ret_membership)
 {
@@ -67,7 +83,8 @@ static uint64_t leader_find(const struct config *config, struct node_client *nod
     }
 }
 
-/* The directory's files count as room, since the node gives them up. */
+/* Checks that the directory's disk has room for `needed_bytes`. The directory's files count as free
+ * space, because the node will delete them. Returns 0, or -1 with ret_reason. */
 static int room_compare(const char *directory, const struct room *room, uint64_t needed_bytes,
                         char *ret_reason, size_t size)
 {
@@ -105,7 +122,8 @@ int rejoin_room_check(const struct config *config, uint64_t warm_bytes, uint64_t
     return room_compare(config->data_dir, &data, data_bytes, ret_reason, size);
 }
 
-/* 0, -1 with the reason, or DATA_IS_BACK. */
+/* Asks the leader to remove this member, after checking that the node could use its directories
+ * afterwards. Returns 0, DATA_IS_BACK, or -1 with ret_reason. */
 static int place_give_up(const struct config *config, struct node_client *node_client,
                          struct datadir_member *member, char *ret_reason, size_t size)
 {
@@ -129,7 +147,9 @@ static int place_give_up(const struct config *config, struct node_client *node_c
     if (datadir_member_check(config->data_dir, config->cold_dir, member, ret_reason, size) != 0) {
         return -1;
     }
-    struct neighbour leader = {0}; /* Without an answer only the reserve counts */
+    /* Get the size of the leader's state. Without a response the size stays 0, and only
+     * disk_free_bytes_min must fit. */
+    struct neighbour leader = {0};
     (void)neighbour_ask(node_client, membership.leader, ASK_TIMEOUT_MS, &leader);
     if (rejoin_room_check(config, leader.warm_bytes, leader.cold_bytes, ret_reason, size) != 0) {
         return -1;
@@ -165,13 +185,15 @@ static bool may_have(const struct config *config, const char *name)
     return file_exists(path, NULL, 0) != 0;
 }
 
-/* A state that differs from the cluster's may have writes that no other member has. */
+/* Whether the data must not be deleted because the state differs from the cluster's. Such a state
+ * may hold writes that no other member has. */
 static bool is_kept_for_operator(const struct config *config)
 {
     return may_have(config, "node.differs") && may_have(config, "node.wrong");
 }
 
-/* Whether this member has lost only its identity. Its cold directory names its cluster, unless it had only just joined. */
+/* Whether this member has lost only its identity file. *ret_cold then receives the cold directory's
+ * owner file, which has the cluster ID unless the node had only just joined. */
 static bool lacks_identity(const struct config *config, struct owner *ret_cold)
 {
     char identity[PATH_MAX], log[PATH_MAX], inside[PATH_MAX];

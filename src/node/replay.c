@@ -1,4 +1,10 @@
-/* See replay.h. */
+/* Applies the Raft log to a damaged index, before a salvage gives up the unreadable keys; replay.h
+ * says why.
+ *
+ * The replay opens the engine and the replica without serving clients, waits until the last log
+ * entry is flushed, and closes both. It ends early on further damage, on a stop signal, or if it
+ * makes no progress.
+ */
 #include "node/replay.h"
 
 #include "base/clock.h"
@@ -13,6 +19,8 @@
 /* A replay that neither applies nor flushes for this long is given up. */
 #define STALL_MS 60000
 
+/* Waits until the whole log is applied and flushed. Sets *ret_reloads if SIGHUP arrives meanwhile.
+ */
 static enum replay_result replay_await(const struct damage_note *damage, struct tiers *tiers,
                                        const struct replica *replica, bool *ret_reloads)
 {
@@ -80,7 +88,9 @@ enum replay_result replay_run(struct node *node)
     }
     damage_note_remove(damage);
     if (reloads) {
-        kill(getpid(), SIGHUP); /* For the running node */
+        /* The replay has consumed a SIGHUP. Send it again, so that the node reloads its settings
+         * once it runs. */
+        kill(getpid(), SIGHUP);
     }
     return result;
 }

@@ -1,20 +1,25 @@
-/* Applies the log to a damaged index before its salvage. Main thread; blocks.
+/* Applies the Raft log to a damaged index, before a salvage gives up the unreadable keys. Blocks;
+ * main thread only.
  *
- * A salvage makes lost keys look absent or new, so a replayed condition could get another result than its client was
- * told. On the damaged index state/machine/doubts.h holds. */
+ * After a salvage, lost keys look absent or new. A conditional write that is replayed then could
+ * get another result than its client was told. Before the salvage, such keys are still known to be
+ * unreadable, and the rules of state/machine/doubts.h apply.
+ */
 #ifndef TIERKV_NODE_REPLAY_H
 #define TIERKV_NODE_REPLAY_H
 
 #include "node/node.h"
 
 enum replay_result {
-    REPLAY_FAILED = -1, /* Not by damage of the state. The log has the cause */
-    REPLAY_DONE,        /* The index durably has all that the log had */
-    REPLAY_STUCK,       /* Damage keeps it from getting there */
-    REPLAY_STOPPED      /* A signal has asked the node to stop */
+    /* The replay failed for a reason other than a damaged state. The cause has been logged. */
+    REPLAY_FAILED = -1,
+    REPLAY_DONE,   /* All log entries are applied and flushed to the index */
+    REPLAY_STUCK,  /* Damage prevents the replay from reaching the end of the log */
+    REPLAY_STOPPED /* A signal has asked the node to stop */
 };
 
-/* For a node that is salvaging. Opens engine and replica, and closes them again. Leaves no finding. */
+/* Opens the engine and the replica, applies the log, and closes both again. The node must be in the
+ * state NODE_SALVAGING. node->damage is clear afterwards. */
 enum replay_result replay_run(struct node *node);
 
 #endif

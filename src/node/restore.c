@@ -1,5 +1,14 @@
-/* See restore.h. The state goes into the next state's place (datadir.h), as one from another node does,
- * and one rename makes it the live one. */
+/* Restores a backup into a new data directory. The steps:
+ *
+ * - Write the phase "begun" to the file DIR/restore, the *mark*.
+ * - Install the backup's state as the directory's next state (datadir.h), as a state transfer does.
+ * - If the backup is of an earlier revision (`as_of`), roll the changed keys back.
+ * - Raise the revision, and restore the history if the backup has one.
+ * - Make the new state the live one by one rename, and write the phase "done".
+ *
+ * If a step fails, the restored files are removed. After a crash the mark still says "begun", so no
+ * node starts on the partial data.
+ */
 #include "node/restore.h"
 
 #include "base/array.h"
@@ -26,20 +35,22 @@
 #include <unistd.h>
 
 #define TELL_MS 10000
-/* Outside the engine's codes. */
+/* Error code of state_read after a stop signal. The value differs from all of the engine's codes.
+ */
 #define SOURCE_STOPPED -1001
 
 /* ---- The mark: the file DIR/restore says how far a restore has come ---- */
 
-/* The file has four lines: its format, the phase, and the two ids. restore.h has the phases. */
+/* The file DIR/restore has four lines: BEGINNING, the phase (see restore.h), the backup's ID, and
+ * its cluster's ID. */
 #define BEGINNING  "tierkv-restore 1"
-#define PATH_BYTES 4200 /* More than the setting and the longest name */
+#define PATH_BYTES 4200 /* Enough for data_dir plus the longest file name */
 
 enum restore_phase { RESTORE_NONE, RESTORE_WAITS, RESTORE_BEGUN, RESTORE_DONE };
 
 struct restore_mark {
     enum restore_phase phase;
-    uint64_t id, cluster_id; /* Of the backup */
+    uint64_t id, cluster_id; /* The IDs of the backup, and of the cluster that made it */
 };
 
 static const char *const phase_names[] = {
@@ -51,7 +62,7 @@ static const char *path_make(const char *data_dir, const char *ending, char ret_
     return ret_path;
 }
 
-/* RESTORE_NONE: the text is no mark. */
+/* Parses the file DIR/restore. The result has the phase RESTORE_NONE if the text is invalid. */
 static struct restore_mark mark_parse(FILE *in)
 {
     struct restore_mark mark = {0};
@@ -65,7 +76,8 @@ static struct restore_mark mark_parse(FILE *in)
     return mark;
 }
 
-/* 0, or -1 with one sentence. Only a file that is absent reads as RESTORE_NONE. */
+/* Reads the file DIR/restore. A missing file gives the phase RESTORE_NONE; a damaged file is an
+ * error. Returns 0, or -1 with error_text. */
 static int restore_mark_read(const char *data_dir, struct restore_mark *ret_mark, char *error_text,
                              size_t error_text_size)
 {
@@ -111,20 +123,22 @@ static void restore_mark_remove(const char *data_dir)
 {
     char path[PATH_BYTES];
     file_unlink(AT_FDCWD, path_make(data_dir, "", path));
-    file_unlink(AT_FDCWD, path_make(data_dir, ".new", path)); /* file_replace may have left it */
+    /* Also remove the temporary file that file_replace may have left. */
+    file_unlink(AT_FDCWD, path_make(data_dir, ".new", path));
 }
 
 /* ---- The restore ---- */
 
 struct restore {
-    const char *file; /* For messages */
+    const char *file; /* The backup's file name, for messages */
     const char *data_dir, *cold_dir;
-    struct restore_mark mark; /* As it was found */
-    bool founds;              /* See restore_run */
+    struct restore_mark mark; /* The content of DIR/restore before this attempt */
+    bool founds;              /* This node is about to create the cluster of initial_cluster */
     bool takes_damage;
     struct backup_reader reader;
     uint64_t told_ms;
-    char *item; /* The key that is being rolled back with its value, or a piece of the history */
+    /* Buffer for the current item: a key to roll back with its value, or a piece of the history. */
+    char *item;
     char *error_text;
     size_t error_text_size;
 };
@@ -167,9 +181,10 @@ int restore_source(const char *data_dir, uint64_t *ret_cluster_id, char *error_t
     return 0;
 }
 
-/* ---- The state ---- */
+/* ---- Installing the state and the history ---- */
 
-/* Looks for signals, and tells how far it is. */
+/* Reads the next `n` bytes of the backup, and reports the progress. Returns 0,
+ * BACKUP_READER_FAILED, or SOURCE_STOPPED if a signal asks to stop. */
 static int state_read(void *context, void *bytes, size_t n)
 {
     struct restore *restore = context;
@@ -235,7 +250,8 @@ static int state_install(struct restore *restore, const struct datadir_next *nex
                       restore->file);
 }
 
-/* Reads the head of the next item behind the state. 1; 0: there is none; or as state_read. */
+/* Reads the header of the next item that follows the state in the backup. Returns 1 on success, 0
+ * if no item is left, or an error of state_read. */
 static int item_begin(struct restore *restore, void *head, size_t bytes)
 {
     struct backup_reader *reader = &restore->reader;
@@ -247,7 +263,8 @@ static int item_begin(struct restore *restore, void *head, size_t bytes)
     return error == 0 ? 1 : error;
 }
 
-/* `cause` is for an error that is not one of state_read. */
+/* Turns the result of a restore step into 0, or into -1 with an error text. `cause` describes
+ * `error` if that is not one of the codes of state_read. */
 static int items_end(const struct restore *restore, int error, const char *cause)
 {
     return error == 0                ? 0
@@ -257,7 +274,8 @@ static int items_end(const struct restore *restore, int error, const char *cause
                : fail(restore, "%s cannot be restored: %s", restore->file, cause);
 }
 
-/* Reads the next key of those that the backup has as they were earlier. */
+/* Reads the next key to roll back, with the value that it had at the backup's revision `as_of`.
+ * Returns 1 on success, 0 at the end, or a negative error code. */
 static int rollback_next(void *context, struct backup_former *ret_key)
 {
     struct restore *restore = context;
@@ -309,7 +327,8 @@ static int piece_next(void *context, const void **ret_bytes, size_t *ret_n)
     return error == 0 ? 1 : error;
 }
 
-/* New changes come after every revision that clients may know. */
+/* Raises the state's revision, so that new changes come after every revision that clients may have
+ * seen. Then restores the history, if the backup has one. */
 static int state_finish(struct restore *restore, const struct datadir_next *next,
                         const char *history_path)
 {
@@ -351,19 +370,21 @@ static int state_restore(struct restore *restore, struct datadir *datadir)
                    : rv;
 }
 
-/* ---- The directory ---- */
+/* ---- Preparing the data directory ---- */
 
 static bool is_absent(const char *path)
 {
     return access(path, F_OK) != 0 && errno == ENOENT;
 }
 
-/* Refuses a directory that a node has used. One that waited to found the cluster has only run empty. */
+/* Fails if a node has already used the directory. There are two exceptions: an interrupted restore,
+ * and a node that has only run without data while it waited to create the cluster. */
 static int directory_check(const struct restore *restore, const struct datadir *datadir)
 {
     const char *const paths[] = {datadir->identity_path, datadir->log_path,
                                  datadir->former_log_path};
-    struct restore_mark mark; /* Again, since the lock is held only now */
+    /* Read the mark again, because the directory was not yet locked at the first read. */
+    struct restore_mark mark;
     if (restore_mark_read(restore->data_dir, &mark, restore->error_text,
                           restore->error_text_size) != 0) {
         return -1;
@@ -397,6 +418,8 @@ static int directory_open(const struct restore *restore, struct datadir *ret_dat
     return 0;
 }
 
+/* Restores the opened backup into the directories. If that fails, removes the restored files, and
+ * the directories that this call has created. */
 static int directory_restore(struct restore *restore)
 {
     struct datadir datadir;
@@ -428,7 +451,8 @@ static int directory_restore(struct restore *restore)
     return -1;
 }
 
-/* Lets the node start empty, and find out whether it is the one that founds the cluster. */
+/* Postpones the restore: discards an interrupted attempt, and writes the phase "waits". The node
+ * then starts without data, and finds out whether it has to create the cluster. */
 static int directory_wait(const struct restore *restore)
 {
     struct datadir datadir;
@@ -459,7 +483,7 @@ static int directory_wait(const struct restore *restore)
     return 0;
 }
 
-/* ---- The file ---- */
+/* ---- Opening the backup file ---- */
 
 static void ignoring_tell(const struct restore *restore)
 {
@@ -511,7 +535,8 @@ int restore_run(const struct config *config, bool founds, char *error_text, size
         return directory_wait(&restore);
     }
     const int fd = is_input ? STDIN_FILENO : file_open(AT_FDCWD, config->restore, O_RDONLY, 0);
-    /* The backup may have gone since it was restored. */
+    /* After a finished restore, a missing backup is no error: the file may have been deleted since.
+     */
     if (is_done && (is_input || fd < 0)) {
         ignoring_tell(&restore);
         return 0;

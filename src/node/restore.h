@@ -1,16 +1,24 @@
-/* Restores a backup into a new data directory. The node that then starts on it founds a new cluster,
- * which has all keys with their revisions.
+/* Restores a backup into a new data directory. The node that then starts on it creates (*founds*) a
+ * new cluster, which has all keys with their revisions.
  *
- * DIR/restore says how far that has come. It is written before anything else. So a restore that was
- * interrupted begins again, and no node starts on half of one. The setting may stay in a unit file.
+ * The file DIR/restore records the phase of the restore, and is written before any data. So an
+ * interrupted restore begins again, and no node starts on partial data. The setting `restore` may
+ * safely stay in a systemd unit file.
  *
- *   DIR/restore   with the setting                  with initial_cluster, too        without it
- *   none          begun, if the directory is new    waits, if it is new              -
- *   waits         refused                           begun, once this node founds     -
- *   begun         begun anew; done at the end       what is there is dropped: waits  no start
- *   done          only a warning                    only a warning                   -
+ * What a start with the setting `restore` does in each phase:
  *
- * A node that waits starts empty. If another node founds the cluster, or there is one already, it joins. */
+ *   phase     without initial_cluster             with initial_cluster
+ *   no file   restores, if the directory is new   enters "waits", if the directory is new
+ *   waits     refuses to start                    restores once this node founds the cluster
+ *   begun     restores again from the beginning   drops the partial data, and enters "waits"
+ *   done      only logs a warning                 only logs a warning
+ *
+ * Without the setting, the node starts normally, except that it refuses to start in the phase
+ * "begun".
+ *
+ * In the phase "waits" the node starts without data. If a cluster already exists, or another node
+ * founds it, this node joins.
+ */
 #ifndef TIERKV_NODE_RESTORE_H
 #define TIERKV_NODE_RESTORE_H
 
@@ -20,14 +28,17 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Follows the setting `restore` by the table. `founds`: the node has run empty, and is to found the cluster
- * of initial_cluster now. Main thread, after signals_open(); SIGTERM ends it.
+/* Carries out the setting `restore`, as the table above shows. `founds` means that the node has run
+ * without data, and now has to found the cluster of initial_cluster. Call it on the main thread,
+ * after signals_open(); SIGTERM aborts the restore.
  *
- * 0, or -1 with one sentence that names the cause. Then nothing of the backup is left in the directory. */
+ * Returns 0, or -1 with error_text. A failed restore leaves nothing of the backup in the directory.
+ */
 int restore_run(const struct config *config, bool founds, char *error_text, size_t error_text_size);
 
-/* For each start: the id of the cluster that the backup was made of; 0: the data comes from none. -1: a
- * restore was interrupted, or that is not known; error_text says which. */
+/* Sets *ret_cluster_id to the cluster from whose backup the data was restored, or to 0 if it was
+ * not restored. Call it at each start. Returns 0, or -1 with error_text if a restore was
+ * interrupted or DIR/restore cannot be read. */
 int restore_source(const char *data_dir, uint64_t *ret_cluster_id, char *error_text,
                    size_t error_text_size);
 

@@ -1,4 +1,4 @@
-/* See room.h. */
+/* Measures the free and the used disk space of a directory. */
 #include "node/room.h"
 
 #include "base/disk.h"

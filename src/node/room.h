@@ -1,4 +1,5 @@
-/* The space that a node's directories have on their volumes. Any thread; blocks. */
+/* Measures the free and the used disk space of a node's directories. The functions block, and any
+ * thread may call them. */
 #ifndef TIERKV_NODE_ROOM_H
 #define TIERKV_NODE_ROOM_H
 
@@ -8,12 +9,14 @@
 
 struct room {
     dev_t device;
-    uint64_t free_bytes; /* May be DISK_BYTES_UNKNOWN */
+    uint64_t free_bytes; /* Free disk space, or DISK_BYTES_UNKNOWN */
 };
 
-/* A directory that is yet to be made has the room of its parent. False: neither can be reached. */
+/* Gets the device and the free space of a directory's file system. Uses the parent if the directory
+ * does not exist yet. Returns false on failure. */
 bool room_find(const char *directory, struct room *ret_room);
-/* The space that the files below a directory take on that device. Unreadable folders count as empty. */
+/* Returns the disk space that the files below `directory` use on `device`. Unreadable folders count
+ * as empty. */
 uint64_t room_used_bytes(const char *directory, dev_t device);
 
 #endif

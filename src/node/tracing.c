@@ -1,4 +1,4 @@
-/* See tracing.h. */
+/* Sets up the access trace, a file that records the reads, writes and deletes of keys. */
 #include "node/tracing.h"
 
 #include "runtime/access_trace/trace.h"
@@ -6,7 +6,8 @@
 #include "tiers/stats.h"
 
 #define PATH_BYTES 4200
-/* The trace pauses this far before a full disk would make the node refuse writes. */
+/* The trace pauses when free disk space comes within this margin of disk_free_bytes_min, at which
+ * the node would refuse writes. */
 #define MARGIN_BYTES (128u << 20)
 
 _Static_assert(CONFIG_FRACTION_WHOLE == ACCESS_TRACE_SAMPLE_ALL, "both count in millionths");

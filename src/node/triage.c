@@ -1,4 +1,18 @@
-/* See triage.h. */
+/* Opens a node in the way that the condition of its stored data allows. A *finding* is a problem
+ * with that data. Each call of triage_open takes these steps:
+ *
+ * - Rejoin the cluster, if the data is unusable and the settings allow that.
+ * - Open the directories, and determine the finding.
+ * - Ask damage_policy.h for an action, and start it.
+ *
+ * The main actions are to serve, to check the index or the Raft log, and to *rebuild* (fetch the
+ * state from another member). A node without such a member may *reindex* (copy the index's readable
+ * rows to a new file) or *salvage* (give up the damaged keys). If no action is left, the node
+ * refuses to start.
+ *
+ * While the node is open, triage_turn repeats the checks. When the finding changes, the node closes
+ * and opens again.
+ */
 #include "node/triage.h"
 
 #include "base/clock.h"
@@ -16,15 +30,17 @@
 
 #define ASK_PAUSE_MS   1000
 #define CHECK_PAUSE_MS 1000
-/* Between the checks of a resync that waits. They also take at most a tenth of the time. */
+/* A rebuild that waits for a sender rechecks the local index. The pause between checks grows up to
+ * RECHECK_PAUSE_MS_MAX, but is at least RECHECK_SHARE times as long as a check. */
 #define RECHECK_PAUSE_MS_MAX 30000
 #define RECHECK_SHARE        10
 
-/* Who has met a finding. They are also the events of the log that end a start. */
+/* Values for damage_note.part, which say which step found the problem. Each is also the log message
+ * if the start fails. */
 static const char by_tiers[] = "tiers not opened", by_raft[] = "raft not started",
                   by_check[] = "index check failed";
 
-/* ---- Facts ---- */
+/* ---- Gathering the facts for the damage policy ---- */
 
 static enum damage_sources sources_of(const struct triage *triage, char *ret_cause, size_t size)
 {
@@ -48,7 +64,8 @@ static struct damage_facts facts_with(const struct triage *triage, enum damage_f
                                  .tried = triage->tried};
 }
 
-/* Reads the log only if the action depends on it. Nothing may write to the log meanwhile. */
+/* Returns the policy's action for `finding`. If the action depends on whether another member could
+ * send a state, reads the Raft log to find out. Nothing may write to that log meanwhile. */
 static enum damage_action action_for(const struct triage *triage, enum damage_finding finding)
 {
     char ignored[1];
@@ -64,7 +81,8 @@ static enum damage_action action_for(const struct triage *triage, enum damage_fi
     return first;
 }
 
-/* What can be seen without opening the state. */
+/* Returns the finding that is known without opening the engine: from the file node.wrong, from the
+ * damage note, or from a missing index. */
 static enum damage_finding finding_at_rest(struct node *node)
 {
     char reason[DAMAGE_REASON_BYTES], wrong_path[PATH_MAX];
@@ -98,7 +116,9 @@ static enum damage_finding index_check(struct triage *triage, char *ret_reason, 
     return damage_finding_of(found, now_ms - triage->check.unreadable_since_ms);
 }
 
-/* Reads the bad blocks of the log again. Returns whether a start would now make something else of them. */
+/* Retries the unreadable blocks of the Raft log, at most once a second. Returns true if the node
+ * should reopen: a block can be read again, or the blocks have now failed long enough to count as
+ * damaged. */
 static bool log_check(struct triage *triage)
 {
     struct node *node = triage->node;
@@ -119,7 +139,8 @@ static bool log_check(struct triage *triage)
     }
     const enum damage_finding as_page =
         damage_finding_of(TIERS_FOUND_UNREADABLE_PAGE, now_ms - triage->log.failing_since_ms);
-    /* Nobody refills the log of a forced cluster. */
+    /* With force_new_cluster, wait for the longer timeout before giving up log entries, because no
+     * other member can send them again. */
     const bool is_stuck = as_page == FINDING_STUCK_PAGE && !node->config.force_new_cluster;
     const enum log_proof proof = as_page == FINDING_BAD_SECTOR ? LOG_PROOF_DEAD
                                  : is_stuck                    ? LOG_PROOF_STUCK
@@ -161,7 +182,8 @@ static enum triage_result refuse(const struct triage *triage)
             : "If it is the only member, restore a backup, or start it with --salvage=preview");
 }
 
-/* Before the directories open, since it empties them. */
+/* Leaves the cluster and empties the directories, if the policy says to rejoin. Must run before the
+ * directories are opened. Returns 0 or -1. */
 static int rejoin_if_due(struct triage *triage)
 {
     struct node *node = triage->node;
@@ -173,7 +195,9 @@ static int rejoin_if_due(struct triage *triage)
         is_removed ? facts_with(triage, node->damage.finding, SOURCES_REMOVED)
                    : facts_with(triage, FINDING_LOST_DISK, SOURCES_UNKNOWN);
     if (loss == NULL || damage_policy_decide(&facts) != ACTION_REJOIN) {
-        return 0; /* The directories word the refusal */
+        /* No rejoin. If a disk is lost, opening the directories fails later with its own message.
+         */
+        return 0;
     }
     if (rejoin_run(&node->config, &node->joining.node_client, loss, error_text,
                    sizeof(error_text)) != 0) {
@@ -206,6 +230,8 @@ static enum triage_result opening_give_up(const struct triage *triage, enum dama
                                                                      : TRIAGE_AGAIN;
 }
 
+/* Opens the engine and the replica for normal service. If that reveals a problem that needs another
+ * action, asks for a reopening or refuses to start. */
 static enum triage_result serve(struct triage *triage, const struct replica_options *watches)
 {
     struct node *node = triage->node;
@@ -231,7 +257,8 @@ static enum triage_result serve(struct triage *triage, const struct replica_opti
     return TRIAGE_OPEN;
 }
 
-/* The data stays as it is for the operator, even if it is damaged, too. So does the file `damaged`. */
+/* Opens a node whose data the cluster does not accept, so that it answers only health probes. The
+ * data is left for the operator, even if it is also damaged. The file `damaged` stays too. */
 static enum triage_result isolate(const struct triage *triage,
                                   const struct replica_options *watches)
 {
@@ -271,8 +298,9 @@ static enum triage_result log_check_begin(struct triage *triage)
     return TRIAGE_OPEN;
 }
 
-/* A resync opens the old state for values that its sender has lost. That must not make a new index, or crash the process.
- * Damage that only a check has found may have crashed the last one. */
+/* Whether a rebuild may open the old state, to look for values that the sender has lost. Opening
+ * must neither create a new index nor crash the process. Damage that only an index check has found
+ * may have crashed the previous process, so it is safe only if limited to blocks. */
 static bool may_open(const struct node *node)
 {
     char ignored[1];
@@ -297,7 +325,8 @@ static enum triage_result rebuild_begin(struct triage *triage)
     return TRIAGE_OPEN;
 }
 
-/* The codes of tiers_reindex. */
+/* Reindexes, and logs a failure. Returns the codes of tiers_reindex, where TIERS_NOT_FOUND means
+ * that LMDB's pages are intact. */
 static int reindex_run(struct node *node, bool is_lossy)
 {
     char error_text[DAMAGE_REASON_BYTES] = "";
@@ -306,7 +335,9 @@ static int reindex_run(struct node *node, bool is_lossy)
     if (error != 0 && error != TIERS_NOT_FOUND) {
         log_error("index not mended", LOG_TEXT("reason", error_text));
     }
-    if (error == TIERS_IO) { /* So that the next process waits for the disk */
+    if (error == TIERS_IO) {
+        /* Record the read error in the file `damaged`, so that the next process waits for the disk.
+         */
         damage_note_report(&node->damage, FINDING_READ_ERROR, by_tiers, error_text);
         damage_note_keep(&node->damage);
     }
@@ -320,7 +351,9 @@ static enum triage_result reindex(struct triage *triage, enum damage_action acti
     node_enter(triage->node, NODE_SALVAGING);
     triage->tried |= 1u << action;
     const int error = reindex_run(triage->node, action == ACTION_REINDEX_LOSSY);
-    /* If LMDB's pages are sound, an unreadable page is a free one. A damaged record remains. */
+    /* Clear the finding if the index is now usable. TIERS_NOT_FOUND means that LMDB's pages in use
+     * are intact, so an unreadable page must be a free one. But a damaged record
+     * (FINDING_DAMAGED_STATE) is then still there. */
     if (error == 0 || (error == TIERS_NOT_FOUND && note->finding != FINDING_DAMAGED_STATE)) {
         damage_note_remove(note);
         return TRIAGE_AGAIN;
@@ -332,7 +365,7 @@ static enum triage_result reindex(struct triage *triage, enum damage_action acti
                              "names, or restore a backup");
 }
 
-/* The results of salvage_run. */
+/* Runs or previews a salvage. Returns the result of salvage_run, or -1 after logging a failure. */
 static int salvage_try(const struct node *node, bool is_preview)
 {
     char error_text[DAMAGE_REASON_BYTES] = "";
@@ -438,7 +471,12 @@ static bool log_check_turn(struct triage *triage)
     return has_changed;
 }
 
-/* Members that have cut the same entries elect nobody. Their files stay until there is a leader, and may be read again. */
+/* While there is no leader, retries the unreadable log blocks that this node has given up. Returns
+ * true if one can be read again.
+ *
+ * Members that have all dropped the same entries cannot elect a leader. The damaged files are kept
+ * until there is a leader, so the entries may still be recovered.
+ */
 static bool log_has_recovered(struct triage *triage)
 {
     struct node *node = triage->node;
@@ -454,7 +492,9 @@ static bool log_has_recovered(struct triage *triage)
     return false;
 }
 
-/* A process that has not served asks until a leader answers. A later removal holds until the next start, as for any node. */
+/* Whether the cluster has removed this node. A process that has not served yet asks once a second,
+ * until a leader answers. As for any node, a removal after that leads to no rejoin before the next
+ * start. */
 static bool is_removed(struct triage *triage)
 {
     struct node *node = triage->node;
@@ -466,7 +506,9 @@ static bool is_removed(struct triage *triage)
     return triage->standing == MEMBERSHIP_NONE;
 }
 
-/* Members that share a disk's fault wait for each other. So while nobody sends a state, the node looks at its own again. */
+/* Rechecks the local index while a rebuild waits for a sender, and returns true if the index is
+ * intact again. Otherwise, members that were hit by the same temporary disk fault would wait for
+ * each other forever. */
 static bool has_recovered(struct triage *triage)
 {
     char ignored[1];
@@ -497,7 +539,8 @@ bool triage_turn(struct triage *triage)
         if (node->damage.finding == FINDING_NOTHING) {
             return log_has_recovered(triage);
         }
-        damage_note_keep(&node->damage); /* The process may not outlast its closing */
+        /* Write the file `damaged` now, because the process may die while the node closes. */
+        damage_note_keep(&node->damage);
         return true;
     default:
         assert(node->state == NODE_ISOLATED);

@@ -1,24 +1,35 @@
-/* Gathers the facts about a node's stored data, asks damage_policy.h, and carries out its action. Main thread; blocks.
+/* Opens a node according to the condition of its stored data: gathers the facts, asks
+ * damage_policy.h for an action, and carries it out. The functions block, and run on the main
+ * thread.
  *
- * One opening takes one action. If that changes the facts, the node closes and opens again. So damage takes the same
- * path whether a start meets it, or the running node. */
+ * Each opening of the node carries out one action. If the facts then change, the node closes and
+ * opens again. So damage is handled by the same code, whether it is found at startup or while the
+ * node runs.
+ */
 #ifndef TIERKV_NODE_TRIAGE_H
 #define TIERKV_NODE_TRIAGE_H
 
 #include "node/membership_probe.h"
 #include "node/node.h"
 
-/* Begins as zeros, but for `node`, and lasts as long as the process. */
+/* The progress of handling damage. Zero the struct and set `node` before use. It lives as long as
+ * the process. */
 struct triage {
     struct node *node;
-    unsigned tried;          /* See damage_facts */
-    bool has_doubts;         /* A salvage has lost keys, and the log may have writes from before */
-    struct rebuild *rebuild; /* While the node is resyncing */
-    enum membership_type standing; /* What the leader has said of a node that has not served yet */
+    unsigned tried; /* Bit mask of the actions tried: see damage_facts.tried */
+    /* A salvage has lost keys, and the Raft log may still hold unapplied writes from before the
+     * salvage. */
+    bool has_doubts;
+    struct rebuild *rebuild; /* The running rebuild, or NULL */
+    /* Whether this node is still a member. The leader is asked only if this process has not served
+     * yet. */
+    enum membership_type standing;
     uint64_t asked_ms;
     struct {
         uint64_t due_ms, pause_ms;
-        uint64_t offset, unreadable_since_ms; /* Of the page that fails. Since 0: none does */
+        /* The file offset of the unreadable index page, and the time of its first failure. The time
+         * is 0 if no page fails. */
+        uint64_t offset, unreadable_since_ms;
     } check;
     struct {
         bool is_awaited; /* The node is checking its log, not its index */
@@ -27,17 +38,20 @@ struct triage {
 };
 
 enum triage_result {
-    TRIAGE_FAILED = -1, /* The log has the cause */
-    TRIAGE_OPEN,        /* The node's state says for what */
+    TRIAGE_FAILED = -1, /* The node cannot start; the cause has been logged */
+    TRIAGE_OPEN,        /* The node is open; node->state says whether it serves */
     TRIAGE_AGAIN,       /* Close the node, and open it again */
     TRIAGE_STOPPED      /* A signal has asked the node to stop */
 };
 
-/* For a node that is opening. Of `watches` it takes on_changes, on_compacted and on_erased. */
+/* Opens a node that is in the state NODE_OPENING, and starts the action that its data needs. Only
+ * the callbacks on_changes, on_compacted and on_erased of `watches` are used. */
 enum triage_result triage_open(struct triage *triage, const struct replica_options *watches);
-/* Ten times a second while the node is open. True: it must close, and open again. */
+/* Runs the checks that are due, and looks for newly reported damage. Call it ten times a second
+ * while the node is open. Returns true if the node must close and open again. */
 bool triage_turn(struct triage *triage);
-/* Any thread, while the node is checking or resyncing. The context is the triage. Says why it serves no client. */
+/* Writes to ret_text why the node serves no clients. `context` is the struct triage. Any thread may
+ * call this while the node is checking or rebuilding. */
 void triage_describe(void *context, char *ret_text, size_t size);
 void triage_close(struct triage *triage);
 

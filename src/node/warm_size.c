@@ -1,4 +1,5 @@
-/* See warm_size.h. The figures are those of the sizing guide in docs/operating/tiers.md. */
+/* Lowers the default sizes of the warm tier and the log cache to fit a small disk. The constants
+ * follow the sizing guide in docs/operating/tiers.md. */
 #include "node/warm_size.h"
 
 #include "base/number.h"
@@ -8,15 +9,19 @@
 
 #define MIB (UINT64_C(1) << 20)
 
-/* The log gets half of a small volume. It keeps less for absent members when space is short. */
+/* Half of the volume is set aside for the Raft log, but no more than this. When space is short, the
+ * log retains fewer entries for absent members. */
 #define LOG_BYTES_MAX UINT64_C(2000000000)
-/* The values themselves, overwritten values, and a second copy during a state transfer. */
+/* The warm tier needs this multiple of warm_bytes on disk: for the values themselves, for
+ * overwritten values, and for a second copy during a state transfer. */
 #define COPIES 3
-/* The room is rounded to the nearest step, since the file system's own use of space varies a little. */
+/* The available space is rounded to a multiple of this size, because the file system's own use of
+ * space varies a little. */
 #define ROOM_STEP_BYTES (8 * MIB)
 #define WARM_BYTES_MIN  MIB
-/* The log's files take up to three times its cache, and one flush adds twice the cache to the warm
- * tier. The rest is for the warm tier itself, and for values that wait for demotion. */
+/* The log cache is limited to the writable disk space divided by this number. The log's files take
+ * up to three times the cache's size, and one flush adds twice that size to the warm tier. The rest
+ * of the disk is for the warm tier itself, and for values that wait for demotion. */
 #define LOG_CACHE_DIVISOR   24
 #define LOG_CACHE_BYTES_MIN MIB
 

@@ -1,5 +1,5 @@
-/* See address.h. Checks only the form of an address. Whether a name resolves turns out when
- * somebody binds or connects. */
+/* Parses HOST:PORT strings. Only the syntax is checked: a host name is not resolved until the
+ * caller binds or connects. */
 #include "runtime/address.h"
 
 #include <arpa/inet.h>

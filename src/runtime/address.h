@@ -1,4 +1,4 @@
-/* Reads texts of the form HOST:PORT. No I/O. */
+/* Parses strings of the form HOST:PORT, without any I/O. */
 #ifndef TIERKV_RUNTIME_ADDRESS_H
 #define TIERKV_RUNTIME_ADDRESS_H
 
@@ -6,12 +6,12 @@
 #include <stdint.h>
 
 struct address {
-    char host[256]; /* Without the brackets of an IPv6 address */
+    char host[256]; /* Host name or IP address; an IPv6 address has no brackets here */
     uint16_t port;
 };
 
-/* HOST is a name, an IPv4 address, or an IPv6 address in brackets. Returns false for any other
- * text. */
+/* Parses HOST:PORT, where HOST is a name, an IPv4 address, or an IPv6 address in brackets. Returns
+ * false for any other string. */
 bool address_parse(const char *text, struct address *ret_address);
 
 /* Whether the address means all addresses of the machine: "0.0.0.0" and its IPv6 forms. Other

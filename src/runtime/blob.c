@@ -1,4 +1,5 @@
-/* See blob.h. */
+/* Reference-counted buffers that several responses can share. A blob's memory is charged to the
+ * writer's account until the blob is complete, and then directly to the budget (budget.h). */
 #include "runtime/blob.h"
 
 #include "base/array.h"
@@ -7,9 +8,9 @@
 #include <malloc.h>
 #include <stdlib.h>
 
-/* It is not worth a call to give back less. */
+/* A part's buffer is shrunk only if more than this is unused. Less is not worth a realloc. */
 #define SLACK_BYTES 128
-/* In `references`. */
+/* The top bit of blob.references. It is set while a cache keeps the blob (see blob_park). */
 #define PARKED (SIZE_MAX / 2 + 1)
 
 struct blob *blob_new(struct account *account)
@@ -22,7 +23,7 @@ struct blob *blob_new(struct account *account)
     return blob;
 }
 
-/* With room for one more. NULL: out of memory. */
+/* Returns the blob's array of parts, with room for one more part. Returns NULL if out of memory. */
 static struct blob_part *parts_grow(struct blob *blob)
 {
     if (blob->n_parts == 0) {
@@ -100,7 +101,8 @@ void blob_release(struct blob *blob)
     if (blob == NULL) {
         return;
     }
-    /* Another thread may free it as soon as the reference is gone. */
+    /* Read these fields first: another thread may free the blob as soon as this reference is
+     * dropped. */
     struct budget *budget = blob->budget;
     const size_t bytes = blob->bytes, left = --blob->references;
     if (left == 0 && blob->account != NULL) {

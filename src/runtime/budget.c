@@ -1,4 +1,9 @@
-/* See budget.h. Taking and giving need no lock; the mutex guards only the queue. */
+/* Counts the memory that requests hold, and queues the requests that must wait for memory; budget.h
+ * has the rules. Each request has an *account*, which takes memory from the shared budget.
+ *
+ * The counters are atomic, so taking and returning memory needs no lock. The mutex protects only
+ * the queue.
+ */
 #include "runtime/budget.h"
 
 #include <assert.h>
@@ -6,11 +11,13 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
-/* An account counts in such steps, so that few of its takes touch the shared counter. */
+/* An account takes at least this much from the budget at a time, so that few allocations touch the
+ * shared counter. */
 #define STEP_BYTES (16u << 10)
-/* A request does not know its size. It begins again at most a few times if it asks for so much more. */
+/* A refused request waits for this multiple of the size that it needed so far. Its final size is
+ * unknown, and the factor keeps the number of restarts low. */
 #define GROWTH 4
-/* A small request uses at most so much, and at most this part of the budget. */
+/* A request is *small* if it uses at most SMALL_BYTES, and at most 1/SMALL_PART of the budget. */
 #define SMALL_BYTES (256u << 10)
 #define SMALL_PART  64
 
@@ -18,7 +25,7 @@ struct budget {
     size_t bytes_max;
     _Atomic size_t used;
     _Atomic size_t borrowed;
-    _Atomic size_t wanted; /* By `oldest` */
+    _Atomic size_t wanted; /* Bytes for which the first account in the queue waits, or 0 */
     pthread_mutex_t mutex;
     struct account *oldest, *newest;
     uint64_t tickets;
@@ -136,14 +143,16 @@ bool account_is_small(const struct account *account)
     return is_small(account->budget, account->used);
 }
 
-/* For a request that will use so much. */
+/* Takes `bytes` for a request whose total use will be `used`, provided that this total is small.
+ * Bypasses the queue, and may exceed the limit by a sixteenth. */
 static bool small_take(struct budget *budget, size_t bytes, size_t used)
 {
     return is_small(budget, used) &&
            budget_take_below(budget, bytes, budget->bytes_max + budget->bytes_max / 16);
 }
 
-/* How much must be counted for the account to use so many bytes. */
+/* Returns how many more bytes the account must take from the budget before it can use `used` bytes
+ * in total. */
 static size_t shortfall(const struct account *account, size_t used)
 {
     const size_t covered = account->counted + ACCOUNT_FREE_BYTES;
@@ -197,7 +206,7 @@ void account_pass(struct account *account, size_t bytes)
     }
 }
 
-/* ---- The queue ---- */
+/* ---- The queue of accounts that wait for memory ---- */
 
 static void first_publish(struct budget *budget)
 {
@@ -224,7 +233,7 @@ static void queue_join(struct account *account, size_t wanted)
     pthread_mutex_unlock(&budget->mutex);
 }
 
-/* The caller has the mutex. */
+/* Removes the account from the queue. The caller must hold the mutex. */
 static void queue_leave(struct account *account)
 {
     struct budget *budget = account->budget;
@@ -262,7 +271,8 @@ bool account_wait(struct account *account)
     if (lacked > most) {
         return false;
     }
-    /* Half of the budget comes free sooner than all of it, and is often enough. */
+    /* Wait for at most half of the maximum, unless the request already needs more. Half becomes
+     * free sooner than all, and is often enough. */
     const size_t limit = lacked < most / 2 ? most / 2 : most;
     account->least = lacked + lacked / 8;
     account->passes = true;

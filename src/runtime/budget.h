@@ -1,12 +1,15 @@
-/* The memory that requests may hold, for the whole process: buffers_bytes_max. Whoever needs memory
- * counts it here first. Any thread, unless a function says otherwise.
+/* Limits the memory that all requests of the process may hold, as set by buffers_bytes_max. Code
+ * that needs such memory charges it to the budget first. Any thread may call, unless stated
+ * otherwise.
  *
- * A request that finds no room frees what it holds, and waits in a queue with the size that it wants.
- * Waiting requests hold nothing, so they cannot block each other. Others may pass the first of them,
- * but only if they leave room for it.
+ * A request that finds no room frees its memory, and waits in a queue for the size that it wants.
+ * Waiting requests hold nothing, so they cannot block each other. Other requests may overtake the
+ * first one in the queue, but only if they leave room for it.
  *
- * Small requests do not wait behind large ones. They pass the queue, and may exceed the limit by a sixteenth. Their
- * pages may use a reserve of another eighth. */
+ * Small requests do not wait behind large ones. They bypass the queue, and may exceed the limit by
+ * a sixteenth. For the pages of keys that they read, they may borrow from a separate *reserve* of
+ * another eighth.
+ */
 #ifndef TIERKV_RUNTIME_BUDGET_H
 #define TIERKV_RUNTIME_BUDGET_H
 
@@ -16,73 +19,89 @@
 
 struct budget;
 
-/* NULL: out of memory. */
+/* Creates a budget with the limit `bytes_max`. Returns NULL if out of memory. */
 struct budget *budget_new(size_t bytes_max);
-/* Nobody waits. `budget` may be NULL. */
+/* Frees the budget, whose queue must be empty. `budget` may be NULL. */
 void budget_free(struct budget *budget);
 
-/* False: there is no room, and nothing was counted. */
+/* Charges `bytes` to the budget, if that leaves room for the first waiting request. Otherwise
+ * charges nothing and returns false. */
 bool budget_take(struct budget *budget, size_t bytes);
-/* Passes the queue and the limit, as long as no more than `used_max` is counted yet. */
+/* Charges `bytes`, ignoring the queue and the limit. Returns false instead if more than `used_max`
+ * is already in use. */
 bool budget_take_below(struct budget *budget, size_t bytes, size_t used_max);
-/* Counts memory that cannot be refused, even beyond the limit. Others then wait longer. */
+/* Charges memory that cannot be refused, even beyond the limit. Other requests then wait longer. */
 void budget_force(struct budget *budget, size_t bytes);
 void budget_give(struct budget *budget, size_t bytes);
 
 size_t budget_used(const struct budget *budget);
 size_t budget_max(const struct budget *budget);
-/* The most that one request can get. The rest is for the connections, which never hold nothing. */
+/* Returns the most memory that one request can get. The rest is left for the connections, which
+ * always hold some memory. */
 size_t budget_request_max(const struct budget *budget);
-/* The size that the first request in the queue waits for. 0: nobody waits. */
+/* Returns the size for which the first request in the queue waits, or 0 if the queue is empty. */
 size_t budget_wanted(const struct budget *budget);
 
-/* The reserve: for memory that comes back by itself, and soon. False: it has no room now. */
+/* Borrows `bytes` from the reserve, until budget_return. Use it only for memory that is certain to
+ * be returned soon. Returns false if the reserve has no room now. */
 bool budget_borrow(struct budget *budget, size_t bytes);
 void budget_return(struct budget *budget, size_t bytes);
 size_t budget_reserve_max(const struct budget *budget);
 
 /* ---- The memory of one request ---- */
 
-/* A request takes so much without asking, so that small ones never wait for large ones. It is part of the
- * estimate for each open request. */
+/* Each request may use this much without charging the budget, so that small requests never wait for
+ * large ones. These bytes are part of the memory estimate for each open request. */
 #define ACCOUNT_FREE_BYTES 6144
 
-/* Begins as zeros, but for `budget`; NULL: nothing is counted. One thread. */
+/* Tracks the memory of one request. Zero the struct and set `budget` before use; a NULL budget
+ * means no limit. Only one thread may use an account. */
 struct account {
     struct budget *budget;
-    size_t used;    /* By the request */
-    size_t counted; /* In the budget. It may be more than the request uses */
-    size_t lacked;  /* `used` as it would have been after the last refusal; 0: there was none */
-    bool forces;    /* The request cannot begin again, so that nothing is refused */
+    size_t used;    /* Bytes that the request uses */
+    size_t counted; /* Bytes charged to the budget; may be more than `used` */
+    size_t lacked;  /* The total that the request needed when it was last refused, or 0 */
+    bool forces;    /* Never refuse memory, because the request cannot be restarted */
 
-    /* For budget.c */
+    /* The fields below are private to budget.c. */
     struct account *older, *newer;
-    size_t wanted; /* Not 0: it waits */
+    size_t wanted; /* Bytes for which the account waits; 0 if it is not in the queue */
     size_t least;
-    bool passes;     /* It is one request, which passes the queue if it is small */
-    uint64_t ticket; /* It keeps its place if it has to wait again */
+    bool passes; /* The account is a single request's, so it may bypass the queue if it is small. */
+    /* Order of arrival in the queue. A request that has to wait again keeps its ticket, and so its
+     * place. */
+    uint64_t ticket;
 };
 
-/* Whether the request uses so little that it passes the queue. */
+/* Whether the request uses so little memory that it may bypass the queue. */
 bool account_is_small(const struct account *account);
-/* False: there is no room. */
+/* Adds `bytes` to the memory that the request uses. Returns false if the budget has no room. */
 bool account_take(struct account *account, size_t bytes);
-/* The memory stays counted for later takes, until account_settle(). */
+/* Subtracts `bytes` from the memory that the request uses. They stay charged to the budget for
+ * reuse, until account_settle(). */
 void account_give(struct account *account, size_t bytes);
-/* Makes sure that so many bytes more can be taken later. False: as account_take(). */
+/* Makes sure that a later account_take() of `bytes` will succeed. Returns false if the budget has
+ * no room. */
 bool account_reserve(struct account *account, size_t bytes);
-/* Returns to the budget what the request does not use, and leaves the queue. */
+/* Returns the account's unused memory to the budget, and removes the account from the queue. */
 void account_settle(struct account *account);
-/* Hands taken bytes to another owner, which calls budget_give() for them. */
+/* Transfers `bytes` that the account has taken to another owner, which must later call
+ * budget_give() for them. */
 void account_pass(struct account *account, size_t bytes);
 
-/* After a refusal, and after the request has freed what it can: joins the queue for several times the
- * size that it lacked. False: that size exceeds budget_request_max(), so waiting cannot help. */
+/* Puts the account into the queue, to wait for several times the size that was refused. Call it
+ * after a refusal, once the request has freed all that it can. Returns false if the refused size
+ * exceeds budget_request_max(), so that waiting cannot help. */
 bool account_wait(struct account *account);
-/* The same for an owner that knows its size, at most budget_request_max(). It joins at the end. */
+/* Puts the account at the end of the queue, to wait for exactly `bytes`. That size must not exceed
+ * budget_request_max(). */
 void account_wait_for(struct account *account, size_t bytes);
-/* Whether its turn has come, and the memory is reserved. Nobody is woken: ask again soon.
- * `is_modest`: it has waited for a while, and takes little more than it lacked if that is all there is. */
+/* Tries to reserve the memory for which the account waits. On success, removes the account from the
+ * queue and returns true. There is no wake-up, so the caller must poll.
+ *
+ * Pass `is_modest` after waiting for a while. The first account in the queue then accepts all free
+ * memory instead, if that is a little more than the refused size.
+ */
 bool account_has_turn(struct account *account, bool is_modest);
 
 #endif

@@ -1,5 +1,9 @@
-/* See crash.h. The handler runs in the thread that has crashed. It takes no memory from the heap, which may be damaged.
- * It may meet a lock that the thread holds, or a log that nobody reads: a timer then ends the process. */
+/* The signal handler that logs a crash with its backtrace, and then ends the process.
+ *
+ * The handler runs on the thread that has crashed. It does not allocate, because the heap may be
+ * damaged. It may block on a lock that this thread holds, or on a log that nobody reads; a timer
+ * then ends the process.
+ */
 #include "runtime/crash.h"
 
 #include "base/file.h"
@@ -19,15 +23,16 @@
 #include <time.h>
 #include <unistd.h>
 
-#define FRAMES_MAX        48
-#define FRAMES_OF_HANDLER 2 /* Its own, and the kernel's return address */
+#define FRAMES_MAX 48
+/* Frames to omit from the backtrace: the handler itself, and the signal trampoline. */
+#define FRAMES_OF_HANDLER 2
 #define REPORT_S_MAX      10
 #define FLUSH_S_MAX       2
 
 static struct defect {
     int number;
     const char *name;
-    struct sigaction former; /* The default, or a sanitizer's */
+    struct sigaction former; /* The previous action: the default, or a sanitizer's handler */
 } defects[] = {{.number = SIGSEGV, .name = "SIGSEGV"}, {.number = SIGBUS, .name = "SIGBUS"},
                {.number = SIGABRT, .name = "SIGABRT"}, {.number = SIGFPE, .name = "SIGFPE"},
                {.number = SIGILL, .name = "SIGILL"},   {.number = SIGTRAP, .name = "SIGTRAP"},
@@ -45,7 +50,8 @@ static void frames_print(void *const *frames, int n, char *ret_text, size_t size
 {
     size_t used = 0;
     for (int i = 0; i < n && used < size; i++) {
-        /* All but the first are return addresses, which may belong to the next line already. */
+        /* All frames but the first are return addresses, which may belong to the next source line.
+         * Subtract 1 to point into the call. */
         const char *address = (const char *)frames[i] - (i > 0);
         Dl_info info = {0};
         const char *file = dladdr(address, &info) != 0 ? info.dli_fname : "?";
@@ -81,7 +87,8 @@ static void signal_mask(int how, int number)
     (void)pthread_sigmask(how, &set, NULL);
 }
 
-/* The signal has no effect if the parent had it ignored, or if this is the first process of a container. */
+/* Ends the process by raising the signal with its previous action. Falls back to _exit, because the
+ * signal has no effect if it was inherited as ignored, or if this is process 1 of a container. */
 static _Noreturn void end_by(int number)
 {
     sigaction(number, &defect_of(number)->former, NULL);
@@ -90,7 +97,8 @@ static _Noreturn void end_by(int number)
     _exit(128 + number);
 }
 
-/* The thread may have been stopped with the log's lock. The process then still ends by its own signal. */
+/* Flushes the log lines that were buffered before the crash. That hangs if the crashed thread holds
+ * the log's lock, so a timer then ends the process with the original signal. */
 static void earlier_lines_write(int number)
 {
     timer_t timer;
@@ -103,17 +111,20 @@ static void earlier_lines_write(int number)
     signal_mask(SIG_BLOCK, number);
 }
 
-/* Whether a line of /proc/self/maps has that address and that inode. */
+/* Whether a line of /proc/self/maps describes a mapping of the file `inode` that contains
+ * `address`. */
 static bool line_maps(const char *line, uintptr_t address, ino_t inode)
 {
     char *at;
     const uintptr_t from = strtoull(line, &at, 16), to = strtoull(at + (*at != '\0'), &at, 16);
-    for (int i = 0; i < 3 && at != NULL && *at != '\0'; i++) { /* Rights, offset, device */
+    for (int i = 0; i < 3 && at != NULL && *at != '\0'; i++) {
+        /* Skip the columns for permissions, offset and device. */
         at = strchr(at + 1, ' ');
     }
     return from <= address && address < to && at != NULL && strtoull(at, NULL, 10) == inode;
 }
 
+/* Whether `address` lies in a memory mapping of the file that was given to crash_watch. */
 static bool watched_has(uintptr_t address)
 {
     struct stat status;
@@ -138,6 +149,8 @@ static bool watched_has(uintptr_t address)
     return has;
 }
 
+/* Handles a fatal signal: logs the crash, writes the note file if the index may be the cause,
+ * flushes the log, and ends the process. */
 static void on_defect(int number, siginfo_t *info, void *context)
 {
     static char trace[3072];
@@ -145,7 +158,7 @@ static void on_defect(int number, siginfo_t *info, void *context)
     void *frames[FRAMES_MAX];
     (void)context;
     while (atomic_flag_test_and_set(&is_reporting)) {
-        pause(); /* The first thread ends the process */
+        pause(); /* Another thread is already reporting a crash, and will end the process. */
     }
     timer_t timer;
     const bool has_deadline = deadline_set(SIGKILL, REPORT_S_MAX, &timer);
@@ -168,14 +181,15 @@ static void on_defect(int number, siginfo_t *info, void *context)
         (void)file_replace(watched.note, note, strlen(note));
     }
     if (has_deadline) {
-        timer_delete(timer); /* It would cut a core dump short */
+        timer_delete(timer); /* Cancel the SIGKILL timer, which would cut a core dump short. */
     }
     earlier_lines_write(number);
 
     if (!is_fault || number != SIGSEGV) {
         end_by(number);
     }
-    /* A bad access happens again after the return, and so shows in the core dump as it was. */
+    /* Restore the previous action and return. The faulting instruction then runs again, so the core
+     * dump shows the original fault. */
     sigaction(number, &defect_of(number)->former, NULL);
 }
 
@@ -194,7 +208,9 @@ void crash_open(const char *version)
     static char bytes[THREAD_SIGNAL_STACK_BYTES];
     void *frame;
     program_version = version;
-    (void)backtrace(&frame, 1); /* The first call loads a library */
+    /* Call backtrace once now. Its first call loads a library, which is not safe in a signal
+     * handler. */
+    (void)backtrace(&frame, 1);
     (void)thread_signal_stack_set(bytes);
     struct sigaction action = {.sa_sigaction = on_defect, .sa_flags = SA_SIGINFO | SA_ONSTACK};
     sigfillset(&action.sa_mask);

@@ -5,12 +5,19 @@
 #ifndef TIERKV_RUNTIME_CRASH_H
 #define TIERKV_RUNTIME_CRASH_H
 
-/* Before any other thread exists. `version` is borrowed for ever. */
+/* Installs the handlers for fatal signals. Call it before any other thread exists. `version` is not
+ * copied, and must stay valid forever. */
 void crash_open(const char *version);
 
-/* From now on a bad access within the memory map of `file` writes a line to the file `note`, durably: the disk could
- * not read a page, or the file is short or damaged. So does a crash within LMDB, which trusts its pages.
- * The paths are copied. NULL: no file is watched. Main thread. */
+/* Makes the crash handler durably write a line to the file `note` if a crash suggests that `file`
+ * is damaged. There are two such cases:
+ *
+ * - A fault within the memory map of `file`: the disk could not read a page, or the file is
+ *   truncated or damaged.
+ * - A crash within LMDB, which does not validate its pages.
+ *
+ * Both paths are copied. A NULL `file` turns this off. Main thread only.
+ */
 void crash_watch(const char *file, const char *note);
 
 #endif

@@ -1,4 +1,4 @@
-/* See events.h. */
+/* Keeps the latest notable events of the process, such as elections, in a fixed array in memory. */
 #include "runtime/events.h"
 
 #include "base/clock.h"
@@ -11,7 +11,8 @@ static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct event events[EVENTS_MAX]; /* Newest first */
 static size_t n_events;
 
-/* The oldest event of the most frequent type. */
+/* Returns the index of the event to drop when the array is full: the oldest event of the most
+ * frequent type. */
 static size_t dispensable_find(void)
 {
     size_t found = 0, n_most = 0;

@@ -1,4 +1,5 @@
-/* See expiry_time.h. */
+/* Converts expiry times between the cluster's own clock and Unix time, using one offset for the
+ * whole process. */
 #include "runtime/expiry_time.h"
 
 #include <stdatomic.h>

@@ -1,5 +1,6 @@
-/* Keys end by the cluster's own clock (replica/lease/expiry_clock.h), and clients see Unix times. These functions
- * convert between the two for the whole process. 0 means "never" in both. Any thread. */
+/* Converts expiry times between the cluster's own clock (replica/lease/expiry_clock.h), by which
+ * keys expire, and the Unix time that clients see. In both, 0 means "never". The offset applies to
+ * the whole process, and any thread may call these functions. */
 #ifndef TIERKV_RUNTIME_EXPIRY_TIME_H
 #define TIERKV_RUNTIME_EXPIRY_TIME_H
 
@@ -10,9 +11,11 @@ int64_t expiry_time_unix_ahead(void);
 uint64_t expiry_time_to_unix(uint64_t expires_ms);
 uint64_t expiry_time_from_unix(uint64_t unix_ms);
 
-/* The cluster's Unix time is surely this late. UINT64_MAX, as at first: the cluster has no clock. */
+/* Records a Unix time that the cluster's clock has certainly reached. UINT64_MAX, the initial
+ * value, means that the cluster has no clock. */
 void expiry_time_reached_set(uint64_t unix_ms);
-/* For those who remove things by their age: a wall clock's time, but not later than the cluster's. */
+/* Returns `wall_ms`, or the time that the cluster has certainly reached if that is earlier. Code
+ * that deletes data by age uses this as the current time. */
 uint64_t expiry_time_at_most(uint64_t wall_ms);
 
 #endif

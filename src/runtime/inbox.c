@@ -1,10 +1,11 @@
-/* See inbox.h. Producers push to a stack with one compare-and-swap. The consumer takes the whole
- * stack and reverses it. Nobody removes single items, so that a reused address does no harm (no ABA
- * problem).
+/* A lock-free queue from many producers to one consumer.
+ *
+ * Producers push to a stack with one compare-and-swap. The consumer takes the whole stack and
+ * reverses it. Single items are never removed, so a reused address does no harm (no ABA problem).
  *
  * No wake-up is lost. A producer that finds the stack empty writes the eventfd after its push. The
  * consumer resets the eventfd before it takes the stack. A push onto a non-empty stack needs no
- * write, because the consumer has yet to answer the push that made it non-empty.
+ * write, because the wake-up for the first item is still pending.
  */
 #include "runtime/inbox.h"
 
@@ -20,9 +21,11 @@
 
 struct inbox {
     alignas(64) _Atomic(struct inbox_item *) newest;
-    atomic_uint producers; /* In a put or wake; inbox_free() waits for them */
-    _Atomic uint64_t
-        signals; /* What the eventfd has, or is about to get. With none it needs no reset */
+    /* Number of threads inside inbox_put_chain or inbox_wake. inbox_free() waits until it is 0. */
+    atomic_uint producers;
+    /* The eventfd's counter, including writes that are about to happen. If it is 0, inbox_take need
+     * not read the eventfd. */
+    _Atomic uint64_t signals;
     int fd;
 };
 
@@ -50,7 +53,8 @@ void inbox_free(struct inbox *inbox)
     if (inbox == NULL) {
         return;
     }
-    /* The consumer may have taken an item whose producer has yet to write the eventfd. */
+    /* Wait for running producers. The consumer may have taken an item whose producer has yet to
+     * write the eventfd. */
     while (atomic_load_explicit(&inbox->producers, memory_order_acquire) != 0) {
         sched_yield();
     }
@@ -80,7 +84,7 @@ static void signal_consumer(struct inbox *inbox)
     assert(n == (ssize_t)sizeof(one) || errno == EAGAIN);
 }
 
-/* Turns the links of a chain round. Returns its new first item. */
+/* Reverses a linked list, and returns its new first item. */
 static struct inbox_item *reversed(struct inbox_item *item)
 {
     struct inbox_item *before = NULL;
@@ -93,7 +97,8 @@ static struct inbox_item *reversed(struct inbox_item *item)
     return before;
 }
 
-/* True: the stack was empty. Afterwards the consumer owns the items. */
+/* Pushes the items from `first` to `last` onto the stack, after which the consumer owns them.
+ * Returns true if the stack was empty. */
 static bool push(struct inbox *inbox, struct inbox_item *first, struct inbox_item *last)
 {
     last->next = NULL;

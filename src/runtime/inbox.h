@@ -12,31 +12,31 @@
 
 struct inbox;
 
-/* Part of each object that travels. The inbox owns it between put and take. */
+/* The link that each queued object embeds. The inbox owns the link from the put until the take. */
 struct inbox_item {
     struct inbox_item *next;
 };
 
-/* Returns NULL if out of memory or descriptors (see errno). */
+/* Creates an empty inbox. Returns NULL with errno if out of memory or descriptors. */
 struct inbox *inbox_new(void);
-/* Called by the consumer when it has finished. Drops items that are still inside. Waits until
- * producers have left whose items were already taken. No other put may begin. `inbox` may be
- * NULL. */
+/* Frees the inbox, and drops any items that are still queued. The consumer calls this when no new
+ * put can begin. It waits for producers that have pushed their items but have not returned yet.
+ * `inbox` may be NULL. */
 void inbox_free(struct inbox *inbox);
 
-/* Any thread. Puts items that are linked by `next` from `first` to `last`; for one item both are the
- * same. Wakes the consumer at most once. */
+/* Queues the items that are linked by `next` from `first` to `last`; for a single item, pass it as
+ * both. Wakes the consumer at most once. Any thread may call this. */
 void inbox_put_chain(struct inbox *inbox, struct inbox_item *first, struct inbox_item *last);
-/* Any thread. Puts an item and wakes nobody. True: the queue was empty. Later puts then wake nobody either, until
- * the consumer has taken it. */
+/* Queues an item without waking the consumer. Returns true if the queue was empty; later puts then
+ * do not wake the consumer either, until it has taken this item. Any thread may call this. */
 bool inbox_put_quietly(struct inbox *inbox, struct inbox_item *item);
-/* Any thread. Wakes the consumer without an item. */
+/* Wakes the consumer without queuing an item. Any thread may call this. */
 void inbox_wake(struct inbox *inbox);
 
-/* For the consumer. Takes all waiting items, oldest first, linked by `next`. Returns NULL if there
- * are none. Resets the eventfd. */
+/* Takes all waiting items, oldest first and linked by `next`, and resets the eventfd. Returns NULL
+ * if there are none. Only the consumer may call this. */
 struct inbox_item *inbox_take(struct inbox *inbox);
-/* For the consumer. Does not reset the eventfd. */
+/* Whether no item is waiting. Does not reset the eventfd. Only the consumer may call this. */
 bool inbox_is_empty(const struct inbox *inbox);
 int inbox_fd(const struct inbox *inbox);
 

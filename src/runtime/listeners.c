@@ -1,5 +1,5 @@
-/* See listeners.h. A name may have several addresses: `localhost` is 127.0.0.1 and ::1. Clients may
- * try any of them, so that a server must listen on all. */
+/* Binds one socket to each address of a host name. A name may have several addresses: `localhost`
+ * is 127.0.0.1 and ::1. Clients may try any of them, so a server must listen on all. */
 #include "runtime/listeners.h"
 
 #include "runtime/resolver.h"
@@ -14,8 +14,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* A port may be free at the first address but not at the next one. This limits how often the system
- * is then asked for another port. */
+/* The most attempts to get a free port from the kernel for port 0. A port that is free at the first
+ * address may be taken at the next one. */
 #define PORTS_TRIED_MAX 100
 
 union socket_name {
@@ -53,7 +53,8 @@ static bool same_address(const union socket_name *one, const union socket_name *
            one->v6.sin6_scope_id == other->v6.sin6_scope_id;
 }
 
-/* /etc/hosts may list the same address twice for a name. */
+/* Whether the address of `info` occurs earlier in the list `all`. /etc/hosts may list the same
+ * address twice for a name. */
 static bool is_repeated(const struct addrinfo *all, const struct addrinfo *info)
 {
     const union socket_name name = socket_name_of(info, 0);
@@ -92,9 +93,11 @@ static int bind_exactly(int fd, const union socket_name *name, int ipv6_only)
     return bind(fd, &name->any, name_bytes(name));
 }
 
-/* Binds a socket to this address and adds it. `exclusive` is for a port that the system chooses.
- * Nobody else may use that port, not even by sharing it, so that sharing is allowed only after
- * binding. Returns 0, or -1 with errno. */
+/* Binds a new socket to `name`, and adds it to `listeners`. Returns 0, or -1 with errno.
+ *
+ * Pass `exclusive` if the kernel chooses the port. No other socket may already use that port, so
+ * SO_REUSEADDR and SO_REUSEPORT are then set only after the bind.
+ */
 static int listener_add(struct listeners *listeners, const union socket_name *name, bool exclusive)
 {
     union socket_name bound = {.v6 = {0}};
@@ -118,8 +121,8 @@ static int listener_add(struct listeners *listeners, const union socket_name *na
     return 0;
 }
 
-/* Returns 0, or -1 with errno and the address that failed. After a failure all sockets are closed
- * again. */
+/* Binds a socket to each address in `all`, and skips addresses that this machine does not have.
+ * Returns 0, or -1 with errno and *ret_failed. After a failure all sockets are closed. */
 static int bind_all(const struct addrinfo *all, uint16_t port, struct listeners *listeners,
                     const struct addrinfo **ret_failed)
 {
@@ -180,8 +183,8 @@ int listeners_bind(const char *listen, bool shared, struct listeners *ret_listen
                  gai_strerror(error));
         return -1;
     }
-    /* A socket for [::] also takes IPv4 connections. That would conflict with a socket for an IPv4
-     * address. */
+    /* Set IPV6_V6ONLY if the name also has an IPv4 address. A socket for [::] would otherwise
+     * accept IPv4 too, and conflict with the IPv4 socket. */
     struct listeners listeners = {.shared = shared, .ipv6_only = has_ipv4(all)};
     const struct addrinfo *failed = all;
     int tried = 0;
@@ -203,7 +206,9 @@ int listeners_listen(const struct listeners *shared, int backlog, struct listene
     for (size_t i = 0; i < shared->n; i++) {
         union socket_name name = {.v6 = {0}};
         socklen_t length = sizeof(name);
-        int ipv6_only = 0; /* The sockets may be those of several names */
+        /* Read IPV6_V6ONLY from each socket, because the sockets may belong to different host
+         * names. */
+        int ipv6_only = 0;
         socklen_t size = sizeof(ipv6_only);
         (void)getsockopt(shared->fds[i], IPPROTO_IPV6, IPV6_V6ONLY, &ipv6_only, &size);
         listeners.ipv6_only = ipv6_only != 0;
@@ -232,7 +237,7 @@ int listeners_bind_udp(const struct listeners *tcp, struct listeners *ret_udp)
         if (fd >= 0) {
             udp.fds[udp.n++] = fd;
         }
-        /* Without SO_REUSEADDR, by which two programs could share the port. */
+        /* Bind without SO_REUSEADDR, which for UDP would let two programs share the port. */
         if (fd < 0 || bind_exactly(fd, &name, udp.ipv6_only) != 0) {
             int error = errno;
             listeners_close(&udp);

@@ -1,4 +1,5 @@
-/* Sockets for every address of a HOST:PORT. Any thread. */
+/* Binds sockets to every address to which a HOST:PORT resolves. Any thread may call these
+ * functions. */
 #ifndef TIERKV_RUNTIME_LISTENERS_H
 #define TIERKV_RUNTIME_LISTENERS_H
 
@@ -6,14 +7,14 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* For one name. A name with more addresses on this machine is refused. */
+/* The most sockets for one host name. A name with more addresses on this machine is refused. */
 #define LISTENERS_MAX 16
 
-/* All zeros: no sockets. */
+/* A set of bound sockets. A zeroed struct is an empty set. */
 struct listeners {
     size_t n;
     int fds[LISTENERS_MAX];
-    uint16_t port; /* The same for all sockets */
+    uint16_t port; /* The port to which all the sockets are bound */
     bool shared;
     bool ipv6_only; /* IPv6 sockets take no IPv4 connections */
 };
@@ -24,10 +25,11 @@ struct listeners {
  * addresses (SO_REUSEPORT). Returns 0, or -1 with one sentence that names the address. */
 int listeners_bind(const char *listen, bool shared, struct listeners *ret_listeners,
                    char *error_text, size_t error_text_size);
-/* Opens more sockets at the addresses of shared ones, and listens on them. Returns 0, or -1 with
- * errno. */
+/* Opens a new listening socket at the address of each socket in `shared`, with the same socket
+ * options. Returns 0, or -1 with errno. */
 int listeners_listen(const struct listeners *shared, int backlog, struct listeners *ret_listeners);
-/* Binds a UDP socket to each address of these sockets, with the same port. Returns 0, or -1 with errno. */
+/* Binds a UDP socket to the address and port of each socket in `tcp`. Returns 0, or -1 with errno.
+ */
 int listeners_bind_udp(const struct listeners *tcp, struct listeners *ret_udp);
 /* Closes the sockets and empties the struct. */
 void listeners_close(struct listeners *listeners);
