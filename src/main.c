@@ -145,9 +145,10 @@ static int backups_open_for(struct node *node)
                                             .version = TIERKV_VERSION,
                                             .node = replica_name(node->replica),
                                             .keep_ms = (uint32_t)node->config.backup_keep};
-    return backups_open(&options, &program.backups) == 0
-               ? 0
-               : node_fail("backups not prepared", "out of memory");
+    if (backups_open(&options, &program.backups) != 0) {
+        return node_fail("backups not prepared", "out of memory");
+    }
+    return 0;
 }
 
 static int http_open(struct node *node)
@@ -221,27 +222,31 @@ static int monitor_open(struct node *node)
 {
     program.monitor =
         monitor_start(node->replica, replica_grants(node->replica), node->storage.tiers);
-    return program.monitor != NULL ? 0
-                                   : node_fail("monitor not started", "out of memory or threads");
+    if (program.monitor == NULL) {
+        return node_fail("monitor not started", "out of memory or threads");
+    }
+    return 0;
 }
 
 static int dns_open(struct node *node)
 {
     char error_text[ERROR_TEXT_BYTES] = "";
-    return dns_service_open(&program.dns, node->config.dns_listen, node->config.datacenter,
-                            node->replica, node->protection.trusts_all, error_text,
-                            sizeof(error_text)) == 0
-               ? 0
-               : node_fail("DNS queries cannot be served", error_text);
+    if (dns_service_open(&program.dns, node->config.dns_listen, node->config.datacenter,
+                         node->replica, node->protection.trusts_all, error_text,
+                         sizeof(error_text)) != 0) {
+        return node_fail("DNS queries cannot be served", error_text);
+    }
+    return 0;
 }
 
 static int checker_open(struct node *node)
 {
     program.checker = checker_start(node->replica, node->config.check_networks,
                                     node->capacity.check_runs_max, node->config.election_timeout);
-    return program.checker != NULL
-               ? 0
-               : node_fail("health checks not started", "out of memory or descriptors");
+    if (program.checker == NULL) {
+        return node_fail("health checks not started", "out of memory or descriptors");
+    }
+    return 0;
 }
 
 static int joining_open(struct node *node)
@@ -252,18 +257,22 @@ static int joining_open(struct node *node)
         return node_fail("joining not started", reason);
     }
     program.lookout = lookout_start(node->replica, &node->joining.node_client, &node->config);
-    return program.lookout != NULL ? 0 : node_fail("lookout not started", "out of memory");
+    if (program.lookout == NULL) {
+        return node_fail("lookout not started", "out of memory");
+    }
+    return 0;
 }
 
 static int stand_by_open(struct node *node)
 {
     char error_text[ERROR_TEXT_BYTES] = "";
     program.stand_by = (struct stand_by){.describe = triage_describe, .context = &program.triage};
-    return stand_by_start(&program.stand_by, node->addresses.http.listen,
-                          node->addresses.metrics.listen, node->protection.tls, error_text,
-                          sizeof(error_text)) == 0
-               ? 0
-               : node_fail("clients cannot be served", error_text);
+    if (stand_by_start(&program.stand_by, node->addresses.http.listen,
+                       node->addresses.metrics.listen, node->protection.tls, error_text,
+                       sizeof(error_text)) != 0) {
+        return node_fail("clients cannot be served", error_text);
+    }
+    return 0;
 }
 
 /* Starts the services that the node's state allows. A node that is checking, rebuilding or isolated
@@ -306,7 +315,13 @@ static enum triage_result node_open(struct node *node)
         return node_fail("raft not started", "out of memory or descriptors");
     }
     const enum triage_result result = triage_open(&program.triage, &watches);
-    return result == TRIAGE_OPEN && services_open(node) != 0 ? TRIAGE_FAILED : result;
+    if (result != TRIAGE_OPEN) {
+        return result;
+    }
+    if (services_open(node) != 0) {
+        return TRIAGE_FAILED;
+    }
+    return TRIAGE_OPEN;
 }
 
 /* ---- Stopping ---- */
@@ -378,7 +393,10 @@ static int node_run(struct node *node, int argc, char **argv)
             node_close(node, false);
             return -1;
         }
-        bool again = opened == TRIAGE_OPEN ? service_run(&service) : opened == TRIAGE_AGAIN;
+        bool again = opened == TRIAGE_AGAIN;
+        if (opened == TRIAGE_OPEN) {
+            again = service_run(&service);
+        }
         int result = node_close(node, !again);
         if (!again || result != 0) {
             return result;
@@ -404,6 +422,20 @@ static int settings_load(struct node *node, int argc, char **argv, enum config_a
     return placement_load(node->config.placement, &node->placement, error_text, error_text_size);
 }
 
+/* Prints the help, the version or the effective settings, as `action` asks. */
+static void print_information(struct config *config, enum config_action action)
+{
+    if (action == CONFIG_HELP || action == CONFIG_HELP_ALL) {
+        config_help(stdout, action == CONFIG_HELP_ALL);
+    } else if (action == CONFIG_VERSION) {
+        puts("tierkvd " TIERKV_VERSION);
+    } else {
+        const struct warm_volume volume = warm_volume_measure(config);
+        config->warm_bytes = warm_size_choose(config, &volume);
+        config_print(config, stdout);
+    }
+}
+
 int main(int argc, char **argv)
 {
     static struct node node = NODE_INITIALIZER;
@@ -415,15 +447,7 @@ int main(int argc, char **argv)
         return EXIT_USAGE;
     }
     if (action != CONFIG_RUN) {
-        if (action == CONFIG_HELP || action == CONFIG_HELP_ALL) {
-            config_help(stdout, action == CONFIG_HELP_ALL);
-        } else if (action == CONFIG_VERSION) {
-            puts("tierkvd " TIERKV_VERSION);
-        } else {
-            const struct warm_volume volume = warm_volume_measure(&node.config);
-            node.config.warm_bytes = warm_size_choose(&node.config, &volume);
-            config_print(&node.config, stdout);
-        }
+        print_information(&node.config, action);
         config_close(&node.config);
         return fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
     }
@@ -433,8 +457,10 @@ int main(int argc, char **argv)
     log_start();
     program.triage.node = &node;
     int result = addresses_look_up(&node.config);
-    if (result >= 0) {
-        result = result == 0 ? node_run(&node, argc, argv) : 0;
+    if (result == 0) {
+        result = node_run(&node, argc, argv);
+    } else if (result > 0) {
+        result = 0; /* A stop signal during the name lookup is a clean exit */
     }
     access_trace_close(node.trace);
     if (result == 0) {

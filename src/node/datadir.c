@@ -98,8 +98,10 @@ __attribute__((format(printf, 2, 3))) static char *path_make(const struct openin
 static int directory_make(const struct opening *opening, const char *path)
 {
     if (file_folder_make(AT_FDCWD, path, 0700) == 0) {
-        return file_parent_sync(path) == 0 ? 0
-                                           : fail_errno(opening, "sync the directory above", path);
+        if (file_parent_sync(path) != 0) {
+            return fail_errno(opening, "sync the directory above", path);
+        }
+        return 0;
     }
     if (errno != EEXIST) {
         return fail_errno(opening, "create the directory", path);
@@ -108,7 +110,10 @@ static int directory_make(const struct opening *opening, const char *path)
     if (stat(path, &status) != 0) {
         return fail_errno(opening, "open", path);
     }
-    return S_ISDIR(status.st_mode) ? 0 : fail(opening, "%s is not a directory", path);
+    if (!S_ISDIR(status.st_mode)) {
+        return fail(opening, "%s is not a directory", path);
+    }
+    return 0;
 }
 
 /* Returns 1 if the path exists, 0 if it does not, or -1 after setting the error text. */
@@ -128,10 +133,12 @@ static int lock_take(const struct opening *opening, const char *directory, int *
     if (fd < 0) {
         result = fail_errno(opening, "write to", path);
     } else if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
-        result =
-            errno == EWOULDBLOCK
-                ? fail(opening, "%s is in use by another process (it holds %s)", directory, path)
-                : fail_errno(opening, "lock", path);
+        if (errno == EWOULDBLOCK) {
+            result =
+                fail(opening, "%s is in use by another process (it holds %s)", directory, path);
+        } else {
+            result = fail_errno(opening, "lock", path);
+        }
     }
     if (result == 0) {
         *ret_fd = fd;
@@ -186,9 +193,10 @@ static int current_parse(struct opening *opening, const char *text)
 static int current_read(struct opening *opening)
 {
     char text[128];
-    return file_load(AT_FDCWD, opening->current_path, text, sizeof(text)) < 0
-               ? fail_errno(opening, "read", opening->current_path)
-               : current_parse(opening, text);
+    if (file_load(AT_FDCWD, opening->current_path, text, sizeof(text)) < 0) {
+        return fail_errno(opening, "read", opening->current_path);
+    }
+    return current_parse(opening, text);
 }
 
 static int current_write(const struct datadir *datadir, uint64_t state, char *error_text,
@@ -201,18 +209,20 @@ static int current_write(const struct datadir *datadir, uint64_t state, char *er
     if (datadir->version > CURRENT_VERSION) {
         n += snprintf(text + n, sizeof(text) - (size_t)n, "%u\n", datadir->version);
     }
-    return file_replace(path, text, (size_t)n) == 0
-               ? 0
-               : file_explain("write", path, error_text, error_text_size);
+    if (file_replace(path, text, (size_t)n) != 0) {
+        return file_explain("write", path, error_text, error_text_size);
+    }
+    return 0;
 }
 
 /* ---- Owner files ---- */
 
 static int owner_put(const struct own_files *own, const char *directory, const struct owner *owner)
 {
-    return owner_write(directory, owner) == 0
-               ? 0
-               : file_explain("write to", directory, own->error_text, own->error_text_size);
+    if (owner_write(directory, owner) != 0) {
+        return file_explain("write to", directory, own->error_text, own->error_text_size);
+    }
+    return 0;
 }
 
 static uint64_t random_id(void)
@@ -226,7 +236,10 @@ static uint64_t random_id(void)
 /* Sets the owner ID that marks this node's directories: `id`, or a new random ID if `id` is 0. */
 static void owner_choose(struct opening *opening, uint64_t id)
 {
-    opening->own.id = opening->datadir.owner_id = id != 0 ? id : random_id();
+    if (id == 0) {
+        id = random_id();
+    }
+    opening->own.id = opening->datadir.owner_id = id;
 }
 
 /* Writes a new random start ID to the owner files of both directories. Until the cold directory has
@@ -244,7 +257,9 @@ static int owners_write(const struct datadir *datadir, const struct own_files *o
                           .start = random_id(),
                           .start_before = cold.start,
                           .place = owner_place(datadir->directory)};
-    cold = cold.id == own->id && !forgets ? cold : (struct owner){.id = own->id};
+    if (cold.id != own->id || forgets) {
+        cold = (struct owner){.id = own->id};
+    }
     cold.start = owner.start;
     if (owner_put(own, datadir->directory, &owner) != 0 ||
         owner_put(own, datadir->cold_directory, &cold) != 0) {
@@ -289,9 +304,13 @@ static int live_paths_make(struct opening *opening)
 static int state_folder_make(const struct opening *opening, const char *parent, uint64_t state)
 {
     char *path = path_make(opening, "%s/%" PRIu64, parent, state);
-    const int result = path != NULL && directory_make(opening, path) == 0
-                           ? own_state_mark(&opening->own, parent, state)
-                           : -1;
+    if (path == NULL) {
+        return -1;
+    }
+    int result = directory_make(opening, path);
+    if (result == 0) {
+        result = own_state_mark(&opening->own, parent, state);
+    }
     free(path);
     return result;
 }
@@ -303,14 +322,20 @@ static int state_begin(const struct opening *opening, uint64_t *state)
     const struct datadir *datadir = &opening->datadir;
     for (;; ++*state) {
         int is_free = own_state_is_free(&opening->own, datadir->state_directory, *state);
-        is_free = is_free > 0 ? own_state_is_free(&opening->own, datadir->cold_directory, *state)
-                              : is_free;
-        if (is_free != 0) {
-            return is_free > 0 && state_folder_make(opening, datadir->cold_directory, *state) == 0
-                       ? state_folder_make(opening, datadir->state_directory, *state)
-                       : -1;
+        if (is_free > 0) {
+            is_free = own_state_is_free(&opening->own, datadir->cold_directory, *state);
+        }
+        if (is_free < 0) {
+            return -1;
+        }
+        if (is_free > 0) {
+            break;
         }
     }
+    if (state_folder_make(opening, datadir->cold_directory, *state) != 0) {
+        return -1;
+    }
+    return state_folder_make(opening, datadir->state_directory, *state);
 }
 
 static int state_create(struct opening *opening, uint64_t state)
@@ -318,18 +343,22 @@ static int state_create(struct opening *opening, uint64_t state)
     struct datadir *datadir = &opening->datadir;
     datadir->state = state;
     datadir->version = CURRENT_VERSION;
-    return owners_write(datadir, &opening->own, true) == 0 &&
-                   state_begin(opening, &datadir->state) == 0
-               ? current_write(datadir, datadir->state, opening->own.error_text,
-                               opening->own.error_text_size)
-               : -1;
+    if (owners_write(datadir, &opening->own, true) != 0) {
+        return -1;
+    }
+    if (state_begin(opening, &datadir->state) != 0) {
+        return -1;
+    }
+    return current_write(datadir, datadir->state, opening->own.error_text,
+                         opening->own.error_text_size);
 }
 
 static int others_remove(const struct opening *opening, uint64_t kept)
 {
-    return own_states_remove(&opening->own, opening->datadir.cold_directory, kept) == 0
-               ? own_states_remove(&opening->own, opening->datadir.state_directory, kept)
-               : -1;
+    if (own_states_remove(&opening->own, opening->datadir.cold_directory, kept) != 0) {
+        return -1;
+    }
+    return own_states_remove(&opening->own, opening->datadir.state_directory, kept);
 }
 
 /* ---- Opening ---- */
@@ -345,7 +374,9 @@ static int first_state_create(struct opening *opening)
         return fail(opening, "%s is missing, but %s/%" PRIu64 "/warm exists", opening->current_path,
                     datadir->state_directory, state);
     }
-    found = found == 0 ? pairing_cold_is_used(&opening->pairing) : found;
+    if (found == 0) {
+        found = pairing_cold_is_used(&opening->pairing);
+    }
     if (found > 0) {
         char advice[2 * PATH_MAX];
         snprintf(
@@ -355,7 +386,13 @@ static int first_state_create(struct opening *opening)
         return pairing_refuse(&opening->pairing, advice);
     }
     owner_choose(opening, 0);
-    return found == 0 && state_create(opening, 1) == 0 ? live_paths_make(opening) : -1;
+    if (found < 0) {
+        return -1;
+    }
+    if (state_create(opening, 1) != 0) {
+        return -1;
+    }
+    return live_paths_make(opening);
 }
 
 /* Removes all states except the live one. But if an unfinished state transfer can resume, removes
@@ -394,7 +431,10 @@ static int state_find(struct opening *opening)
             "--rejoin gets all data from the other nodes",
             datadir->cold_path, datadir->directory);
     }
-    return has_cold > 0 ? leftovers_remove(opening) : -1;
+    if (has_cold < 0) {
+        return -1;
+    }
+    return leftovers_remove(opening);
 }
 
 /* Initialises `opening` and builds its paths. The caller must call opening_close(), even after a
@@ -438,11 +478,12 @@ static int apart_check(const struct opening *opening)
 {
     const struct datadir *datadir = &opening->datadir;
     struct stat data, cold;
-    return stat(datadir->directory, &data) == 0 && stat(datadir->cold_directory, &cold) == 0 &&
-                   data.st_dev == cold.st_dev && data.st_ino == cold.st_ino
-               ? fail(opening, "%s is both data_dir and cold_dir: for one disk, leave cold_dir out",
-                      datadir->directory)
-               : 0;
+    if (stat(datadir->directory, &data) == 0 && stat(datadir->cold_directory, &cold) == 0 &&
+        data.st_dev == cold.st_dev && data.st_ino == cold.st_ino) {
+        return fail(opening, "%s is both data_dir and cold_dir: for one disk, leave cold_dir out",
+                    datadir->directory);
+    }
+    return 0;
 }
 
 /* Creates the directory if needed, and locks it.
@@ -479,24 +520,43 @@ static int directory_take(const struct opening *opening, const char *directory, 
 static int directories_lock(struct opening *opening)
 {
     struct datadir *datadir = &opening->datadir;
-    return directory_take(opening, datadir->directory, &datadir->lock_fd) == 0 &&
-                   directory_take(opening, datadir->cold_directory, &datadir->cold_lock_fd) == 0 &&
-                   pairing_read(&opening->pairing) == 0 &&
-                   pairing_roles_check(&opening->pairing) == 0
-               ? directory_make(opening, datadir->state_directory)
-               : -1;
+    if (directory_take(opening, datadir->directory, &datadir->lock_fd) != 0) {
+        return -1;
+    }
+    if (directory_take(opening, datadir->cold_directory, &datadir->cold_lock_fd) != 0) {
+        return -1;
+    }
+    if (pairing_read(&opening->pairing) != 0) {
+        return -1;
+    }
+    if (pairing_roles_check(&opening->pairing) != 0) {
+        return -1;
+    }
+    return directory_make(opening, datadir->state_directory);
+}
+
+/* Locks both directories, and then finds the live state or creates the first one. */
+static int open_directories(struct opening *opening)
+{
+    if (directories_lock(opening) != 0) {
+        return -1;
+    }
+    const int has_current = exists(opening, opening->current_path);
+    if (has_current < 0) {
+        return -1;
+    }
+    if (has_current > 0) {
+        return state_find(opening);
+    }
+    return first_state_create(opening);
 }
 
 int datadir_open(const char *directory, const char *cold_directory, struct datadir *ret_datadir,
                  char *error_text, size_t error_text_size)
 {
     struct opening opening;
-    const int old =
-        opening_begin(&opening, directory, cold_directory, error_text, error_text_size) == 0 &&
-                directories_lock(&opening) == 0
-            ? exists(&opening, opening.current_path)
-            : -1;
-    if (old < 0 || (old ? state_find(&opening) : first_state_create(&opening)) != 0) {
+    if (opening_begin(&opening, directory, cold_directory, error_text, error_text_size) != 0 ||
+        open_directories(&opening) != 0) {
         opening_close(&opening);
         return -1;
     }
@@ -550,10 +610,13 @@ int datadir_adopt(const struct datadir *datadir, char *error_text, size_t error_
     if (own_state_is_marked(own, datadir->state_directory, datadir->state) == 0) {
         neighbours_tell(datadir);
     }
-    return owners_write(datadir, own, false) == 0 &&
-                   own_state_mark(own, datadir->cold_directory, datadir->state) == 0
-               ? own_state_mark(own, datadir->state_directory, datadir->state)
-               : -1;
+    if (owners_write(datadir, own, false) != 0) {
+        return -1;
+    }
+    if (own_state_mark(own, datadir->cold_directory, datadir->state) != 0) {
+        return -1;
+    }
+    return own_state_mark(own, datadir->state_directory, datadir->state);
 }
 
 int datadir_sign(const struct datadir *datadir, char *error_text, size_t error_text_size)
@@ -587,10 +650,13 @@ int datadir_next(struct datadir *datadir, struct datadir_next *ret_next, char *e
         datadir_adopt(datadir, error_text, error_text_size) != 0) {
         return -1;
     }
-    return others_remove(&opening, datadir->state) == 0 &&
-                   state_begin(&opening, &datadir->next) == 0
-               ? state_paths_make(&opening, datadir->next, ret_next)
-               : -1;
+    if (others_remove(&opening, datadir->state) != 0) {
+        return -1;
+    }
+    if (state_begin(&opening, &datadir->next) != 0) {
+        return -1;
+    }
+    return state_paths_make(&opening, datadir->next, ret_next);
 }
 
 bool datadir_next_find(const struct datadir *datadir, struct datadir_next *ret_next)
@@ -633,9 +699,10 @@ int datadir_history_remove(const struct datadir *datadir, char *error_text, size
 int datadir_node_remove(const struct datadir *datadir, char *error_text, size_t error_text_size)
 {
     const struct opening opening = opening_of(datadir, error_text, error_text_size);
-    return own_history_remove(&opening.own, datadir->history_path) == 0
-               ? own_identity_remove(&opening.own, datadir->directory)
-               : -1;
+    if (own_history_remove(&opening.own, datadir->history_path) != 0) {
+        return -1;
+    }
+    return own_identity_remove(&opening.own, datadir->directory);
 }
 
 static void marks_remove(const struct opening *opening, const char *directory)
@@ -693,9 +760,10 @@ static const char *loss_find(struct opening *opening)
 const char *datadir_loss(const char *directory, const char *cold_directory)
 {
     struct opening opening;
-    const char *loss = opening_begin(&opening, directory, cold_directory, NULL, 0) == 0
-                           ? loss_find(&opening)
-                           : NULL;
+    const char *loss = NULL;
+    if (opening_begin(&opening, directory, cold_directory, NULL, 0) == 0) {
+        loss = loss_find(&opening);
+    }
     opening_close(&opening);
     return loss;
 }
@@ -712,10 +780,15 @@ static int lock_try(const struct opening *opening, const char *directory)
     if (was_there < 0 || lock_take(opening, directory, &fd) != 0) {
         return -1;
     }
-    const int result = file_write(fd, block, sizeof(block), 0) == 0 && file_sync(fd) == 0
-                           ? 0
-                           : fail_errno(opening, "write to", path);
-    (void)(was_there ? file_truncate(fd, 0) : file_unlink(AT_FDCWD, path));
+    int result = 0;
+    if (file_write(fd, block, sizeof(block), 0) != 0 || file_sync(fd) != 0) {
+        result = fail_errno(opening, "write to", path);
+    }
+    if (was_there) {
+        (void)file_truncate(fd, 0);
+    } else {
+        (void)file_unlink(AT_FDCWD, path);
+    }
     close(fd);
     return result;
 }
@@ -743,12 +816,22 @@ int datadir_member_check(const char *directory, const char *cold_directory,
                          size_t error_text_size)
 {
     struct opening opening;
-    const int result =
-        opening_begin(&opening, directory, cold_directory, error_text, error_text_size) == 0 &&
-                pairing_read(&opening.pairing) == 0 && pairing_roles_check(&opening.pairing) == 0 &&
-                pairing_member_check(&opening.pairing, member) == 0
-            ? directories_try(&opening)
-            : -1;
+    int result = -1;
+    if (opening_begin(&opening, directory, cold_directory, error_text, error_text_size) != 0) {
+        goto done;
+    }
+    if (pairing_read(&opening.pairing) != 0) {
+        goto done;
+    }
+    if (pairing_roles_check(&opening.pairing) != 0) {
+        goto done;
+    }
+    if (pairing_member_check(&opening.pairing, member) != 0) {
+        goto done;
+    }
+    result = directories_try(&opening);
+
+done:
     opening_close(&opening);
     return result;
 }
@@ -758,10 +841,12 @@ int datadir_member_check(const char *directory, const char *cold_directory,
 static int unowned_set_aside(const struct opening *opening)
 {
     const struct datadir *datadir = &opening->datadir;
-    const int is_unowned =
-        opening->pairing.cold_owner.id == 0 ? pairing_cold_is_used(&opening->pairing) : 0;
-    if (is_unowned <= 0) {
-        return is_unowned;
+    if (opening->pairing.cold_owner.id != 0) {
+        return 0;
+    }
+    const int is_used = pairing_cold_is_used(&opening->pairing);
+    if (is_used <= 0) {
+        return is_used;
     }
     char kept[PATH_MAX];
     snprintf(kept, sizeof(kept), "%s/kept.%" PRIu64, datadir->cold_directory, clock_wall_ms());
@@ -784,14 +869,25 @@ static int state_renew(struct opening *opening)
     const bool knows_state = current_read(opening) == 0;
     owner_choose(opening, opening->pairing.cold_owner.id != 0 ? opening->pairing.cold_owner.id
                                                               : opening->pairing.owner.id);
-    return unowned_set_aside(opening) == 0 && others_remove(opening, 0) == 0 &&
-                   (!knows_state ||
-                    own_state_remove(own, datadir->state_directory, datadir->state) == 0) &&
-                   own_history_remove(own, datadir->history_path) == 0 &&
-                   own_files_remove(own, datadir->directory, "restore(\\.new)?") == 0 &&
-                   own_identity_remove(own, datadir->directory) == 0
-               ? state_create(opening, clock_wall_ms())
-               : -1;
+    if (unowned_set_aside(opening) != 0) {
+        return -1;
+    }
+    if (others_remove(opening, 0) != 0) {
+        return -1;
+    }
+    if (knows_state && own_state_remove(own, datadir->state_directory, datadir->state) != 0) {
+        return -1;
+    }
+    if (own_history_remove(own, datadir->history_path) != 0) {
+        return -1;
+    }
+    if (own_files_remove(own, datadir->directory, "restore(\\.new)?") != 0) {
+        return -1;
+    }
+    if (own_identity_remove(own, datadir->directory) != 0) {
+        return -1;
+    }
+    return state_create(opening, clock_wall_ms());
 }
 
 int datadir_empty(const char *directory, const char *cold_directory,
@@ -802,15 +898,25 @@ int datadir_empty(const char *directory, const char *cold_directory,
     char mark_path[PATH_MAX];
     int result = -1;
     snprintf(mark_path, sizeof(mark_path), "%s/node.wrong", directory);
-    if (opening_begin(&opening, directory, cold_directory, error_text, error_text_size) == 0 &&
-        directories_lock(&opening) == 0 && pairing_member_check(&opening.pairing, member) == 0) {
-        result = file_replace(mark_path, mark, strlen(mark)) == 0
-                     ? 0
-                     : fail_errno(&opening, "write", mark_path);
+    if (opening_begin(&opening, directory, cold_directory, error_text, error_text_size) != 0) {
+        goto done;
     }
-    result = result == 0 && state_renew(&opening) == 0
-                 ? own_files_remove(&opening.own, directory, WRONG_NAMES)
-                 : -1;
+    if (directories_lock(&opening) != 0) {
+        goto done;
+    }
+    if (pairing_member_check(&opening.pairing, member) != 0) {
+        goto done;
+    }
+    if (file_replace(mark_path, mark, strlen(mark)) != 0) {
+        fail_errno(&opening, "write", mark_path);
+        goto done;
+    }
+    if (state_renew(&opening) != 0) {
+        goto done;
+    }
+    result = own_files_remove(&opening.own, directory, WRONG_NAMES);
+
+done:
     opening_close(&opening);
     return result;
 }

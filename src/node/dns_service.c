@@ -36,8 +36,10 @@ static bool sample_add(void *context, const struct naming_match *match)
 {
     struct sample *sample = context;
     const struct naming_item *service = match->service;
-    const long place =
-        sample->n_seen < DNS_INSTANCES_MAX ? sample->n_seen : random() % (sample->n_seen + 1);
+    long place = sample->n_seen;
+    if (sample->n_seen >= DNS_INSTANCES_MAX) {
+        place = random() % (sample->n_seen + 1);
+    }
     sample->n_seen++;
     if (place < DNS_INSTANCES_MAX) {
         struct dns_instance *instance = &sample->instances[place];

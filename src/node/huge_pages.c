@@ -179,7 +179,10 @@ void huge_pages_turn(void)
     /* Check the peak resident size first, so that a small idle process need not read its size from
      * /proc. */
     const bool may_want = waste != 0 && (has_load || (uint64_t)usage.ru_maxrss >= waste >> 10);
-    const uint64_t bytes = may_want ? anonymous_bytes() : 0;
+    uint64_t bytes = 0;
+    if (may_want) {
+        bytes = anonymous_bytes();
+    }
     const bool is_wanted = may_want && (has_load || bytes >= waste);
     const bool changes = is_wanted != pages.are_allowed;
     if (changes) {

@@ -299,8 +299,10 @@ static enum outcome member_try(struct joiner *joiner)
     if (options->is_member(options->context) && !options->returns) {
         return OUTCOME_JOINED;
     }
-    return client_point(joiner, membership.leader) ? joining_request(joiner, joiner->is_listed)
-                                                   : OUTCOME_AGAIN;
+    if (!client_point(joiner, membership.leader)) {
+        return OUTCOME_AGAIN;
+    }
+    return joining_request(joiner, joiner->is_listed);
 }
 
 /* Makes one attempt to join or to found a cluster, for a node that has never been in one. */
@@ -430,9 +432,12 @@ static bool cluster_join(struct joiner *joiner)
     for (uint64_t attempt = 1;
          !options->is_member(options->context) || (options->only_if_known && !joiner->is_listed);
          attempt++) {
-        enum outcome outcome = options->only_if_known || own_cluster(joiner) != 0
-                                   ? member_try(joiner)
-                                   : newcomer_try(joiner);
+        enum outcome outcome;
+        if (options->only_if_known || own_cluster(joiner) != 0) {
+            outcome = member_try(joiner);
+        } else {
+            outcome = newcomer_try(joiner);
+        }
         if (attempt_conclude(joiner, outcome, attempt)) {
             return outcome == OUTCOME_JOINED;
         }
@@ -459,6 +464,25 @@ static void client_close(struct joiner *joiner)
     }
 }
 
+/* Opens the client, if there are nodes to ask, and starts the thread. Leaves nothing open after a
+ * failure. */
+static int start_client_and_thread(struct joiner *joiner)
+{
+    const struct joiner_options *options = &joiner->options;
+    if (*options->endpoints != '\0') {
+        const int error = node_client_open(options->node_client, options->endpoints,
+                                           REQUEST_TIMEOUT_MS, &joiner->client);
+        if (error != 0) {
+            return error;
+        }
+    }
+    if (thread_start(&joiner->thread, "joiner", joiner_run, joiner) != 0) {
+        client_close(joiner);
+        return TIERKV_NO_MEMORY;
+    }
+    return 0;
+}
+
 int joiner_start(const struct joiner_options *options, struct joiner **ret_joiner)
 {
     struct joiner *joiner = calloc(1, sizeof(*joiner));
@@ -467,18 +491,10 @@ int joiner_start(const struct joiner_options *options, struct joiner **ret_joine
     }
     joiner->options = *options;
     snprintf(joiner->endpoints, sizeof(joiner->endpoints), "%s", options->endpoints);
-    int error = *options->endpoints != '\0'
-                    ? node_client_open(options->node_client, options->endpoints, REQUEST_TIMEOUT_MS,
-                                       &joiner->client)
-                    : 0;
+    const int error = start_client_and_thread(joiner);
     if (error != 0) {
         free(joiner);
         return error;
-    }
-    if (thread_start(&joiner->thread, "joiner", joiner_run, joiner) != 0) {
-        client_close(joiner);
-        free(joiner);
-        return TIERKV_NO_MEMORY;
     }
     *ret_joiner = joiner;
     return 0;

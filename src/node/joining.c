@@ -332,8 +332,12 @@ int joining_start(struct joining *joining, struct replica *replica, const char *
         .context = joining,
     };
     int error = joiner_start(&options, &joining->joiner);
-    *ret_reason = error != 0 ? tierkv_strerror(error) : "";
-    return error != 0 ? -1 : 0;
+    if (error != 0) {
+        *ret_reason = tierkv_strerror(error);
+        return -1;
+    }
+    *ret_reason = "";
+    return 0;
 }
 
 static bool never_stops(void *context)

@@ -97,7 +97,10 @@ bool neighbour_ask_ids(struct node_client *node_client, const char *address, uin
     }
     const bool answers = call_run(client, &call, &answer) == 0;
     if (answers) {
-        json_t *list = answer.body != NULL ? json_loads(answer.body, 0, NULL) : NULL;
+        json_t *list = NULL;
+        if (answer.body != NULL) {
+            list = json_loads(answer.body, 0, NULL);
+        }
         *ret_cluster_id = header_id_get(list, "cluster_id");
         *ret_raft_id = header_id_get(list, "member_id");
         json_decref(list);

@@ -325,9 +325,10 @@ static int directory_open(struct node *node)
             options.identity_path);
         return node_fail("data directory not opened", error_text);
     }
-    return protection_store(&node->protection, config, error_text, sizeof(error_text)) == 0
-               ? 0
-               : node_fail("data directory not opened", error_text);
+    if (protection_store(&node->protection, config, error_text, sizeof(error_text)) != 0) {
+        return node_fail("data directory not opened", error_text);
+    }
+    return 0;
 }
 
 static int ports_open(struct node *node)
@@ -335,21 +336,34 @@ static int ports_open(struct node *node)
     char error_text[ERROR_TEXT_BYTES] = "";
     const char *what =
         addresses_open(&node->addresses, &node->config, error_text, sizeof(error_text));
-    return what == NULL ? 0 : node_fail(what, error_text);
+    if (what != NULL) {
+        return node_fail(what, error_text);
+    }
+    return 0;
 }
 
 static int trace_open(struct node *node)
 {
     char error_text[ERROR_TEXT_BYTES] = "";
-    return node->trace != NULL || tracing_open(&node->config, &node->datadir, &node->trace,
-                                               error_text, sizeof(error_text)) == 0
-               ? 0
-               : node_fail("access trace not opened", error_text);
+    if (node->trace != NULL) {
+        return 0;
+    }
+    if (tracing_open(&node->config, &node->datadir, &node->trace, error_text, sizeof(error_text)) !=
+        0) {
+        return node_fail("access trace not opened", error_text);
+    }
+    return 0;
 }
 
 int node_place_open(struct node *node)
 {
-    return directory_open(node) == 0 && ports_open(node) == 0 && trace_open(node) == 0 ? 0 : -1;
+    if (directory_open(node) != 0) {
+        return -1;
+    }
+    if (ports_open(node) != 0) {
+        return -1;
+    }
+    return trace_open(node);
 }
 
 enum damage_finding node_tiers_open(struct node *node, char *ret_reason, size_t size)

@@ -47,7 +47,10 @@ static const char *token_read(const struct node_client *node_client, char ret_to
 bool node_client_check(const struct node_client *node_client, char *ret_reason, size_t size)
 {
     char token[TOKEN_BYTES];
-    const char *fault = has_token(node_client) ? token_read(node_client, token) : NULL;
+    const char *fault = NULL;
+    if (has_token(node_client)) {
+        fault = token_read(node_client, token);
+    }
     explicit_bzero(token, sizeof(token));
     if (fault != NULL) {
         snprintf(ret_reason, size, "join_token_file %s: %s", node_client->token_file, fault);

@@ -32,12 +32,18 @@ static int fail(const struct own_files *own, const char *action, const char *pat
 static int files_count(const struct own_files *own, const char *folder, const char *names)
 {
     const int n = named_files_count(folder, names);
-    return n >= 0 ? n : fail(own, "read", folder);
+    if (n < 0) {
+        return fail(own, "read", folder);
+    }
+    return n;
 }
 
 int own_files_remove(const struct own_files *own, const char *folder, const char *names)
 {
-    return named_files_remove(folder, names) == 0 ? 0 : fail(own, "remove files in", folder);
+    if (named_files_remove(folder, names) != 0) {
+        return fail(own, "remove files in", folder);
+    }
+    return 0;
 }
 
 static int below_remove(const struct own_files *own, const char *parent, const char *folder,
@@ -62,10 +68,19 @@ int own_state_is_free(const struct own_files *own, const char *parent, uint64_t 
     char path[PATH_MAX];
     struct stat status;
     if (lstat(state_path(parent, state, "", path), &status) != 0) {
-        return errno == ENOENT ? 1 : fail(own, "look for", path);
+        if (errno == ENOENT) {
+            return 1;
+        }
+        return fail(own, "look for", path);
     }
-    const int all = S_ISDIR(status.st_mode) ? files_count(own, path, ".*") : INT_MAX;
-    return all < 0 ? -1 : all == named_files_count(path, OWNER_NAMES);
+    int all = INT_MAX;
+    if (S_ISDIR(status.st_mode)) {
+        all = files_count(own, path, ".*");
+    }
+    if (all < 0) {
+        return -1;
+    }
+    return all == named_files_count(path, OWNER_NAMES);
 }
 
 int own_state_is_marked(const struct own_files *own, const char *parent, uint64_t state)
@@ -73,7 +88,10 @@ int own_state_is_marked(const struct own_files *own, const char *parent, uint64_
     char path[PATH_MAX];
     struct owner owner;
     if (owner_read(state_path(parent, state, "", path), &owner) != 0) {
-        return errno == EACCES ? 0 : fail(own, "read the owner of", path);
+        if (errno == EACCES) {
+            return 0;
+        }
+        return fail(own, "read the owner of", path);
     }
     return owner.id != 0 && owner.id == own->id && owner.state == state;
 }
@@ -82,9 +100,10 @@ int own_state_mark(const struct own_files *own, const char *parent, uint64_t sta
 {
     char path[PATH_MAX];
     const struct owner owner = {.id = own->id, .state = state};
-    return owner_write(state_path(parent, state, "", path), &owner) == 0
-               ? 0
-               : fail(own, "write to", path);
+    if (owner_write(state_path(parent, state, "", path), &owner) != 0) {
+        return fail(own, "write to", path);
+    }
+    return 0;
 }
 
 /* Removes the files of a state. The owner file goes last, so that after a crash the next start
@@ -92,10 +111,13 @@ int own_state_mark(const struct own_files *own, const char *parent, uint64_t sta
 int own_state_remove(const struct own_files *own, const char *parent, uint64_t state)
 {
     char path[PATH_MAX];
-    return own_files_remove(own, state_path(parent, state, "/warm", path), WARM_NAMES) == 0 &&
-                   own_files_remove(own, state_path(parent, state, "", path), STATE_NAMES) == 0
-               ? own_files_remove(own, path, OWNER_NAMES)
-               : -1;
+    if (own_files_remove(own, state_path(parent, state, "/warm", path), WARM_NAMES) != 0) {
+        return -1;
+    }
+    if (own_files_remove(own, state_path(parent, state, "", path), STATE_NAMES) != 0) {
+        return -1;
+    }
+    return own_files_remove(own, path, OWNER_NAMES);
 }
 
 /* Reads up to the next directory entry whose name is a number, and returns that number. Returns 0
@@ -121,15 +143,31 @@ static int states_visit(const struct own_files *own, const char *parent, uint64_
 {
     DIR *stream = opendir(parent);
     if (stream == NULL) {
-        return errno == ENOENT ? 0 : fail(own, "read", parent);
+        if (errno == ENOENT) {
+            return 0;
+        }
+        return fail(own, "read", parent);
     }
     int n = 0;
-    for (uint64_t state; n >= 0 && (state = state_next(stream)) != 0;) {
-        const int result = state != but ? visit(own, parent, state) : 0;
-        *ret_state = result > 0 ? state : *ret_state;
-        n = result < 0 ? -1 : n + result;
+    for (uint64_t state; (state = state_next(stream)) != 0;) {
+        if (state == but) {
+            continue;
+        }
+        const int result = visit(own, parent, state);
+        if (result < 0) {
+            n = -1;
+            goto done;
+        }
+        if (result > 0) {
+            *ret_state = state;
+        }
+        n += result;
     }
-    n = n >= 0 && errno != 0 ? fail(own, "read", parent) : n;
+    if (errno != 0) {
+        n = fail(own, "read", parent);
+    }
+
+done:
     closedir(stream);
     return n;
 }
@@ -137,7 +175,10 @@ static int states_visit(const struct own_files *own, const char *parent, uint64_
 static int marked_remove(const struct own_files *own, const char *parent, uint64_t state)
 {
     const int is_marked = own_state_is_marked(own, parent, state);
-    return is_marked > 0 ? own_state_remove(own, parent, state) : is_marked;
+    if (is_marked <= 0) {
+        return is_marked;
+    }
+    return own_state_remove(own, parent, state);
 }
 
 int own_states_remove(const struct own_files *own, const char *parent, uint64_t kept)
@@ -165,7 +206,13 @@ static int has_data(const struct own_files *own, const char *parent, uint64_t st
 {
     char path[PATH_MAX];
     const int n = named_files_count(state_path(parent, state, "", path), "warm|" SEGMENT_NAMES);
-    return n >= 0 ? n > 0 : errno == EACCES ? 0 : fail(own, "read", path);
+    if (n >= 0) {
+        return n > 0;
+    }
+    if (errno == EACCES) {
+        return 0;
+    }
+    return fail(own, "read", path);
 }
 
 int own_states_count(const struct own_files *own, const char *parent, uint64_t *ret_state)
@@ -184,7 +231,10 @@ int own_history_count(const struct own_files *own, const char *history)
 int own_history_remove(const struct own_files *own, const char *history)
 {
     errno = -history_folder_remove(history);
-    return errno == 0 ? 0 : fail(own, "remove files in", history);
+    if (errno != 0) {
+        return fail(own, "remove files in", history);
+    }
+    return 0;
 }
 
 /* Moves the entry `name` from the folder `from` to the folder `to`, and syncs both. A missing entry
@@ -194,10 +244,13 @@ static int move(const struct own_files *own, const char *from, const char *to, c
     char path[PATH_MAX], new_path[PATH_MAX];
     snprintf(path, sizeof(path), "%s/%s", from, name);
     snprintf(new_path, sizeof(new_path), "%s/%s", to, name);
-    return (file_rename(AT_FDCWD, path, new_path) == 0 || errno == ENOENT) &&
-                   file_path_sync(to) == 0 && file_path_sync(from) == 0
-               ? 0
-               : fail(own, "move", path);
+    if (file_rename(AT_FDCWD, path, new_path) != 0 && errno != ENOENT) {
+        return fail(own, "move", path);
+    }
+    if (file_path_sync(to) != 0 || file_path_sync(from) != 0) {
+        return fail(own, "move", path);
+    }
+    return 0;
 }
 
 /* Moves the states, and then the history. The history goes last because it identifies the cluster,
@@ -216,14 +269,22 @@ int own_cold_move(const struct own_files *own, const char *cold_directory, const
             return -1;
         }
     }
-    return n == 0 ? move(own, cold_directory, to, "history") : -1;
+    if (n < 0) {
+        return -1;
+    }
+    return move(own, cold_directory, to, "history");
 }
 
 int own_identity_remove(const struct own_files *own, const char *directory)
 {
-    return below_remove(own, directory, "log", LOG_FILE_NAMES) == 0 &&
-                   below_remove(own, directory, "log.new", LOG_FILE_NAMES) == 0 &&
-                   below_remove(own, directory, "raft", LOG_FORMER_FILE_NAMES) == 0
-               ? own_files_remove(own, directory, "node(\\.new)?")
-               : -1;
+    if (below_remove(own, directory, "log", LOG_FILE_NAMES) != 0) {
+        return -1;
+    }
+    if (below_remove(own, directory, "log.new", LOG_FILE_NAMES) != 0) {
+        return -1;
+    }
+    if (below_remove(own, directory, "raft", LOG_FORMER_FILE_NAMES) != 0) {
+        return -1;
+    }
+    return own_files_remove(own, directory, "node(\\.new)?");
 }

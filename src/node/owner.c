@@ -54,7 +54,10 @@ int owner_write(const char *folder, const struct owner *owner)
     if (owner_read(folder, &found) == 0) {
         text_print(&found, former);
     }
-    return strcmp(text, former) == 0 ? 0 : file_replace(path_make(folder, path), text, (size_t)n);
+    if (strcmp(text, former) == 0) {
+        return 0;
+    }
+    return file_replace(path_make(folder, path), text, (size_t)n);
 }
 
 uint64_t owner_place(const char *folder)

@@ -40,10 +40,11 @@ int pairing_read(struct pairing *pairing)
         return file_explain("read the owner of", datadir->directory, pairing->own->error_text,
                             pairing->own->error_text_size);
     }
-    return owner_read(datadir->cold_directory, &pairing->cold_owner) == 0
-               ? 0
-               : file_explain("read the owner of", datadir->cold_directory,
-                              pairing->own->error_text, pairing->own->error_text_size);
+    if (owner_read(datadir->cold_directory, &pairing->cold_owner) != 0) {
+        return file_explain("read the owner of", datadir->cold_directory, pairing->own->error_text,
+                            pairing->own->error_text_size);
+    }
+    return 0;
 }
 
 int pairing_refuse(const struct pairing *pairing, const char *advice)
@@ -85,9 +86,11 @@ int pairing_roles_check(const struct pairing *pairing)
         !has_current(datadir->directory) &&
         (pairing->owner.cluster_id != 0 || own_history_count(pairing->own, history) > 0 ||
          own_states_count(pairing->own, datadir->directory, &state) > 0);
-    return is_cold ? fail(pairing, "%s is the cold_dir of a node, and cannot be a data_dir",
-                          datadir->directory)
-                   : 0;
+    if (is_cold) {
+        return fail(pairing, "%s is the cold_dir of a node, and cannot be a data_dir",
+                    datadir->directory);
+    }
+    return 0;
 }
 
 static bool history_is_of(const struct replica_stored *stored, uint64_t cluster_id)
@@ -107,8 +110,10 @@ static int history_check(const struct pairing *pairing)
                             pairing->own->error_text, pairing->own->error_text_size) != 0) {
         return PAIRING_UNREAD;
     }
-    const uint64_t last_index =
-        stored.history_index != 0 ? log_files_last_index(datadir->log_path) : 0;
+    uint64_t last_index = 0;
+    if (stored.history_index != 0) {
+        last_index = log_files_last_index(datadir->log_path);
+    }
     const bool is_foreign = stored.history_cluster_id != 0 &&
                             !history_is_of(&stored, stored.cluster_id) && !stored.is_recovered;
     if (is_foreign) {
@@ -118,13 +123,14 @@ static int history_check(const struct pairing *pairing)
                  datadir->history_path);
         return pairing_refuse(pairing, advice);
     }
-    return last_index == 0 || stored.history_index <= last_index
-               ? 0
-               : fail(pairing,
-                      "the history in %s is ahead of this node's log: %s is an older copy, or "
-                      "another member's. "
-                      "Both were left as they are. " SAME_TIME,
-                      datadir->cold_directory, datadir->directory);
+    if (last_index == 0 || stored.history_index <= last_index) {
+        return 0;
+    }
+    return fail(pairing,
+                "the history in %s is ahead of this node's log: %s is an older copy, or "
+                "another member's. "
+                "Both were left as they are. " SAME_TIME,
+                datadir->cold_directory, datadir->directory);
 }
 
 /* Whether the live state's folder in `parent` is marked with the owner ID `id`. */
@@ -150,7 +156,10 @@ int pairing_check(const struct pairing *pairing)
     } else if (cold->start == owner->start || cold->start == owner->start_before) {
         /* A snapshot taken since the last start has the same start ID. So if the data directory may
          * be a copy, compare the content too. */
-        return owner->place == owner_place(datadir->directory) ? 0 : history_check(pairing);
+        if (owner->place != owner_place(datadir->directory)) {
+            return history_check(pairing);
+        }
+        return 0;
     } else {
         return fail(pairing,
                     "%s and %s are not from the same time: one is an older copy. Both were left as "
@@ -158,16 +167,24 @@ int pairing_check(const struct pairing *pairing)
                     " is damaged",
                     datadir->directory, datadir->cold_directory);
     }
-    return is_pair ? history_check(pairing) : pairing_refuse(pairing, "Check cold_dir. " OVERRULE);
+    if (!is_pair) {
+        return pairing_refuse(pairing, "Check cold_dir. " OVERRULE);
+    }
+    return history_check(pairing);
 }
 
 int pairing_cold_is_used(const struct pairing *pairing)
 {
     uint64_t state;
     const int states = own_states_count(pairing->own, pairing->datadir->cold_directory, &state);
-    const int files =
-        states == 0 ? own_history_count(pairing->own, pairing->datadir->history_path) : states;
-    return files < 0 ? -1 : files > 0 || pairing->cold_owner.cluster_id != 0;
+    if (states != 0) {
+        return states < 0 ? -1 : 1;
+    }
+    const int files = own_history_count(pairing->own, pairing->datadir->history_path);
+    if (files < 0) {
+        return -1;
+    }
+    return files > 0 || pairing->cold_owner.cluster_id != 0;
 }
 
 /* Checks that the cold directory is unused, or belongs to `member`.
@@ -190,21 +207,21 @@ int pairing_member_check(const struct pairing *pairing, const struct datadir_mem
         return 0; /* The cold directory is unused, or its node had only just joined */
     }
     if (cold->id == 0) {
-        return history_is_of(&stored, member->cluster_id)
-                   ? 0
-                   : fail(pairing,
-                          "%s names no owner, and may belong to another data directory: it was "
-                          "left as it is. "
-                          "Check cold_dir. If its data is this node's and is given up, empty it "
-                          "yourself",
-                          datadir->cold_directory);
+        if (history_is_of(&stored, member->cluster_id)) {
+            return 0;
+        }
+        return fail(pairing,
+                    "%s names no owner, and may belong to another data directory: it was "
+                    "left as it is. "
+                    "Check cold_dir. If its data is this node's and is given up, empty it "
+                    "yourself",
+                    datadir->cold_directory);
     }
     const bool is_of_cluster =
         cold->cluster_id == member->cluster_id || history_is_of(&stored, member->cluster_id);
-    return cold->id == pairing->owner.id ||
-                   (is_of_cluster &&
-                    (cold->cluster_id == 0 || strcmp(cold->name, member->name) == 0))
-               ? 0
-               : pairing_refuse(pairing,
-                                "Check cold_dir. If its data is given up, empty it yourself");
+    if (cold->id == pairing->owner.id ||
+        (is_of_cluster && (cold->cluster_id == 0 || strcmp(cold->name, member->name) == 0))) {
+        return 0;
+    }
+    return pairing_refuse(pairing, "Check cold_dir. If its data is given up, empty it yourself");
 }

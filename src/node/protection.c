@@ -172,9 +172,10 @@ int protection_open(struct protection *protection, const struct config *config, 
         tls_open(sides, &protection->tls, error_text, error_text_size) != 0) {
         return -1;
     }
-    return *config->audit_log == '\0'
-               ? 0
-               : audit_open(config->audit_log, &protection->audit, error_text, error_text_size);
+    if (*config->audit_log == '\0') {
+        return 0;
+    }
+    return audit_open(config->audit_log, &protection->audit, error_text, error_text_size);
 }
 
 void protection_close(struct protection *protection)

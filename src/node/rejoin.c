@@ -74,7 +74,10 @@ static uint64_t leader_find(const struct config *config, struct node_client *nod
                                                .name = config->node_id,
                                                .stopping = never};
     for (;;) {
-        options.cluster_id = cluster_id != 0 ? cluster_id : cluster_at(node_client, endpoints);
+        options.cluster_id = cluster_id;
+        if (cluster_id == 0) {
+            options.cluster_id = cluster_at(node_client, endpoints);
+        }
         membership_probe(&options, ret_membership);
         if (ret_membership->type != MEMBERSHIP_UNKNOWN || --probes == 0) {
             return options.cluster_id;
@@ -217,8 +220,10 @@ const char *rejoin_loss(const struct config *config)
         return NULL;
     }
     struct owner cold;
-    return lacks_identity(config, &cold) ? "the file `node` of data_dir is lost"
-                                         : datadir_loss(config->data_dir, config->cold_dir);
+    if (lacks_identity(config, &cold)) {
+        return "the file `node` of data_dir is lost";
+    }
+    return datadir_loss(config->data_dir, config->cold_dir);
 }
 
 int rejoin_run(const struct config *config, struct node_client *node_client, const char *loss,

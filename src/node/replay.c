@@ -72,9 +72,10 @@ enum replay_result replay_run(struct node *node)
     bool reloads = false;
     assert(node->state == NODE_SALVAGING && damage->finding == FINDING_NOTHING);
     log_info("the node applies its log before the salvage");
-    enum replay_result result =
-        state_open(node) ? replay_await(damage, node->storage.tiers, node->replica, &reloads)
-                         : REPLAY_STUCK;
+    enum replay_result result = REPLAY_STUCK;
+    if (state_open(node)) {
+        result = replay_await(damage, node->storage.tiers, node->replica, &reloads);
+    }
     node_replica_close(node);
     (void)storage_close(&node->storage);
     const enum damage_finding finding = damage->finding;

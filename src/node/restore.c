@@ -114,9 +114,10 @@ static int restore_mark_write(const char *data_dir, const struct restore_mark *m
     char path[PATH_BYTES], text[128];
     int n = snprintf(text, sizeof(text), BEGINNING "\n%s\n%016" PRIx64 "\n%016" PRIx64 "\n",
                      phase_names[mark->phase], mark->id, mark->cluster_id);
-    return file_replace(path_make(data_dir, "", path), text, (size_t)n) == 0
-               ? 0
-               : file_explain("write", path, error_text, error_text_size);
+    if (file_replace(path_make(data_dir, "", path), text, (size_t)n) != 0) {
+        return file_explain("write", path, error_text, error_text_size);
+    }
+    return 0;
 }
 
 static void restore_mark_remove(const char *data_dir)
@@ -216,12 +217,15 @@ static int state_install(struct restore *restore, const struct datadir_next *nex
     struct tiers_position position = {0};
     char reason[400] = "";
     uint64_t n_lost = 0;
-    const int error =
-        restore->takes_damage
-            ? tiers_checkpoint_salvage(next->warm_path, next->cold_path, state_read, restore,
-                                       &position, reason, sizeof(reason))
-            : tiers_checkpoint_install_with(next->warm_path, next->cold_path, state_read, restore,
-                                            lost_count, &n_lost, &position, reason, sizeof(reason));
+    int error;
+    if (restore->takes_damage) {
+        error = tiers_checkpoint_salvage(next->warm_path, next->cold_path, state_read, restore,
+                                         &position, reason, sizeof(reason));
+    } else {
+        error =
+            tiers_checkpoint_install_with(next->warm_path, next->cold_path, state_read, restore,
+                                          lost_count, &n_lost, &position, reason, sizeof(reason));
+    }
     if (error == SOURCE_STOPPED) {
         return fail(restore, "the restore was stopped by a signal");
     }
@@ -244,10 +248,11 @@ static int state_install(struct restore *restore, const struct datadir_next *nex
                     "deleted",
                     LOG_U64("values", n_lost));
     }
-    return position.index == reader->head.index && position.revision == reader->head.revision
-               ? 0
-               : fail(restore, "%s is damaged: its state is not the one that it names",
-                      restore->file);
+    if (position.index != reader->head.index || position.revision != reader->head.revision) {
+        return fail(restore, "%s is damaged: its state is not the one that it names",
+                    restore->file);
+    }
+    return 0;
 }
 
 /* Reads the header of the next item that follows the state in the backup. Returns 1 on success, 0
@@ -255,9 +260,11 @@ static int state_install(struct restore *restore, const struct datadir_next *nex
 static int item_begin(struct restore *restore, void *head, size_t bytes)
 {
     struct backup_reader *reader = &restore->reader;
-    const int more = reader->at < reader->n ? 1 : backup_reader_next(reader);
-    if (more <= 0) {
-        return more == 0 ? 0 : BACKUP_READER_FAILED;
+    if (reader->at >= reader->n) {
+        const int more = backup_reader_next(reader);
+        if (more <= 0) {
+            return more == 0 ? 0 : BACKUP_READER_FAILED;
+        }
     }
     const int error = state_read(restore, head, bytes);
     return error == 0 ? 1 : error;
@@ -267,11 +274,16 @@ static int item_begin(struct restore *restore, void *head, size_t bytes)
  * `error` if that is not one of the codes of state_read. */
 static int items_end(const struct restore *restore, int error, const char *cause)
 {
-    return error == 0                ? 0
-           : error == SOURCE_STOPPED ? fail(restore, "the restore was stopped by a signal")
-           : error == BACKUP_READER_FAILED
-               ? fail(restore, "%s %s", restore->file, restore->reader.error_text)
-               : fail(restore, "%s cannot be restored: %s", restore->file, cause);
+    switch (error) {
+    case 0:
+        return 0;
+    case SOURCE_STOPPED:
+        return fail(restore, "the restore was stopped by a signal");
+    case BACKUP_READER_FAILED:
+        return fail(restore, "%s %s", restore->file, restore->reader.error_text);
+    default:
+        return fail(restore, "%s cannot be restored: %s", restore->file, cause);
+    }
 }
 
 /* Reads the next key to roll back, with the value that it had at the backup's revision `as_of`.
@@ -351,23 +363,39 @@ static int state_finish(struct restore *restore, const struct datadir_next *next
                      error == -EBADMSG ? "its history is damaged" : strerror(-error));
 }
 
+/* Reads the backup to its end, and builds the next state and the history from it. */
+static int unpack_backup(struct restore *restore, const struct datadir_next *next,
+                         const char *history_path)
+{
+    if (state_install(restore, next) != 0) {
+        return -1;
+    }
+    if (state_rollback(restore, next) != 0) {
+        return -1;
+    }
+    if (state_finish(restore, next, history_path) != 0) {
+        return -1;
+    }
+    if (backup_reader_finish(&restore->reader) != 0) {
+        return fail(restore, "%s %s", restore->file, restore->reader.error_text);
+    }
+    return 0;
+}
+
 static int state_restore(struct restore *restore, struct datadir *datadir)
 {
     struct datadir_next next;
     if (datadir_next(datadir, &next, restore->error_text, restore->error_text_size) != 0) {
         return -1;
     }
-    int rv = state_install(restore, &next);
-    rv = rv == 0 ? state_rollback(restore, &next) : rv;
-    rv = rv == 0 ? state_finish(restore, &next, datadir->history_path) : rv;
-    if (rv == 0 && backup_reader_finish(&restore->reader) != 0) {
-        rv = fail(restore, "%s %s", restore->file, restore->reader.error_text);
-    }
+    const int rv = unpack_backup(restore, &next, datadir->history_path);
     progress_clear();
     free(restore->item);
     datadir_next_free(&next);
-    return rv == 0 ? datadir_next_commit(datadir, restore->error_text, restore->error_text_size)
-                   : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return datadir_next_commit(datadir, restore->error_text, restore->error_text_size);
 }
 
 /* ---- Preparing the data directory ---- */
@@ -396,12 +424,14 @@ static int directory_check(const struct restore *restore, const struct datadir *
     for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]) && found == 0; i++) {
         found = file_exists(paths[i], restore->error_text, restore->error_text_size);
     }
-    return found <= 0 ? found
-                      : fail(restore,
-                             "%s belongs to a node already, or has another file named node, log or "
-                             "raft: start without --restore, or restore into "
-                             "another data-dir and cold-dir",
-                             restore->data_dir);
+    if (found <= 0) {
+        return found;
+    }
+    return fail(restore,
+                "%s belongs to a node already, or has another file named node, log or "
+                "raft: start without --restore, or restore into "
+                "another data-dir and cold-dir",
+                restore->data_dir);
 }
 
 static int directory_open(const struct restore *restore, struct datadir *ret_datadir)
@@ -534,7 +564,10 @@ int restore_run(const struct config *config, bool founds, char *error_text, size
     if (!is_done && !founds && *config->initial_cluster != '\0') {
         return directory_wait(&restore);
     }
-    const int fd = is_input ? STDIN_FILENO : file_open(AT_FDCWD, config->restore, O_RDONLY, 0);
+    int fd = STDIN_FILENO;
+    if (!is_input) {
+        fd = file_open(AT_FDCWD, config->restore, O_RDONLY, 0);
+    }
     /* After a finished restore, a missing backup is no error: the file may have been deleted since.
      */
     if (is_done && (is_input || fd < 0)) {

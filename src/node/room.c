@@ -16,7 +16,10 @@ bool room_find(const char *directory, struct room *ret_room)
     struct statvfs fs;
     struct stat status;
     snprintf(path, sizeof(path), "%s", directory);
-    const char *place = file_exists(path, NULL, 0) != 0 ? path : dirname(path);
+    const char *place = path;
+    if (file_exists(path, NULL, 0) == 0) {
+        place = dirname(path);
+    }
     if (stat(place, &status) != 0 || statvfs(place, &fs) != 0) {
         return false;
     }

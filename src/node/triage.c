@@ -188,12 +188,15 @@ static int rejoin_if_due(struct triage *triage)
 {
     struct node *node = triage->node;
     char error_text[DAMAGE_REASON_BYTES] = "";
-    const bool is_removed = triage->standing == MEMBERSHIP_NONE;
-    const char *loss = is_removed ? "its state is damaged, and it is no longer a member"
-                                  : rejoin_loss(&node->config);
-    const struct damage_facts facts =
-        is_removed ? facts_with(triage, node->damage.finding, SOURCES_REMOVED)
-                   : facts_with(triage, FINDING_LOST_DISK, SOURCES_UNKNOWN);
+    const char *loss;
+    struct damage_facts facts;
+    if (triage->standing == MEMBERSHIP_NONE) {
+        loss = "its state is damaged, and it is no longer a member";
+        facts = facts_with(triage, node->damage.finding, SOURCES_REMOVED);
+    } else {
+        loss = rejoin_loss(&node->config);
+        facts = facts_with(triage, FINDING_LOST_DISK, SOURCES_UNKNOWN);
+    }
     if (loss == NULL || damage_policy_decide(&facts) != ACTION_REJOIN) {
         /* No rejoin. If a disk is lost, opening the directories fails later with its own message.
          */
@@ -226,8 +229,10 @@ static enum triage_result opening_give_up(const struct triage *triage, enum dama
     struct node *node = triage->node;
     damage_note_report(&node->damage, finding, part, reason);
     (void)storage_close(&node->storage);
-    return action_for(triage, node->damage.finding) == ACTION_REFUSE ? refuse(triage)
-                                                                     : TRIAGE_AGAIN;
+    if (action_for(triage, node->damage.finding) == ACTION_REFUSE) {
+        return refuse(triage);
+    }
+    return TRIAGE_AGAIN;
 }
 
 /* Opens the engine and the replica for normal service. If that reveals a problem that needs another
@@ -371,9 +376,10 @@ static int salvage_try(const struct node *node, bool is_preview)
     char error_text[DAMAGE_REASON_BYTES] = "";
     const int result =
         salvage_run(node->datadir.warm_path, is_preview, error_text, sizeof(error_text));
-    return result >= 0
-               ? result
-               : node_fail("index not salvaged: remove the cause, or restore a backup", error_text);
+    if (result < 0) {
+        return node_fail("index not salvaged: remove the cause, or restore a backup", error_text);
+    }
+    return result;
 }
 
 static enum triage_result preview(struct node *node)
@@ -532,7 +538,10 @@ bool triage_turn(struct triage *triage)
     const struct node *node = triage->node;
     switch (node->state) {
     case NODE_CHECKING:
-        return triage->log.is_awaited ? log_check_turn(triage) : check_turn(triage);
+        if (triage->log.is_awaited) {
+            return log_check_turn(triage);
+        }
+        return check_turn(triage);
     case NODE_REBUILDING:
         return is_removed(triage) || has_recovered(triage);
     case NODE_SERVING:

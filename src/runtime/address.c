@@ -55,8 +55,12 @@ bool address_parse(const char *text, struct address *ret_address)
     }
     memcpy(address.host, host, host_len);
     address.host[host_len] = '\0';
-    struct in6_addr ip6;
-    if (bracketed ? inet_pton(AF_INET6, address.host, &ip6) != 1 : !is_host_name(address.host)) {
+    if (bracketed) {
+        struct in6_addr ip6;
+        if (inet_pton(AF_INET6, address.host, &ip6) != 1) {
+            return false;
+        }
+    } else if (!is_host_name(address.host)) {
         return false;
     }
     if (!port_parse(colon + 1, &address.port)) {

@@ -220,7 +220,9 @@ static void queue_join(struct account *account, size_t wanted)
 
     pthread_mutex_lock(&budget->mutex);
     account->wanted = wanted;
-    account->ticket = account->ticket != 0 ? account->ticket : ++budget->tickets;
+    if (account->ticket == 0) {
+        account->ticket = ++budget->tickets;
+    }
     account->older = budget->newest;
     account->newer = NULL;
     while (account->older != NULL && account->older->ticket > account->ticket) {

@@ -128,9 +128,10 @@ static bool line_maps(const char *line, uintptr_t address, ino_t inode)
 static bool watched_has(uintptr_t address)
 {
     struct stat status;
-    const int fd = watched.is_on && stat(watched.file, &status) == 0
-                       ? file_open(AT_FDCWD, "/proc/self/maps", O_RDONLY, 0)
-                       : -1;
+    if (!watched.is_on || stat(watched.file, &status) != 0) {
+        return false;
+    }
+    const int fd = file_open(AT_FDCWD, "/proc/self/maps", O_RDONLY, 0);
     if (fd < 0) {
         return false;
     }

@@ -40,7 +40,12 @@ void events_add(const char *type, const char *format, ...)
     va_end(arguments);
     pthread_mutex_lock(&mutex);
     event.time_ms = clock_wall_ms();
-    const size_t n_moved = n_events < EVENTS_MAX ? n_events++ : dispensable_find();
+    size_t n_moved;
+    if (n_events < EVENTS_MAX) {
+        n_moved = n_events++;
+    } else {
+        n_moved = dispensable_find();
+    }
     memmove(events + 1, events, n_moved * sizeof(event));
     events[0] = event;
     pthread_mutex_unlock(&mutex);

@@ -78,10 +78,10 @@ static bool has_ipv4(const struct addrinfo *all)
 static int sharing_set(int fd, int shared)
 {
     const int on = 1;
-    return setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) == 0 &&
-                   setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &shared, sizeof(shared)) == 0
-               ? 0
-               : -1;
+    if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) != 0) {
+        return -1;
+    }
+    return setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &shared, sizeof(shared));
 }
 
 static int bind_exactly(int fd, const union socket_name *name, int ipv6_only)
