@@ -14,6 +14,7 @@
 #include "base/array.h"
 #include "base/bytes.h"
 #include "base/clock.h"
+#include "base/damage_site.h"
 #include "base/file.h"
 #include "base/progress.h"
 #include "cluster/replica/replica.h"
@@ -358,9 +359,14 @@ static int state_finish(struct restore *restore, const struct datadir_next *next
     history.place = (struct history_place){
         .index = position.index, .revision = position.revision, .cluster_id = head->cluster_id};
     backup_reader_appendix(&restore->reader);
+    damage_site_clear(); /* Damage that an earlier step has skipped must not be named below */
     error = replica_history_restore(&history);
-    return items_end(restore, error,
-                     error == -EBADMSG ? "its history is damaged" : strerror(-error));
+    if (error == -EBADMSG) {
+        char cause[128];
+        snprintf(cause, sizeof(cause), "its history is damaged%s", damage_site_take().text);
+        return items_end(restore, error, cause);
+    }
+    return items_end(restore, error, strerror(-error));
 }
 
 /* Reads the backup to its end, and builds the next state and the history from it. */
