@@ -130,7 +130,7 @@ static int sizes_choose(struct node *node)
 }
 
 /* Parses the settings tier_prices and tier_latencies. config_load has already validated both. */
-static int figures_read(struct node *node)
+static int parse_tier_costs(struct node *node)
 {
     if (!tiers_cost_tiers_parse(node->config.tier_prices, &program.tier_prices) ||
         !tiers_cost_tiers_parse(node->config.tier_latencies, &program.tier_latencies)) {
@@ -307,7 +307,7 @@ static enum triage_result node_open(struct node *node)
     static const struct replica_options watches = {
         .on_changes = on_changes, .on_compacted = etcd_call_compacted, .on_erased = on_erased};
     node_enter(node, NODE_OPENING);
-    if (figures_read(node) != 0 || sizes_choose(node) != 0) {
+    if (parse_tier_costs(node) != 0 || sizes_choose(node) != 0) {
         return TRIAGE_FAILED;
     }
     program.feed = feed_new(node->capacity.loops);

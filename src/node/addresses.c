@@ -18,7 +18,8 @@
 
 /* Logs the IP addresses to which a host name was bound, with a warning if all are loopback
  * addresses. For example, Debian's /etc/hosts maps the machine's own name to 127.0.1.1. */
-static void bound_tell(const char *host, const char *listen, const struct listeners *listeners)
+static void log_bound_addresses(const char *host, const char *listen,
+                                const struct listeners *listeners)
 {
     char bound[LISTENERS_MAX * SOURCE_TEXT_BYTES + 1] = "";
     size_t n = 0;
@@ -59,7 +60,7 @@ int listen_reserve(const char *listen, char *ret_address, size_t address_size,
     }
     const int host_len = (int)(strrchr(listen, ':') - listen);
     snprintf(ret_address, address_size, "%.*s:%u", host_len, listen, listeners.port);
-    bound_tell(address.host, ret_address, &listeners);
+    log_bound_addresses(address.host, ret_address, &listeners);
     if (!chosen) {
         listeners_close(&listeners);
     }
@@ -139,7 +140,7 @@ static const char *told(const char *setting, const struct addresses_port *port)
 
 /* Chooses the advertised address of the etcd API. A wildcard host, such as 0.0.0.0, is replaced by
  * the host of the advertised HTTP address. */
-static void etcd_told_choose(struct addresses *addresses, const struct config *config)
+static void choose_advertised_etcd_address(struct addresses *addresses, const struct config *config)
 {
     const char *wanted = told(config->etcd_address, &addresses->etcd);
     struct address address;
@@ -170,7 +171,7 @@ const char *addresses_open(struct addresses *addresses, const struct config *con
     }
     addresses->http_told = told(config->http_address, &addresses->http);
     addresses->raft_told = told(config->raft_address, &addresses->raft);
-    etcd_told_choose(addresses, config);
+    choose_advertised_etcd_address(addresses, config);
     return NULL;
 }
 

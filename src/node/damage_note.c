@@ -13,7 +13,7 @@
 
 /* Sets the finding from the file `damaged`. An empty file is the operator's request for a rebuild,
  * because no release of tierkvd writes an empty one. */
-static void file_take(struct damage_note *note)
+static void load_finding(struct damage_note *note)
 {
     char reason[DAMAGE_REASON_BYTES];
     const ssize_t n = file_load(AT_FDCWD, note->path, reason, sizeof(reason));
@@ -37,7 +37,7 @@ void damage_note_open(struct damage_note *note, const struct datadir *datadir)
     crash_watch(index_path, note->path);
     if (note->state != datadir->state) {
         note->state = datadir->state;
-        file_take(note);
+        load_finding(note);
     }
 }
 

@@ -353,7 +353,7 @@ static int state_create(struct opening *opening, uint64_t state)
                          opening->own.error_text_size);
 }
 
-static int others_remove(const struct opening *opening, uint64_t kept)
+static int remove_other_states(const struct opening *opening, uint64_t kept)
 {
     if (own_states_remove(&opening->own, opening->datadir.cold_directory, kept) != 0) {
         return -1;
@@ -409,7 +409,7 @@ static int leftovers_remove(struct opening *opening)
         datadir->next = next;
         return 0;
     }
-    return others_remove(opening, datadir->state);
+    return remove_other_states(opening, datadir->state);
 }
 
 /* Finds the live state that CURRENT names, checks its cold directory, and removes leftover states.
@@ -474,7 +474,7 @@ static void opening_close(struct opening *opening)
 }
 
 /* Fails if the data directory and the cold directory are the same directory. */
-static int apart_check(const struct opening *opening)
+static int check_directories_differ(const struct opening *opening)
 {
     const struct datadir *datadir = &opening->datadir;
     struct stat data, cold;
@@ -496,7 +496,8 @@ static int directory_take(const struct opening *opening, const char *directory, 
 {
     char path[PATH_MAX];
     const bool is_cold = directory == opening->datadir.cold_directory;
-    if (directory_make(opening, directory) == 0 && (!is_cold || apart_check(opening) == 0) &&
+    if (directory_make(opening, directory) == 0 &&
+        (!is_cold || check_directories_differ(opening) == 0) &&
         lock_take(opening, directory, ret_fd) == 0) {
         return 0;
     }
@@ -650,7 +651,7 @@ int datadir_next(struct datadir *datadir, struct datadir_next *ret_next, char *e
         datadir_adopt(datadir, error_text, error_text_size) != 0) {
         return -1;
     }
-    if (others_remove(&opening, datadir->state) != 0) {
+    if (remove_other_states(&opening, datadir->state) != 0) {
         return -1;
     }
     if (state_begin(&opening, &datadir->next) != 0) {
@@ -720,7 +721,7 @@ static void marks_remove(const struct opening *opening, const char *directory)
 void datadir_discard(struct datadir *datadir)
 {
     const struct opening opening = opening_of(datadir, NULL, 0);
-    (void)others_remove(&opening, 0);
+    (void)remove_other_states(&opening, 0);
     (void)own_history_remove(&opening.own, datadir->history_path);
     (void)own_files_remove(&opening.own, datadir->state_directory, CURRENT_NAMES);
     marks_remove(&opening, datadir->cold_directory);
@@ -800,8 +801,8 @@ static int directories_try(const struct opening *opening)
     const char *data = opening->datadir.directory, *cold = opening->datadir.cold_directory;
     const bool makes_data = exists(opening, data) == 0, makes_cold = exists(opening, cold) == 0;
     const bool are_usable = directory_make(opening, data) == 0 && lock_try(opening, data) == 0 &&
-                            directory_make(opening, cold) == 0 && apart_check(opening) == 0 &&
-                            lock_try(opening, cold) == 0;
+                            directory_make(opening, cold) == 0 &&
+                            check_directories_differ(opening) == 0 && lock_try(opening, cold) == 0;
     if (makes_cold) {
         (void)file_folder_remove(cold);
     }
@@ -872,7 +873,7 @@ static int state_renew(struct opening *opening)
     if (unowned_set_aside(opening) != 0) {
         return -1;
     }
-    if (others_remove(opening, 0) != 0) {
+    if (remove_other_states(opening, 0) != 0) {
         return -1;
     }
     if (knows_state && own_state_remove(own, datadir->state_directory, datadir->state) != 0) {

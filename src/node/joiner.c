@@ -46,7 +46,7 @@ struct joiner {
     struct joiner_options options;
     struct tierkv_client *client; /* NULL if there is nobody to join */
     struct thread thread;         /* The thread's lock protects the replacement of `client` */
-    bool stranger_told;
+    bool warned_about_other_cluster;
     bool is_listed;    /* The leader has listed this node */
     bool unanswered;   /* A server took the last request, but did not answer it */
     bool barred;       /* The last request failed because of this node's credentials, or of TLS */
@@ -107,7 +107,7 @@ static enum discovery_result cluster_discover(struct joiner *joiner, bool foundi
 /* With the option replaces_itself, asks the leader to remove the old member that has this node's
  * name. The leader agrees only if that member is dead and had this node's addresses. A refusal is
  * appended to joiner->reason. */
-static void place_clear(struct joiner *joiner)
+static void remove_old_member(struct joiner *joiner)
 {
     struct tierkv_node lost = joiner->options.node;
     lost.incarnation = 0;
@@ -119,7 +119,7 @@ static void place_clear(struct joiner *joiner)
              tierkv_client_error_text(joiner->client));
 }
 
-static void refusal_tell(const struct joiner *joiner, bool is_refused)
+static void report_refusal(const struct joiner *joiner, bool is_refused)
 {
     if (joiner->options.refused != NULL) {
         joiner->options.refused(joiner->options.context, is_refused ? joiner->reason : "");
@@ -148,7 +148,7 @@ static enum outcome joining_request(struct joiner *joiner, bool if_member)
     joiner->barred = node_client_explain(options->node_client, joiner->client, error,
                                          joiner->reason, sizeof(joiner->reason));
     if (joiner->barred) {
-        refusal_tell(joiner, true);
+        report_refusal(joiner, true);
         return OUTCOME_AGAIN;
     }
     snprintf(joiner->reason, sizeof(joiner->reason), "%s",
@@ -157,9 +157,9 @@ static enum outcome joining_request(struct joiner *joiner, bool if_member)
                  : tierkv_client_error_text(joiner->client));
     const bool conflicts = tierkv_client_status(joiner->client) == 409;
     if (conflicts) {
-        place_clear(joiner);
+        remove_old_member(joiner);
     }
-    refusal_tell(joiner, conflicts);
+    report_refusal(joiner, conflicts);
     return OUTCOME_AGAIN;
 }
 
@@ -191,13 +191,13 @@ static const char *setting_of(const struct joiner *joiner, const char *address)
 
 /* Warns once about a node of another cluster in the settings. It does no harm, but the user
  * probably made a mistake. */
-static void stranger_tell(struct joiner *joiner, const char *stranger)
+static void warn_about_other_cluster(struct joiner *joiner, const char *stranger)
 {
     const char *setting = setting_of(joiner, stranger);
-    if (joiner->stranger_told || setting == NULL) {
+    if (joiner->warned_about_other_cluster || setting == NULL) {
         return;
     }
-    joiner->stranger_told = true;
+    joiner->warned_about_other_cluster = true;
     char reason[512];
     snprintf(reason, sizeof(reason), "%s belongs to another cluster: correct %s", stranger,
              setting);
@@ -206,7 +206,7 @@ static void stranger_tell(struct joiner *joiner, const char *stranger)
 
 /* Replaces the client by one that sends to `address`, which may be a list. Returns false if that
  * fails, or if the thread is stopping. */
-static bool client_point(struct joiner *joiner, const char *address)
+static bool replace_client(struct joiner *joiner, const char *address)
 {
     struct tierkv_client *client;
     if (node_client_open(joiner->options.node_client, address, REQUEST_TIMEOUT_MS, &client) != 0) {
@@ -222,7 +222,7 @@ static bool client_point(struct joiner *joiner, const char *address)
 
 /* Explains why no leader of the node's own cluster was found. `stranger` is a node of another
  * cluster, or "". */
-static void silence_explain(struct joiner *joiner, const char *stranger)
+static void explain_missing_leader(struct joiner *joiner, const char *stranger)
 {
     if (*stranger == '\0') {
         snprintf(joiner->reason, sizeof(joiner->reason),
@@ -280,10 +280,10 @@ static enum outcome member_try(struct joiner *joiner)
         /* Look for the members' current addresses. There may be no leader because the members
          * cannot find each other. */
         cluster_discover(joiner, false);
-        silence_explain(joiner, membership.stranger);
+        explain_missing_leader(joiner, membership.stranger);
         return OUTCOME_AGAIN;
     }
-    stranger_tell(joiner, membership.stranger);
+    warn_about_other_cluster(joiner, membership.stranger);
     if (membership.type == MEMBERSHIP_NONE && was_taken_in(joiner) && !options->returns) {
         joiner->missed++;
         return joiner->missed == MISSED_MOST ? OUTCOME_OUT : OUTCOME_AGAIN;
@@ -299,7 +299,7 @@ static enum outcome member_try(struct joiner *joiner)
     if (options->is_member(options->context) && !options->returns) {
         return OUTCOME_JOINED;
     }
-    if (!client_point(joiner, membership.leader)) {
+    if (!replace_client(joiner, membership.leader)) {
         return OUTCOME_AGAIN;
     }
     return joining_request(joiner, joiner->is_listed);
@@ -311,7 +311,7 @@ static enum outcome newcomer_try(struct joiner *joiner)
     const struct joiner_options *options = &joiner->options;
     /* After a failure of credentials or TLS, open a new client. It rereads the token and
      * certificate files, which the operator may have corrected. */
-    if (joiner->barred && !client_point(joiner, options->endpoints)) {
+    if (joiner->barred && !replace_client(joiner, options->endpoints)) {
         return OUTCOME_AGAIN;
     }
     if (options->initial_cluster == NULL) {
@@ -376,7 +376,7 @@ static bool attempt_conclude(struct joiner *joiner, enum outcome outcome, uint64
  * that copy has stopped, this node registers its own addresses again. It also does so if another
  * node was using one of these addresses meanwhile.
  */
-static enum outcome place_check(struct joiner *joiner, bool is_outdated)
+static enum outcome check_membership(struct joiner *joiner, bool is_outdated)
 {
     const struct joiner_options *options = &joiner->options;
     struct membership membership;
@@ -396,7 +396,7 @@ static enum outcome place_check(struct joiner *joiner, bool is_outdated)
         options->copy_found(options->context, membership.address);
     } else if ((is_outdated || strcmp(membership.address, options->node.http_address) != 0 ||
                 strcmp(membership.raft_address, options->node.raft_address) != 0) &&
-               client_point(joiner, membership.leader)) {
+               replace_client(joiner, membership.leader)) {
         joining_request(joiner, true);
     }
     return OUTCOME_AGAIN;
@@ -410,11 +410,11 @@ static void membership_watch(struct joiner *joiner)
         lonely = options->is_led(options->context) ? 0 : lonely + 1;
         if (lonely == 0) {
             joiner->missed = 0;
-            refusal_tell(joiner, false);
+            report_refusal(joiner, false);
             if (options->is_outdated != NULL && options->is_outdated(options->context)) {
-                (void)place_check(joiner, true);
+                (void)check_membership(joiner, true);
             }
-        } else if (lonely >= LONELY_MOST && place_check(joiner, false) == OUTCOME_OUT) {
+        } else if (lonely >= LONELY_MOST && check_membership(joiner, false) == OUTCOME_OUT) {
             /* Report the removal but keep watching, because an operator may add the node again. */
             attempt_conclude(joiner, OUTCOME_OUT, 0);
         }

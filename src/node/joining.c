@@ -258,7 +258,7 @@ static const char *observer_obstacle(const struct joining *joining, const char *
 
 /* Warns if this node is a cluster of one, although its settings name other nodes. Usually the node
  * was started once before it got these settings. */
-static void solitude_tell(const struct joining *joining, const struct replica_status *status)
+static void warn_if_own_cluster(const struct joining *joining, const struct replica_status *status)
 {
     const struct config *config = joining->config;
     if (status->n_members == 1 && status->members[0].raft_id == replica_raft_id(joining->replica) &&
@@ -297,7 +297,7 @@ int joining_start(struct joining *joining, struct replica *replica, const char *
     if (*ret_reason != NULL) {
         return -1;
     }
-    solitude_tell(joining, &status);
+    warn_if_own_cluster(joining, &status);
     if (config->rejoin) {
         founding_defer(joining);
     }

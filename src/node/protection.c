@@ -98,7 +98,7 @@ static const char *path_in(const struct config *config, const char *name, char p
 
 /* Returns 1 if the data directory comes from an earlier release that did not require TLS, 0 if not,
  * or -1 on error. Such a directory has the identity file `node`, but no file `exposure`. */
-static int was_released_open(const struct config *config, char *error_text, size_t error_text_size)
+static int predates_tls_rule(const struct config *config, char *error_text, size_t error_text_size)
 {
     char path[PATH_BYTES];
     int found = file_exists(path_in(config, "node", path), error_text, error_text_size);
@@ -119,7 +119,7 @@ static int exposure_check(struct protection *protection, const struct config *co
     if (!open_port_find(config, &port)) {
         return 0;
     }
-    const int was_open = was_released_open(config, error_text, error_text_size);
+    const int was_open = predates_tls_rule(config, error_text, error_text_size);
     if (was_open < 0) {
         return -1;
     }

@@ -127,7 +127,7 @@ int rejoin_room_check(const struct config *config, uint64_t warm_bytes, uint64_t
 
 /* Asks the leader to remove this member, after checking that the node could use its directories
  * afterwards. Returns 0, DATA_IS_BACK, or -1 with ret_reason. */
-static int place_give_up(const struct config *config, struct node_client *node_client,
+static int leave_cluster(const struct config *config, struct node_client *node_client,
                          struct datadir_member *member, char *ret_reason, size_t size)
 {
     const struct tierkv_node node = {
@@ -242,7 +242,7 @@ int rejoin_run(const struct config *config, struct node_client *node_client, con
     if (lacks_identity(config, &cold)) {
         member.cluster_id = cold.cluster_id;
     }
-    const int result = place_give_up(config, node_client, &member, reason, sizeof(reason));
+    const int result = leave_cluster(config, node_client, &member, reason, sizeof(reason));
     if (result == DATA_IS_BACK) {
         return 0;
     }

@@ -273,7 +273,7 @@ static int item_begin(struct restore *restore, void *head, size_t bytes)
 
 /* Turns the result of a restore step into 0, or into -1 with an error text. `cause` describes
  * `error` if that is not one of the codes of state_read. */
-static int items_end(const struct restore *restore, int error, const char *cause)
+static int report_step_result(const struct restore *restore, int error, const char *cause)
 {
     switch (error) {
     case 0:
@@ -320,7 +320,7 @@ static int state_rollback(struct restore *restore, const struct datadir_next *ne
     }
     backup_reader_appendix(&restore->reader);
     int error = storage_rollback(next->warm_path, next->cold_path, rollback_next, restore);
-    return items_end(restore, error, tiers_strerror(error));
+    return report_step_result(restore, error, tiers_strerror(error));
 }
 
 static int piece_next(void *context, const void **ret_bytes, size_t *ret_n)
@@ -354,7 +354,7 @@ static int state_finish(struct restore *restore, const struct datadir_next *next
     int error = storage_bump_revision(next->warm_path, next->cold_path, head->revision, &position,
                                       &history.erased);
     if (error != 0 || !head->has_history) {
-        return items_end(restore, error, tiers_strerror(error));
+        return report_step_result(restore, error, tiers_strerror(error));
     }
     history.place = (struct history_place){
         .index = position.index, .revision = position.revision, .cluster_id = head->cluster_id};
@@ -364,9 +364,9 @@ static int state_finish(struct restore *restore, const struct datadir_next *next
     if (error == -EBADMSG) {
         char cause[128];
         snprintf(cause, sizeof(cause), "its history is damaged%s", damage_site_take().text);
-        return items_end(restore, error, cause);
+        return report_step_result(restore, error, cause);
     }
-    return items_end(restore, error, strerror(-error));
+    return report_step_result(restore, error, strerror(-error));
 }
 
 /* Reads the backup to its end, and builds the next state and the history from it. */
@@ -489,7 +489,7 @@ static int directory_restore(struct restore *restore)
 
 /* Postpones the restore: discards an interrupted attempt, and writes the phase "waits". The node
  * then starts without data, and finds out whether it has to create the cluster. */
-static int directory_wait(const struct restore *restore)
+static int postpone_restore(const struct restore *restore)
 {
     struct datadir datadir;
     if (restore->mark.phase == RESTORE_BEGUN) {
@@ -521,7 +521,7 @@ static int directory_wait(const struct restore *restore)
 
 /* ---- Opening the backup file ---- */
 
-static void ignoring_tell(const struct restore *restore)
+static void warn_restore_ignored(const struct restore *restore)
 {
     log_warning("restore is ignored: the data directory comes from this backup already",
                 LOG_TEXT("file", restore->file), LOG_TEXT("remedy", "remove the setting"));
@@ -541,7 +541,7 @@ static int file_restore(struct restore *restore, int fd)
             restore->data_dir, restore->file);
     }
     if (restore->mark.phase == RESTORE_DONE) {
-        ignoring_tell(restore);
+        warn_restore_ignored(restore);
         return 0;
     }
     if (directory_restore(restore) != 0) {
@@ -568,7 +568,7 @@ int restore_run(const struct config *config, bool founds, char *error_text, size
     }
     const bool is_done = restore.mark.phase == RESTORE_DONE;
     if (!is_done && !founds && *config->initial_cluster != '\0') {
-        return directory_wait(&restore);
+        return postpone_restore(&restore);
     }
     int fd = STDIN_FILENO;
     if (!is_input) {
@@ -577,7 +577,7 @@ int restore_run(const struct config *config, bool founds, char *error_text, size
     /* After a finished restore, a missing backup is no error: the file may have been deleted since.
      */
     if (is_done && (is_input || fd < 0)) {
-        ignoring_tell(&restore);
+        warn_restore_ignored(&restore);
         return 0;
     }
     if (fd < 0) {

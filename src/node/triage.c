@@ -83,7 +83,7 @@ static enum damage_action action_for(const struct triage *triage, enum damage_fi
 
 /* Returns the finding that is known without opening the engine: from the file node.wrong, from the
  * damage note, or from a missing index. */
-static enum damage_finding finding_at_rest(struct node *node)
+static enum damage_finding finding_before_open(struct node *node)
 {
     char reason[DAMAGE_REASON_BYTES], wrong_path[PATH_MAX];
     damage_note_open(&node->damage, &node->datadir);
@@ -306,7 +306,7 @@ static enum triage_result log_check_begin(struct triage *triage)
 /* Whether a rebuild may open the old state, to look for values that the sender has lost. Opening
  * must neither create a new index nor crash the process. Damage that only an index check has found
  * may have crashed the previous process, so it is safe only if limited to blocks. */
-static bool may_open(const struct node *node)
+static bool may_open_old_state(const struct node *node)
 {
     char ignored[1];
     const struct damage_note *note = &node->damage;
@@ -322,8 +322,9 @@ static enum triage_result rebuild_begin(struct triage *triage)
               LOG_TEXT("reason", node->damage.reason));
     node_enter(node, NODE_REBUILDING);
     triage->check.due_ms = clock_now_ms() + CHECK_PAUSE_MS + triage->check.pause_ms;
-    triage->rebuild = rebuild_start(&options, may_open(node) ? node->datadir.warm_path : NULL,
-                                    node->datadir.cold_path);
+    triage->rebuild =
+        rebuild_start(&options, may_open_old_state(node) ? node->datadir.warm_path : NULL,
+                      node->datadir.cold_path);
     if (triage->rebuild == NULL) {
         return node_fail("rebuild not started", "the log cannot be read, or memory is short");
     }
@@ -420,7 +421,7 @@ enum triage_result triage_open(struct triage *triage, const struct replica_optio
         node_place_open(node) != 0) {
         return TRIAGE_FAILED;
     }
-    const enum damage_action action = action_for(triage, finding_at_rest(node));
+    const enum damage_action action = action_for(triage, finding_before_open(node));
     triage->log.is_awaited = false;
     switch (action) {
     case ACTION_SERVE:

@@ -99,7 +99,7 @@ static _Noreturn void end_by(int number)
 
 /* Flushes the log lines that were buffered before the crash. That hangs if the crashed thread holds
  * the log's lock, so a timer then ends the process with the original signal. */
-static void earlier_lines_write(int number)
+static void flush_log_with_timeout(int number)
 {
     timer_t timer;
     (void)signal(number, end_by);
@@ -152,7 +152,7 @@ static bool watched_has(uintptr_t address)
 
 /* Handles a fatal signal: logs the crash, writes the note file if the index may be the cause,
  * flushes the log, and ends the process. */
-static void on_defect(int number, siginfo_t *info, void *context)
+static void on_fatal_signal(int number, siginfo_t *info, void *context)
 {
     static char trace[3072];
     char thread[16] = "";
@@ -184,7 +184,7 @@ static void on_defect(int number, siginfo_t *info, void *context)
     if (has_deadline) {
         timer_delete(timer); /* Cancel the SIGKILL timer, which would cut a core dump short. */
     }
-    earlier_lines_write(number);
+    flush_log_with_timeout(number);
 
     if (!is_fault || number != SIGSEGV) {
         end_by(number);
@@ -213,7 +213,8 @@ void crash_open(const char *version)
      * handler. */
     (void)backtrace(&frame, 1);
     (void)thread_signal_stack_set(bytes);
-    struct sigaction action = {.sa_sigaction = on_defect, .sa_flags = SA_SIGINFO | SA_ONSTACK};
+    struct sigaction action = {.sa_sigaction = on_fatal_signal,
+                               .sa_flags = SA_SIGINFO | SA_ONSTACK};
     sigfillset(&action.sa_mask);
     for (size_t i = 0; i < sizeof(defects) / sizeof(defects[0]); i++) {
         sigaction(defects[i].number, &action, &defects[i].former);

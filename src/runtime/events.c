@@ -13,7 +13,7 @@ static size_t n_events;
 
 /* Returns the index of the event to drop when the array is full: the oldest event of the most
  * frequent type. */
-static size_t dispensable_find(void)
+static size_t find_event_to_drop(void)
 {
     size_t found = 0, n_most = 0;
 
@@ -44,7 +44,7 @@ void events_add(const char *type, const char *format, ...)
     if (n_events < EVENTS_MAX) {
         n_moved = n_events++;
     } else {
-        n_moved = dispensable_find();
+        n_moved = find_event_to_drop();
     }
     memmove(events + 1, events, n_moved * sizeof(event));
     events[0] = event;
