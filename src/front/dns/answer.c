@@ -1,5 +1,14 @@
-/* See answer.h. If a name is an alias of another one in the zone, that one is looked up next: stub
- * resolvers follow no alias themselves. */
+/* Builds the response to one DNS query:
+ *
+ * - Parse the query. A malformed or unsupported query gets an error code and no records.
+ * - Look up the service or node that the name asks for, and add its records. If the look-up fails,
+ *   the code is SERVFAIL.
+ * - If the result is an alias (CNAME) of another name in the zone "consul", look that name up next,
+ *   at most ALIASES_MAX times. Stub resolvers do not follow aliases themselves.
+ * - Add the addresses of SRV and NS targets that name a node, as far as there is room.
+ *
+ * Answer records that do not fit are left out, and the response is marked as truncated.
+ */
 #include "front/dns/answer.h"
 
 #include "front/dns/records.h"
@@ -15,22 +24,25 @@
 #define ADDRESS_RECORD_BYTES_MIN 16
 
 struct dns_answer {
-    struct dns_question question; /* To look up: a service or a node */
-    size_t instances_max;         /* More never fit into the response */
+    struct dns_question question; /* The next look-up, if its subject is a service or a node */
+    size_t instances_max;         /* The most instances that can fit into the response */
     const char *datacenter;
     bool is_local, by_udp;
-    bool is_of_zone;        /* The question is for the servers of the zone */
-    char text[NS_MAXDNAME]; /* Of the question */
+    bool is_of_zone;        /* The query asks for the name servers of the zone */
+    char text[NS_MAXDNAME]; /* Buffer that the strings of `question` point into */
     struct dns_query query;
     struct dns_response response;
     struct dns_hosts hosts;
     int rcode;
-    unsigned aliases; /* Followed so far */
-    size_t zone;      /* Offset of the name "consul" in the response, if the question is below it */
+    unsigned aliases; /* Number of aliases followed so far */
+    /* Offset of the name "consul" in the response. Valid only if the queried name ends with
+     * "consul". */
+    size_t zone;
     uint32_t serial;
 };
 
-/* Takes the latest records back if they failed. */
+/* Rolls the response back to `before` if the records added since then could not be written. Marks
+ * the response as truncated if they did not fit. */
 static void response_settle(struct dns_response *response, const struct dns_response *before)
 {
     if (response->fault != DNS_FAULT_NONE) {
@@ -40,7 +52,9 @@ static void response_settle(struct dns_response *response, const struct dns_resp
     }
 }
 
-/* There is no such name, or it has no record of this type. */
+/* Gives a negative answer: sets `rcode` and adds the zone's SOA record. NXDOMAIN means that the
+ * name does not exist, and NOERROR that it has no record of the queried type. Does nothing if the
+ * response already has an answer record or is truncated. */
 static void refuse(struct dns_answer *answer, int rcode)
 {
     if (answer->response.counts[ns_s_an] == 0 && !answer->response.truncated) {
@@ -51,7 +65,8 @@ static void refuse(struct dns_answer *answer, int rcode)
 
 /* ----------------------------------------------------------------------------------- questions */
 
-/* `digits` are the bytes of an IP address. */
+/* Answers a query for HEX.addr.consul. `digits` is the HEX part: an IPv4 or IPv6 address in
+ * hexadecimal. */
 static void address_answer(struct dns_answer *answer, const char *digits)
 {
     struct dns_place place = {.family = strlen(digits) == 2 * NS_INADDRSZ ? AF_INET : AF_INET6};
@@ -70,7 +85,7 @@ static void address_answer(struct dns_answer *answer, const char *digits)
     }
 }
 
-/* Answers what needs no look-up. */
+/* Parses `name` into answer->question. If the question needs no look-up, answers it at once. */
 static void question_set(struct dns_answer *answer, const char *name)
 {
     const size_t n = strlen(name);
@@ -100,7 +115,8 @@ static void question_set(struct dns_answer *answer, const char *name)
     }
 }
 
-/* False: no response is due. */
+/* Parses the query, begins the response, and sets the first question. Returns false if the query
+ * must get no response. */
 static bool answer_begin(struct dns_answer *answer, const uint8_t *query, size_t n, bool by_udp,
                          uint8_t *response)
 {
@@ -128,7 +144,8 @@ static bool answer_begin(struct dns_answer *answer, const uint8_t *query, size_t
     } else if (class != ns_c_in && class != ns_c_any) {
         answer->rcode = ns_r_refused;
     } else {
-        /* Behind the name "consul" in the question come its type and its class. */
+        /* The response so far ends with the question: its last label "consul", its type and its
+         * class. */
         answer->zone = answer->response.length - 2 * NS_INT16SZ - (sizeof("consul") + 1);
         question_set(answer, answer->query.name);
     }
@@ -143,6 +160,8 @@ static bool needs_lookup(const struct dns_answer *answer)
 
 /* ------------------------------------------------------------------------------------- results */
 
+/* Adds a CNAME record that points to `host`. Then makes `host` the next question, unless the query
+ * asks for the CNAME itself or ALIASES_MAX is reached. */
 static void alias_answer(struct dns_answer *answer, const char *host)
 {
     struct dns_response *response = &answer->response;
@@ -179,7 +198,8 @@ static void node_answer(struct dns_answer *answer, struct dns_instance node)
     response_settle(response, &before);
 }
 
-/* By address; servers also by port and node. */
+/* Whether one of the `n` instances has the same address as `instance`. With `is_server` (SRV and NS
+ * records), port and node must be equal too. */
 static bool is_repeated(const struct dns_instance *const *instances, size_t n,
                         const struct dns_instance *instance, bool is_server)
 {
@@ -203,6 +223,8 @@ static void instances_shuffle(const struct dns_instance *instances, size_t n,
     }
 }
 
+/* Adds an SRV record for each distinct instance. If the query is about the zone, adds NS records
+ * instead, and the SOA record unless only NS was asked for. Overwrites `instances`. */
 static void servers_answer(struct dns_answer *answer, const struct dns_instance **instances,
                            size_t n)
 {
@@ -213,7 +235,8 @@ static void servers_answer(struct dns_answer *answer, const struct dns_instance 
             instances[n_servers++] = instances[i];
         }
     }
-    /* By UDP a resolver can still get everything, by TCP. There the servers count before their addresses. */
+    /* Over UDP, a server is added only if its address fits too, because a resolver can retry a
+     * truncated response over TCP. Over TCP, the servers take priority over their addresses. */
     struct dns_servers servers = {.section = ns_s_an,
                                   .owner = answer->response.owner,
                                   .type = ns_t_srv,
@@ -233,7 +256,9 @@ static void servers_answer(struct dns_answer *answer, const struct dns_instance 
     dns_add_servers(&answer->response, &servers, instances, n_servers, &answer->hosts);
 }
 
-/* An alias must be alone: it counts only if no instance has an address of the right kind. */
+/* Adds an A or AAAA record for each distinct address of the instances. A CNAME must not stand
+ * beside other records, so an instance with a host name is used only if no instance has an address
+ * of the queried type. */
 static void addresses_answer(struct dns_answer *answer, const struct dns_instance **instances,
                              size_t n)
 {
@@ -257,8 +282,9 @@ static void addresses_answer(struct dns_answer *answer, const struct dns_instanc
     }
 }
 
-/* Whether there may be names below one that has no record. NXDOMAIN would deny them all (RFC 8020). A label
- * such as _tcp may stand behind any service. */
+/* Whether there may be subdomains of a name that has no record itself. The answer must then not be
+ * NXDOMAIN, which would deny all subdomains too (RFC 8020). A label such as _tcp always counts,
+ * because it may follow any service name. */
 static bool is_inner(const struct dns_answer *answer, const struct dns_names *names,
                      struct dns_question question, struct dns_instance *instances)
 {
@@ -269,6 +295,8 @@ static bool is_inner(const struct dns_answer *answer, const struct dns_names *na
     return names->find(names->context, &question, answer->is_local, instances) != 0;
 }
 
+/* Looks up the current question, and adds the records found or a negative answer. An alias among
+ * the results may set a new question. */
 static void lookup_answer(struct dns_answer *answer, const struct dns_names *names)
 {
     struct dns_instance instances[DNS_INSTANCES_MAX];
@@ -300,7 +328,9 @@ static void lookup_answer(struct dns_answer *answer, const struct dns_names *nam
     }
 }
 
-/* Adds the address of a target that names a node, if there is room: a resolver can also ask for it. */
+/* Adds the address of an SRV or NS target as an additional record, if the target names a node.
+ * `host` is the offset of the target's name in the response. A record that does not fit is left
+ * out, because the resolver can ask for it separately. */
 static void host_describe(struct dns_answer *answer, const struct dns_names *names, size_t host)
 {
     struct dns_response *response = &answer->response;

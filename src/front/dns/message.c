@@ -1,11 +1,11 @@
-/* See message.h. */
+/* Parses DNS queries and encodes DNS responses. message.h explains the design. */
 #include "front/dns/message.h"
 
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
-/* Of a header */
+/* Bits in the flags field of a DNS header */
 #define FLAG_RESPONSE          0x8000
 #define FLAG_AUTHORITATIVE     0x0400
 #define FLAG_TRUNCATED         0x0200
@@ -14,7 +14,7 @@
 #define OPCODE_SHIFT           11
 #define OPCODE_MASK            0xf
 
-#define EDNS_BYTES       11 /* Without options */
+#define EDNS_BYTES       11 /* Size of an OPT record without options */
 #define POINTER          0xc000
 #define OFFSET_MAX       0x3fff
 #define EDNS_BAD_VERSION 16
@@ -22,7 +22,9 @@
 
 /* ------------------------------------------------------------------------------------- queries */
 
-/* A message has at most one record of type OPT: an additional one that belongs to the root. */
+/* Reads the EDNS record (type OPT) into `query`, if there is one, and returns the response code. A
+ * valid message has at most one OPT record, in the additional section, with the root as its name.
+ */
 static int edns_read(ns_msg *message, struct dns_query *query)
 {
     int rcode = ns_r_noerror;
@@ -111,7 +113,8 @@ void dns_put_u32(struct dns_response *response, uint32_t number)
     dns_put_u16(response, (uint16_t)number);
 }
 
-/* Of a name without pointers: labels with their lengths, and a zero */
+/* Returns the size of an uncompressed name in wire format: labels with their lengths, and a final
+ * zero. */
 static size_t packed_bytes(const uint8_t *name)
 {
     size_t n = 1;
@@ -136,7 +139,7 @@ void dns_record_begin(struct dns_response *response, size_t owner, uint16_t type
     if (owner <= OFFSET_MAX) {
         dns_put_u16(response, (uint16_t)(POINTER | owner));
     } else if (response->fault == DNS_FAULT_NONE) {
-        /* Too far away for a pointer. */
+        /* The offset is too large for a compression pointer, so repeat the name. */
         dns_put(response, response->bytes + owner, packed_bytes(response->bytes + owner));
     }
     dns_put_u16(response, type);
@@ -177,7 +180,7 @@ size_t dns_response_end(struct dns_response *response, const struct dns_query *q
     assert(response->fault == DNS_FAULT_NONE);
     if (query->has_edns) {
         response->size += EDNS_BYTES;
-        dns_put(response, "", 1); /* The root */
+        dns_put(response, "", 1); /* The record's name: the root */
         dns_put_u16(response, ns_t_opt);
         dns_put_u16(response, DNS_QUERY_BYTES_MAX);
         dns_put_u32(response, (uint32_t)rcode >> 4 << 24 | (query->dnssec_ok ? EDNS_DNSSEC_OK : 0));

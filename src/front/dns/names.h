@@ -1,4 +1,5 @@
-/* What the DNS server asks of the storage of services, so that this folder needs no other module. */
+/* The interface through which the DNS server looks up services and nodes. It keeps this folder
+ * independent of the service catalog. */
 #ifndef TIERKV_FRONT_DNS_NAMES_H
 #define TIERKV_FRONT_DNS_NAMES_H
 
@@ -8,26 +9,31 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* A response names no more instances than this, even by TCP. */
+/* The most instances in one response, even over TCP. */
 #define DNS_INSTANCES_MAX 1024
 
-/* One instance of a service. For a node, only the members that begin with `node` count. */
+/* One instance of a service. If the struct describes a node, only the fields with `node` in their
+ * name are valid. */
 struct dns_instance {
     const char *node;
     const char *node_address; /* An IP address or the name of a host */
-    const char *node_meta;    /* Name, value, name, value …, each with its NUL */
-    size_t n_node_meta;       /* Pairs */
-    const char *address;      /* Empty: that of the node */
+    const char *node_meta;    /* Name, value, name, value …, each NUL-terminated */
+    size_t n_node_meta;       /* Number of pairs in `node_meta` */
+    const char *address;      /* If empty, `node_address` applies */
     uint16_t port;
     uint16_t weight;
 };
 
 struct dns_names {
     const char *datacenter;
-    /* Finds a node, healthy or not, or the instances of a service without a critical check. Returns their number,
-     * or -1 if nobody can tell. If there are more than DNS_INSTANCES_MAX, that many are chosen by chance. With
-     * question->is_suffix it counts only whether there is any. The texts are valid until the next call.
-     * `is_local`: the query comes from this machine. The server's thread; must not block. */
+    /* Looks up a node, healthy or not, or those instances of a service that have no critical health
+     * check. Returns the number of matches, or -1 if the look-up failed. If there are more than
+     * DNS_INSTANCES_MAX, `ret_instances` gets a random sample of that size. With
+     * question->is_suffix, the result only tells whether there is any match.
+     *
+     * The returned strings are valid until the next call. `is_local` says that the query comes from
+     * this machine. Runs on the DNS server's thread, and must not block.
+     */
     int (*find)(void *context, const struct dns_question *question, bool is_local,
                 struct dns_instance *ret_instances);
     void *context;

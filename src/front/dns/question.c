@@ -1,9 +1,10 @@
-/* See question.h. Reads a name from its end:
+/* Parses a queried name, label by label from its end. These forms are known:
  *
  *   [TAG.]NAME.service[.dc1].consul      _NAME._TAG[.service][.dc1].consul (RFC 2782)
  *   NODE.node[.dc1].consul               HEX.addr[.dc1].consul
  *
- * Tags and nodes may contain dots. */
+ * Tags and nodes may contain dots.
+ */
 #include "front/dns/question.h"
 
 #include <arpa/nameser.h>
@@ -12,7 +13,8 @@
 #include <string.h>
 #include <strings.h>
 
-/* A dot within a label has a backslash before it. */
+/* Returns the start of the last label. A dot that is escaped by a backslash does not separate
+ * labels. */
 static char *last_label(char *text)
 {
     char *label = text;
@@ -40,7 +42,8 @@ static enum dns_subject subject_of(const char *label)
                                          : DNS_SUBJECT_NOTHING;
 }
 
-/* Cuts the text down to what stands before the kind of the name. */
+/* Removes the optional datacenter and the label "service", "node" or "addr" from the end of `text`.
+ * Returns the kind of name that this label indicates. */
 static enum dns_subject subject_cut(char *text, const char *datacenter)
 {
     char *label = last_label(text);
@@ -85,7 +88,8 @@ struct dns_question dns_question_parse(char *text, uint16_t type, const char *da
         return (struct dns_question){.subject = DNS_SUBJECT_ZONE};
     }
     label_cut(text, label);
-    /* Nobody registers names that need an escape. */
+    /* A name with an escaped character is treated as unknown, because nobody registers such names.
+     */
     const enum dns_subject subject =
         strchr(text, '\\') != NULL ? DNS_SUBJECT_NOTHING : subject_cut(text, datacenter);
     if (subject == DNS_SUBJECT_NOTHING || subject == DNS_SUBJECT_INNER) {

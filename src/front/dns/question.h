@@ -1,4 +1,5 @@
-/* What a name below "consul" asks for, by Consul's rules. No I/O. Any thread. */
+/* Determines what a DNS name in the zone "consul" asks for, by Consul's rules. Does no I/O. Any
+ * thread may call these functions. */
 #ifndef TIERKV_FRONT_DNS_QUESTION_H
 #define TIERKV_FRONT_DNS_QUESTION_H
 
@@ -6,10 +7,10 @@
 #include <stdint.h>
 
 enum dns_subject {
-    DNS_SUBJECT_FOREIGN, /* Outside of "consul" */
-    DNS_SUBJECT_ZONE,    /* Who serves the names: "consul" with the types SOA, NS and ANY */
-    DNS_SUBJECT_INNER,   /* It has no record, but there may be names below it */
-    DNS_SUBJECT_NOTHING, /* Nothing can have this name */
+    DNS_SUBJECT_FOREIGN, /* The name is outside the zone "consul" */
+    DNS_SUBJECT_ZONE,    /* The zone itself: "consul" with the type SOA, NS or ANY */
+    DNS_SUBJECT_INNER,   /* The name has no record, but may have subdomains */
+    DNS_SUBJECT_NOTHING, /* The name cannot exist */
     DNS_SUBJECT_SERVICE,
     DNS_SUBJECT_NODE,
     DNS_SUBJECT_ADDRESS, /* `name` is an address in hexadecimal digits */
@@ -17,14 +18,17 @@ enum dns_subject {
 
 struct dns_question {
     enum dns_subject subject;
-    const char *name; /* In lower case, as the tag */
-    const char *tag;  /* NULL: any */
-    bool is_suffix;   /* Asks for tags or nodes that end with a dot and this one */
+    const char *name; /* The service, node or address, in lower case */
+    const char *tag;  /* The required tag, in lower case; NULL if none is required */
+    /* Search for tags that end with a dot and `tag`, or for nodes that end with a dot and `name`.
+     */
+    bool is_suffix;
 };
 
-/* Changes the text. The result points into it. */
+/* Parses the queried name in `text`. Modifies `text`, and the strings of the result point into it.
+ */
 struct dns_question dns_question_parse(char *text, uint16_t type, const char *datacenter);
-/* Whether the name ends with a dot and the suffix, in any case of letters. */
+/* Whether the name ends with a dot and the suffix, ignoring case. */
 bool dns_name_is_below(const char *name, const char *suffix);
 
 #endif

@@ -1,4 +1,4 @@
-/* See records.h. */
+/* Encodes service instances and nodes as DNS records: A, AAAA, CNAME, TXT, SOA, SRV and NS. */
 #include "front/dns/records.h"
 
 #include <arpa/inet.h>
@@ -6,9 +6,10 @@
 #include <string.h>
 #include <strings.h>
 
-#define PRIORITY          1
-#define TEXT_BYTES_MAX    255
-#define PLAIN_META_PREFIX "rfc1035-" /* Only the value of such metadata is sent */
+#define PRIORITY       1
+#define TEXT_BYTES_MAX 255
+/* If the name of a metadata pair has this prefix, its TXT record holds only the value. */
+#define PLAIN_META_PREFIX "rfc1035-"
 
 const char *dns_address_of(const struct dns_instance *instance)
 {
@@ -97,7 +98,8 @@ void dns_add_zone(struct dns_response *response, ns_sect section, size_t owner, 
 
 /* ------------------------------------------------------------------------------------- servers */
 
-/* Resolvers drop targets with other letters, such as the colons of a node that is named by its address. */
+/* Whether `name` has only characters that are valid in a host name. Resolvers drop targets with
+ * other characters, such as the colons in a node name that is an address. */
 static bool is_host_name(const char *name)
 {
     static const char letters[] =
@@ -105,7 +107,8 @@ static bool is_host_name(const char *name)
     return name[strspn(name, letters)] == '\0';
 }
 
-/* False: DNS has no such name, for example because a label is empty or too long. */
+/* Writes "NODE.node.DATACENTER.consul" to `ret_name`. Returns false if that is not a valid host
+ * name, for example because a label is empty or too long. */
 static bool node_name_write(const char *node, const char *datacenter,
                             char ret_name[static NS_MAXDNAME])
 {
@@ -116,11 +119,13 @@ static bool node_name_write(const char *node, const char *datacenter,
 
 struct target {
     const struct dns_instance *instance;
-    uint16_t name; /* Offset in the response */
+    uint16_t name; /* Offset of the target's name in the response */
     bool is_node;
 };
 
-/* An instance with an address of its own has no name: the digits of the address become one. */
+/* Writes the target name of an SRV or NS record: the instance's host name, or else its node's name.
+ * If the instance has an IP address of its own, or the node's name is invalid in DNS, the target is
+ * HEX.addr.DATACENTER.consul, where HEX is the address. */
 static void put_target(struct dns_response *response, struct target *target, const char *datacenter)
 {
     const struct dns_instance *instance = target->instance;
@@ -173,7 +178,8 @@ static void target_metadata_add(struct dns_response *response, const struct targ
     }
 }
 
-/* Additional records may be missing without a mark (RFC 2181, section 9). */
+/* Calls `add` to write the additional records of each target. Records that do not fit are left out
+ * without setting the truncation flag (RFC 2181, section 9). */
 static void targets_describe(struct dns_response *response, const struct target *targets, size_t n,
                              void (*add)(struct dns_response *, const struct target *))
 {
@@ -198,7 +204,8 @@ void dns_add_servers(struct dns_response *response, const struct dns_servers *se
         const struct target target = server_add(response, servers, instances[i]);
         const struct dns_response after = *response;
         if (servers->need_addresses) {
-            target_address_add(response, &target); /* Only to see whether there is room */
+            /* Add the address only to test whether it fits. It is removed again below. */
+            target_address_add(response, &target);
         }
         const size_t bytes = addresses_bytes + response->length - after.length;
         if (response->fault != DNS_FAULT_NONE || bytes > response->size - after.length) {

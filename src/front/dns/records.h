@@ -5,7 +5,7 @@
 #include "front/dns/message.h"
 #include "front/dns/names.h"
 
-/* Where an instance or a node is. */
+/* The parsed address of a service instance or a node. */
 struct dns_place {
     int family; /* AF_INET, AF_INET6, or AF_UNSPEC for the name of a host */
     uint8_t address[16];
@@ -15,10 +15,11 @@ struct dns_place {
 const char *dns_address_of(const struct dns_instance *instance);
 struct dns_place dns_place_of(const struct dns_instance *instance);
 
-/* Whether the address answers a query of this type. */
+/* Whether the address has the family that a query of this type (A, AAAA or ANY) asks for. */
 bool dns_place_suits(const struct dns_place *place, uint16_t type);
 
-/* Each adds one record, or several. `owner` is the offset of the name to which they belong. */
+/* These functions add records to the response: A or AAAA, CNAME, one TXT for each metadata pair,
+ * and SOA. `owner` is the offset of the name to which the records belong. */
 void dns_add_address(struct dns_response *response, ns_sect section, size_t owner,
                      const struct dns_place *place);
 void dns_add_alias(struct dns_response *response, size_t owner, const char *host);
@@ -26,9 +27,10 @@ void dns_add_metadata(struct dns_response *response, ns_sect section, size_t own
                       const struct dns_instance *node);
 void dns_add_zone(struct dns_response *response, ns_sect section, size_t owner, uint32_t serial);
 
-/* Targets that are the names of hosts, and so come without an address. */
+/* The targets of SRV or NS records that are host names. dns_add_servers() adds no address for them.
+ */
 struct dns_hosts {
-    uint16_t names[DNS_INSTANCES_MAX]; /* Offsets in the response */
+    uint16_t names[DNS_INSTANCES_MAX]; /* Offsets of the names in the response */
     size_t n;
 };
 
@@ -37,11 +39,12 @@ struct dns_servers {
     size_t owner;
     uint16_t type; /* SRV or NS */
     const char *datacenter;
-    bool need_addresses; /* A server goes in only if the address of its target fits, too */
+    bool need_addresses; /* Add a record only if the address of its target fits too */
 };
 
-/* Adds a record for each instance. The addresses of the targets get the room that is left, and then the metadata
- * of their nodes. If an instance is left out, the response counts as truncated. */
+/* Adds an SRV or NS record for each instance. Fills the remaining room with the addresses of the
+ * targets, and then with the metadata of their nodes. If an instance is left out, marks the
+ * response as truncated. */
 void dns_add_servers(struct dns_response *response, const struct dns_servers *servers,
                      const struct dns_instance *const *instances, size_t n,
                      struct dns_hosts *ret_hosts);

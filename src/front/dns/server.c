@@ -1,5 +1,5 @@
-/* See server.h. One thread serves all sockets, so that many queries take one core at most and hold up no
- * other work. */
+/* The sockets and the event loop of the DNS server. One thread serves all sockets, so that a flood
+ * of queries takes at most one core and delays no other work. */
 #include "front/dns/server.h"
 
 #include "base/thread.h"
@@ -14,12 +14,13 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-/* The port that the system chooses for TCP may be in use by UDP. */
+/* The most attempts to bind with port 0. The port that the system chooses for TCP may be in use for
+ * UDP. */
 #define PORTS_TRIED_MAX 100
 
 struct dns_server {
     int epoll;
-    struct dns_watch stop; /* To end the thread */
+    struct dns_watch stop; /* An eventfd that tells the thread to exit */
     struct listeners udp_listeners, tcp_listeners;
     const struct dns_names *names;
     struct dns_udp udp;
@@ -43,6 +44,8 @@ static void server_run(void *argument)
     }
 }
 
+/* Binds the TCP and the UDP sockets to the same port. Returns 0, or -1 with a message in
+ * `error_text`. */
 static int sockets_bind(struct dns_server *server, const char *listen, char *error_text,
                         size_t error_text_size)
 {

@@ -1,6 +1,9 @@
-/* See tcp.h. Each response must be complete within a few seconds after the one before, or the connection
- * is closed: idle clients, slow ones and those that only connect are all the same. If there are too many
- * connections, a new one takes the place of the oldest. */
+/* Serves DNS queries over TCP.
+ *
+ * A connection is closed if it completes no response for CONNECTION_MS_MAX. This one timeout covers
+ * idle clients, slow clients, and clients that only connect. If there are too many connections, a
+ * new connection replaces the oldest.
+ */
 #include "front/dns/tcp.h"
 
 #include "base/bytes.h"
@@ -16,12 +19,13 @@
 
 #define CONNECTIONS_MAX   128
 #define CONNECTION_MS_MAX 10000
-#define PAUSE_MS          1000 /* Without descriptors */
-#define LISTEN_BACKLOG    128
-#define LENGTH_BYTES      2 /* Before each message */
+/* How long accepting pauses after the process ran out of descriptors or memory. */
+#define PAUSE_MS       1000
+#define LISTEN_BACKLOG 128
+#define LENGTH_BYTES   2 /* Size of the length prefix of each message */
 
 struct reply {
-    size_t length, sent; /* With the length in front */
+    size_t length, sent; /* Both count the length prefix too */
     uint8_t bytes[LENGTH_BYTES + DNS_MESSAGE_BYTES_MAX];
 };
 
@@ -31,7 +35,7 @@ struct dns_connection {
     struct dns_connection *older, *newer;
     uint64_t end_ms;
     bool is_local;
-    struct reply *reply; /* To the query in progress */
+    struct reply *reply; /* The response that is being sent, or NULL */
     size_t n_read;
     uint8_t read[LENGTH_BYTES + DNS_QUERY_BYTES_MAX];
 };
@@ -45,7 +49,7 @@ static void connection_unlink(struct dns_connection *connection)
     *(connection->newer != NULL ? &connection->newer->older : &tcp->newest) = connection->older;
 }
 
-/* It becomes the newest, with all its time before it. */
+/* Appends the connection to the list as the newest, and restarts its timeout. */
 static void connection_link(struct dns_connection *connection)
 {
     struct dns_tcp *tcp = connection->tcp;
@@ -72,7 +76,8 @@ static void oldest_close(struct dns_tcp *tcp)
     connection_close(oldest);
 }
 
-/* Sends what the client takes. Returns false if the connection is broken. */
+/* Sends as much of the response as the socket accepts. Returns false if the connection is broken.
+ */
 static bool reply_send(struct dns_connection *connection)
 {
     struct reply *reply = connection->reply;
@@ -91,7 +96,8 @@ static bool reply_send(struct dns_connection *connection)
     return true;
 }
 
-/* Answers the next query that has arrived. Returns false if that is impossible. */
+/* Builds the response to the first buffered query, and removes that query from the buffer. Returns
+ * false if memory runs out. */
 static bool query_answer(struct dns_connection *connection, size_t length)
 {
     struct reply *reply = malloc(sizeof(*reply));
@@ -110,8 +116,8 @@ static bool query_answer(struct dns_connection *connection, size_t length)
     return true;
 }
 
-/* Does what is possible without waiting. Returns what to wait for, or UINT32_MAX to close the
- * connection. */
+/* Answers buffered queries and sends their responses until the connection would block. Returns the
+ * epoll event to wait for, or UINT32_MAX if the connection must be closed. */
 static uint32_t connection_advance(struct dns_connection *connection)
 {
     for (;;) {

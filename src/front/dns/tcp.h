@@ -1,7 +1,8 @@
-/* Queries by TCP (RFC 7766). The server's thread.
+/* Serves DNS queries over TCP (RFC 7766). Runs on the DNS server's thread.
  *
- * A connection has one query in progress at a time, and reads the next one when its client has taken the
- * response. So each holds one response at most. */
+ * A connection has one query in progress at a time, and reads the next query only after the
+ * response is sent. So each connection buffers at most one response.
+ */
 #ifndef TIERKV_FRONT_DNS_TCP_H
 #define TIERKV_FRONT_DNS_TCP_H
 
@@ -23,16 +24,20 @@ struct dns_tcp {
     int epoll;
     struct dns_tcp_listener listeners[LISTENERS_MAX];
     size_t n_listeners;
-    struct dns_connection *oldest, *newest; /* By their last response */
+    /* The list of connections, ordered by the time of their last response. */
+    struct dns_connection *oldest, *newest;
     size_t n_connections;
-    uint64_t paused_until_ms; /* There were no more descriptors; or 0 */
+    /* When to accept connections again after running out of descriptors or memory; 0 if not paused.
+     */
+    uint64_t paused_until_ms;
 };
 
-/* Watches the sockets, which stay the caller's, and listens. Returns 0, or -1 with errno. */
+/* Listens on the sockets, and adds them to `epoll`. The caller still owns them. Returns 0, or -1
+ * with errno. */
 int dns_tcp_open(struct dns_tcp *tcp, int epoll, const struct listeners *listeners,
                  const struct dns_names *names);
-/* Closes connections that took too long. Returns the milliseconds until the next call is due; -1: none
- * is. */
+/* Closes connections that have timed out, and resumes accepting after a pause. Returns the
+ * milliseconds until it must be called again, or -1 if no timeout is pending. */
 int dns_tcp_expire(struct dns_tcp *tcp);
 void dns_tcp_close(struct dns_tcp *tcp);
 

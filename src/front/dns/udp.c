@@ -1,5 +1,5 @@
-/* See udp.h. Each query is answered from the address to which it was sent, also if the socket has all
- * addresses of the machine. */
+/* Serves DNS queries over UDP. Each response is sent from the address at which its query arrived,
+ * even if the socket is bound to the wildcard address. */
 #include "front/dns/udp.h"
 
 #include "runtime/metrics.h"
@@ -9,9 +9,11 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#define QUERIES_AT_ONCE 32 /* Then others get their turn */
+/* The most queries that one socket may handle before the other sockets get their turn. */
+#define QUERIES_AT_ONCE 32
 
-/* The address that was asked becomes the sender's. The interface is left to the routes. */
+/* Prepares the packet info of a received query for sending the response. The query's destination
+ * address becomes the source address. The routing table chooses the interface. */
 static void sender_set(struct msghdr *message)
 {
     struct cmsghdr *control = message->msg_controllen > 0 ? CMSG_FIRSTHDR(message) : NULL;
@@ -47,7 +49,8 @@ static bool is_local(const struct msghdr *message)
     return memcmp(&own, &client, sizeof(own)) == 0;
 }
 
-/* False: there was none. A response that the socket does not take at once is lost, as any datagram may be. */
+/* Receives one query and answers it. Returns false if no datagram was waiting. A response that the
+ * socket does not accept at once is lost, as any datagram may be. */
 static bool datagram_answer(const struct dns_udp_socket *socket)
 {
     uint8_t query[DNS_QUERY_BYTES_MAX], response[DNS_UDP_BYTES_MAX];
@@ -82,7 +85,7 @@ static void on_readable(struct dns_watch *watch, uint32_t events)
     }
 }
 
-/* Lets the socket tell to which address a query was sent. */
+/* Makes the socket report the destination address of each datagram. */
 static int addresses_want(int fd)
 {
     const int on = 1;

@@ -1,4 +1,4 @@
-/* Queries by UDP. The server's thread. */
+/* Serves DNS queries over UDP. Runs on the DNS server's thread. */
 #ifndef TIERKV_FRONT_DNS_UDP_H
 #define TIERKV_FRONT_DNS_UDP_H
 
@@ -16,7 +16,7 @@ struct dns_udp {
     struct dns_udp_socket sockets[LISTENERS_MAX];
 };
 
-/* Watches the sockets, which stay the caller's. Returns 0, or -1 with errno. */
+/* Adds the sockets to `epoll`. The caller still owns them. Returns 0, or -1 with errno. */
 int dns_udp_open(struct dns_udp *udp, int epoll, const struct listeners *listeners,
                  const struct dns_names *names);
 

@@ -7,11 +7,13 @@
 
 struct dns_watch {
     int fd;
-    /* The descriptor is ready. The loop takes one event at a time, so that this may free any watch. */
+    /* Called when the descriptor is ready. The callback may free any watch, because the loop
+     * fetches only one event at a time. */
     void (*ready)(struct dns_watch *watch, uint32_t events);
 };
 
-/* `action` is EPOLL_CTL_ADD or EPOLL_CTL_MOD. Returns 0, or -1 with errno. */
+/* Sets the events that `epoll` reports for the watch. `action` is EPOLL_CTL_ADD or EPOLL_CTL_MOD.
+ * Returns 0, or -1 with errno. */
 static inline int dns_watch_set(int epoll, int action, struct dns_watch *watch, uint32_t events)
 {
     struct epoll_event event = {.events = events, .data.ptr = watch};

@@ -1,10 +1,17 @@
-/* Calls of gRPC, as their endpoints see them: messages in, messages out, then a status. Knows no endpoint.
- * All functions run on the loop's thread.
+/* The interface between the gRPC server and its endpoints (the handlers of methods). An endpoint
+ * receives messages, sends messages, and ends the call with a status. All functions run on the
+ * event loop's thread.
  *
- * A call ends in one of two ways. The endpoint calls grpc_end(), and what it has sent before reaches the
- * client first. Or the client or the connection is gone, the call's time is over, or the server stops. In all
- * cases `closed` comes last, never inside another function of this file. Until then the endpoint may call all of
- * them; what it sends after the end is dropped. */
+ * A call ends in one of two ways:
+ *
+ * - The endpoint calls grpc_end(). The messages that it has sent reach the client before the
+ *   status.
+ * - The client cancels, the connection closes, the deadline passes, or the server stops.
+ *
+ * In both cases `closed` is the last callback, and it never runs inside another function of this
+ * file. Until then the endpoint may call all these functions. Messages that it sends after the end
+ * are dropped.
+ */
 #ifndef TIERKV_FRONT_GRPC_CALL_H
 #define TIERKV_FRONT_GRPC_CALL_H
 
@@ -13,7 +20,7 @@
 #include "runtime/blob.h"
 #include "security/login_term.h"
 
-/* The codes that this server uses. */
+/* The gRPC status codes that this server uses. */
 enum grpc_code {
     GRPC_OK = 0,
     GRPC_CANCELLED = 1,
@@ -28,59 +35,68 @@ enum grpc_code {
 
 struct grpc_method;
 
-/* Part of a stream. */
+/* One gRPC call. The struct is embedded in the call's HTTP/2 stream. */
 struct grpc_call {
     const struct grpc_method *method;
     struct loop *loop;
-    void *own; /* The endpoint's, of method->own_bytes: zeros at first */
-    /* The client wants an error if this node knows no leader: etcd's field hasleader */
+    void *own; /* The endpoint's private state: method->own_bytes bytes, initially zero */
+    /* The client wants an error if this node knows no leader (etcd's header `hasleader`). */
     bool needs_leader;
-    /* By the field `token`, else by `authorization`, else by the certificate of the connection */
+    /* Who calls. Identified by the header `token`, else by the header `authorization`, else by the
+     * connection's client certificate. */
     struct caller caller;
-    /* Of a call that is not unary: the caller's. Endless if it has none */
+    /* Streaming calls only: how long the caller's session token is valid. Unlimited if the caller
+     * has none. */
     struct login_term login;
-    size_t message_bytes_max; /* Also after decompression. `admit` may lower it */
-    /* Of a call that is not unary: the field tierkv-client, else user-agent */
+    /* Size limit of a request message, both before and after decompression. `admit` may lower it.
+     */
+    size_t message_bytes_max;
+    /* Streaming calls only: the client's name, from the header tierkv-client or else user-agent. */
     char client[AUDIENCE_CLIENT_ROOM];
 };
 
 struct grpc_method {
     const char *path; /* "/package.Service/Method" */
     size_t own_bytes;
-    /* It has one message, which comes when the client has sent everything, and stays valid until `closed`.
-     * Else messages come one by one, each valid during the call of `message`. */
+    /* A unary call has one request message. It is delivered when the client has finished sending,
+     * and stays valid until `closed`. In a streaming call, messages are delivered one by one, and
+     * each is valid only during the callback `message`. */
     bool unary;
     void (*message)(struct grpc_call *call, const void *bytes, size_t n);
-    /* The client sends no more messages. NULL: the call then ends with status 0. Not for unary calls */
+    /* Called when the client of a streaming call has finished sending. If NULL, the call then ends
+     * with status 0. */
     void (*finished)(struct grpc_call *call);
-    /* grpc_has_room() has said no, and may now say yes. NULL if the endpoint never asks */
+    /* Called when there may be room to send again, after grpc_has_room() has returned false. May be
+     * NULL if the endpoint never calls that function. */
     void (*sent)(struct grpc_call *call);
-    /* May be NULL */
+    /* Called last, when the call has ended. May be NULL. */
     void (*closed)(struct grpc_call *call);
 };
 
-/* Where the endpoints register. */
+/* The callbacks through which an API offers its methods to the gRPC server. */
 struct grpc_api {
-    /* NULL: there is no such method. */
+    /* Returns the method with this path, or NULL if there is none. */
     const struct grpc_method *(*find)(const char *path, size_t length);
-    /* Ends the call unless its caller may use the method. It comes before all functions of the method but
-     * `closed`. It comes again before a unary message if the rights have changed since. NULL: anybody may */
+    /* Checks that the caller may use the method, and ends the call if not. Runs before all
+     * callbacks of the method except `closed`. Runs again before a unary message is delivered, if
+     * users or roles have changed meanwhile. If NULL, all callers are allowed. */
     void (*admit)(struct grpc_call *call);
 };
 
-/* Append the message to the text between these two calls. A text that has failed (out of memory) ends the
- * call. */
+/* Begins a response message. Append its bytes to the returned buffer, then call grpc_message_end().
+ * If the buffer runs out of memory, the call ends. */
 struct text *grpc_message_begin(struct grpc_call *call);
-/* Puts the blob at the present end of the text, without a copy. The call keeps a reference until the bytes have
- * left. */
+/* Appends the blob to the current message without copying it. The call holds a reference to the
+ * blob until its bytes are sent. */
 void grpc_message_add_blob(struct grpc_call *call, struct blob *blob);
 void grpc_message_end(struct grpc_call *call);
-/* Whether the client has taken enough of what was sent before. If not, the endpoint of a stream sends nothing
- * more, and goes on in `sent`. */
+/* Whether the client has received enough of the earlier messages that more may be sent. If not, a
+ * streaming endpoint must pause, and continue in its callback `sent`. */
 bool grpc_has_room(struct grpc_call *call);
-/* The connection outlives the call. */
+/* Returns the call's connection, which outlives the call. */
 const struct connection *grpc_connection(struct grpc_call *call);
-/* The code is gRPC's; 0: all went well. The text is copied; NULL: none. */
+/* Ends the call with a gRPC status code, where 0 means success. `text` is the status message, or
+ * NULL. It is copied. */
 void grpc_end(struct grpc_call *call, int code, const char *text);
 
 #endif

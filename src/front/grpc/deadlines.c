@@ -1,4 +1,6 @@
-/* See deadlines.h. A deadline that is farther away than one turn of the wheel is looked at once in each turn. */
+/* A timer wheel for the deadlines of gRPC calls. Each slot covers one tick of SLOT_MS. A deadline
+ * that is more than one turn of the wheel away stays in its slot, and is checked once in each turn.
+ */
 #include "front/grpc/deadlines.h"
 
 #define SLOT_MS 16

@@ -1,9 +1,10 @@
-/* See envelope.h. */
+/* Reassembles length-prefixed gRPC messages from a byte stream, and writes their prefix. */
 #include "front/grpc/envelope.h"
 
 #include "base/bytes.h"
 
-/* A message may claim any length. Memory is taken as its bytes come. */
+/* Collects the prefix and then the body of a message. The length in the prefix is untrusted, so the
+ * buffer grows only as bytes arrive. */
 enum envelope_event envelope_take(struct envelope *envelope, const uint8_t **bytes, size_t *n,
                                   size_t length_max)
 {

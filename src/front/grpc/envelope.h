@@ -1,5 +1,9 @@
-/* Messages of gRPC in the bytes of a stream: one byte that says whether the message is compressed, its length in
- * four bytes, and the message. They may come in any pieces. No I/O. */
+/* Reassembles gRPC messages from the bytes of a stream, which may arrive in pieces of any size.
+ * Does no I/O.
+ *
+ * Each message has a prefix of five bytes, called its head here: one byte that says whether the
+ * message is compressed, and the length in four bytes.
+ */
 #ifndef TIERKV_FRONT_GRPC_ENVELOPE_H
 #define TIERKV_FRONT_GRPC_ENVELOPE_H
 
@@ -11,12 +15,13 @@
 
 #define ENVELOPE_HEAD_BYTES 5
 
-/* Begins as zeros; free(text.bytes) at the end. */
+/* A message that is being received. Initialize the struct with zeros, and free text.bytes when
+ * done. */
 struct envelope {
-    struct text text; /* What has come of the message */
-    size_t length;    /* Of the whole message, once its head is complete */
+    struct text text; /* The part of the message received so far */
+    size_t length;    /* Length of the whole message, once `head` is complete */
     uint8_t head[ENVELOPE_HEAD_BYTES];
-    uint8_t head_bytes; /* How many bytes of it have come */
+    uint8_t head_bytes; /* Bytes of `head` received so far */
 };
 
 enum envelope_event {
@@ -26,18 +31,18 @@ enum envelope_event {
     ENVELOPE_NO_MEMORY,
 };
 
-/* Takes bytes up to the end of the message: *bytes and *n become what follows. After anything but ENVELOPE_MORE
- * the next message begins with envelope_next(). */
+/* Consumes input up to the end of the current message, and advances *bytes and *n past it. After
+ * any result other than ENVELOPE_MORE, call envelope_next() to begin the next message. */
 enum envelope_event envelope_take(struct envelope *envelope, const uint8_t **bytes, size_t *n,
                                   size_t length_max);
 void envelope_next(struct envelope *envelope);
 /* Whether a message has begun and is not complete. */
 bool envelope_is_partial(const struct envelope *envelope);
 bool envelope_is_complete(const struct envelope *envelope);
-/* Of a complete message. */
+/* Whether the message is compressed. The message must be complete. */
 bool envelope_is_compressed(const struct envelope *envelope);
 
-/* Writes the head of a message that is not compressed. */
+/* Writes the five-byte prefix of an uncompressed message of `length` bytes. */
 void envelope_head_write(char *out, size_t length);
 
 #endif

@@ -1,9 +1,10 @@
-/* See fields.h. */
+/* Parses and encodes the values of the gRPC headers content-type, grpc-timeout and grpc-message. */
 #include "front/grpc/fields.h"
 
 #include <string.h>
 
-/* The standard's limit. No number that it allows overflows. */
+/* The gRPC specification limits grpc-timeout to 8 digits. Such a number cannot overflow when it is
+ * converted to milliseconds. */
 #define TIMEOUT_DIGITS_MAX 8
 
 bool fields_type_is_grpc(const char *value, size_t length)

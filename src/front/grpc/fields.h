@@ -1,4 +1,4 @@
-/* Values of gRPC's header fields. No I/O. */
+/* Parses and encodes the values of gRPC's headers. Does no I/O. */
 #ifndef TIERKV_FRONT_GRPC_FIELDS_H
 #define TIERKV_FRONT_GRPC_FIELDS_H
 
@@ -8,11 +8,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* "application/grpc", alone or with +FORMAT or parameters. */
+/* Whether a content-type is "application/grpc", alone or followed by +FORMAT or by parameters. */
 bool fields_type_is_grpc(const char *value, size_t length);
-/* The value of grpc-timeout in milliseconds, rounded up. false: malformed */
+/* Parses the value of grpc-timeout into milliseconds, rounded up. Returns false if it is malformed.
+ */
 bool fields_timeout(const char *value, size_t length, uint64_t *ret_ms);
-/* Adds a text as grpc-message has it: percent-encoded. */
+/* Appends `message` to `out`, percent-encoded as the header grpc-message requires. */
 void fields_message_add(struct text *out, const char *message);
 
 #endif

@@ -1,4 +1,6 @@
-/* See frames.h. */
+/* Connects libnghttp2 to the gRPC streams. Its callbacks parse the request headers, and pass the
+ * request's data to stream.c, or to relay.c if the request is plain HTTP. Responses are submitted
+ * as headers, data and trailers. */
 #include "front/grpc/frames.h"
 
 #include "front/grpc/fields.h"
@@ -16,11 +18,11 @@
         LITERAL(name), LITERAL(value), sizeof(name) - 1, sizeof(value) - 1, LIVES                  \
     }
 
-/* ---- Answers ---- */
+/* ---- Responses ---- */
 
 static const nghttp2_nv content_type = FIELD("content-type", "application/grpc");
 
-/* The fields that end a call. Returns how many. */
+/* Fills `fields` with the trailers that end a call, such as grpc-status. Returns their number. */
 static size_t status_fields(const struct grpc_stream *stream, nghttp2_nv fields[3])
 {
     static const char numbers[][3] = {"0", "1",  "2",  "3",  "4",  "5",  "6",  "7", "8",
@@ -48,7 +50,8 @@ static void submit_trailer(const struct grpc_stream *stream)
     nghttp2_submit_trailer(stream->session->http2, stream->id, fields, n);
 }
 
-/* Says how many bytes the next frame has. on_send_data() then writes them. */
+/* Tells libnghttp2 the size of the stream's next DATA frame, and whether that frame is the last.
+ * on_send_data() then writes the bytes. */
 static ssize_t on_read_data(nghttp2_session *http2, int32_t id, uint8_t *unused, size_t room,
                             uint32_t *flags, nghttp2_data_source *source, void *user_data)
 {
@@ -60,7 +63,7 @@ static ssize_t on_read_data(nghttp2_session *http2, int32_t id, uint8_t *unused,
     (void)unused;
     (void)user_data;
     if (unsent == 0 && !stream->ended) {
-        return NGHTTP2_ERR_DEFERRED; /* Until frames_answer() */
+        return NGHTTP2_ERR_DEFERRED; /* frames_answer() resumes the stream */
     }
     *flags |= NGHTTP2_DATA_FLAG_NO_COPY;
     if (unsent > room) {
@@ -98,6 +101,8 @@ static int on_send_data(nghttp2_session *http2, nghttp2_frame *frame, const uint
     return 0;
 }
 
+/* Submits the response headers. If the call has already ended without a message, the gRPC status
+ * goes into the same frame, and no body follows. */
 static int submit_answer(struct grpc_stream *stream)
 {
     static const nghttp2_nv status_200 = FIELD(":status", "200");
@@ -124,7 +129,8 @@ void frames_answer(struct grpc_stream *stream)
     nghttp2_session *http2 = stream->session->http2;
 
     if (stream->answering) {
-        nghttp2_session_resume_data(http2, stream->id); /* Fails if it sends already */
+        /* This call fails harmlessly if the stream is already sending. */
+        nghttp2_session_resume_data(http2, stream->id);
         return;
     }
     stream->answering = true;
@@ -171,7 +177,8 @@ static void text_keep(char *out, size_t size, const uint8_t *value, size_t n)
     out[n] = '\0';
 }
 
-/* The stream whose header is being read. A :path that comes later is ignored. NULL: out of memory. */
+/* Returns the stream whose headers are being read, and creates it on first use. Creating it fixes
+ * the method, so a later :path is ignored. Returns NULL if memory runs out. */
 static struct grpc_stream *stream_need(struct grpc_session *session, int32_t id)
 {
     struct grpc_stream *stream = nghttp2_session_get_stream_user_data(session->http2, id);
@@ -184,7 +191,8 @@ static struct grpc_stream *stream_need(struct grpc_session *session, int32_t id)
     return stream;
 }
 
-/* Only the end of the header tells whether a request with an unknown path is a call. */
+/* Handles the :path header by looking up the gRPC method. An unknown path is also recorded for
+ * relay.c, because only the complete headers show whether the request is gRPC or plain HTTP. */
 static int path_take(struct grpc_session *session, int32_t id, const uint8_t *path, size_t n)
 {
     const struct grpc_api *api = session->front->loop->server->options.grpc_api;
@@ -206,7 +214,8 @@ static int path_take(struct grpc_session *session, int32_t id, const uint8_t *pa
     return 0;
 }
 
-/* The stream gets its caller at once, so that no token has to be kept. */
+/* Handles a header that carries a token. The caller is identified at once, so that the token need
+ * not be stored. */
 static int token_take(struct grpc_session *session, int32_t id, enum grpc_credential credential,
                       h2o_iovec_t value)
 {
@@ -233,6 +242,8 @@ static int client_take(struct grpc_session *session, int32_t id, bool overrides,
     return 0;
 }
 
+/* Records one request header in session->head. If the path names no gRPC method, relay.c gets the
+ * header too. */
 static int on_header(nghttp2_session *http2, const nghttp2_frame *frame, const uint8_t *name,
                      size_t name_n, const uint8_t *value, size_t value_n, uint8_t flags,
                      void *user_data)
@@ -300,6 +311,9 @@ static int on_data(nghttp2_session *http2, uint8_t flags, int32_t id, const uint
     return 0;
 }
 
+/* Handles a completely received frame. The request's headers begin a gRPC call or a relayed HTTP
+ * request, and the flag END_STREAM ends its input. A PING acknowledgement after the shutdown notice
+ * triggers the final GOAWAY. */
 static int on_frame(nghttp2_session *http2, const nghttp2_frame *frame, void *user_data)
 {
     struct grpc_session *session = user_data;
@@ -336,9 +350,10 @@ static int on_frame(nghttp2_session *http2, const nghttp2_frame *frame, void *us
     return 0;
 }
 
-/* ---- The ends of streams ---- */
+/* ---- Closing streams ---- */
 
-/* A client that has its answer, but still sends, is told to stop. */
+/* Resets the stream if its response is complete while the client is still sending, so that the
+ * client stops. */
 static int on_sent(nghttp2_session *http2, const nghttp2_frame *frame, void *user_data)
 {
     const struct grpc_stream *stream;

@@ -1,4 +1,5 @@
-/* See front.h. */
+/* The gRPC server of one event loop. Detects HTTP/2 on new connections, serves the sessions in each
+ * iteration of the loop, closes idle connections, and shuts down gracefully. */
 #include "front/grpc/front.h"
 
 #include "base/clock.h"
@@ -9,10 +10,11 @@
 #include <string.h>
 #include <sys/socket.h>
 
-/* A client resets a stream for each call that it gives up. libnghttp2 ends the connection beyond: */
+/* The rate limit for stream resets. A client resets a stream for each call that it cancels.
+ * libnghttp2 closes a connection that exceeds the limit. */
 #define RESETS_BURST     10000
 #define RESETS_PER_S_MAX 1000
-/* What a session costs in libnghttp2, about. */
+/* The approximate memory that libnghttp2 uses for one session. */
 #define SESSION_BYTES (24u << 10)
 
 int grpc_open(struct loop *loop, grpc_adopt *adopt)
@@ -35,10 +37,12 @@ int grpc_open(struct loop *loop, grpc_adopt *adopt)
     if (front->callbacks == NULL || nghttp2_option_new(&front->options) != 0) {
         return -1;
     }
-    /* etcd's clients send a whole URL as :authority, which HTTP's rules forbid. stream.c checks the fields
-     * that count, and relay.c those that it passes on. */
+    /* Turn off libnghttp2's validation of HTTP messages: etcd's clients send a whole URL as
+     * :authority, which HTTP forbids. Instead, stream.c checks the headers that gRPC uses, and
+     * relay.c checks the headers that it forwards. */
     nghttp2_option_set_no_http_messaging(front->options, 1);
-    nghttp2_option_set_no_auto_window_update(front->options, 1); /* See grpc_stream_receive() */
+    /* grpc_stream_receive() opens the flow-control windows itself. */
+    nghttp2_option_set_no_auto_window_update(front->options, 1);
     nghttp2_option_set_no_closed_streams(front->options, 1);
     nghttp2_option_set_stream_reset_rate_limit(front->options, RESETS_BURST, RESETS_PER_S_MAX);
     return 0;
@@ -82,7 +86,8 @@ void grpc_begin(struct connection *connection)
 {
     connection->unknown = true;
     h2o_socket_read_start(connection->socket, on_first_bytes);
-    if (connection->socket->input->size > 0) { /* They came with the end of the TLS handshake */
+    if (connection->socket->input->size > 0) {
+        /* The first bytes arrived together with the end of the TLS handshake. */
         on_first_bytes(connection->socket, NULL);
     }
 }
@@ -112,7 +117,8 @@ bool grpc_is_due(const struct loop *loop)
     return loop->grpc != NULL && loop->grpc->awake.next != &loop->grpc->awake;
 }
 
-/* Also those that are idle: their clients try another node only when they end. */
+/* Ends the session's streaming calls that require a leader. Idle calls are ended too, because a
+ * client tries another node only after its call has ended. */
 static void leaderless_end(struct grpc_session *session)
 {
     for (h2o_linklist_t *link = session->streams.next; link != &session->streams;
@@ -137,7 +143,8 @@ void grpc_look(struct connection *connection, uint64_t now_ms)
     connection->receiving = session->n_receiving > 0;
     connection->answering = session->rest != NULL || session->unsent_bytes > 0;
     if (!h2o_linklist_is_empty(&session->emptied) && session->rest == NULL) {
-        grpc_session_wake(session); /* They may have waited for the loop's room */
+        /* These streams may be waiting for room in the memory budget, so let them try again. */
+        grpc_session_wake(session);
     }
     if (session->n_streams > 0 && waiting_is_hopeless(session->front->loop, now_ms)) {
         leaderless_end(session);
@@ -151,7 +158,7 @@ void grpc_look(struct connection *connection, uint64_t now_ms)
     }
     if (session->asked) {
         if (now_ms - session->heard_ms >= 2 * (uint64_t)idle_ms_max) {
-            /* It does not answer the PING. */
+            /* The client has not answered the PING. */
             shutdown(h2o_socket_get_fd(session->socket), SHUT_RDWR);
         }
         return;
@@ -173,7 +180,9 @@ static void each_session(struct loop *loop, void (*visit)(struct grpc_session *)
     }
 }
 
-/* A stream whose headers still arrive has no method yet. grpc_stream_begin() judges it. */
+/* Ends the session's streaming calls with "the server is shutting down". With `unary`, ends its
+ * unary calls too. Skips streams whose headers are incomplete: they may have no method yet, and
+ * grpc_stream_begin() checks them later. */
 static void calls_end(struct grpc_session *session, bool unary)
 {
     for (h2o_linklist_t *link = session->streams.next; link != &session->streams;

@@ -1,7 +1,10 @@
-/* gRPC on a front loop: HTTP/2 by libnghttp2, on the loop's sockets. The loop calls these functions, on its thread.
+/* The gRPC server of one event loop. It speaks HTTP/2 through libnghttp2, on the loop's sockets.
+ * The loop calls these functions on its own thread.
  *
- * A connection that begins with HTTP/2's preface comes here. In each turn of the loop it is read, the endpoints
- * answer, and all answers leave together in grpc_turn(). */
+ * This module takes over each connection that begins with the HTTP/2 preface. In each iteration
+ * (turn) of the loop, the connections are read and the endpoints respond. grpc_turn() then sends
+ * all responses together.
+ */
 #ifndef TIERKV_FRONT_GRPC_FRONT_H
 #define TIERKV_FRONT_GRPC_FRONT_H
 
@@ -11,31 +14,35 @@
 struct connection;
 struct loop;
 
-/* Serves HTTP/1.1 on the descriptor, as if that client had opened it: see relay.h. False: there is no room for
- * another connection, and the descriptor is closed. */
+/* A callback that serves HTTP/1.1 on `fd` as if `client` had opened that connection: see relay.h.
+ * If there is no room for another connection, it closes `fd` and returns false. */
 typedef bool grpc_adopt(const struct connection *client, int fd);
 
-/* 0, or -1: out of memory. */
+/* Sets up the gRPC state of the loop. Returns 0, or -1 if memory runs out. */
 int grpc_open(struct loop *loop, grpc_adopt *adopt);
-/* When all connections are closed. */
+/* Frees the gRPC state of the loop. All connections must be closed first. */
 void grpc_close(struct loop *loop);
 
-/* A new connection: takes it over if it begins with HTTP/2's preface, and else gives it to libh2o. */
+/* Detects the protocol of a new connection. Takes the connection over if it begins with the HTTP/2
+ * preface, and otherwise passes it to libh2o. */
 void grpc_begin(struct connection *connection);
-/* In each round: ends calls whose time is over, and sends what the round has brought. */
+/* Ends the calls whose deadline has passed, and sends all pending output. The loop calls this in
+ * each iteration. */
 void grpc_turn(struct loop *loop);
-/* Whether the next turn should not wait. */
+/* Whether a session has pending work, so that the loop's next iteration should not block. */
 bool grpc_is_due(const struct loop *loop);
-/* For server/patrol.c: says what the connection holds, and whether it moves data. Looks after those that are idle, too. */
+/* The periodic check of a gRPC connection, called by server/patrol.c. Records in `connection` how
+ * much memory it holds, and whether it is receiving or sending. Ends streaming calls that require a
+ * leader if there has long been none. Pings or closes an idle connection. */
 void grpc_look(struct connection *connection, uint64_t now_ms);
 
-/* Tells all clients that the server stops, and ends the calls that are streams. */
+/* First step of a shutdown: sends all clients a shutdown notice, and ends the streaming calls. */
 void grpc_stop_begin(struct loop *loop);
-/* Takes no more calls. */
+/* Second step of a shutdown: sends the final GOAWAY, after which no new calls are accepted. */
 void grpc_stop_go_on(struct loop *loop);
-/* Whether any call waits, or any answer is not completely sent. */
+/* Whether any call is still open, or any response is not completely sent. */
 bool grpc_is_busy(const struct loop *loop);
-/* Ends the calls that still wait, and sends the answers. */
+/* Last step of a shutdown: ends the calls that are still open, and sends their responses. */
 void grpc_stop_end(struct loop *loop);
 
 #endif

@@ -1,11 +1,11 @@
-/* See inflate.h. */
+/* Decompresses gRPC messages with zlib, in small steps so that the size limit is enforced early. */
 #include "front/grpc/inflate.h"
 
 #include <stdlib.h>
 #include <zlib.h>
 
 #define STEP_BYTES 4096
-/* zlib tells the two formats apart by their first bytes. */
+/* Added to the window bits, this value makes zlib detect gzip or deflate from the first bytes. */
 #define EITHER_FORMAT 32
 
 enum inflate_result inflate_text(struct text *text, size_t bytes_max)

@@ -1,4 +1,4 @@
-/* Messages that a client has compressed by gzip or deflate. No I/O. */
+/* Decompresses messages that a client has compressed with gzip or deflate. Does no I/O. */
 #ifndef TIERKV_FRONT_GRPC_INFLATE_H
 #define TIERKV_FRONT_GRPC_INFLATE_H
 
@@ -6,7 +6,8 @@
 
 enum inflate_result { INFLATE_DONE, INFLATE_TOO_LARGE, INFLATE_DAMAGED, INFLATE_NO_MEMORY };
 
-/* Replaces the text by what it stands for; after a failure, by a part of that. */
+/* Replaces the content of `text` by its decompressed form, which may have at most `bytes_max`
+ * bytes. After a failure, `text` holds the part that was decompressed so far. */
 enum inflate_result inflate_text(struct text *text, size_t bytes_max);
 
 #endif

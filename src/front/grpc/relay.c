@@ -1,5 +1,14 @@
-/* See relay.h. The request waits in stream->in.text. The client's window opens when that is empty again.
- * The response comes from this process, so its form is trusted. */
+/* Relays a plain HTTP/2 request from a gRPC connection to this process's own HTTP/1.1 server.
+ * relay.h explains why.
+ *
+ * - The request is rewritten as HTTP/1.1 into stream->in.text, and sent over a socket pair. The
+ *   client's flow-control window opens whenever that buffer is empty again.
+ * - The response is parsed, and passed on as HTTP/2. It comes from this process, so its syntax is
+ *   trusted.
+ *
+ * A malformed request gets status 400 or 431. A lack of memory or connections gives 503. If the
+ * response has already begun, a failure resets the stream.
+ */
 #include "front/grpc/relay.h"
 
 #include "front/grpc/frames.h"
@@ -10,22 +19,23 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* A request with more gets 431. */
+/* Size limit of a request's path and headers. A larger request gets status 431. */
 #define HEAD_BYTES_MAX (64u << 10)
-/* Of a response. One with more is reset. */
+/* The most headers in a response. With more, the request fails with status 503. */
 #define FIELDS_MAX 64
 #define READ_BYTES (32u << 10)
-/* What a stream may hold if memory is short: see is_short_of_memory(). */
+/* The size of one read, and so the most that a stream buffers, while is_short_of_memory() is true.
+ */
 #define SHORT_READ_BYTES 1024
 
 struct relay {
     h2o_socket_t *socket;
     bool sends_chunks;
-    uint64_t to_send; /* Of a body with a length */
+    uint64_t to_send; /* Remaining bytes of a request body with Content-Length */
     bool is_head;
     enum { READS_HEAD, READS_BODY, READS_CHUNKS } stage;
-    uint64_t to_read;  /* Of the body, or of the chunk */
-    struct text lines; /* The head of the response, or of a chunk */
+    uint64_t to_read;  /* Remaining bytes of the response body or of its chunk */
+    struct text lines; /* Collects the response headers, or a chunk's size line */
 };
 
 static struct grpc_stream *stream_of(struct grpc_call *call)
@@ -33,7 +43,8 @@ static struct grpc_stream *stream_of(struct grpc_call *call)
     return H2O_STRUCT_FROM_MEMBER(struct grpc_stream, call, call);
 }
 
-/* If the response has begun, the stream is reset instead. */
+/* Ends the request with this HTTP status. If the response has already begun, the stream is reset
+ * instead. */
 static void fail(struct grpc_stream *stream, int status, const char *text)
 {
     if (!stream->ended) {
@@ -42,7 +53,7 @@ static void fail(struct grpc_stream *stream, int status, const char *text)
     }
 }
 
-/* Whether the field is about one connection, and so is not passed on. */
+/* Whether this is a hop-by-hop header, which applies to one connection only and is not relayed. */
 static bool is_of_connection(h2o_iovec_t name)
 {
     static const char *const names[] = {"connection", "keep-alive", "transfer-encoding",
@@ -65,7 +76,8 @@ static void window_open(struct grpc_stream *stream)
 
 /* ---- The response ---- */
 
-/* Returns whether a body follows. */
+/* Parses the HTTP/1.1 status line and headers in relay->lines, and submits them as the HTTP/2
+ * response. Returns whether a body follows. */
 static bool head_pass(struct grpc_stream *stream)
 {
     struct relay *relay = stream->relay;
@@ -97,7 +109,8 @@ static bool head_pass(struct grpc_stream *stream)
     return !relay->is_head && (relay->stage == READS_CHUNKS || relay->to_read > 0);
 }
 
-/* A line has come. Returns whether the response goes on. */
+/* Handles a complete line of the response: a header line, or a line of the chunked encoding.
+ * Returns whether more of the response follows. */
 static bool line_handle(struct grpc_stream *stream)
 {
     struct relay *relay = stream->relay;
@@ -108,7 +121,8 @@ static bool line_handle(struct grpc_stream *stream)
     if (relay->stage == READS_CHUNKS) {
         lines->n = 0;
         relay->to_read = strtoull(lines->bytes, NULL, 16);
-        return relay->to_read > 0 || lines->bytes[0] == '\r'; /* An empty line ends each chunk */
+        /* The empty line after a chunk is not the end of the body. */
+        return relay->to_read > 0 || lines->bytes[0] == '\r';
     }
     if (n < 3 || lines->bytes[n - 3] != '\n') {
         lines->bytes[n - 1] = '\n';
@@ -118,6 +132,8 @@ static bool line_handle(struct grpc_stream *stream)
     return head_pass(stream);
 }
 
+/* Parses the next bytes of the HTTP/1.1 response, and passes its headers and body on to the stream.
+ * Ends the stream when the response is complete. */
 static void response_take(struct grpc_stream *stream, const char *bytes, size_t n)
 {
     struct relay *relay = stream->relay;
@@ -146,8 +162,9 @@ static void response_take(struct grpc_stream *stream, const char *bytes, size_t 
     }
 }
 
-/* Whether the budget is full, and the connection has enough to send. The responses are in the budget already, and
- * large copies for many streams would overdraw it. */
+/* Whether the memory budget is used up, and the connection already has enough data to send. The
+ * original responses count in the budget, and large copies of them for many streams would exceed
+ * it. */
 static bool is_short_of_memory(const struct grpc_stream *stream)
 {
     const struct budget *budget = stream->call.loop->server->budget;
@@ -161,9 +178,10 @@ static void on_readable(h2o_socket_t *socket, const char *error)
     char bytes[READ_BYTES];
     const bool is_short = is_short_of_memory(stream);
 
-    (void)error; /* recv() finds it, too */
+    (void)error; /* recv() below reports the same error */
     if (is_short && grpc_stream_unsent(stream) > 0) {
-        stream->wants_room = true; /* on_sent() follows when these bytes have left */
+        /* Have on_sent() resume the reading when the buffered bytes are sent. */
+        stream->wants_room = true;
         h2o_socket_read_stop(socket);
         return;
     }
@@ -214,7 +232,7 @@ static void request_send(struct grpc_stream *stream)
     const ssize_t sent =
         send(h2o_socket_get_fd(socket), text->bytes, text->n, MSG_DONTWAIT | MSG_NOSIGNAL);
     if (sent < 0 && errno != EAGAIN && errno != EINTR) {
-        return; /* The reader finds a refusal, or the end */
+        return; /* on_readable() will see an error response, or the closed socket */
     }
     if (sent > 0) {
         text->n -= (size_t)sent;
@@ -229,7 +247,7 @@ static void request_send(struct grpc_stream *stream)
 
 static void on_writable(h2o_socket_t *socket, const char *error)
 {
-    (void)error; /* send() finds it, too */
+    (void)error; /* send() will report the same error */
     request_send(socket->data);
 }
 
@@ -267,14 +285,17 @@ void relay_field_add(struct grpc_stream *stream, h2o_iovec_t name, h2o_iovec_t v
         head->is_malformed |= head->has_length || head->length == SIZE_MAX;
         head->has_length = true;
     }
-    /* Only WebSockets use cookies. HTTP/2 may split them into more fields than libh2o takes. */
+    /* Forward all headers except hop-by-hop headers, a Host that :authority replaces, and cookies.
+     * Only WebSockets use cookies, and HTTP/2 may split them into more headers than libh2o accepts.
+     */
     if (!is_of_connection(name) && !h2o_memis(name.base, name.len, H2O_STRLIT("cookie")) &&
         (head->authority[0] == '\0' || !h2o_memis(name.base, name.len, H2O_STRLIT("host")))) {
         field_write(stream, name, value);
     }
 }
 
-/* Puts the method before the fields, and the empty line behind them. */
+/* Completes the HTTP/1.1 request head: inserts the method before the path, and appends the empty
+ * line after the headers. */
 static void head_complete(struct grpc_stream *stream, bool sends_chunks)
 {
     const char *verb = stream->session->head.verb;
@@ -289,7 +310,8 @@ static void head_complete(struct grpc_stream *stream, bool sends_chunks)
     }
 }
 
-/* NULL: there is no room for another connection. */
+/* Creates a socket pair, hands one end to the HTTP/1.1 server, and returns the other end. Returns
+ * NULL if there is no room for another connection. */
 static h2o_socket_t *sockets_open(const struct grpc_session *session)
 {
     struct loop *loop = session->front->loop;
@@ -308,7 +330,7 @@ static h2o_socket_t *sockets_open(const struct grpc_session *session)
 
 void relay_begin(struct grpc_stream *stream, bool has_body)
 {
-    /* As a unary call, it may finish when the server stops. */
+    /* The request counts as a unary call, so that it may still finish during a shutdown. */
     static const struct grpc_method method = {.unary = true, .sent = on_sent, .closed = on_closed};
     const struct request_head *head = &stream->session->head;
 
@@ -358,7 +380,8 @@ void relay_receive(struct grpc_stream *stream, const uint8_t *bytes, size_t n)
     }
     stream->withheld += n;
     if (stream->ended || n == 0) {
-        /* The rest of a refused body is dropped. After a reset, curl would not show the refusal. */
+        /* Discard the rest of a refused request's body instead of resetting the stream. After a
+         * reset, curl would not show the error response. */
         window_open(stream);
         return;
     }

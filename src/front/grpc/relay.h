@@ -1,20 +1,25 @@
-/* Serves the streams of a connection that are not calls of gRPC, such as etcd's JSON and /health. A proxy sends
- * both kinds over one connection. Runs on the loop's thread.
+/* Serves plain HTTP requests that arrive on a gRPC connection, such as etcd's JSON API and /health.
+ * A proxy sends both kinds of request over one connection. Runs on the event loop's thread.
  *
- * Only libh2o reaches the endpoints of HTTP. So such a stream becomes an HTTP/1.1 request on a pair of sockets, whose
- * other end is a connection of the same loop, with the client's address and certificate. All rights and limits of
- * HTTP then hold for it. Both sockets count against connections_max. A slow side holds the other back. */
+ * The HTTP endpoints can be reached only through libh2o. So each such request is rewritten as
+ * HTTP/1.1, and sent over a socket pair. The other end is a connection of the same loop, with the
+ * client's address and certificate. All rights and limits of HTTP therefore apply to the request.
+ * Both sockets count against connections_max. Backpressure works in both directions.
+ */
 #ifndef TIERKV_FRONT_GRPC_RELAY_H
 #define TIERKV_FRONT_GRPC_RELAY_H
 
 #include "front/grpc/stream.h"
 
-/* Notes the path, then each ordinary field, of a request that names no method of gRPC. */
+/* These two functions record a request whose path names no gRPC method. Add the path first, then
+ * each header that is not a pseudo-header. */
 void relay_path_add(struct grpc_stream *stream, h2o_iovec_t path);
 void relay_field_add(struct grpc_stream *stream, h2o_iovec_t name, h2o_iovec_t value);
-/* In place of grpc_stream_begin(). It sets stream->relay, or ends the stream with a status of HTTP. */
+/* Starts relaying once the request's headers are complete. Call it instead of grpc_stream_begin().
+ * It sets stream->relay, or ends the stream with an HTTP error status. */
 void relay_begin(struct grpc_stream *stream, bool has_body);
-/* In place of grpc_stream_receive() and grpc_stream_finish(). */
+/* These two functions forward a part of the request body, and its end. For a relayed stream, they
+ * replace grpc_stream_receive() and grpc_stream_finish(). */
 void relay_receive(struct grpc_stream *stream, const uint8_t *bytes, size_t n);
 void relay_finish(struct grpc_stream *stream);
 

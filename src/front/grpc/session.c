@@ -1,5 +1,8 @@
-/* See session.h. Answers are written without libh2o, which would call back for each write. It only says when
- * a socket has room again. */
+/* Reads, writes and closes one HTTP/2 connection of the gRPC server.
+ *
+ * Output is written directly to the socket, because libh2o would run a callback for each write. For
+ * output, libh2o only reports when a full socket is writable again.
+ */
 #include "front/grpc/session.h"
 
 #include "base/clock.h"
@@ -11,13 +14,16 @@
 #include <string.h>
 #include <sys/socket.h>
 
-/* Writes of one session in one turn, so that others get theirs. */
+/* The most writes of one session in one iteration of the loop, so that other sessions are not
+ * starved. */
 #define WRITES_MAX 16
-/* How much clients may send on a connection before they hear from the server. */
+/* The flow-control window of a connection: how much a client may send before it needs a window
+ * update. */
 #define CONNECTION_WINDOW_BYTES (16 << 20)
 #define STREAMS_MAX             4096
-/* libnghttp2 ends the connection for a longer header, and has no option for it. Clients that know the limit fail
- * only the one request. */
+/* The size limit of a request's headers that the server announces. libnghttp2 closes the whole
+ * connection for a longer header, and has no option to change that. A client that knows the limit
+ * fails only the one request. */
 #define HEADER_LIST_BYTES_MAX (64 << 10)
 
 void grpc_session_wake(struct grpc_session *session)
@@ -70,7 +76,8 @@ static void on_read(h2o_socket_t *socket, const char *error)
     if (error == NULL) {
         input_take(session);
     } else if (session->front->stopping) {
-        /* The loop has ended the input. What is written may still leave. */
+        /* The server is stopping, and has shut down the socket's input. Pending output may still be
+         * sent. */
         h2o_socket_read_stop(socket);
         session->input_ended = true;
         grpc_session_wake(session);
@@ -83,11 +90,12 @@ static void on_read(h2o_socket_t *socket, const char *error)
 
 static void on_writable(h2o_socket_t *socket, const char *error)
 {
-    (void)error; /* The next write finds it, too */
+    (void)error; /* The next write will report the same error */
     grpc_session_wake(socket->data);
 }
 
-/* Writes at once what the kernel takes. Returns how much, or -1: the connection is broken. */
+/* Writes as much as the socket accepts without blocking. Returns the number of bytes written, or -1
+ * if the connection is broken. */
 static ssize_t bytes_send(const struct grpc_session *session, const void *bytes, size_t n)
 {
     ssize_t sent;
@@ -129,7 +137,8 @@ static bool rest_keep(struct grpc_session *session, const uint8_t *bytes, size_t
     return true;
 }
 
-/* Gathers the next frames. */
+/* Collects the session's next frames in front->output, for one write. Returns false on a fatal
+ * error. */
 static bool output_gather(struct grpc_session *session)
 {
     struct grpc_front *front = session->front;
@@ -152,7 +161,8 @@ static bool output_gather(struct grpc_session *session)
     return n >= 0;
 }
 
-/* Sends all that there is, or what the kernel takes. false: the connection is broken. */
+/* Sends pending frames until none is left, the socket is full, or WRITES_MAX is reached. Returns
+ * false if the connection must be closed. */
 static bool output_send(struct grpc_session *session)
 {
     const struct grpc_front *front = session->front;
@@ -188,8 +198,10 @@ static bool output_send(struct grpc_session *session)
     return true;
 }
 
-/* ---- The turn ---- */
+/* ---- Work in each iteration of the loop ---- */
 
+/* Submits the deferred work to libnghttp2: a keepalive PING, the two steps of a graceful shutdown,
+ * and new output of the streams. */
 static void notes_act(struct grpc_session *session)
 {
     nghttp2_session *http2 = session->http2;
@@ -199,7 +211,8 @@ static void notes_act(struct grpc_session *session)
         nghttp2_submit_ping(http2, NGHTTP2_FLAG_NONE, NULL);
     }
     if (session->leave && session->stage == SESSION_OPEN) {
-        /* When the client has answered the PING, it knows that it should send no more calls. */
+        /* Send a PING after the shutdown notice. Its acknowledgement proves that the client has
+         * seen the notice, and knows that it should start no more calls. */
         session->stage = SESSION_LEAVES;
         nghttp2_submit_shutdown_notice(http2);
         nghttp2_submit_ping(http2, NGHTTP2_FLAG_NONE, NULL);
@@ -218,6 +231,7 @@ static void notes_act(struct grpc_session *session)
     }
 }
 
+/* Runs the callback `sent` of each stream whose endpoint waits for room to send. */
 static void emptied_tell(struct grpc_session *session)
 {
     h2o_linklist_t emptied;

@@ -1,7 +1,10 @@
-/* One HTTP/2 connection with its calls: reads, sends and closes. Runs on the loop's thread.
+/* A session is one HTTP/2 connection with its gRPC calls. This module reads, writes and closes
+ * sessions. Runs on the event loop's thread.
  *
- * libnghttp2 must not be left while one of its callbacks runs, and a session must not end there. So endpoints and
- * callbacks only leave notes. grpc_session_serve() acts on them, once in a turn. */
+ * A session must not send or be closed while a callback of libnghttp2 is running. So endpoints and
+ * callbacks only record pending work in the session's flags and lists. grpc_session_serve() does
+ * that work, once in each iteration of the loop.
+ */
 #ifndef TIERKV_FRONT_GRPC_SESSION_H
 #define TIERKV_FRONT_GRPC_SESSION_H
 
@@ -11,46 +14,50 @@
 
 #include <nghttp2/nghttp2.h>
 
-/* What is gathered for one write. */
+/* Frames are collected up to this size for one write to the socket. */
 #define OUTPUT_BYTES 65536
-/* The largest frame that libnghttp2 makes, with its head. */
+/* The largest frame that libnghttp2 produces, including the frame header. */
 #define FRAME_BYTES_MAX (16384 + 9)
 
 #define SPARE_CLASSES 9
 
 struct grpc_stream;
 
-/* Of one loop. */
+/* The gRPC state of one event loop. */
 struct grpc_front {
     struct loop *loop;
     grpc_adopt *adopt;
     nghttp2_session_callbacks *callbacks;
     nghttp2_option *options;
-    h2o_linklist_t awake; /* Sessions with something to do in this turn */
+    h2o_linklist_t awake; /* Sessions that have pending work */
     struct deadlines deadlines;
-    struct grpc_stream *spares[SPARE_CLASSES]; /* By room for the endpoint's own */
+    /* Free lists of streams for reuse, one for each size class of the endpoint's private state. */
+    struct grpc_stream *spares[SPARE_CLASSES];
     size_t spares_bytes;
-    struct text dropped; /* What endpoints send after the end of a call */
+    /* Scratch buffer for messages that endpoints write after their call has ended. They are
+     * discarded. */
+    struct text dropped;
     size_t message_bytes_max;
     bool stopping;
-    struct { /* Of the session that sends at the moment */
+    struct { /* The write buffer. All sessions share it, one at a time */
         size_t n;
         bool full;
         uint8_t bytes[OUTPUT_BYTES + 2 * FRAME_BYTES_MAX];
     } output;
 };
 
-/* What the header of a request says, while it is read. */
+/* The values of a request's headers, collected while the headers are read. */
 struct request_head {
     const struct grpc_method *method;
     bool is_post, is_grpc, compresses, needs_leader;
     bool has_timeout, timeout_is_wrong;
     uint64_t timeout_ms;
-    /* Only if they are not known: for the error, and cut off if long */
+    /* The path and the grpc-encoding, kept for the error message. Each is set only if the server
+     * does not support it, and may be truncated. */
     char path[128], encoding[32];
-    bool has_stream; /* Its method is then fixed */
-    /* For relay.c */
-    bool is_other; /* The path is of no method */
+    bool has_stream; /* The stream exists, so `method` can no longer change */
+    /* The remaining fields describe a plain HTTP request for relay.c. */
+    bool is_other; /* The path names no gRPC method */
     bool is_malformed, has_length;
     size_t length;
     char verb[24], authority[264];
@@ -62,29 +69,35 @@ struct grpc_session {
     h2o_socket_t *socket;
     nghttp2_session *http2;
     h2o_linklist_t awake;
-    h2o_linklist_t streams; /* All */
-    h2o_linklist_t ready;   /* Streams with something that nghttp2 does not know */
-    h2o_linklist_t emptied; /* Streams whose endpoints wait for room, and have nothing unsent */
-    size_t n_streams, n_receiving;   /* Receiving: a request or a message is not complete */
-    size_t held_bytes, unsent_bytes; /* By all streams */
-    size_t inflated_bytes;           /* From the present input */
-    char *rest;                      /* What the kernel did not take yet, or NULL */
+    h2o_linklist_t streams; /* All open streams */
+    h2o_linklist_t ready;   /* Streams with new output to submit to libnghttp2 */
+    /* Streams that have no unsent data, and whose endpoints wait for room to send more. */
+    h2o_linklist_t emptied;
+    /* The number of all streams, and of those with an incomplete request or message. */
+    size_t n_streams, n_receiving;
+    size_t held_bytes, unsent_bytes; /* Memory and unsent output of all streams */
+    size_t inflated_bytes;           /* Decompressed bytes of the current read */
+    char *rest;                      /* Output that the socket has not yet accepted, or NULL */
     size_t rest_bytes, rest_sent;
     struct request_head head;
-    bool heard;        /* Since the last look */
-    uint64_t heard_ms; /* Last time; 0 at first */
-    bool asked;        /* A PING asks whether the client is there */
+    bool heard; /* Input has arrived since the last grpc_look() */
+    /* When grpc_look() last noticed input, or else when the session was opened. */
+    uint64_t heard_ms;
+    bool asked; /* The client was idle, so a PING tests whether it is alive */
     bool is_closing, input_ended;
     enum { SESSION_OPEN, SESSION_LEAVES, SESSION_TAKES_NO_MORE } stage;
-    bool leave, take_no_more, ask; /* For the next turn */
+    /* What grpc_session_serve() must send: the shutdown notice, the final GOAWAY, a PING. */
+    bool leave, take_no_more, ask;
 };
 
-/* Takes over what the socket has received. */
+/* Starts a session on the connection, and processes the bytes that its socket has already received.
+ * Closes the connection on failure. */
 void grpc_session_open(struct grpc_front *front, struct connection *connection);
 void grpc_session_wake(struct grpc_session *session);
-/* Acts on all notes, and sends. It may close the connection. */
+/* Does the session's pending work, and sends its output. May close and free the session. */
 void grpc_session_serve(struct grpc_session *session);
-/* Not inside a callback of libnghttp2, nor of an endpoint. */
+/* Closes the session with its streams and its connection. Must not be called from a callback of
+ * libnghttp2 or of an endpoint. */
 void grpc_session_close(struct grpc_session *session);
 
 #endif

@@ -1,4 +1,14 @@
-/* See stream.h and call.h. */
+/* The life of one gRPC call. Implements stream.h for the HTTP/2 side, and call.h for the endpoints.
+ *
+ * - When the request headers are complete, they and the caller's rights are checked.
+ * - Request messages are reassembled, decompressed, and delivered to the endpoint. Flow control
+ *   holds a large message back until the memory budget has room for it.
+ * - The endpoint's messages are buffered until libnghttp2 takes them. One large blob at a time, the
+ *   inset, is sent from its own memory instead of being copied into that buffer.
+ * - A closed stream is kept as a spare for a later call.
+ *
+ * A failure in any step ends the call with a gRPC status.
+ */
 #include "front/grpc/stream.h"
 
 #include "base/clock.h"
@@ -15,24 +25,27 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The endpoints' own is rounded up to these steps, so that streams can serve other methods. Larger ones are not
+/* The size of an endpoint's private state is rounded up to a multiple of this step, so that a spare
+ * stream can be reused for other methods. Streams that need SPARE_CLASSES steps or more are not
  * kept. */
 #define SPARE_STEP_BYTES 512
 #define SPARES_BYTES_MAX (3u << 20)
-/* A spare stream keeps texts up to this size. */
+/* A spare stream keeps its buffers only if they are at most this large. */
 #define SPARE_TEXT_BYTES_MAX 4096
-/* What one stream costs in libnghttp2, about. */
+/* The approximate memory that libnghttp2 uses for one stream. */
 #define HTTP2_STREAM_BYTES 512
 #define REASON_BYTES_MAX   4096
-/* With so much on its way to the client, a stream has no room. */
+/* grpc_has_room() returns false once a stream, or its whole session, has this many unsent bytes. */
 #define STREAM_UNSENT_BYTES_MAX  (256u << 10)
 #define SESSION_UNSENT_BYTES_MAX (4u << 20)
-/* A larger message needs room before the client may send the rest. Its stream then gets a wider window. */
+/* A request message above this size must reserve room in the memory budget before the client may
+ * send the rest. A unary call's flow-control window then grows to WIDE_WINDOW_BYTES. */
 #define MESSAGE_FREE_BYTES (NGHTTP2_INITIAL_WINDOW_SIZE - ENVELOPE_HEAD_BYTES)
 #define WIDE_WINDOW_BYTES  (1 << 20)
-/* A smaller blob is copied. */
+/* A blob below this size is copied into the output buffer. */
 #define INSET_BYTES_MIN 1024
-/* From one read of a connection: a few bytes may stand for a thousand times as many. */
+/* Limit on the bytes that are decompressed from one read of a connection. Compressed data can
+ * expand a thousandfold. */
 #define INFLATED_BYTES_MAX (64u << 20)
 
 /* ---- Memory ---- */
@@ -124,7 +137,7 @@ void grpc_stream_count(struct grpc_stream *stream)
 {
     struct grpc_session *session = stream->session;
     const size_t held = stream_bytes(stream) + HTTP2_STREAM_BYTES;
-    /* The part that has left is freed only with the rest. */
+    /* Count the sent part of the buffer too, because it is freed only together with the rest. */
     const size_t unsent = grpc_stream_unsent(stream) > 0 ? stream->message_at : 0;
     const bool receiving = !stream->ended && !stream->input_ended &&
                            (envelope_is_partial(&stream->in) ||
@@ -145,7 +158,7 @@ static struct grpc_stream *stream_of(struct grpc_call *call)
     return H2O_STRUCT_FROM_MEMBER(struct grpc_stream, call, call);
 }
 
-/* Notes that nghttp2 has to hear of the stream. */
+/* Queues the stream, so that its session submits the new output or the status to libnghttp2. */
 static void stream_ready(struct grpc_stream *stream)
 {
     if (h2o_linklist_is_linked(&stream->noted)) {
@@ -160,6 +173,8 @@ size_t grpc_stream_unsent(const struct grpc_stream *stream)
     return stream->message_at - stream->taken + stream->inset.unsent;
 }
 
+/* Removes the sent bytes from the start of the output buffer, once they are more than half of it.
+ */
 static void taken_drop(struct grpc_stream *stream)
 {
     struct text *out = &stream->out;
@@ -250,7 +265,8 @@ void grpc_message_end(struct grpc_call *call)
     stream_ready(stream);
 }
 
-/* A stream with something unsent comes here again when that has left. */
+/* Queues the stream for the callback `sent`, if its endpoint waits for room and all its output is
+ * sent. If output is left, grpc_stream_take() calls this function again later. */
 static void emptied_await(struct grpc_stream *stream)
 {
     if (stream->wants_room && !stream->ended && grpc_stream_unsent(stream) == 0 &&
@@ -273,7 +289,8 @@ bool grpc_has_room(struct grpc_call *call)
     return false;
 }
 
-/* A call has failed if the server is at fault, and is refused if the client is. */
+/* Records the result and the latency of a call in the metrics. A call counts as failed if the
+ * server is at fault, and as refused if the client is. */
 static void result_count(const struct grpc_stream *stream)
 {
     const int code = stream->code;
@@ -339,8 +356,12 @@ static bool is_surplus(const struct grpc_session *session)
                server->options.connections_max;
 }
 
-/* A node forgets a dead leader at once, just when that leader's clients arrive. They would give up their watches
- * after "no leader". So a leader counts for an election timeout, as in etcd, and the calls wait for its successor. */
+/* Whether a call that requires a leader may begin.
+ *
+ * A node forgets a dead leader at once, just when that leader's clients reconnect to it. These
+ * clients would give up their watches after the error "no leader". So, as in etcd, the old leader
+ * still counts for one election timeout, and the calls wait for its successor.
+ */
 static bool has_leader(struct loop *loop)
 {
     const uint64_t election_timeout_ms = loop->server->options.leaderless_ms_max / 3;
@@ -350,7 +371,8 @@ static bool has_leader(struct loop *loop)
            !waiting_is_cut_off(loop, clock_now_ms());
 }
 
-/* Ends calls that no endpoint can answer. The words are those of gRPC for Go. */
+/* Ends the call if its headers are invalid, or if the server cannot take it now. The messages for
+ * protocol errors follow those of gRPC for Go. */
 static void head_check(struct grpc_stream *stream)
 {
     const struct request_head *head = &stream->session->head;
@@ -515,7 +537,8 @@ static void message_deliver(struct grpc_stream *stream)
     }
 }
 
-/* Returns whether the next message may begin. */
+/* Acts on the result of envelope_take(): delivers a complete message of a streaming call, or ends
+ * the call on an error. Returns whether the next message may begin. */
 static bool message_handle(struct grpc_stream *stream, enum envelope_event event)
 {
     const struct grpc_method *method = stream->call.method;
@@ -550,6 +573,8 @@ static void window_open(struct grpc_stream *stream)
     stream->withheld = 0;
 }
 
+/* Continues a large request message after its wait for room in the memory budget. Lets the client
+ * send the rest if the room was granted, and otherwise ends the call. */
 static void message_wait_ended(struct room *room, bool is_granted)
 {
     struct grpc_stream *stream = H2O_STRUCT_FROM_MEMBER(struct grpc_stream, in_room, room);
@@ -570,7 +595,9 @@ static void message_wait_ended(struct room *room, bool is_granted)
     grpc_session_wake(stream->session);
 }
 
-/* Flow control holds a large message back until it has room. Other streams of the connection go on. */
+/* Reopens the flow-control windows after `came` bytes were received. The stream's window stays
+ * closed while a large message waits for room in the memory budget. The connection's window always
+ * opens, so that other streams continue. */
 static void window_update(struct grpc_stream *stream, size_t came)
 {
     struct room *room = &stream->in_room;
@@ -636,9 +663,9 @@ void grpc_stream_time_over(struct deadline *deadline)
     grpc_end(&stream->call, GRPC_DEADLINE_EXCEEDED, "context deadline exceeded");
 }
 
-/* ---- The answer's way to nghttp2 ---- */
+/* ---- Passing the response to libnghttp2 ---- */
 
-/* Each of these two returns how many bytes it has moved, at most `n`. */
+/* Copies up to `n` unsent bytes of the inset blob to `out`, and returns their number. */
 static size_t inset_take(struct grpc_stream *stream, uint8_t *out, size_t n)
 {
     const struct blob_part *part = &stream->inset.blob->parts[stream->inset.part];
@@ -655,6 +682,8 @@ static size_t inset_take(struct grpc_stream *stream, uint8_t *out, size_t n)
     return n;
 }
 
+/* Copies up to `n` unsent bytes of the output buffer to `out`, and returns their number. Stops at
+ * the position of the inset blob. */
 static size_t text_take(struct grpc_stream *stream, uint8_t *out, size_t n)
 {
     const size_t end = stream->inset.unsent > 0 ? stream->inset.at : stream->message_at;

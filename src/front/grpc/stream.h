@@ -1,71 +1,79 @@
-/* One call: a stream of HTTP/2. Puts the client's messages together and keeps the endpoint's until they are sent.
- * Runs on the loop's thread. */
+/* One gRPC call, which is one HTTP/2 stream. The stream reassembles the client's messages, and
+ * buffers the endpoint's messages until they are sent. Runs on the event loop's thread. */
 #ifndef TIERKV_FRONT_GRPC_STREAM_H
 #define TIERKV_FRONT_GRPC_STREAM_H
 
 #include "front/grpc/envelope.h"
 #include "front/grpc/session.h"
 
-/* For calls with hasleader. Clients know these words. */
+/* The error for a call with the header `hasleader` while there is no leader. Clients match this
+ * exact text. */
 #define GRPC_NO_LEADER "etcdserver: no leader"
 
-/* Where the caller comes from. A later one counts before an earlier one. */
+/* The header that identified the caller. If a request has both, the higher value wins. */
 enum grpc_credential { CREDENTIAL_NONE, CREDENTIAL_AUTHORIZATION, CREDENTIAL_TOKEN };
 
 struct grpc_stream {
-    h2o_linklist_t all, noted; /* In its session; `noted`: ready or emptied */
+    /* Links in the session's lists: `all` in `streams`, `noted` in `ready` or `emptied`. */
+    h2o_linklist_t all, noted;
     struct grpc_stream *next_spare;
     struct grpc_session *session;
     int32_t id;
     unsigned spare_class;
     struct envelope in;
-    struct room in_room; /* Of a large message */
-    size_t withheld;     /* Bytes that have come while it waits. The client's window lacks them */
+    struct room in_room; /* Memory budget reserved for a large request message */
+    /* Received bytes that were not yet returned to the client's flow-control window. */
+    size_t withheld;
     struct text out;
-    size_t taken;          /* By nghttp2, from `out` */
-    size_t message_at;     /* Where the whole messages end, and the endpoint's next one begins */
-    struct {               /* It stands in the message, but not in `out` */
-        struct blob *blob; /* NULL: there is none, or it has left */
-        size_t at;         /* In `out` */
+    size_t taken; /* Bytes of `out` that libnghttp2 has taken */
+    /* Offset in `out` where the complete messages end, and the endpoint's next message begins. */
+    size_t message_at;
+    struct { /* A blob that is part of a response message, but is not copied into `out` */
+        struct blob *blob; /* NULL if there is none, or it has been sent */
+        size_t at;         /* Offset in `out` at which the blob belongs */
         size_t part, part_taken, unsent;
     } inset;
     size_t counted_held, counted_unsent;
-    uint64_t began_us;         /* Of the endpoint's work on a unary call; or 0 */
-    uint64_t admitted_version; /* Of the grants */
+    uint64_t began_us; /* When the endpoint began work on a unary call; else 0 */
+    /* The version of the users and roles against which the caller was last checked, plus 1. */
+    uint64_t admitted_version;
     enum grpc_credential credential;
-    bool begun;           /* Its header is complete */
-    bool compresses;      /* The client may */
-    bool wants_room;      /* Its endpoint waits for `sent` */
-    bool answering;       /* nghttp2 knows of the answer */
-    bool input_ended;     /* The client sends no more */
-    bool receiving;       /* Counted in the session */
+    bool begun;           /* The request headers are complete */
+    bool compresses;      /* The client may send compressed messages */
+    bool wants_room;      /* The endpoint waits for its callback `sent` */
+    bool answering;       /* The response was submitted to libnghttp2 */
+    bool input_ended;     /* The client has finished sending */
+    bool receiving;       /* The stream counts in session->n_receiving */
     bool ended;           /* `code` is set, and the endpoint sends no more */
-    bool lists_encodings; /* The answer says what this server understands */
-    bool is_http;         /* It is no call of gRPC */
-    struct relay *relay;  /* Of such a stream, unless it was refused at once */
+    bool lists_encodings; /* The response gets the header grpc-accept-encoding */
+    bool is_http;         /* The request is plain HTTP, not gRPC */
+    struct relay *relay;  /* Relays a plain HTTP request. NULL if it was refused at once */
     int code, http_status;
-    struct text reason; /* As grpc-message has it */
+    struct text reason; /* The status message, percent-encoded for grpc-message */
     struct deadline deadline;
     struct grpc_call call;
-    /* The endpoint's own */
+    /* The endpoint's private state. call.own points here. */
     _Alignas(16) char own[];
 };
 
-/* For the method of session->head. NULL: out of memory */
+/* Creates a stream for the method in session->head. Returns NULL if memory runs out. */
 struct grpc_stream *grpc_stream_open(struct grpc_session *session, int32_t id);
-/* A field of the header has a token. */
+/* Identifies the caller by a token from a request header, unless a header of the same or higher
+ * priority has already done so. */
 void grpc_stream_identify(struct grpc_stream *stream, enum grpc_credential credential,
                           h2o_iovec_t token);
-/* The header is complete: begins the call by session->head. */
+/* Begins the call once its headers in session->head are complete. Ends the call if the headers are
+ * invalid, or the caller is not allowed. */
 void grpc_stream_begin(struct grpc_stream *stream);
-/* Tells the endpoint, and forgets the stream. */
+/* Runs the endpoint's callback `closed`, and releases the stream. */
 void grpc_stream_close(struct grpc_stream *stream);
 void grpc_stream_receive(struct grpc_stream *stream, const uint8_t *bytes, size_t n);
-/* The client sends no more. */
+/* Handles the end of the client's input. The message of a unary call is delivered now. */
 void grpc_stream_finish(struct grpc_stream *stream);
-/* Adds bytes to the answer that are no message. */
+/* Appends raw bytes to the response, without the prefix of a gRPC message. */
 void grpc_stream_put(struct grpc_stream *stream, const char *bytes, size_t n);
-/* Tells the session what the stream holds, and whether something is on its way. */
+/* Updates the stream's share of the session's counters: memory held, unsent bytes, and streams that
+ * are receiving. */
 void grpc_stream_count(struct grpc_stream *stream);
 /* Moves the next `n` unsent bytes to `out`. */
 void grpc_stream_take(struct grpc_stream *stream, uint8_t *out, size_t n);

@@ -1,4 +1,10 @@
-/* See authenticate.h. */
+/* Authenticates and dispatches an HTTP request:
+ *
+ * - Find the route. The API itself answers an unknown path.
+ * - Identify the caller by token, password or client certificate. A password is checked on another
+ *   thread, and the request waits meanwhile.
+ * - Check the right that the route needs, then run the handler or refuse the request.
+ */
 #include "front/http/authenticate.h"
 
 #include "front/http/api.h"
@@ -9,7 +15,8 @@
 
 #include <string.h>
 
-/* In the request's pool. */
+/* The route and the Authorization header of a request. The struct is copied to the request's pool
+ * while a password is checked. */
 struct passing {
     const struct route_table *table;
     const struct route *row;
@@ -21,6 +28,8 @@ static size_t path_length(const h2o_req_t *req)
     return req->query_at == SIZE_MAX ? req->path.len : req->query_at;
 }
 
+/* Checks that the identified caller may use the route, then runs the handler or refuses the
+ * request. */
 static void route(h2o_req_t *req, struct loop *loop, const struct passing *passing)
 {
     const struct route *row = passing->row;
@@ -58,7 +67,9 @@ static void password_checked(struct request *request, const struct password_answ
     route(req, loop, passing);
 }
 
-/* False: the field has no password. */
+/* Handles a request with Basic authentication: starts the password check, or dispatches or refuses
+ * the request at once. Returns false, and does nothing, if the Authorization header has no
+ * password. */
 static bool password_pass(h2o_req_t *req, struct loop *loop, const struct passing *passing,
                           struct caller *caller)
 {
@@ -69,10 +80,12 @@ static bool password_pass(h2o_req_t *req, struct loop *loop, const struct passin
     caller_identify(connection_of(req), (h2o_iovec_t){0}, caller);
     const struct grants *grants = loop_grants(loop);
     if (grants->users.n == 0 && !identity_is_checked(grants, &caller->identity)) {
-        route(req, loop, passing); /* The password is for a proxy */
+        route(req, loop, passing); /* No users exist, so the password must be meant for a proxy. */
         return true;
     }
-    /* A right password would count as wrong, and slow down all logins through a proxy. */
+    /* A new node that has not yet received the cluster's users does not check the password. A
+     * correct password would count as wrong, and throttle all logins that come through the same
+     * proxy. */
     if (identity_is_checked(grants, &caller->identity) && newcomer_is(loop)) {
         caller_refuse(req, loop, VERDICT_UNKNOWN, passing->row->rights);
         return true;

@@ -1,8 +1,12 @@
-/* What every request passes before its handler runs: it finds the route and the caller, and checks the right that the
- * route needs. Runs on the loop's thread.
+/* Finds the route and the caller of each request, and checks the right that the route needs, before
+ * the handler runs. Runs on the event loop's thread.
  *
- * Credentials count in this order: the API's own place for a token; the field Authorization, with Basic,
- * Bearer or a bare token; the certificate of the connection. */
+ * The first of these credentials that is present identifies the caller:
+ *
+ * - a token in a place that is specific to the API;
+ * - the Authorization header, with Basic, Bearer or a bare token;
+ * - the connection's client certificate.
+ */
 #ifndef TIERKV_FRONT_HTTP_AUTHENTICATE_H
 #define TIERKV_FRONT_HTTP_AUTHENTICATE_H
 

@@ -1,4 +1,5 @@
-/* See body.h. */
+/* Parses and validates the JSON bodies of POST /key, POST /join and POST /transfer. A "member" in
+ * this file is a field of a JSON object. */
 #include "front/http/body.h"
 
 #include "base/duration.h"
@@ -11,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* For requests to the cluster. Unknown members are ignored. */
+/* The most JSON fields in the body of POST /join or POST /transfer. Unknown fields are ignored. */
 #define REQUEST_MEMBERS_MAX 64
 
 bool body_duration_read(const struct body_member *member, uint64_t *ret_ms)
@@ -94,7 +95,8 @@ void body_puts_free(struct body_puts *puts)
     body_object_free(&puts->object);
 }
 
-/* Copies a text and adds a NUL. */
+/* Copies the required string field `name` to `out`, with a terminating NUL. Fails if the string is
+ * empty, is too long or contains a NUL. */
 static bool text_member(const struct body_object *object, const char *name, char *out, size_t size,
                         struct body_error *ret_error)
 {
@@ -125,7 +127,8 @@ static bool address_member(const struct body_object *object, const char *name, c
     return true;
 }
 
-/* The member may be absent. */
+/* Parses the optional field "incarnation", a hexadecimal number in a string. If the field is
+ * absent, *ret_incarnation is unchanged. */
 static bool incarnation_member(const struct body_object *object, uint64_t *ret_incarnation,
                                struct body_error *ret_error)
 {
@@ -143,7 +146,7 @@ static bool incarnation_member(const struct body_object *object, uint64_t *ret_i
     return true;
 }
 
-/* An absent member is false. */
+/* Reads an optional boolean field. An absent field counts as false. */
 static bool flag_member(const struct body_object *object, const char *name, bool *ret_flag,
                         struct body_error *ret_error)
 {

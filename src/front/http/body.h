@@ -1,4 +1,5 @@
-/* Checks and reads the JSON bodies of requests. No I/O; any thread. */
+/* Parses and validates the JSON bodies of requests. Does no I/O. Any thread may call these
+ * functions. */
 #ifndef TIERKV_FRONT_HTTP_BODY_H
 #define TIERKV_FRONT_HTTP_BODY_H
 
@@ -9,10 +10,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The body of POST /key: an object that maps keys to values. A text is stored as its characters.
- * Any other value except null is stored as its JSON text. */
+/* The body of POST /key: an object that maps keys to values. For a JSON string, the stored value is
+ * the string's content. Any other value except null is stored as its JSON text. */
 struct body_puts {
-    struct replica_put *puts; /* They point into `object` */
+    struct replica_put *puts; /* The keys and values point into `object` */
     size_t n;
     struct body_object object;
 };

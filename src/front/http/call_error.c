@@ -1,4 +1,5 @@
-/* See call_error.h. */
+/* Turns the error of a failed key-value call (struct kv_call) into an HTTP status, an error code
+ * and a message. */
 #include "front/http/call_error.h"
 
 #include "front/http/respond.h"

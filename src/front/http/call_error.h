@@ -1,10 +1,13 @@
-/* Answers the failures of a call (kv/step.h) that mean the same at every endpoint. */
+/* Sends the HTTP responses for those errors of a key-value call (kv/step.h) that all endpoints
+ * treat alike. */
 #ifndef TIERKV_FRONT_HTTP_CALL_ERROR_H
 #define TIERKV_FRONT_HTTP_CALL_ERROR_H
 
 #include "front/loop/runner.h"
 
-/* Not for KV_TIERS. `is_write`: the answer tells the outcome. The runner may be gone afterwards. */
+/* Sends the error response for the runner's failed call. The caller must handle KV_TIERS itself.
+ * With `is_write`, the response says whether the write may have been applied. The runner may be
+ * freed by this call. */
 void respond_call_error(struct runner *runner, bool is_write);
 
 #endif

@@ -1,4 +1,5 @@
-/* See caller.h. */
+/* Checks the rights of an HTTP request's caller, and builds the responses that refuse a caller or a
+ * password. */
 #include "front/http/caller.h"
 
 #include "front/http/respond.h"
@@ -12,6 +13,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+/* Returns the message of a 401 response, which tells the client how to authenticate. */
 static const char *unknown_text(const struct grants *grants, const struct client_identity *identity)
 {
     if (grants->enabled && !grants_has_admin(grants)) {
@@ -33,7 +35,9 @@ static const char *unknown_text(const struct grants *grants, const struct client
                              "--role root";
 }
 
-/* Basic makes a browser open its password dialog, while the page's script waits. */
+/* Returns the value for WWW-Authenticate. A request with a Bearer token or a tierkv-client header
+ * gets Bearer. Basic would make a browser open its password dialog, while the page's script waits.
+ */
 static const char *challenge_of(const h2o_req_t *req)
 {
     const ssize_t at = h2o_find_header(&req->headers, H2O_TOKEN_AUTHORIZATION, -1);
@@ -51,7 +55,9 @@ static void unknown_refuse(h2o_req_t *req, struct loop *loop, const char *messag
     respond_error(req, loop, 401, "unauthenticated", message, OUTCOME_NOT_APPLIED);
 }
 
-/* Nodes and `members replace` know an empty node by its 401 for /status. Retry-After tells libtierkv that another
+/* Refuses a caller on a new node that has not yet received the cluster's users. The status is 503,
+ * except that TierKV's own programs get 401 for /status: other nodes and `members replace`
+ * recognize an empty node by that response. Its Retry-After header tells libtierkv that another
  * node may know the caller. */
 static void newcomer_refuse(h2o_req_t *req, struct loop *loop)
 {

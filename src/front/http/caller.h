@@ -1,4 +1,5 @@
-/* The caller of an HTTP request (front/loop/caller.h), and the answers that refuse one. Runs on the loop's thread. */
+/* Attaches a caller (front/loop/caller.h) to an HTTP request, checks its rights, and sends the
+ * responses that refuse it. Runs on the event loop's thread. */
 #ifndef TIERKV_FRONT_HTTP_CALLER_H
 #define TIERKV_FRONT_HTTP_CALLER_H
 
@@ -8,12 +9,14 @@
 struct password_answer;
 
 struct http_caller {
-    struct caller caller;            /* First */
-    const unsigned char *request_id; /* See request.id */
+    struct caller caller; /* Must be the first field */
+    /* The id that the client gave the request so that its writes happen only once; or NULL. */
+    const unsigned char *request_id;
 };
 
-/* Makes caller_of() work. A request of libh2o has no member for its owner. Its list of variables stays empty,
- * so that the pointer of that list is free for the caller. */
+/* Allocates the request's caller, which caller_of() returns from then on. h2o_req_t has no field
+ * for user data. Its list of environment variables stays empty, so that list's pointer holds the
+ * caller. */
 static inline struct caller *caller_new(h2o_req_t *req)
 {
     struct http_caller *caller = h2o_mem_alloc_pool(&req->pool, sizeof(*caller));
@@ -22,7 +25,8 @@ static inline struct caller *caller_new(h2o_req_t *req)
     return &caller->caller;
 }
 
-/* Both are in the request's pool. */
+/* This function and caller_of() return the struct that caller_new() allocated in the request's
+ * pool. */
 static inline struct http_caller *http_caller_of(const h2o_req_t *req)
 {
     return (struct http_caller *)(void *)req->env.entries;
@@ -33,14 +37,18 @@ static inline const struct caller *caller_of(const h2o_req_t *req)
     return (const struct caller *)(const void *)req->env.entries;
 }
 
-/* caller_check() for the caller of a request. False: the request was answered, with 401 "unauthenticated" or 403
- * "forbidden" in the words of its API. */
+/* Checks that the request's caller has the rights on `scope`, as caller_check() does. If not,
+ * responds with 401 "unauthenticated" or 403 "forbidden" in the format of the request's API, and
+ * returns false. */
 bool caller_may(h2o_req_t *req, struct loop *loop, unsigned rights, struct scope scope);
-/* As caller_may(), for joining under this name. A node's certificate holds for each of its names. */
+/* Like caller_may(), but checks the right to join the cluster as the node `name`. A node's
+ * certificate is valid for each node name that it contains. */
 bool caller_may_join(h2o_req_t *req, struct loop *loop, const char *name);
-/* Sends that answer. */
+/* Refuses the request: with 401 for VERDICT_UNKNOWN, else with 403 for lacking `rights`. A new node
+ * that does not yet know the cluster's users normally responds with 503 instead. */
 void caller_refuse(h2o_req_t *req, struct loop *loop, enum verdict verdict, unsigned rights);
-/* Answers a request whose check was not LOGIN_DONE: 401, 429 "too_many_logins" or 503. */
+/* Refuses a request whose password check did not end with LOGIN_DONE. The status is 401, 429
+ * "too_many_logins" or 503. */
 void password_refuse(h2o_req_t *req, struct loop *loop, const struct password_answer *answer);
 
 #endif

@@ -1,4 +1,5 @@
-/* What HTTP and the repairs of libh2o keep for a connection. Runs on the loop's thread. */
+/* The state of a connection that belongs to the HTTP layer and to the workarounds for libh2o. Used
+ * only on the event loop's thread. */
 #ifndef TIERKV_FRONT_HTTP_CONNECTION_H
 #define TIERKV_FRONT_HTTP_CONNECTION_H
 
@@ -7,9 +8,10 @@
 #include "front/http/intake.h"
 #include "front/loop/loop.h"
 
-/* Every connection is made as one of these, since only its first bytes tell the protocol. */
+/* Every connection, even one for gRPC, is allocated as this struct, because the protocol is unknown
+ * until the first bytes arrive. */
 struct http_connection {
-    struct connection connection; /* First */
+    struct connection connection; /* Must be the first field */
     struct guard guard;
     struct intake intake;
     struct answer_fields answer_fields;

@@ -1,4 +1,7 @@
-/* See entry.h. */
+/* The handler that libh2o calls for every HTTP request. It refuses a request with an ambiguous body
+ * length, with too many headers, beyond the connection limit, or from a forbidden origin. It
+ * reserves memory for parsing a large body, and then passes the request to authenticate_request().
+ */
 #include "front/http/entry.h"
 
 #include "base/json/tree.h"
@@ -14,11 +17,12 @@
 
 #include <string.h>
 
-/* From the first to the last byte of an HTTP/1 request. */
+/* The longest time from the first to the last byte of an HTTP/1 request. */
 #define REQUEST_MS_MAX (24 * 60 * 60 * 1000)
-/* A smaller body is parsed without room in the budget. */
+/* A body below this size is parsed without reserving room in the memory budget. */
 #define PARSED_FREE_BYTES 4096
-/* libh2o enforces this limit only for HTTP/1. For larger header blocks see guard_stand_in(). */
+/* The most headers in a request. libh2o enforces this limit only for HTTP/1. See guard_stand_in()
+ * for HTTP/2 header blocks that have too many bytes. */
 #define HEADER_FIELDS_MAX 100
 
 static void count_method(const h2o_req_t *req)
@@ -41,7 +45,8 @@ static void count_method(const h2o_req_t *req)
     metrics_add(METRIC_REQUESTS_OTHER, 1);
 }
 
-/* Proxies get targets in absolute form: http://host/path. This keeps only the path. */
+/* Reduces a request target in absolute form (http://host/path), as clients send it to proxies, to
+ * its path. */
 static void to_origin_form(h2o_req_t *req)
 {
     const char *base = req->path.base, *authority, *end = base + req->path.len;
@@ -67,7 +72,8 @@ static void to_origin_form(h2o_req_t *req)
     req->path = req->input.path = h2o_iovec_init(path, (size_t)(end - path));
 }
 
-/* For an HTTP/1 request with a body, the head still stands at the start of the received bytes. */
+/* Whether the headers give the length of the body unambiguously. Only an HTTP/1 request with a body
+ * needs the check, and its raw headers are still at the start of the socket's input. */
 static bool end_is_certain(const h2o_req_t *req)
 {
     const h2o_socket_t *socket;
@@ -79,7 +85,8 @@ static bool end_is_certain(const h2o_req_t *req)
     return framing_is_plain(socket->input->bytes, socket->input->size);
 }
 
-/* HTTP/2 may carry each cookie in a field of its own. Together they are one header. */
+/* Whether the request has more than HEADER_FIELDS_MAX headers. All cookies count as one header,
+ * because HTTP/2 may send each cookie separately. */
 static bool has_too_many_headers(const h2o_req_t *req)
 {
     size_t cookies = 0;
@@ -93,7 +100,8 @@ static bool has_too_many_headers(const h2o_req_t *req)
     return req->headers.size - cookies + (cookies > 0) > HEADER_FIELDS_MAX;
 }
 
-/* Whether a request came over a spare connection, but is not a health check. */
+/* Whether the request must be refused because its connection exceeds connections_max. Health checks
+ * are still served on such a connection. */
 static bool is_surplus(const h2o_req_t *req, const struct loop *loop)
 {
     static const char *const health[] = {"/livez", "/readyz", "/leader", "/status", "/metrics"};
@@ -114,6 +122,8 @@ static bool is_surplus(const h2o_req_t *req, const struct loop *loop)
     return connection->surplus;
 }
 
+/* Continues a request that has waited for memory to parse its body. `room` is NULL if none was
+ * granted. */
 static void parser_go_on(void *own, h2o_req_t *req, struct loop *loop, struct room *room)
 {
     (void)own;
@@ -121,7 +131,9 @@ static void parser_go_on(void *own, h2o_req_t *req, struct loop *loop, struct ro
         respond_no_room(req, loop);
         return;
     }
-    /* The request may be gone afterwards. Endpoints parse at once, and free the tree. */
+    /* Hold the reservation by its size, because the endpoint may free the request, and `room` with
+     * it. The bytes can be returned right afterwards: endpoints parse the body at once, and free
+     * the JSON tree. */
     const size_t bytes = room->bytes;
     room_force(loop->server, bytes);
     room_leave(room);
@@ -134,7 +146,9 @@ static bool path_begins(const h2o_req_t *req, const char *prefix, size_t n)
     return req->path.len >= n && memcmp(req->path.base, prefix, n) == 0;
 }
 
-/* A large body needs room for its parser, unless it is a value. */
+/* Handles a request with a large body. Sends the refusal or redirect that was decided while the
+ * body arrived. Otherwise first reserves memory for parsing the body, unless the body is a raw
+ * value. */
 static void large_pass(h2o_req_t *req, struct loop *loop)
 {
     const h2o_iovec_t body = req->entity;
@@ -152,7 +166,8 @@ static void large_pass(h2o_req_t *req, struct loop *loop)
     }
 }
 
-/* Uses the path as the client sent it: dots and double slashes are normal bytes of a key. */
+/* Checks a request from libh2o, and passes it on or refuses it. The path is used as the client sent
+ * it, without normalization: dots and double slashes are ordinary bytes of a key. */
 static int on_request(h2o_handler_t *handler, h2o_req_t *req)
 {
     struct loop *loop = H2O_STRUCT_FROM_MEMBER(struct loop, context, req->conn->ctx);
@@ -204,13 +219,16 @@ void http_configure(struct http_server *server)
 
     h2o_config_init(config);
     config->server_name = h2o_iovec_init(H2O_STRLIT("tierkv"));
-    /* Below this limit, endpoints answer 413 themselves. Beyond it nothing more is buffered: libh2o
-     * refuses such a body over HTTP/1. Over HTTP/2 the endpoint still refuses it (guard_body.h). */
+    /* Up to this limit, endpoints answer an oversized body with 413 themselves. Bytes beyond the
+     * limit are not buffered. Over HTTP/1, libh2o then refuses the request. Over HTTP/2, the
+     * endpoint still does (guard_body.h). */
     config->max_request_entity_size = 2 * intake_body_bytes_max(server) + 65536;
-    config->http1.req_timeout =
-        REQUEST_MS_MAX; /* server/patrol.c ends idle and stalled connections */
+    /* This timeout can be long, because server/patrol.c closes idle and stalled connections. */
+    config->http1.req_timeout = REQUEST_MS_MAX;
     config->http2.idle_timeout = http_server_keepalive_ms(server);
-    config->http2.max_concurrent_requests_per_connection = SIZE_MAX; /* The guard has the limit */
+    /* Turn off libh2o's limit on concurrent requests, because the checks around libh2o
+     * (h2o/guard.h) enforce their own. */
+    config->http2.max_concurrent_requests_per_connection = SIZE_MAX;
     host = h2o_config_register_host(config, h2o_iovec_init(H2O_STRLIT("default")), 65535);
     handler = h2o_create_handler(h2o_config_register_path(host, "/", 0), sizeof(*handler));
     handler->on_req = on_request;

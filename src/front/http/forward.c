@@ -1,4 +1,5 @@
-/* See messages.h. Runs on the loop's thread. */
+/* Decides whether this node forwards a request to the leader, or redirects the client. Runs on the
+ * event loop's thread. */
 #include "front/http/forward.h"
 
 #include "front/http/origin.h"
@@ -10,7 +11,8 @@ bool forward_wanted(const h2o_req_t *req, const struct loop *loop)
 {
     ssize_t i = h2o_find_header_by_str(&req->headers, H2O_STRLIT("tierkv-forward"), -1);
 
-    /* Most clients drop their credentials when they follow a redirect, and a browser drops its origin. */
+    /* By default, also forward requests with credentials, and cross-origin requests. When following
+     * a redirect, most clients drop their credentials, and a browser drops its origin. */
     bool wanted = loop->server->options.forward ||
                   h2o_find_header(&req->headers, H2O_TOKEN_AUTHORIZATION, -1) != -1 ||
                   origin_was_allowed(req);

@@ -1,13 +1,17 @@
-/* Whether this node asks the leader in the client's place, instead of redirecting the client. */
+/* Decides whether this node forwards a request to the leader, or redirects the client there. */
 #ifndef TIERKV_FRONT_HTTP_FORWARD_H
 #define TIERKV_FRONT_HTTP_FORWARD_H
 
 #include "front/loop/loop.h"
 
-/* By the header `tierkv-forward`, or else by the setting `forward`. */
+/* Whether to forward the request to the leader. The header `tierkv-forward` decides. Without it,
+ * the request is forwarded if the setting `forward` is on, if it has an Authorization header, or if
+ * it is an allowed cross-origin request. */
 bool forward_wanted(const h2o_req_t *req, const struct loop *loop);
-/* For a read that this node cannot answer by its own state: whether it gets a read index instead of redirecting
- * the client. A leader without its lease does, since it knows no better node. */
+/* Decides about a read that this node cannot answer from its own state alone. Returns true if the
+ * node should get a read index (a commit index that a quorum has confirmed) and then answer, or
+ * false to redirect the client. A leader whose leader lease has expired always gets a read index,
+ * because it knows no better node. */
 bool forward_confirms(const h2o_req_t *req, struct loop *loop);
 
 #endif

@@ -1,5 +1,16 @@
-/* See gzip.h. The formats are RFC 1951 and 1952. Each slice of a blob is compressed by itself and ends at a whole
- * byte. So no compressor's memory outlives a round, and slices can follow any other blocks. */
+/* Compresses the blobs of responses with gzip (RFC 1951 and 1952), without blocking the event loop
+ * for long.
+ *
+ * - A response whose blob is not yet compressed waits in loop->compressing.
+ * - Each iteration of the loop compresses about one slice. Every slice is compressed on its own,
+ *   and ends at a byte boundary. So no zlib state outlives an iteration, and slices can follow any
+ *   other deflate blocks.
+ * - The finished result is attached to the blob, for all responses that share the blob.
+ * - Each response adds the gzip header, its own prefix and suffix as uncompressed blocks, and the
+ *   trailer.
+ *
+ * If memory runs out or the server stops, all waiting responses are sent uncompressed.
+ */
 #include "front/http/gzip.h"
 
 #include "base/bytes.h"
@@ -11,9 +22,10 @@
 #define ZLIB_CONST
 #include <zlib.h>
 
-/* Takes about 2 ms. A round begins no further slice once it has compressed so much. */
+/* The input size of one slice, which takes about 2 ms to compress. An iteration of the loop begins
+ * no further slice once it has compressed this many bytes. */
 #define SLICE_BYTES (128u << 10)
-/* The empty block that ends a slice, at most. */
+/* Upper bound on the size of the empty deflate block that ends a slice. */
 #define FLUSH_BYTES 16
 
 #define STORED_HEAD_BYTES 5
@@ -22,22 +34,23 @@
 
 static const uint8_t file_head[] = {0x1f, 0x8b, Z_DEFLATED, 0, 0, 0, 0, 0, 0, 0xff};
 
-/* A blob's compressed form, as far as it is made. The responses of one loop share it. */
+/* The compression of one blob while it is in progress. The responses of one loop that send this
+ * blob share the struct. */
 struct deflation {
     size_t references;
     struct blob *blob;
-    struct account account; /* Of that blob, until it is complete */
+    struct account account; /* Charges the output to the memory budget until it is complete */
     size_t part, part_done; /* Where the next slice begins */
 };
 
-/* In its request's pool. */
+/* A response that waits for its blob to be compressed. Allocated in the request's pool. */
 struct response {
-    h2o_linklist_t link; /* In loop->compressing */
+    h2o_linklist_t link; /* Link in loop->compressing */
     h2o_req_t *req;
     struct blob *blob;
     h2o_iovec_t before, after;
     bool head;
-    struct deflation *deflation; /* NULL: it has not begun */
+    struct deflation *deflation; /* NULL until compression begins */
 };
 
 /* ---- Compressing ---- */
@@ -47,7 +60,8 @@ static bool is_deflated(const struct blob *blob)
     return blob->deflated != NULL;
 }
 
-/* False: out of memory. */
+/* Compresses `n` bytes into `out`, as deflate blocks that end at a byte boundary. Returns false if
+ * memory runs out. */
 static bool slice_deflate(const char *bytes, size_t n, struct text *out)
 {
     z_stream stream = {.next_in = (const Bytef *)bytes, .avail_in = (uInt)n};
@@ -65,7 +79,9 @@ static bool slice_deflate(const char *bytes, size_t n, struct text *out)
     return is_whole;
 }
 
-/* A blob of one slice is complete before the next response has its turn. NULL: out of memory. */
+/* Returns a reference to the compression of `blob` that another response has begun, or else begins
+ * a new one. Returns NULL if memory runs out. The search is skipped for a blob of one slice, which
+ * is complete before the next response has its turn. */
 static struct deflation *deflation_join(const struct loop *loop, const struct blob *blob)
 {
     for (h2o_linklist_t *link = loop->compressing.prev;
@@ -85,7 +101,8 @@ static struct deflation *deflation_join(const struct loop *loop, const struct bl
     return deflation;
 }
 
-/* Another loop may have been quicker. */
+/* Attaches the finished compressed form to `blob`, unless another loop has attached its own first.
+ */
 static void deflation_publish(struct loop *loop, struct deflation *deflation, struct blob *blob)
 {
     struct blob *none = NULL;
@@ -97,7 +114,8 @@ static void deflation_publish(struct loop *loop, struct deflation *deflation, st
     }
 }
 
-/* Compresses the next slice, and returns its plain size. 0: there is no memory for it. */
+/* Compresses the next slice of the response's blob. Returns the slice's uncompressed size, or 0 if
+ * memory runs out. */
 static size_t slice_add(struct loop *loop, struct response *response)
 {
     if (response->deflation == NULL) {
@@ -129,7 +147,7 @@ static size_t slice_add(struct loop *loop, struct response *response)
 
 /* ---- Sending ---- */
 
-/* Writes the text as an uncompressed block, and returns its end. */
+/* Writes `text` to `out` as an uncompressed deflate block. Returns the end of that block. */
 static uint8_t *stored_write(uint8_t *out, h2o_iovec_t text, bool is_last)
 {
     out[0] = is_last;
@@ -146,6 +164,8 @@ static uLong crc_add(uLong crc, h2o_iovec_t text)
     return text.len > 0 ? crc32_z(crc, (const Bytef *)text.base, text.len) : crc;
 }
 
+/* Sends a response whose blob is compressed: the gzip header, `before`, the compressed blob,
+ * `after`, and the trailer with the CRC and size of all three. */
 static void deflated_send(const struct response *response, struct loop *loop)
 {
     h2o_req_t *req = response->req;
@@ -170,7 +190,8 @@ static void deflated_send(const struct response *response, struct loop *loop)
 
 /* ---- Waiting ---- */
 
-/* Returns the response's reference. */
+/* Removes the response from the waiting list. Returns its reference to the blob, which the caller
+ * must release, or NULL if the response was not in the list. */
 static struct blob *response_leave(struct response *response)
 {
     if (!h2o_linklist_is_linked(&response->link)) {
@@ -217,7 +238,8 @@ void gzip_respond(h2o_req_t *req, struct loop *loop, h2o_iovec_t before, struct 
     }
 }
 
-/* The others would only begin again, and fail again. A send may free other requests, which then leave the list. */
+/* Sends all waiting responses uncompressed. After one compression has failed, the others would only
+ * start over and fail too. Sending may free other requests, which then leave the list. */
 static void all_send_plain(struct loop *loop)
 {
     while (gzip_is_due(loop)) {
@@ -229,7 +251,8 @@ static void all_send_plain(struct loop *loop)
     }
 }
 
-/* Responses take turns, so that a short list does not wait for the whole of a long one. */
+/* Compresses the waiting responses round-robin, slice by slice, so that a small response does not
+ * wait for the whole of a large one. */
 void gzip_turn(struct loop *loop)
 {
     for (size_t done_bytes = 0; gzip_is_due(loop);) {

@@ -1,4 +1,5 @@
-/* See host.h. Programs may use any name, and pass after one look at their headers. */
+/* Protects against DNS rebinding by checking the Host header of requests from browsers (see
+ * host.h). Other clients may use any host name, and cost only one pass over their headers. */
 #include "front/http/host.h"
 
 #include "front/http/connection.h"
@@ -9,9 +10,16 @@
 #include <stdio.h>
 #include <string.h>
 
-/* A page can change Accept-Language, but cannot remove it. Some browsers let it replace User-Agent. It can
- * neither add nor remove the Sec-Fetch headers, which a browser sends together or not at all. Node's fetch
- * sends Accept-Language with Sec-Fetch-Mode alone, and PowerShell calls itself Mozilla. */
+/* Whether the request comes from a browser, judged by headers that a web page cannot hide:
+ *
+ * - A page can change Accept-Language, but cannot remove it.
+ * - Some browsers let a page replace User-Agent.
+ * - A page can neither add nor remove the Sec-Fetch headers. A browser sends them together or not
+ *   at all.
+ *
+ * Two programs look similar, but must not count as browsers. The fetch() of Node.js sends
+ * Accept-Language with only Sec-Fetch-Mode, and PowerShell calls itself Mozilla.
+ */
 static bool is_from_browser(const h2o_req_t *req)
 {
     bool has_language = false, has_mode = false, has_origin = false, is_mozilla = false;
@@ -38,7 +46,7 @@ static bool is_from_browser(const h2o_req_t *req)
     return is_mozilla ? has_language || has_origin : has_language && !has_mode;
 }
 
-/* The host of HOST[:PORT], without brackets and without a dot at its end. */
+/* Returns the host part of HOST[:PORT], without IPv6 brackets and without a final dot. */
 static h2o_iovec_t host_of(const char *text, size_t n)
 {
     const bool has_brackets = n > 0 && *text == '[';
@@ -49,7 +57,8 @@ static h2o_iovec_t host_of(const char *text, size_t n)
     return h2o_iovec_init(host.base, host.len - (host.len > 0 && host.base[host.len - 1] == '.'));
 }
 
-/* `list` has hosts or addresses, separated by commas. It may be NULL. */
+/* Whether `list` contains `host` or "*". The list has comma-separated entries of the form
+ * HOST[:PORT], and may be NULL. */
 static bool is_listed(const char *list, h2o_iovec_t host)
 {
     while (list != NULL && *list != '\0') {
@@ -64,7 +73,8 @@ static bool is_listed(const char *list, h2o_iovec_t host)
     return false;
 }
 
-/* No stranger's name server decides where such a host is. */
+/* Whether `host` is an IP address, "localhost", or a subdomain of "localhost". An attacker's name
+ * server cannot redirect such a host. */
 static bool is_fixed(h2o_req_t *req, h2o_iovec_t host)
 {
     const char *text = h2o_strdup(&req->pool, host.base, host.len).base;
@@ -82,7 +92,9 @@ static bool is_own(const struct http_server_options *options, h2o_iovec_t host)
            is_listed(options->etcd_listen, host) || is_listed(options->etcd_address, host);
 }
 
-/* With users only on request: a page then gets no more than the rights of the user anonymous. */
+/* Whether the Host header must be checked. Over TLS it never is. With authentication enabled, it is
+ * checked only if http-allowed-hosts is set, because a page then gets only the rights of the user
+ * anonymous. */
 static bool is_checked(const h2o_req_t *req, struct loop *loop)
 {
     const char *allowed = loop->server->options.allowed_hosts;

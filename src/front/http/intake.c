@@ -1,4 +1,9 @@
-/* See intake.h. While libh2o reads an HTTP/1 connection, its input begins with the head of the request. */
+/* Reads client sockets in place of libh2o, in bounded steps. Reading pauses while a large HTTP/1
+ * body waits for room in the memory budget.
+ *
+ * The size of a request is taken from the raw input. This works because the request's headers stay
+ * at the start of the input buffer while libh2o reads an HTTP/1 request.
+ */
 #include "front/http/intake.h"
 
 #include "front/http/connection.h"
@@ -11,11 +16,13 @@
 #include <errno.h>
 #include <sys/socket.h>
 
-/* For one read of a connection that parses its input at once, or that has room for it. */
+/* The most bytes in one read, if the connection parses its input at once (HTTP/2, gRPC, WebSocket)
+ * or has reserved memory for its body. */
 #define STEP_BYTES (128u << 10)
-/* libh2o keeps so much of a buffer free. */
+/* The free space that libh2o keeps at the end of an input buffer. */
 #define SPARE_BYTES 4096
-/* As the length of a body without bytes, it marks a refused request. */
+/* This value in req->entity.len, with a NULL body, marks a request that was refused for lack of
+ * memory. */
 #define REFUSED_LENGTH (SIZE_MAX - 1)
 
 void intake_buffer_fit(h2o_buffer_t **buffer, size_t capacity)
@@ -98,7 +105,7 @@ size_t intake_allowance(struct connection *connection)
     const size_t bytes = framing_request_bytes(input->bytes, input->size,
                                                intake_body_bytes_max(connection->loop->server));
     if (bytes <= input->size || connection->cut) {
-        return INTAKE_FREE_BYTES; /* libh2o limits the head */
+        return INTAKE_FREE_BYTES; /* libh2o limits the size of the headers */
     }
     body->sender = connection;
     if (room_ask(body, connection->loop, bytes, body_wait_ended)) {
@@ -131,8 +138,8 @@ bool intake_is_refused(const h2o_req_t *req)
 
 /* ---- Reading without TLS ---- */
 
-/* These two return as recv(). A request that waits keeps its buffer, so the first one makes it no larger than the
- * request. */
+/* Reads the first bytes of an HTTP/1 request into a buffer of exactly their size, because a waiting
+ * request keeps its buffer. The return value is that of recv(). */
 static ssize_t first_receive(h2o_socket_t *socket)
 {
     char bytes[INTAKE_FREE_BYTES];
@@ -146,6 +153,8 @@ static ssize_t first_receive(h2o_socket_t *socket)
     return n;
 }
 
+/* Appends up to `allowance` bytes to the socket's input buffer. The return value is like that of
+ * recv(). */
 static ssize_t more_receive(h2o_socket_t *socket, size_t allowance)
 {
     for (size_t total = 0;;) {

@@ -1,38 +1,48 @@
-/* Reads the sockets of clients in bounded steps. libh2o would read all that the kernel has.
+/* Reads the sockets of clients in bounded steps. By itself, libh2o would read everything that the
+ * kernel has buffered.
  *
- * An HTTP/1 request with a large body needs room (room.h) for all of it. Until then its socket is not read, so
- * that TCP holds the client back. After request_timeout the request gets 503. HTTP/2 and gRPC hold back single
- * streams by flow control instead: see h2o/guard_body.h and grpc/stream.c.
+ * An HTTP/1 request with a large body must reserve room for the whole body in the memory budget
+ * (room.h). Until the room is granted, the socket is not read, so that TCP holds the client back.
+ * After request_timeout the request gets 503. HTTP/2 and gRPC hold back single streams by flow
+ * control instead: see h2o/guard_body.h and grpc/stream.c.
  *
- * Runs on the connection's loop. */
+ * Runs on the thread of the connection's event loop.
+ */
 #ifndef TIERKV_FRONT_HTTP_INTAKE_H
 #define TIERKV_FRONT_HTTP_INTAKE_H
 
 #include "front/loop/room.h"
 
-/* An HTTP/1 request up to this size needs no room. */
+/* An HTTP/1 request up to this size needs no reservation in the memory budget. */
 #define INTAKE_FREE_BYTES (16u << 10)
 
-/* Part of a connection. Begins as zeros. */
+/* The reading state of one connection. Initialize it with zeros. */
 struct intake {
-    h2o_socket_cb on_read; /* Of whoever speaks the protocol */
+    h2o_socket_cb on_read; /* The protocol's callback, which parses the input */
     struct room body;
 };
 
-/* Returns the callback to give to libh2o in place of `on_read`. */
+/* Takes over the reading of the connection's socket. Returns the callback to give to libh2o in
+ * place of `on_read`. That callback reads, and then calls `on_read`. */
 h2o_socket_cb intake_reader(struct connection *connection, h2o_socket_cb on_read);
-/* How many bytes may be read now. 0: the socket is no longer read, until the body has room. */
+/* Returns how many bytes may be read from the connection now. If the body must wait for room in the
+ * memory budget, pauses reading and returns 0. */
 size_t intake_allowance(struct connection *connection);
-/* The request is complete. Its room lasts until it ends. */
+/* Call this when a request is completely received. The memory reserved for its body is then
+ * released when the request ends. */
 void intake_complete(h2o_req_t *req);
-/* Whether the request has waited for room in vain. No endpoint may see it, because its body is missing. */
+/* Whether the request was refused because its body got no room in the memory budget. It must not
+ * reach an endpoint, because its body is missing. */
 bool intake_is_refused(const h2o_req_t *req);
-/* The connection is being cut, which libh2o notices only while it reads. */
+/* Ends the wait for memory, and resumes reading. Call this when the connection is being shut down,
+ * which libh2o notices only while it reads. */
 void intake_abandon(struct connection *connection);
 
-/* The size to count for a body that does not tell its length. */
+/* Returns the size of the largest allowed body. This size is reserved for a body of unknown length.
+ */
 size_t intake_body_bytes_max(const struct http_server *server);
-/* Gives the buffer this capacity. libh2o would double it step by step, and copy it each time. */
+/* Reallocates the buffer with exactly this capacity. By itself, libh2o would double the buffer
+ * repeatedly, and copy it each time. */
 void intake_buffer_fit(h2o_buffer_t **buffer, size_t capacity);
 
 #endif

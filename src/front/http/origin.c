@@ -1,4 +1,5 @@
-/* See origin.h. Requests of programs have no Origin. */
+/* Implements CORS: checks the Origin header of requests from browsers, and answers preflight
+ * requests. Other clients send no Origin header. */
 #include "front/http/origin.h"
 
 #include "front/http/host.h"
@@ -15,7 +16,7 @@ static const h2o_iovec_t *field(const h2o_req_t *req, const char *name)
     return at >= 0 ? &req->headers.entries[at].value : NULL;
 }
 
-/* Whether the setting contains this origin or "*". */
+/* Whether the comma-separated list `allowed` contains this origin or "*". */
 static bool is_allowed(const char *allowed, h2o_iovec_t origin)
 {
     while (*allowed != '\0') {
@@ -31,8 +32,8 @@ static bool is_allowed(const char *allowed, h2o_iovec_t origin)
     return false;
 }
 
-/* Whether a page of this node made the request. The browser's own statement counts first, because
- * behind a proxy this node has another name. */
+/* Whether a page served by this node made the request. The browser's Sec-Fetch-Site header decides
+ * if present, because behind a proxy the origin differs from this node's Host. */
 static bool is_own_page(const h2o_req_t *req, h2o_iovec_t origin)
 {
     const h2o_iovec_t *site = field(req, "sec-fetch-site");
@@ -54,7 +55,8 @@ static void header_add(h2o_req_t *req, const char *name, const char *value, size
                           value_len);
 }
 
-/* Whether this is a preflight request: browsers send one before each request that is not simple. */
+/* Whether this is a CORS preflight request. Browsers send one before each cross-origin request that
+ * CORS does not define as "simple". */
 static bool is_question(const h2o_req_t *req)
 {
     return h2o_memis(req->method.base, req->method.len, H2O_STRLIT("OPTIONS")) &&
@@ -81,6 +83,9 @@ static bool changes_nothing(const h2o_req_t *req)
            h2o_memis(req->method.base, req->method.len, H2O_STRLIT("HEAD"));
 }
 
+/* The slow path of origin_admit(). An allowed origin gets the CORS headers. Any other request must
+ * pass host_admit(), and a foreign page may neither write nor open a WebSocket. Returns false if
+ * the request was answered. */
 __attribute__((noinline)) static bool page_admit(h2o_req_t *req, struct loop *loop)
 {
     const h2o_iovec_t *origin = field(req, "origin");
@@ -121,8 +126,9 @@ bool origin_was_allowed(const h2o_req_t *req)
 #error "origin_admit() must look for the tokens of this libh2o"
 #endif
 
-/* Without one of these headers nothing marks a browser, here or in host.c. libh2o has no token for Origin
- * and the Sec-Fetch headers. */
+/* Runs the full check only if a header could mark a browser, for this file or for host.c. These are
+ * Accept-Language, a User-Agent like "Mozilla", and any header for which libh2o has no predefined
+ * token, such as Origin and Sec-Fetch-Site. */
 bool origin_admit(h2o_req_t *req, struct loop *loop)
 {
     for (size_t i = 0; i < req->headers.size; i++) {

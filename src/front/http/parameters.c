@@ -1,4 +1,5 @@
-/* See parameters.h. */
+/* Parses a query string into a struct, driven by a table of the endpoint's parameters. The values
+ * go into a copy of the struct first, so that a failure changes nothing. */
 #include "front/http/parameters.h"
 
 #include "base/duration.h"
@@ -13,16 +14,18 @@
 #include <string.h>
 #include <strings.h>
 
-/* Of a name, with its NUL. All known ones are much shorter. */
+/* Buffer size for a parameter's name, including the NUL. All known names are much shorter. */
 #define NAME_BYTES 64
-/* Of a value that is no text, with its NUL. */
+/* Buffer size for a value of any kind but PARAMETER_TEXT, including the NUL. */
 #define VALUE_BYTES 1024
-/* No list is longer, so a query with more names has an unknown one. */
+/* The most parameters that an endpoint can have. A query with more distinct names must contain an
+ * unknown name. */
 #define NAMES_MAX 64
 
 /* ---- Kinds of values ---- */
 
-/* Unclear values are refused, because `force=maybe` could do harm. */
+/* Accepts only the listed words for true and false, because guessing the meaning of `force=maybe`
+ * could do harm. */
 bool parameter_flag_read(const char *value, bool *ret_set)
 {
     static const char *const yes[] = {"", "true", "1", "yes", "on"};
@@ -58,7 +61,8 @@ static bool level_read(const char *value, enum uri_level *ret_level)
     return false;
 }
 
-/* Reads the whole number that the text begins with, and moves behind it. */
+/* Parses the decimal number at the start of *text, and advances *text past it. Returns false if
+ * there is no digit, or the number overflows. */
 static bool digits_read(const char **text, uint64_t *ret_number)
 {
     size_t digits = strspn(*text, "0123456789");
@@ -96,9 +100,10 @@ static bool value_read(const struct parameter *parameter, const char *value, cha
     return true;
 }
 
-/* ---- Messages ---- */
+/* ---- Error messages ---- */
 
-/* Quotes the name only if it is short and well-formed. */
+/* Writes the error message for an unknown parameter. It suggests a similar name, or else lists all
+ * known names. */
 static void unknown_tell(const struct parameter_list *parameters, const char *name,
                          char error_text[URI_ERROR_BYTES])
 {
@@ -125,7 +130,7 @@ static void value_refuse(const struct parameter *parameter, const char *value,
         [PARAMETER_LEVEL] = "default, consistent or stale",
         [PARAMETER_NUMBER] = "a whole number",
         [PARAMETER_DURATION] = "a duration such as 500ms, 10s or 2m",
-        [PARAMETER_TEXT] = "", /* Its length is told */
+        [PARAMETER_TEXT] = "", /* Unused: the message gives the allowed length instead */
     };
     const char *allowed = parameter->allowed != NULL ? parameter->allowed : kinds[parameter->kind];
 
@@ -140,7 +145,9 @@ static void value_refuse(const struct parameter *parameter, const char *value,
 
 /* ---- The query ---- */
 
-/* Decodes a text, which is cut if it is too long. *ret_whole: it was not. */
+/* Percent-decodes `text` into `ret_text`, a buffer of `room` bytes, and adds a NUL. A result that
+ * is too long is truncated, and *ret_whole is then false. Returns false if an escape is malformed.
+ */
 static bool text_decode(const char *text, size_t n, size_t room, char *ret_text, size_t *ret_n,
                         bool *ret_whole)
 {
@@ -148,7 +155,7 @@ static bool text_decode(const char *text, size_t n, size_t room, char *ret_text,
     size_t most = 3 * room;
 
     if (n > most) {
-        /* Do not cut within an escape. */
+        /* Shorten the input, but not in the middle of a percent escape. */
         n = most - (text[most - 1] == '%' ? 1 : text[most - 2] == '%' ? 2 : 0);
     }
     long length = uri_decode(text, n, decoded);
@@ -165,7 +172,7 @@ static bool text_decode(const char *text, size_t n, size_t room, char *ret_text,
 struct parsing {
     const struct parameter_list *parameters;
     char *values;
-    char *room; /* For the next text */
+    char *room; /* Where the next PARAMETER_TEXT value is stored */
     uint64_t given;
     char *error_text;
 };
@@ -204,7 +211,7 @@ static bool parameter_read(struct parsing *parsing, const char *name, const char
     if (!text_decode(text, n, sizeof(value), value, &value_n, &whole)) {
         return malformed(parsing);
     }
-    /* Some pages add a number by this name to bypass caches. */
+    /* Ignore "_". Some web pages add a number under this name to bypass caches. */
     if (strcmp(name, "_") == 0) {
         return true;
     }
@@ -286,10 +293,11 @@ bool parameters_parse_texts(const struct parameter_list *list, const char *text,
 
 struct pair {
     char name[NAME_BYTES];
-    struct parameter_text value; /* As it was sent */
+    struct parameter_text value; /* Still percent-encoded */
 };
 
-/* False: it is no parameter that a list could have. */
+/* Splits name=value into `pair`. Returns false if the name is one that no endpoint's parameter
+ * could have. */
 static bool pair_split(const char *text, size_t n, struct pair *pair)
 {
     const char *equals = memchr(text, '=', n);

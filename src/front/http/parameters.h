@@ -1,56 +1,65 @@
-/* Reads the query of a request into a struct, by a list of the parameters that an endpoint takes.
- * Ignores none: somebody may rely on the condition. No I/O; any thread. */
+/* Parses the query of a request into a struct, driven by a list of the parameters that an endpoint
+ * takes. An unknown parameter is an error, because it might be a condition that the client relies
+ * on. Does no I/O. Any thread may call these functions. */
 #ifndef TIERKV_FRONT_HTTP_PARAMETERS_H
 #define TIERKV_FRONT_HTTP_PARAMETERS_H
 
 #include "front/http/uri.h"
 
 enum parameter_kind {
-    PARAMETER_FLAG,     /* bool. The name alone means true */
-    PARAMETER_LEVEL,    /* enum uri_level */
-    PARAMETER_NUMBER,   /* uint64_t, from `min` to `max` */
-    PARAMETER_DURATION, /* uint64_t in milliseconds, from `min` to `max` */
-    PARAMETER_TEXT,     /* struct parameter_text; from `min` to `max` bytes of any kind */
+    PARAMETER_FLAG,     /* Stored as bool. The name alone means true */
+    PARAMETER_LEVEL,    /* A read level, stored as enum uri_level */
+    PARAMETER_NUMBER,   /* Stored as uint64_t, from `min` to `max` */
+    PARAMETER_DURATION, /* Stored as uint64_t milliseconds, from `min` to `max` */
+    PARAMETER_TEXT,     /* Stored as struct parameter_text: `min` to `max` arbitrary bytes */
 };
 
-#define PARAMETERS_STRUCT_BYTES 512 /* The largest struct */
+#define PARAMETERS_STRUCT_BYTES 512 /* Size limit of the struct that is filled */
 
 struct parameter_text {
     size_t n;
-    const char *bytes; /* In the room of parameters_parse_texts() */
+    const char *bytes; /* Points into the buffer `room` of parameters_parse_texts() */
 };
 
 struct parameter {
     const char *name;
     enum parameter_kind kind;
-    size_t at; /* Offset of the member in the struct */
+    size_t at; /* Offset of the field that receives the value */
     uint64_t min, max;
-    const char *allowed; /* For a message: what the value must be. NULL: what the kind says */
+    /* Describes the valid values in an error message. If NULL, a default text for `kind` is used.
+     */
+    const char *allowed;
 };
 
 struct parameter_list {
-    const char *known; /* The names, for a message */
+    const char *known; /* All names as one string, for error messages */
     const struct parameter *list;
-    size_t n; /* At most 64 */
+    size_t n; /* Number of parameters, at most 64 */
 };
 
-/* Reads true or false, or another word for them. An empty text means true. */
+/* Parses a boolean: true, 1, yes, on, or false, 0, no, off. An empty string means true. Returns
+ * false for any other value. */
 bool parameter_flag_read(const char *value, bool *ret_set);
 
-/* Reads the text after the question mark. Returns false for a parameter that is not in the list, or
- * a value that is not allowed; error_text then says so, and may quote the client. `ret_struct` has the
- * defaults; members of parameters that are not given stay as they are. *ret_given has bit i for the
- * i-th of the list; may be NULL. Nothing is changed on failure. */
+/* Parses a query (the text after the question mark) into `ret_struct`. The caller fills that struct
+ * with defaults, and the fields of absent parameters keep them. Bit i of *ret_given is set if the
+ * list's i-th parameter was given. `ret_given` may be NULL.
+ *
+ * Returns false for a parameter that is not in the list, or for an invalid value. The outputs are
+ * then unchanged, and `error_text` has a message, which may quote the client's input.
+ */
 bool parameters_parse(const struct parameter_list *list, const char *text, size_t n,
                       void *ret_struct, size_t struct_bytes, uint64_t *ret_given,
                       char error_text[URI_ERROR_BYTES]);
-/* The same for a list that has texts. `room` has n bytes for them. */
+/* Like parameters_parse(), for a list with parameters of the kind PARAMETER_TEXT. Their decoded
+ * values are stored in `room`, a buffer of `n` bytes. */
 bool parameters_parse_texts(const struct parameter_list *list, const char *text, size_t n,
                             char *room, void *ret_struct, size_t struct_bytes, uint64_t *ret_given,
                             char error_text[URI_ERROR_BYTES]);
 
-/* False: the query has a parameter twice, and the texts of its values differ; error_text then says so. The parsers
- * take the last value, and find all other faults. */
+/* Checks that the query does not repeat a parameter with a different value, compared as raw text.
+ * If it does, returns false with a message in `error_text`. The parsers above detect all other
+ * errors, but take the last of repeated values. */
 bool parameters_agree(const char *text, size_t n, char error_text[URI_ERROR_BYTES]);
 
 #endif

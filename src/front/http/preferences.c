@@ -1,4 +1,5 @@
-/* See preferences.h. */
+/* Parses the request headers for content negotiation (Accept, Accept-Encoding) and for conditional
+ * requests (If-Match, If-None-Match). */
 #include "front/http/preferences.h"
 
 #include <errno.h>
@@ -7,7 +8,8 @@
 
 #define WEIGHT_MAX 1000
 
-/* Takes what stands before the next separator outside of quotes, without blanks around it. */
+/* Removes the text up to the next unquoted separator from *rest, and returns it without surrounding
+ * white space. */
 static h2o_iovec_t part_take(h2o_iovec_t *rest, char separator)
 {
     bool is_quoted = false;
@@ -22,7 +24,7 @@ static h2o_iovec_t part_take(h2o_iovec_t *rest, char separator)
     return part;
 }
 
-/* The elements of all headers with one name. */
+/* An iterator over the comma-separated elements of all headers with one name. */
 struct elements {
     const h2o_headers_t *headers;
     const h2o_token_t *name;
@@ -47,7 +49,8 @@ static inline bool element_next(struct elements *elements, h2o_iovec_t *ret_elem
 
 /* ---- Accept ---- */
 
-/* In thousandths. */
+/* Returns the weight (the parameter q) of a header element, in thousandths. The default is
+ * WEIGHT_MAX. */
 static unsigned weight_read(h2o_iovec_t parameters)
 {
     while (parameters.len > 0) {
@@ -55,7 +58,7 @@ static unsigned weight_read(h2o_iovec_t parameters)
         if (text.len < 3 || !h2o_lcstris(text.base, 2, H2O_STRLIT("q="))) {
             continue;
         }
-        size_t at = text.base[2] == '0' ? 3 : 2; /* Java leaves the zero out */
+        size_t at = text.base[2] == '0' ? 3 : 2; /* Java omits the leading zero, as in q=.5 */
         if (at < text.len && text.base[at++] != '.') {
             break;
         }
@@ -72,10 +75,11 @@ static unsigned weight_read(h2o_iovec_t parameters)
 enum fit { FIT_NONE, FIT_ANY, FIT_GROUP, FIT_EXACT };
 
 struct wish {
-    enum fit fit; /* The closest range decides */
+    enum fit fit; /* How specific the match is. The most specific match sets `weight` */
     unsigned weight;
 };
 
+/* Returns the most specific match for the media type in the Accept headers, with its weight. */
 static struct wish wish_of(const h2o_req_t *req, const char *type)
 {
     struct elements ranges = {.headers = &req->headers, .name = H2O_TOKEN_ACCEPT};
@@ -97,7 +101,8 @@ static struct wish wish_of(const h2o_req_t *req, const char *type)
     return wish;
 }
 
-/* Most programs accept anything or just JSON, in one header. */
+/* Whether Accept is absent, accepts anything, or names only JSON. Most programs send one of these,
+ * which need no parsing. */
 static bool is_usual(const h2o_req_t *req)
 {
     for (size_t i = 0; i < req->headers.size; i++) {

@@ -1,4 +1,4 @@
-/* See query.h. */
+/* Parses the query of a libh2o request, and responds with 400 if it is invalid. */
 #include "front/http/query.h"
 
 #include "front/http/respond.h"
@@ -30,7 +30,7 @@ bool query_read_history(h2o_req_t *req, struct loop *loop, struct uri_query *ret
 
 bool query_read_key(h2o_req_t *req, struct loop *loop, struct uri_query *ret_query)
 {
-    /* libtierkv sends this with each read. */
+    /* A fast path for the query "?raw", which libtierkv sends with each read. */
     if (req->query_at != SIZE_MAX && h2o_memis(req->path.base + req->query_at,
                                                req->path.len - req->query_at, H2O_STRLIT("?raw"))) {
         *ret_query = (struct uri_query){.level = URI_LEVEL_DEFAULT, .raw = true};

@@ -5,11 +5,14 @@
 #include "front/http/uri.h"
 #include "front/loop/loop.h"
 
-/* For reads of a key. Returns false if the query was refused. The request is then answered. */
+/* Parses the query of a request that reads a key. If the query is invalid, responds with 400 and
+ * returns false. */
 bool query_read_key(h2o_req_t *req, struct loop *loop, struct uri_query *ret_query);
-/* The same for /history. */
+/* Like query_read_key(), for a request to /history. */
 bool query_read_history(h2o_req_t *req, struct loop *loop, struct uri_query *ret_query);
-/* For writes in the APIs that ignore unknown parameters. Who asks for a dry run relies on it, so that is refused. */
+/* Checks that the query does not ask for a dry run. If it does, responds with 400 and returns
+ * false. APIs that ignore unknown parameters call this before a write, because a client that asks
+ * for a dry run relies on nothing being written. */
 bool query_lacks_dry_run(h2o_req_t *req, struct loop *loop);
 
 #endif

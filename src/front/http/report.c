@@ -1,5 +1,12 @@
-/* See report.h. Between members, a question is a struct asker, the path, a NUL and the query. An answer is the
- * status as three digits, and then either the body, or the error's code, a NUL and its message. */
+/* Serves reports: JSON responses that describe one node. With ?node=ID, a client gets the report of
+ * another member:
+ *
+ * - This node sends that member a question: a struct asker, the path, a NUL and the query.
+ * - The member checks the caller's rights, and writes the report.
+ * - Its answer is the HTTP status as three digits, followed either by the body, or by the error's
+ *   code, a NUL and its message.
+ * - This node relays the answer to the client. If the member does not answer, the client gets 503.
+ */
 #include "front/http/report.h"
 
 #include "base/bytes.h"
@@ -15,7 +22,7 @@
 #define STATUS_BYTES    3
 #define QUERY_BYTES_MAX 32768
 
-/* A struct caller on its way. */
+/* The wire format of a struct caller, in a question to another member. */
 struct asker {
     unsigned char kind, trusted, proof[8];
     struct source source;
@@ -23,9 +30,9 @@ struct asker {
 };
 _Static_assert(sizeof(struct asker) == 26 + GRANTS_NAME_BYTES_MAX + 1, "it has no padding");
 
-/* A report for another member. */
+/* A report that another member has asked for. */
 struct remote {
-    struct report report; /* First */
+    struct report report; /* Must be the first field */
     struct replica_operation *question;
     struct caller caller;
     h2o_mem_pool_t pool;
@@ -33,7 +40,8 @@ struct remote {
 
 /* ---- The end of a report ---- */
 
-/* `code` is NULL for status 200. */
+/* Sends the answer to another member's question. For status 200, `code` is NULL and `rest` is the
+ * body. Otherwise `rest` is the error message. */
 static void question_answer(struct loop *loop, struct replica_operation *question, int status,
                             const char *code, h2o_iovec_t rest)
 {
@@ -103,7 +111,8 @@ void report_object(struct report *report, json_t *object, size_t flags)
                 &(struct text){.bytes = json, .n = n, .capacity = n + 1, .failed = json == NULL});
 }
 
-/* Another member never gets 401: it has accepted the credentials, and this node may lag behind. */
+/* Ends the report with a refusal of its caller. A question from another member always gets 403,
+ * never 401: that member has accepted the credentials, and this node may only lag behind. */
 void report_refuse(struct report *report, enum verdict verdict, unsigned rights)
 {
     char message[GRANTS_NAME_BYTES_MAX + 128];
@@ -141,7 +150,8 @@ static void remote_refused(struct request *request, int status)
                  request->cause != NULL ? request->cause : replica_strerror(status));
 }
 
-/* NULL: the report has ended. */
+/* Creates the struct request that lets the report wait for a result. On failure, ends the report
+ * with an error and returns NULL. */
 static struct request *waiting_begin(struct report *report)
 {
     struct request *request;
@@ -177,7 +187,8 @@ void *report_runner_new(struct report *report, size_t bytes, runner_done *done)
 
 /* ---- The node that asks ---- */
 
-/* A NUL follows the answer. */
+/* Passes another member's answer on to the client. The `n` bytes of `answer` must be followed by a
+ * NUL. */
 static void answer_relay(struct report *report, const char *answer, size_t n)
 {
     const size_t status = n > STATUS_BYTES ? h2o_strtosize(answer, STATUS_BYTES) : 0;
@@ -250,7 +261,8 @@ static void member_ask(struct report *report, const char *name, const struct rou
     }
 }
 
-/* Sets report->query to all parameters but `node`. Returns how often that is given. *ret_node is its value. */
+/* Copies all query parameters except `node` to report->query, and sets *ret_node to the value of
+ * `node`. Returns how many times `node` occurs. */
 static size_t query_split(struct report *report, h2o_iovec_t *ret_node)
 {
     const h2o_req_t *req = report->req;
@@ -301,7 +313,8 @@ void report_begin(h2o_req_t *req, struct loop *loop, const struct route *route)
 
 /* ---- The member that is asked ---- */
 
-/* Sets the caller and the query. NULL: the question is damaged, or names no report. */
+/* Decodes the caller and the query from a question, and returns the route of the requested report.
+ * Returns NULL if the question is malformed, or its path is not a report. */
 static const struct route *question_read(struct remote *remote)
 {
     const struct replica_operation *question = remote->question;
@@ -328,6 +341,8 @@ static const struct route *question_read(struct remote *remote)
     return route != NULL && route->report != NULL ? route : NULL;
 }
 
+/* Starts the report that another member asks for, if this node can serve it and the caller has the
+ * right. Otherwise answers with an error. */
 static void remote_begin(struct remote *remote)
 {
     struct report *report = &remote->report;
@@ -338,7 +353,7 @@ static void remote_begin(struct remote *remote)
         report_error(report, 404, "no_such_path", "that member has nothing at this path");
         return;
     }
-    /* A loop that stops would not end a report that waits. */
+    /* Refuse during a shutdown too, because a stopping loop would never end a report that waits. */
     if (atomic_load(&loop->stopping) || route_is_shut(loop, route) ||
         replica_has_wrong_data(loop->server->options.replica)) {
         report_error(report, 503, "node_unreachable", "that member no longer serves requests");

@@ -1,8 +1,11 @@
-/* Reports: pages in which a node tells of itself. With node=NAME, any node passes the request on to that member.
+/* A report is a JSON response in which a node describes itself. With ?node=NAME, any node forwards
+ * the request to that member. Runs on the event loop's thread.
  *
- * So the function that writes a report (route.report) has no h2o_req_t. It ends the report with one of the
- * functions below, which may free it. The asked member gets the caller's identity, but no credentials. It checks
- * the rights itself. Runs on the loop's thread. */
+ * The function that writes a report (route.report) gets no h2o_req_t, because the request may come
+ * from another member. It ends the report with one of the functions below, which may free the
+ * report. The member that is asked gets the caller's identity, but no credentials, and checks the
+ * rights itself.
+ */
 #ifndef TIERKV_FRONT_HTTP_REPORT_H
 #define TIERKV_FRONT_HTTP_REPORT_H
 
@@ -15,32 +18,38 @@
 struct report {
     struct loop *loop;
     const struct caller *caller;
-    h2o_iovec_t query;    /* After the question mark, without `node` */
-    h2o_mem_pool_t *pool; /* Lasts as long as the report */
+    h2o_iovec_t query;    /* The query string, without the parameter `node` */
+    h2o_mem_pool_t *pool; /* Memory that lasts as long as the report */
 
-    /* For report.c */
-    h2o_req_t *req;          /* NULL: another member asks */
-    struct request *request; /* NULL: it does not wait */
+    /* The remaining fields are private to report.c. */
+    h2o_req_t *req;          /* NULL if another member asked for the report */
+    struct request *request; /* NULL unless the report has had to wait */
 };
 
-/* Sends 200 with a JSON text, and frees that. */
+/* Ends the report with status 200 and the JSON in `text`. Frees the bytes of `text`. */
 void report_text(struct report *report, struct text *text);
-/* As respond_object(), respond_error() and caller_refuse(). */
+/* These functions end the report with a JSON object, an error, or a refusal of the caller. They
+ * correspond to respond_object(), respond_error() and caller_refuse(). */
 void report_object(struct report *report, json_t *object, size_t flags);
 void report_error(struct report *report, int status, const char *code, const char *message);
 void report_refuse(struct report *report, enum verdict verdict, unsigned rights);
 
-/* As parameters_parse_texts(). False: the report has ended. */
+/* Parses the report's query, as parameters_parse_texts() does. If the query is invalid, ends the
+ * report with 400 and returns false. */
 bool report_query_read(struct report *report, const struct parameter_list *list, void *ret_struct,
                        size_t struct_bytes, uint64_t *ret_given);
-/* As runner_new(), for a report that ends later. NULL: it has ended. */
+/* Creates a runner, as runner_new() does, for a report that must wait for a result. On failure,
+ * ends the report with an error and returns NULL. */
 void *report_runner_new(struct report *report, size_t bytes, runner_done *done);
 
-/* Takes a request whose caller has the right of the route. */
+/* Starts the report for an HTTP request, on this node or on the member that ?node= names. The
+ * caller's right for the route must already be checked. */
 void report_begin(h2o_req_t *req, struct loop *loop, const struct route *route);
-/* Runs the report of this path on all other members, in the name of the request's caller. Awaits no answers. */
+/* Runs the report of this path on all other members, on behalf of the request's caller. Does not
+ * wait for their answers. */
 void report_spread(h2o_req_t *req, struct loop *loop, const char *path, h2o_iovec_t query);
-/* Answers the questions of other members: see replica_questions(). Only one loop may. */
+/* Serves the pending requests for reports from other members (see replica_questions()). Only one
+ * event loop may call this. */
 void report_questions_take(struct loop *loop);
 
 #endif

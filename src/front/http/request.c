@@ -1,4 +1,5 @@
-/* See request.h. */
+/* Ties the lifetime of waiting requests, their runners and their memory reservations to the memory
+ * pool of a libh2o request. When libh2o frees the pool, callbacks end or release them. */
 #include "front/http/request.h"
 
 #include "front/http/connection.h"
@@ -24,7 +25,8 @@ bool request_client_is_gone(const h2o_req_t *req)
     if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0) {
         return info.tcpi_state != TCP_ESTABLISHED;
     }
-    struct pollfd pair = {.fd = fd}; /* Of grpc/relay.h */
+    /* The socket is not TCP, so it belongs to a socket pair of grpc/relay.h. */
+    struct pollfd pair = {.fd = fd};
     return poll(&pair, 1, 0) == 1 && (pair.revents & POLLHUP) != 0;
 }
 
@@ -75,13 +77,14 @@ static void pool_disposed(void *pointer)
     if (request->outlasts && request->waits && request->no_timeout && request->vanished == NULL) {
         metrics_add(METRIC_REQUESTS_VANISHED, 1);
         request->req = NULL;
-        request->id = NULL; /* It lies in the pool */
+        request->id = NULL; /* The id was allocated in the pool */
     } else {
         request_end(request);
     }
 }
 
-/* Ties the request to its h2o_req_t. If it is NULL, `status` is the answer. */
+/* Ties `request` to `req`, and returns `request`. If `request` is NULL, responds with the error for
+ * the REPLICA_ code `status` instead. */
 static struct request *attach(struct request *request, h2o_req_t *req, struct loop *loop,
                               int status)
 {
@@ -116,7 +119,7 @@ struct request *request_new_reading(h2o_req_t *req, struct loop *loop)
     return attach(request_get_wait(loop, refused), req, loop, REPLICA_BUSY);
 }
 
-/* ---- Calls of the core ---- */
+/* ---- Runners, which execute the calls of the key-value core ---- */
 
 static void runner_disposed(void *pointer)
 {
@@ -168,7 +171,7 @@ bool runner_is_orphan(struct runner *runner)
 /* ---- Waiting for memory ---- */
 
 struct awaiting {
-    struct room room; /* First */
+    struct room room; /* Must be the first field */
     h2o_req_t *req;
     room_go_on *go_on;
     void *own;

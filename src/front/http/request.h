@@ -1,33 +1,42 @@
-/* Lets a request of libh2o wait: see front/loop/request.h. libh2o may free an h2o_req_t at any time, for example when
- * a connection closes. A hook in its pool then ends the waiting. Runs on the loop's thread. */
+/* Lets a libh2o request wait for Raft, a disk or memory: see front/loop/request.h. libh2o may free
+ * an h2o_req_t at any time, for example when its connection closes. A callback in the request's
+ * pool then ends the wait. Runs on the event loop's thread. */
 #ifndef TIERKV_FRONT_HTTP_REQUEST_H
 #define TIERKV_FRONT_HTTP_REQUEST_H
 
 #include "front/http/caller.h"
 #include "front/loop/request.h"
 
-/* Returns NULL if too many requests wait, or if out of memory. The request is then answered. */
+/* Creates the waiting request for `req`. If too many requests wait, or memory runs out, responds
+ * with 503 and returns NULL. */
 struct request *request_new(h2o_req_t *req, struct loop *loop);
 
-/* The same for a read of request_get() that is pending. */
+/* Like request_new(), for a read for which request_get() has just returned TIERS_PENDING. */
 struct request *request_new_reading(h2o_req_t *req, struct loop *loop);
 
-/* An open runner at the start of `bytes` zeros, in the pool of the request's h2o_req_t. The pool closes it. */
+/* Allocates `bytes` zeroed bytes in the pool of request->req, and opens a struct runner at their
+ * start. A runner executes a call of the key-value core. It is closed when the pool is freed. */
 void *runner_new(struct request *request, size_t bytes, void (*done)(struct runner *));
 
-/* The same for a call that goes on without its client, once it waits for a lock and has no farewell. So it borrows
- * nothing from the pool by then, and its `done` begins with runner_is_orphan(). NULL: the request was answered. */
+/* Like runner_new(), but the call may outlive its client. That happens if the client disconnects
+ * while the call waits for a lock and has nothing to undo (no kv_call.farewell). By then the call
+ * must use no memory of the request's pool. `done` must call runner_is_orphan() first.
+ *
+ * If memory runs out, responds with an error and returns NULL.
+ */
 void *runner_new_lasting(struct request *request, size_t bytes, void (*done)(struct runner *));
-/* True: the client has gone, and the runner is closed. */
+/* Checks whether the client of a runner from runner_new_lasting() has gone. If so, closes the
+ * runner and returns true. */
 bool runner_is_orphan(struct runner *runner);
 
-/* Lets a request wait for room. The room lives in the request's pool; the owner of `go_on` may leave it earlier.
- * `room` is NULL if none was granted. */
+/* room_await() reserves `bytes` in the memory budget for a request, waits if necessary, and then
+ * calls `go_on`. `room` is the reservation, or NULL if none was granted. It is released with the
+ * request's pool, or earlier by room_leave(). */
 typedef void room_go_on(void *own, h2o_req_t *req, struct loop *loop, struct room *room);
 void room_await(h2o_req_t *req, struct loop *loop, size_t bytes, room_go_on *go_on, void *own);
 
-/* Whether the client of an HTTP/1 request has ended its side of the connection, or all of it. libh2o does
- * not read the connection while a request waits, so that only the kernel knows. */
+/* Whether the client of an HTTP/1 request has closed or half-closed the connection. Asks the
+ * kernel, because libh2o does not read the connection while a request waits. */
 bool request_client_is_gone(const h2o_req_t *req);
 
 #endif

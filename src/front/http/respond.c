@@ -1,4 +1,5 @@
-/* See respond.h. */
+/* Builds and sends HTTP responses: the common headers, bodies, JSON errors, and redirects to the
+ * leader. Also maps the replica's error codes to HTTP statuses. */
 #include "front/http/respond.h"
 
 #include "base/json/text.h"
@@ -15,9 +16,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Of an error message; the rest is cut off. */
+/* An error message is truncated to this length. */
 #define MESSAGE_BYTES_MAX 255
-/* Most answers have at most this number of fields, so that one allocation is enough. */
+/* Most responses have at most this many headers, so one allocation of this size is enough. */
 #define FIELDS_USUAL 10
 
 const char *respond_reason(int status)
@@ -88,7 +89,8 @@ void respond_begin(h2o_req_t *req, struct loop *loop, int status)
             h2o_mem_alloc_pool(&req->pool, FIELDS_USUAL * sizeof(h2o_header_t));
         req->res.headers.capacity = FIELDS_USUAL;
     }
-    /* Any answer may hold users' bytes. No browser may load them as a script, or run one in them. */
+    /* Any response may contain user data. "nosniff" and "sandbox" keep browsers from loading it as
+     * a script, and from running scripts in it. */
     const h2o_header_t common[] = {
         {.name = &H2O_TOKEN_CACHE_CONTROL->buf, .value = h2o_iovec_init(H2O_STRLIT("no-store"))},
         {.name = &answer_field_names[ANSWER_FIELD_TYPE_OPTIONS],
@@ -102,7 +104,8 @@ void respond_begin(h2o_req_t *req, struct loop *loop, int status)
     const size_t n = sizeof(common) / sizeof(common[0]);
     h2o_vector_reserve(&req->pool, &req->res.headers, req->res.headers.size + n);
     memcpy(req->res.headers.entries + req->res.headers.size, common, sizeof(common));
-    req->res.headers.size += n - (loop->view.leader_len == 0); /* The last one needs a leader */
+    /* Omit the last header, which names the leader, if no leader is known. */
+    req->res.headers.size += n - (loop->view.leader_len == 0);
 }
 
 void respond_stream(h2o_req_t *req, h2o_generator_t *generator)
@@ -123,11 +126,12 @@ void respond_body(h2o_req_t *req, const char *body, size_t n, bool head)
     h2o_send(req, &piece, head || n == 0 ? 0 : 1, H2O_SEND_STATE_FINAL);
 }
 
-/* A response's reference to its blob. libh2o frees a request before it closes the connection. */
+/* Keeps a blob alive while a response sends it. `connection` stays valid, because libh2o frees a
+ * request before it closes the connection. */
 struct pin {
     struct connection *connection;
     struct blob *blob;
-    h2o_iovec_t pieces[]; /* The two short texts follow */
+    h2o_iovec_t pieces[]; /* Followed in memory by the copies of `before` and `after` */
 };
 
 static void pin_disposed(void *pointer)
@@ -143,7 +147,8 @@ static h2o_iovec_t piece_copy(char *to, h2o_iovec_t piece)
     return h2o_iovec_init(memcpy(to, piece.base, piece.len), piece.len);
 }
 
-/* One send is enough for any size. HTTP/2 and tls_socket.c copy only what the kernel takes next. */
+/* Sends the whole body with one h2o_send(), whatever its size. This needs little memory, because
+ * HTTP/2 and tls_socket.c copy only the part that the socket accepts next. */
 void respond_blob(h2o_req_t *req, struct loop *loop, h2o_iovec_t before, struct blob *blob,
                   h2o_iovec_t after, bool head)
 {
@@ -181,7 +186,8 @@ static bool is_head(const h2o_req_t *req)
     return h2o_memis(req->method.base, req->method.len, H2O_STRLIT("HEAD"));
 }
 
-/* The outcome of a read is never unknown. */
+/* Whether the method is GET or HEAD. Errors of such requests report no outcome, because a read
+ * changes nothing. */
 static bool is_read(const h2o_req_t *req)
 {
     return is_head(req) || h2o_memis(req->method.base, req->method.len, H2O_STRLIT("GET"));
@@ -213,15 +219,18 @@ void respond_object(h2o_req_t *req, struct loop *loop, json_t *object, size_t fl
         return;
     }
     size_t n = strlen(text);
-    text[n] = '\n'; /* In place of the zero byte */
+    text[n] = '\n'; /* Overwrites the terminating NUL */
     respond_json(req, loop, 200, text, n + 1);
     free(text);
 }
 
-/* A browser's EventSource connects again when its stream ends, but never after a status other than 200. */
+/* Whether the request comes from a browser's EventSource. Such a client reconnects when its stream
+ * ends, but never after a status other than 200. So it gets temporary errors as an event with
+ * status 200. */
 static bool is_event_source(const h2o_req_t *req)
 {
-    /* Without TLS a browser sends the Sec-Fetch headers only to its own machine. */
+    /* Accept-Language counts as a sign of a browser too, because without TLS a browser sends the
+     * Sec-Fetch headers only to localhost. */
     return is_read(req) && preferences_choose(req, "text/event-stream") &&
            (h2o_find_header_by_str(&req->headers, H2O_STRLIT("sec-fetch-mode"), -1) != -1 ||
             h2o_find_header(&req->headers, H2O_TOKEN_ACCEPT_LANGUAGE, -1) != -1);
@@ -251,7 +260,7 @@ static void send_error(h2o_req_t *req, const char *code, const char *message, en
     if (is_read(req)) {
         outcome = OUTCOME_NONE;
     }
-    /* The message may quote the client, so that it must be escaped. */
+    /* Escape the message, because it may quote the client's input. */
     *json_text_write(quoted, message, utf8_prefix(message, strnlen(message, MESSAGE_BYTES_MAX))) =
         '\0';
     n = snprintf(text, sizeof(text), "{\"error\":{\"code\":\"%s\",\"message\":\"%s\"%s%s}}\n", code,
@@ -313,7 +322,8 @@ void respond_not_allowed(h2o_req_t *req, struct loop *loop, const char *allow)
     send_error(req, "method_not_allowed", message, OUTCOME_NONE, "");
 }
 
-/* libh2o itself refuses control characters, but accepts blanks over HTTP/2. */
+/* Whether `path` can be copied into a Location header: it has no spaces and no control characters.
+ * libh2o itself refuses control characters, but accepts spaces over HTTP/2. */
 static bool can_stand_in_header(h2o_iovec_t path)
 {
     for (size_t i = 0; i < path.len; i++) {
@@ -345,7 +355,9 @@ static void redirect(h2o_req_t *req, struct loop *loop, enum outcome outcome)
                    h2o_iovec_init(loop->view.leader, loop->view.leader_len), req->input.path);
     h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_LOCATION, NULL, location.base,
                    location.len);
-    if (loop->server->options.forward) { /* The client may not reach that address */
+    if (loop->server->options.forward) {
+        /* The client may be unable to reach the leader's address, so tell it that this node can
+         * forward. */
         h2o_add_header_by_str(&req->pool, &req->res.headers, H2O_STRLIT("tierkv-forward"), 0, NULL,
                               H2O_STRLIT("true"));
     }
@@ -362,7 +374,8 @@ void respond_redirect_begun(h2o_req_t *req, struct loop *loop)
     redirect(req, loop, OUTCOME_UNKNOWN);
 }
 
-/* Tells which node's disk is full, where, and how much space is missing. */
+/* Responds with 507. The message says which node's disk is full, where, and how much space is
+ * missing. */
 static void respond_no_space(h2o_req_t *req, struct loop *loop, enum outcome outcome)
 {
     struct replica_status status;
@@ -414,6 +427,8 @@ static void refusal_write(struct text *text, const char *code, const char *messa
     text_add_string(text, "}}\n");
 }
 
+/* Responds to a write that a rule has refused: with 422 for an invalid value, or with 429 for an
+ * exceeded quota or rate limit. */
 static void respond_refusal(h2o_req_t *req, struct loop *loop, const struct rule_refusal *refusal)
 {
     const struct http_api *api = loop->server->options.api;
@@ -454,7 +469,8 @@ void respond_replica_error(struct request *request, int error, bool write)
 
 void respond_replica_status(h2o_req_t *req, struct loop *loop, int error, bool write)
 {
-    /* A write may read before it begins. Answers to readers leave the outcome out. */
+    /* Report "not applied" even if `write` is false, because the failed read may be the first step
+     * of a write. Responses to GET and HEAD omit the outcome anyway. */
     const enum outcome not_applied = OUTCOME_NOT_APPLIED;
     const enum outcome unknown = write ? OUTCOME_UNKNOWN : OUTCOME_NOT_APPLIED;
 

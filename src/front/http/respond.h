@@ -1,5 +1,5 @@
-/* Sends answers: common headers, errors as JSON, redirects to the leader. The h2o_req_t may be gone
- * after any of these calls. */
+/* Sends HTTP responses: common headers, errors as JSON, and redirects to the leader. Any function
+ * that sends may free the h2o_req_t. */
 #ifndef TIERKV_FRONT_HTTP_RESPOND_H
 #define TIERKV_FRONT_HTTP_RESPOND_H
 
@@ -9,14 +9,15 @@
 
 #include <jansson.h>
 
-/* The outcome of a write, as a 503 reports it. */
+/* Whether a failed write took effect, as the error response reports it. OUTCOME_NONE omits the
+ * field. */
 enum outcome { OUTCOME_NONE, OUTCOME_NOT_APPLIED, OUTCOME_UNKNOWN };
 
-/* The text of a status, as in the answer's first line. */
+/* Returns the reason phrase of an HTTP status, such as "Not Found". */
 const char *respond_reason(int status);
 
-/* As h2o_add_header(), but without a call. Keeps `name` and `value`, which must live until the head of the
- * answer is written. */
+/* Adds a response header, like h2o_add_header() but inline. `name` and `value` are not copied, and
+ * must stay valid until the headers are written. */
 static inline void respond_header(h2o_req_t *req, h2o_iovec_t *name, const char *value, size_t n)
 {
     h2o_headers_t *headers = &req->res.headers;
@@ -26,48 +27,54 @@ static inline void respond_header(h2o_req_t *req, h2o_iovec_t *name, const char 
         (h2o_header_t){.name = name, .value = {(char *)(uintptr_t)value, n}};
 }
 
-/* Sets the status, and the headers of every answer. */
+/* Sets the status, and adds the headers that every response has. */
 void respond_begin(h2o_req_t *req, struct loop *loop, int status);
 /* Sends a JSON text, which is copied. */
 void respond_json(h2o_req_t *req, struct loop *loop, int status, const char *text, size_t n);
-/* Sends 200 with the object, written with these flags of json_dumps, and releases it. NULL stands
- * for a lack of memory. */
+/* Sends `object` with status 200, and releases it. `flags` are passed to json_dumps(). A NULL
+ * object means that memory ran out, and gives status 503. */
 void respond_object(h2o_req_t *req, struct loop *loop, json_t *object, size_t flags);
-/* The same for a write that waits for all members. Unless `lagging` is NULL, the status is 202, and the object gets
- * these names, which have commas between them. */
+/* Like respond_object(), for a write that waits until all members have confirmed it. `lagging` is
+ * NULL, or the comma-separated names of the members that have not. In that case the status is 202,
+ * and the object gets the array "lagging". */
 void respond_confirmed(h2o_req_t *req, struct loop *loop, json_t *object, const char *lagging);
 void respond_error(h2o_req_t *req, struct loop *loop, int status, const char *code,
                    const char *message, enum outcome outcome);
-/* With further fields for programs: at most 128 bytes, which are not escaped. */
+/* respond_error_with() is like respond_error(), but adds `fields` to the JSON error. Build them
+ * with this macro. They may have at most 128 bytes, and are not escaped. */
 #define RESPOND_FIELD(name, text) ",\"" name "\":\"" text "\""
 void respond_error_with(h2o_req_t *req, struct loop *loop, int status, const char *code,
                         const char *message, enum outcome outcome, const char *fields);
 void respond_unavailable(h2o_req_t *req, struct loop *loop, const char *code, const char *message,
                          enum outcome outcome);
-/* The request has waited for memory in vain. */
+/* Responds with 503 to a request that got no room in the memory budget. */
 void respond_no_room(h2o_req_t *req, struct loop *loop);
 void respond_no_such_path(h2o_req_t *req, struct loop *loop);
 void respond_not_allowed(h2o_req_t *req, struct loop *loop, const char *allow);
 /* Sends a 307 to the same path and query on the leader, or a 503 if no leader is known. */
 void respond_redirect(h2o_req_t *req, struct loop *loop);
-/* The same for a request that may have begun here: the 503 then says that the outcome is
- * unknown. */
+/* Like respond_redirect(), for a request whose work may already have begun on this node. The
+ * response reports the outcome as unknown. */
 void respond_redirect_begun(h2o_req_t *req, struct loop *loop);
-/* Answers with a REPLICA_ code. */
+/* Sends the error response for a REPLICA_ code. With `write`, errors after which the write may
+ * still happen report the outcome as unknown. */
 void respond_replica_status(h2o_req_t *req, struct loop *loop, int error, bool write);
-/* The same for a request that waits. */
+/* Like respond_replica_status(), for a waiting request. Ends the wait. If a rule refused the write,
+ * the response has the details. */
 void respond_replica_error(struct request *request, int error, bool write);
 /* Starts a body of unknown length, and tells proxies to pass each piece on at once. */
 void respond_stream(h2o_req_t *req, h2o_generator_t *generator);
-/* Sends a body that lives as long as the request's pool; NULL if there is none (HEAD). */
+/* Sends the complete body, which is not copied and must live as long as the request's pool. With
+ * `head`, only the length is sent, and `body` may be NULL. */
 void respond_body(h2o_req_t *req, const char *body, size_t n, bool head);
-/* Sends `before`, the blob and `after` as one body. The two short texts are copied. The blob is not: the
- * response keeps a reference until its bytes have left or the client is gone. */
+/* Sends `before`, the blob and `after` as one body. `before` and `after` are copied, and should be
+ * short. The blob is not copied: the response holds a reference until the bytes are sent or the
+ * client is gone. */
 void respond_blob(h2o_req_t *req, struct loop *loop, h2o_iovec_t before, struct blob *blob,
                   h2o_iovec_t after, bool head);
 
-/* Why a read of the engine has failed with this TIERS_ code, if a disk is the cause. Else NULL. The text
- * is in the request's pool. */
+/* Returns a message that explains a failed read of the storage engine, if a disk caused this TIERS_
+ * code. Otherwise returns NULL. The message lives at least as long as the request's pool. */
 const char *respond_disk_cause(h2o_req_t *req, struct loop *loop, int error);
 
 #endif

@@ -1,16 +1,17 @@
-/* See route.h. */
+/* Finds the route of a request in an API's table, and checks the right that the route needs. */
 #include "front/http/route.h"
 
 #include "security/audit.h"
 
 #include <string.h>
 
-/* With regard to upper and lower case, which h2o_contains_token() would ignore. */
+/* Searches the list by hand, because methods are case-sensitive and h2o_contains_token() ignores
+ * case. */
 bool route_method_is_in(h2o_iovec_t method, const char *methods)
 {
     if (h2o_memis(method.base, method.len, H2O_STRLIT("GET")) && strncmp(methods, "GET", 3) == 0 &&
         methods[3] == ',') {
-        return true; /* Most requests */
+        return true; /* Fast path for most requests */
     }
     while (*methods != '\0') {
         size_t n = 0;

@@ -1,91 +1,108 @@
-/* Each API has one table of routes: path, methods, rights and handler. The route of a request is found
- * once. A path without a row reaches no endpoint, whoever asks. The tables are constant; any thread. */
+/* Each API has one table of routes. A route, or row, has a path, methods, required rights and a
+ * handler. The route of a request is looked up once. A path without a row reaches no endpoint,
+ * whoever the caller is. The tables are constant, so any thread may read them. */
 #ifndef TIERKV_FRONT_HTTP_ROUTE_H
 #define TIERKV_FRONT_HTTP_ROUTE_H
 
 #include "front/http/caller.h"
 
-#define RIGHTS_PUBLIC 0 /* Anybody may ask, and credentials are not looked at */
-/* Of a body or a message to such a route. The longest name and password fit, however they are escaped */
+#define RIGHTS_PUBLIC 0 /* Anybody may use the route. Credentials are ignored */
+/* Size limit of a request body or gRPC message on a public route. The longest user name and
+ * password fit, however they are escaped. */
 #define PUBLIC_BODY_BYTES_MAX 8192
 
 struct parameter_list;
 struct report;
 struct write_request;
 
-/* The headers that a row of the native API takes. */
+/* Flags for the request headers that a route of the native API accepts. */
 enum route_header {
-    HEADER_IF_MATCH = 1, /* With a star */
+    HEADER_IF_MATCH = 1, /* If-Match, only with the value "*" */
     HEADER_IF_NONE_MATCH = 2,
-    HEADER_ETAGS = 7,  /* Both, also with an ETag */
-    HEADER_ORIGIN = 8, /* tierkv-by and tierkv-note */
+    HEADER_ETAGS = 7,  /* If-Match and If-None-Match, with "*" or an ETag */
+    HEADER_ORIGIN = 8, /* tierkv-by and tierkv-note: a write's author and note */
 };
 
 struct route {
     const char *path;
     size_t path_length;
-    bool has_rest; /* Any bytes may follow the path, or none */
-    /* But only these, and perhaps a slash. A star stands for the bytes up to the next slash. May be NULL */
+    bool has_rest; /* `path` is a prefix: any bytes, or none, may follow it */
+    /* If not NULL, the bytes after `path` must match this pattern, with an optional final slash. A
+     * star matches all bytes up to the next slash. */
     const char *pattern;
-    /* Such as "GET, HEAD". Another method gets 405 once the right is checked. NULL: the handler decides */
+    /* The allowed methods, such as "GET, HEAD". Any other method gets 405, after the right is
+     * checked. If NULL, the handler checks the method. */
     const char *methods;
-    bool passes_on; /* Another method gets no 405, but goes on to the later rows */
-    /* Of `write`: its parameters, in a struct write_query; NULL: none. Others get 400 */
+    bool passes_on; /* For other methods, try the later rows instead of responding with 405 */
+    /* The query parameters of a `write` handler, which are parsed into a struct write_query. Any
+     * other parameter gets 400. NULL means that none is accepted. */
     const struct parameter_list *parameters;
-    unsigned headers; /* Of enum route_header. Other conditions get 501 */
-    /* The caller needs one of these rights. On keys or services, it needs one somewhere: the handler checks
-     * the names */
+    unsigned headers; /* Flags of enum route_header. Other conditional headers get 501 */
+    /* The caller needs at least one of these rights. For keys and services, the right on any name
+     * is enough here: the handler checks the actual names. */
     unsigned rights;
     enum grant_space space;
-    /* A row has one of the four. `rest` follows the path, as the client sent it, without the query */
+    /* A row sets one of these four handlers. `rest` is the part of the request's path after `path`,
+     * as the client sent it, without the query. */
     void (*handler)(h2o_req_t *req, struct loop *loop);
     void (*rest_handler)(h2o_req_t *req, struct loop *loop, const char *rest, size_t length);
-    void (*report)(struct report *report);            /* See report.h */
-    void (*write)(const struct write_request *write); /* See write.h */
-    const void *own;                                  /* For the table's `dispatch` */
+    void (*report)(struct report *report); /* Writes a report about a node: see report.h. */
+    /* Handles a write of the native API: see write.h. */
+    void (*write)(const struct write_request *write);
+    const void *own; /* Private data for the table's `dispatch` callback. */
 };
 
-/* The first members of a row: for exactly this path, or for all that begin with it, or go on like the pattern. */
+/* Initializers for the path of a row. ROUTE_AT matches exactly this path, ROUTE_BELOW every path
+ * with this prefix, and ROUTE_LIKE the prefix followed by the pattern. */
 #define ROUTE_AT(path_)             .path = (path_), .path_length = sizeof(path_) - 1
 #define ROUTE_BELOW(path_)          ROUTE_AT(path_), .has_rest = true
 #define ROUTE_LIKE(path_, pattern_) ROUTE_BELOW(path_), .pattern = (pattern_)
 
-/* The first row that fits counts. */
+/* The routes of one API. The first row that matches a request is used. */
 struct route_table {
     const struct route *rows;
     size_t n;
-    bool by_method; /* A path has a row for each method. Its last one gives the others their 405 */
-    /* How many bytes at the start of a path the rows leave out. NULL: none */
+    /* A path has a separate row for each method. If no row has the request's method, the path's
+     * last row is used, and gives 405. */
+    bool by_method;
+    /* Returns how many bytes to skip at the start of a path before matching it with the rows. If
+     * NULL, none are skipped. */
     size_t (*prefix_length)(const char *path, size_t length);
-    /* A token in a place of the API's own; no bytes: there is none. May be NULL */
+    /* Returns the token from a place in the request that is specific to this API, or an empty
+     * result if there is none. May be NULL. */
     h2o_iovec_t (*token_find)(h2o_req_t *req);
-    /* Takes a request whose caller has the right of the row. `path` is whole, without the query. */
+    /* Handles a request whose caller has the right that the row needs. `path` is the whole path,
+     * without the query. */
     void (*dispatch)(h2o_req_t *req, struct loop *loop, const struct route *route,
                      h2o_iovec_t path);
-    /* Answers a request without a row. */
+    /* Responds to a request that matches no row. */
     void (*unknown)(h2o_req_t *req, struct loop *loop);
 };
 
 /* Whether the method is in a list such as "GET, HEAD". */
 bool route_method_is_in(h2o_iovec_t method, const char *methods);
-/* NULL: there is none. */
+/* Returns the row for this method and path, or NULL if there is none. */
 const struct route *route_find(const struct route_table *table, h2o_iovec_t method,
                                const char *path, size_t length);
 
-/* Checks the right of a row, as caller_check() does. Requests that need RIGHT_ADMIN or RIGHT_JOIN go to the
- * audit trail as `what`. For gRPC, too. */
+/* Checks that the caller has a right that the row needs, as caller_check() does. An allowed request
+ * that needs RIGHT_ADMIN or RIGHT_JOIN is written to the audit trail, with `method` and `what` as
+ * its description. gRPC calls use this function too. */
 enum verdict route_check(struct loop *loop, const struct caller *caller, const struct route *row,
                          h2o_iovec_t method, h2o_iovec_t what);
-/* A node that was removed never learns of rights that end. So it only lets itself be monitored. */
+/* Whether the route is closed because this node was removed from a cluster with authentication. A
+ * removed node no longer learns of revoked rights, so it serves only public and monitoring routes.
+ */
 bool route_is_shut(struct loop *loop, const struct route *row);
 
-/* For a row that route_find() has given for this method. False: the answer is 405. */
+/* Whether the route allows the method. If not, the response must be 405. `route` must be the result
+ * of route_find() for the same method. */
 static inline bool route_takes(const struct route *route, h2o_iovec_t method)
 {
     return route->methods == NULL || route->passes_on || route_method_is_in(method, route->methods);
 }
 
-/* Calls the handler. For tables without `prefix_length`. */
+/* Calls the route's `handler` or `rest_handler`. Use it only for tables without `prefix_length`. */
 static inline void route_call(h2o_req_t *req, struct loop *loop, const struct route *route,
                               h2o_iovec_t path)
 {

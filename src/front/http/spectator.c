@@ -1,4 +1,6 @@
-/* See spectator.h. */
+/* Registers HTTP long polls in the node's list of watchers, the audience, whose entries are called
+ * seats. Also parses the headers in which a watcher describes itself: tierkv-client and
+ * tierkv-delivery. */
 #include "front/http/spectator.h"
 
 #include "base/clock.h"
@@ -12,7 +14,8 @@
 #define DELIVERY_HEADER_BYTES_MAX 1024
 #define TIME_MS_MAX               UINT64_C(253402300799999) /* The end of the year 9999 */
 
-/* In the request's pool. */
+/* A long poll's entry in the list of watchers, and its original `done` callback. Allocated in the
+ * request's pool. */
 struct listed {
     struct audience *audience;
     struct seat *seat;
@@ -31,7 +34,9 @@ const char *spectator_client(h2o_req_t *req)
     return h2o_strdup(&req->pool, name.base, name.len < most ? name.len : most).base;
 }
 
-/* Decodes the value of NAME=VALUE among parts with & between them. Empty: there is none, or it is malformed. */
+/* Finds `name` in a header of the form NAME=VALUE&NAME=VALUE, and writes its percent-decoded value
+ * to `ret_text`: at most `bytes_max` bytes and a NUL. Control characters and invalid UTF-8 are
+ * replaced. The result is empty if the value is absent or malformed. */
 static void part_read(h2o_iovec_t header, const char *name, char *ret_text, size_t bytes_max)
 {
     const size_t skip = strlen(name) + 1;
@@ -57,7 +62,8 @@ static void part_read(h2o_iovec_t header, const char *name, char *ret_text, size
     utf8_repair(ret_text, n);
 }
 
-/* 0: it is no number up to `most`. */
+/* Returns the decimal value of `name` in the header, or 0 if it is absent, malformed or greater
+ * than `most`. */
 static uint64_t number_read(h2o_iovec_t header, const char *name, uint64_t most)
 {
     char text[24];
@@ -118,7 +124,8 @@ static void listed_disposed(void *pointer)
     audience_leave(listed->audience, listed->seat, 0);
 }
 
-/* The seat is vacant before the answer leaves, so that the client's next poll finds it. */
+/* Marks the poll's seat as vacant, and then runs the original `done` callback, which responds. This
+ * order ensures that the client's next poll finds the vacant seat and replaces it. */
 static void wait_done(struct runner *runner)
 {
     struct listed *listed = runner->request->own;
@@ -138,7 +145,7 @@ void spectator_wait(struct runner *runner, enum audience_api api, struct kv_byte
 
     kv_wait(&runner->call, wait);
     if (key.n > TIERS_LONG_KEY_BYTES_MAX) {
-        return; /* No key can match */
+        return; /* The key is too long to exist, so the poll is not registered */
     }
     const size_t end_len = is_prefix ? range_prefix_end(key.at, key.n, end)
                                      : range_key_end(key.at, key.n, TIERS_LONG_KEY_BYTES_MAX, end);

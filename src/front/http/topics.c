@@ -1,4 +1,12 @@
-/* See topics.h. */
+/* Long polls on the service catalog. A topic stands for a set of queries, and its stamp is the last
+ * revision at which their results may have changed.
+ *
+ * - Each waiting request is in the list of its topic's group (topic % NAMING_GROUPS).
+ * - When a group gets a new stamp, an eventfd wakes the loop, which moves the group's waiters to
+ *   the list `due`.
+ * - topics_turn() checks those waiters, for at most TURN_MS_MAX at a time. It ends the wait of each
+ *   one that the change concerns, and puts the others back.
+ */
 #include "front/http/topics.h"
 
 #include "base/clock.h"
@@ -11,16 +19,16 @@
 
 struct topics {
     struct naming_listener listener;
-    h2o_socket_t *socket; /* NULL: closed */
+    h2o_socket_t *socket; /* Watches the listener's eventfd; NULL if not open */
     h2o_linklist_t waiters[NAMING_GROUPS];
-    h2o_linklist_t due; /* Their group has a new stamp */
+    h2o_linklist_t due; /* Waiters to check, because their group may have a new stamp */
 };
 
 struct topic_waiter {
-    struct waiter waiter; /* First */
+    struct waiter waiter; /* Must be the first field */
     h2o_linklist_t link;
     struct topic_wait wait;
-    uint64_t version; /* Of the grants at the last look */
+    uint64_t version; /* Version of the users and roles at the last check */
 };
 
 static void waiter_unlink(struct waiter *waiter)
@@ -101,7 +109,8 @@ void topic_wait(h2o_req_t *req, struct loop *loop, const struct topic_wait *wait
     }
     own->wait = *wait;
     waiter_begin_without_keys(&own->waiter, &type, wait->until_ms);
-    h2o_linklist_insert(&topics->due, &own->link); /* The topic may have a new stamp already */
+    /* Have the new waiter checked at once, because its topic may already have a new stamp. */
+    h2o_linklist_insert(&topics->due, &own->link);
     loop->n_keyless_waiters++;
 }
 

@@ -1,5 +1,6 @@
-/* Requests that wait until a topic of the naming service is touched: see naming/registry.h. They have the
- * limits and the ends of all waiters (waiter.h). Runs on the loop's thread. */
+/* Lets requests wait until a topic of the service catalog changes. A topic stands for a set of
+ * queries: see naming/registry.h. These requests have the same limits, and end for the same
+ * reasons, as all waiters (waiter.h). Runs on the event loop's thread. */
 #ifndef TIERKV_FRONT_HTTP_TOPICS_H
 #define TIERKV_FRONT_HTTP_TOPICS_H
 
@@ -9,33 +10,37 @@
 
 enum topic_end {
     TOPIC_CHANGED,
-    TOPIC_UNCHANGED, /* The time is over, the client is gone, or the server stops */
+    TOPIC_UNCHANGED, /* The wait timed out, the client is gone, or the server stops */
     TOPIC_NO_LEADER,
 };
 
 struct topic_wait {
     uint32_t topic;
-    uint64_t after;    /* Revision */
-    uint64_t until_ms; /* By clock_now_ms() */
-    /* It is refused once the caller has none of these rights on any name */
+    uint64_t after;    /* Wait for changes after this revision */
+    uint64_t until_ms; /* The deadline, on the clock of clock_now_ms() */
+    /* The request is refused as soon as the caller has none of these rights on any name in `space`.
+     */
     unsigned rights;
     enum grant_space space;
-    /* Whether a change of the topic or of the grants concerns the client. If not, it goes on waiting. NULL: every
-     * change of the topic does */
+    /* Returns whether a change of the topic, or of the users and roles, concerns the client. If
+     * not, the request keeps waiting. If NULL, every change of the topic ends the wait. */
     bool (*is_news)(void *context);
-    /* Answers the request. Never runs within topic_wait() */
+    /* Responds to the request when the wait ends. Runs inside topic_wait() only with
+     * TOPIC_NO_LEADER. */
     void (*ended)(void *context, h2o_req_t *req, struct loop *loop, enum topic_end end);
     void *context;
 };
 
-/* Copies `wait`. If too many wait, or no leader is known, it answers the request. */
+/* Lets the request wait as `wait` describes, which is copied. If too many requests wait, responds
+ * with an error. If no leader is known, calls wait->ended at once. */
 void topic_wait(h2o_req_t *req, struct loop *loop, const struct topic_wait *wait);
 
 /* ---- Called by the loop ---- */
 
-/* 0, or -1: no memory or descriptors. */
+/* Sets up the loop's state for topics. Returns 0, or -1 if memory or descriptors run out. */
 int topics_open(struct loop *loop);
-/* In each round, before watching_turn(). It leaves some waiters for the next one if there are many. */
+/* Ends the waits whose topic has changed. The loop calls this in each iteration, before
+ * watching_turn(). If there are many waiters, some are left for the next iteration. */
 void topics_turn(struct loop *loop);
 bool topics_are_due(const struct loop *loop);
 void topics_close(struct loop *loop);

@@ -1,4 +1,4 @@
-/* See uri.h. */
+/* Decodes percent escapes, and parses the query parameters of key reads and of /history. */
 #include "front/http/uri.h"
 
 #include "base/number.h"
@@ -40,9 +40,10 @@ static const struct parameter usual[] = {
 };
 
 #define USUAL     (sizeof(usual) / sizeof(usual[0]))
-#define FRESHNESS 2 /* Only the first: level and max_stale */
+#define FRESHNESS 2 /* Selects only the first two of `usual`: level and max_stale */
 
-/* Takes the first of the usual parameters, and at most OWN_MAX others. */
+/* Parses a query that may have the first `n_usual` parameters of `usual`, and the parameters of
+ * `own`. `own` has at most OWN_MAX entries. */
 static bool query_parse(size_t n_usual, const struct parameter_list *own, const char *text,
                         size_t n, struct uri_query *ret_query, char error_text[URI_ERROR_BYTES])
 {

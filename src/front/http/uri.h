@@ -15,13 +15,13 @@ struct uri_query {
     bool force;
     bool stale_bounded;
     uint64_t stale_ms_max; /* If stale_bounded: maximum age of a `stale` answer */
-    /* Only of uri_history_query_parse(); 0 if not given */
+    /* Set only by uri_history_query_parse(); 0 if not given. */
     uint64_t limit, before;
-    bool values; /* True if not given */
-    /* Only of uri_key_query_parse() */
-    uint64_t revision; /* 0: the present one */
+    bool values; /* Include the values. True by default */
+    /* `revision` and `meta` are set only by uri_key_query_parse(). */
+    uint64_t revision; /* The revision to read at; 0 means the current state */
     bool meta;
-    bool peek; /* Also of a list */
+    bool peek; /* The read does not count as an access. Both parsers set this */
 };
 
 #define URI_LIMIT_MAX 1000
@@ -30,18 +30,19 @@ struct uri_query {
  * length of the result, or -1 for a malformed escape. */
 long uri_decode(const char *text, size_t n, char *out);
 
-/* For a message about a query, with its NUL. */
+/* Buffer size for an error message about a query, including the NUL. */
 #define URI_ERROR_BYTES 256
 
-/* Reads the text after the question mark, for reads of a key. Values may be in upper or lower case.
+/* Parses the query (the text after the question mark) of a request that reads a key. Values may be
+ * in upper or lower case.
  *
- * Returns false for an unknown parameter or a value that is not allowed. It ignores no parameter,
- * because somebody may rely on the condition. `error_text` then names the parameter, and may quote
- * the client. `ret_query` stays untouched.
+ * Returns false for an invalid value or an unknown parameter. Unknown parameters are not ignored,
+ * because one might be a condition that the client relies on. On failure, `ret_query` is unchanged,
+ * and `error_text` names the parameter and may quote the client's input.
  */
 bool uri_key_query_parse(const char *text, size_t n, struct uri_query *ret_query,
                          char error_text[URI_ERROR_BYTES]);
-/* The same for /history, which has parameters of its own. */
+/* Like uri_key_query_parse(), with the parameters of /history. */
 bool uri_history_query_parse(const char *text, size_t n, struct uri_query *ret_query,
                              char error_text[URI_ERROR_BYTES]);
 

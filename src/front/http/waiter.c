@@ -1,4 +1,6 @@
-/* See waiter.h. */
+/* The common part of HTTP long polls and watch streams. A waiter subscribes to changes, and passes
+ * them to its endpoint. A periodic check ends the wait if its time is over, its client is gone, or
+ * its caller has lost the right to watch. */
 #include "front/http/waiter.h"
 
 #include "base/clock.h"
@@ -159,8 +161,10 @@ void waiter_sent(struct waiter *waiter)
     waiter_ready(waiter);
 }
 
-/* ---- The looks of the loop ---- */
+/* ---- The loop's periodic checks ---- */
 
+/* Checks a waiter, about once a second. Ends it if the caller has lost its right, the client is
+ * gone, this node has lacked the requested revision for too long, or the time is over. */
 static void look(struct waiting_client *client, uint64_t now)
 {
     struct waiter *waiter = H2O_STRUCT_FROM_MEMBER(struct waiter, client, client);
@@ -182,7 +186,8 @@ static void look(struct waiting_client *client, uint64_t now)
         shutdown(h2o_socket_get_fd(waiter->connection->socket), SHUT_RDWR);
     } else if (!waiter->sending && waiter->watches &&
                subscriber_is_ahead(&waiter->subscriber, now, &waiter->ahead_ms)) {
-        /* A leader that no majority has followed meanwhile may have a successor. */
+        /* Only the current leader can be sure that the revision does not exist. A leader that no
+         * quorum has confirmed since `ahead_ms` may have been replaced. */
         const bool leads = replica_is_leader(waiter->loop->server->options.replica) &&
                            loop_state_age_ms(waiter->loop) < now - waiter->ahead_ms;
         waiter->type->end(waiter, leads ? WAITER_COMPACTED : WAITER_AHEAD);
@@ -203,7 +208,7 @@ static bool end(struct waiting_client *client, enum waiter_end end)
     struct waiter *waiter = H2O_STRUCT_FROM_MEMBER(struct waiter, client, client);
 
     if (waiter->sending) {
-        return false; /* Its part comes first */
+        return false; /* The part that is being sent must finish first */
     }
     waiter->type->end(waiter, end);
     return true;

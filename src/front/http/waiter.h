@@ -1,13 +1,14 @@
-/* Requests that wait for changes of keys: long polls and streams.
+/* A waiter is an HTTP request that waits for changes of keys: a long poll or a stream.
  *
- * A waiting request is not a stuck one: neither request_timeout nor idle_timeout ends it. It has a
- * limit of its own, watches_max. On one HTTP/2 connection it counts for http2_streams_max, too.
+ * Neither request_timeout nor idle_timeout ends a waiter. The setting watches_max limits their
+ * number. On an HTTP/2 connection, each also counts against http2_streams_max.
  *
- * Each loop looks at each of its waiters about once a second. libh2o does not read an HTTP/1
- * connection while a request waits, so that only the kernel knows that a client is gone.
+ * Each event loop checks its waiters about once a second. The check asks the kernel whether the
+ * client is gone, because libh2o does not read an HTTP/1 connection while a request waits.
  *
- * An endpoint has a struct that begins with a struct waiter. It lives in the request's pool. All
- * functions run on the loop's thread. */
+ * An endpoint keeps its state in a struct that begins with a struct waiter, and lives in the
+ * request's pool. All functions run on the event loop's thread.
+ */
 #ifndef TIERKV_FRONT_HTTP_WAITER_H
 #define TIERKV_FRONT_HTTP_WAITER_H
 
@@ -17,61 +18,73 @@
 struct waiter;
 
 struct waiter_type {
-    /* There is at least one event. */
+    /* Delivers a page of changes, which has at least one event. */
     void (*deliver)(struct waiter *waiter, struct watch_page *page);
-    /* It must end now. The endpoint calls waiter_take(), and answers. */
+    /* Called when the wait must end. The endpoint must call waiter_take(), and respond. */
     void (*end)(struct waiter *waiter, enum waiter_end end);
-    /* Called about once a second while it waits. May be NULL. */
+    /* Called about once a second while the request waits. May be NULL. */
     void (*look)(struct waiter *waiter, uint64_t now_ms);
-    /* With the request. May be NULL. */
+    /* Called when the request is freed. May be NULL. */
     void (*disposed)(struct waiter *waiter);
 };
 
 struct waiter {
-    struct subscriber subscriber; /* First */
+    struct subscriber subscriber; /* Must be the first field */
     struct waiting_client client;
     const struct waiter_type *type;
-    h2o_req_t *req; /* NULL: answered or vanished */
+    h2o_req_t *req; /* NULL once the request is answered or its client is gone */
     struct loop *loop;
     struct connection *connection;
-    uint64_t ahead_ms; /* Since when this node lacks its revision; 0: it does not */
-    bool counts;       /* For watches_max */
-    bool watches;      /* `subscriber` gets changes */
-    bool sending;      /* A part of a stream is on its way */
-    size_t part_bytes; /* Of that part. Its text counts in the budget itself */
-    uint64_t oldest;   /* See WAITER_COMPACTED; 0: not known */
-    int status;        /* See WAITER_FAILED */
+    /* Since when this node has not reached the revision that the client asked for; 0 if it has. */
+    uint64_t ahead_ms;
+    bool counts;  /* The waiter counts against watches_max */
+    bool watches; /* `subscriber` is registered for changes */
+    bool sending; /* A part of a streamed response is being sent */
+    /* Size of the part being sent. The part's buffer is counted in the memory budget separately. */
+    size_t part_bytes;
+    uint64_t oldest; /* With WAITER_COMPACTED: the oldest revision available; 0 if unknown */
+    int status;      /* The reason code for WAITER_FAILED or WAITER_DENIED */
 };
 
-/* Returns zeros but for the struct waiter. NULL: there are too many, or there is no leader. The request
- * is then answered. */
+/* Allocates the endpoint's struct of `bytes` bytes in the request's pool. Initializes the struct
+ * waiter at its start, and zeroes the rest. If there are too many waiters, there is no leader, or
+ * an import is running, responds with an error and returns NULL. */
 void *waiter_new(h2o_req_t *req, struct loop *loop, size_t bytes);
-/* Begins to wait for changes after that revision; UINT64_MAX: from now on. The keys are copied. It ends when the
- * caller lacks RIGHT_WATCH on one of them; the endpoint checks that first. false:
- * out of memory, and the request was answered. */
+/* Begins to wait for changes of `keys` after the revision `after`, or from now on if that is
+ * UINT64_MAX. The keys are copied. The endpoint must first check that the caller has RIGHT_WATCH on
+ * all keys. The wait ends if the caller loses that right.
+ *
+ * If memory runs out, responds with an error and returns false.
+ */
 bool waiter_begin(struct waiter *waiter, const struct waiter_type *type,
                   const struct range_keys *keys, uint64_t after, uint64_t wait_ms);
-/* In place of waiter_begin(), for a stream whose watches get changes and count themselves. */
+/* Use this instead of waiter_begin() for a stream that carries several watches. Each watch
+ * subscribes, and counts against watches_max, on its own. */
 void waiter_begin_stream(struct waiter *waiter, const struct waiter_type *type);
-/* In place of waiter_begin(), for a request that others wake. */
+/* Use this instead of waiter_begin() for a request that watches no keys, and that other code wakes.
+ */
 void waiter_begin_without_keys(struct waiter *waiter, const struct waiter_type *type,
                                uint64_t until_ms);
-/* It takes the next page. */
+/* Signals that the waiter is ready for the next page of changes. */
 void waiter_ready(struct waiter *waiter);
-/* The revision up to which it has seen everything. */
+/* Returns the revision up to which the waiter has seen all changes. */
 uint64_t waiter_revision(const struct waiter *waiter);
-/* Ends the waiting. Call it before the last part of the answer. The struct lives on until the client has taken
- * that part: first end whatever else could wake it. */
+/* Ends the wait, and returns the request. Call it before sending the last part of the response. The
+ * waiter's struct lives until the client has received that part, so first stop everything else that
+ * could wake the waiter. */
 h2o_req_t *waiter_take(struct waiter *waiter);
 
-/* After WAITER_DENIED, in place of waiter_take(): answers 401 or 403. */
+/* Ends the wait, and responds with 401 or 403. Call it instead of waiter_take() after
+ * WAITER_DENIED. */
 void waiter_refuse(struct waiter *waiter);
-/* Code and message of WAITER_NO_LEADER, WAITER_AHEAD, WAITER_FAILED and WAITER_DENIED. */
+/* Gives the error code and the message for WAITER_NO_LEADER, WAITER_AHEAD, WAITER_FAILED or
+ * WAITER_DENIED. */
 void waiter_error(const struct waiter *waiter, enum waiter_end end, const char **ret_code,
                   const char **ret_message);
 
-/* For a stream: sends these bytes as one part. They must stay until `proceed` of the generator. waiter_sent()
- * must be called there. Until then nothing else may be sent, not even the end. */
+/* Sends these buffers as one part of a streamed response. They must stay valid until libh2o calls
+ * the generator's `proceed`, which must call waiter_sent(). Until then nothing else may be sent,
+ * not even the end of the stream. */
 void waiter_send(struct waiter *waiter, h2o_iovec_t *parts, size_t n);
 void waiter_sent(struct waiter *waiter);
 

@@ -1,7 +1,12 @@
-/* See websocket.h. Frames gather in one text while the one before is written. A timer writes and closes, so that
- * neither happens inside a callback of libwslay or of an endpoint.
+/* The server side of a WebSocket, built on libwslay.
  *
- * libh2o's own WebSocket does not tell when a client has taken its messages, which slow readers need. */
+ * Outgoing frames collect in the buffer `gathered` while the previous buffer, `written`, is being
+ * sent. A zero-delay timer, `turn`, does all writing and closing, so that neither happens inside a
+ * callback of libwslay or of an endpoint.
+ *
+ * libh2o's own WebSocket code is not used. It does not report when messages have been sent, which
+ * is needed for backpressure with slow clients.
+ */
 #include "front/http/websocket.h"
 
 #include "base/base64.h"
@@ -19,7 +24,7 @@
 #include <string.h>
 
 #define UNSENT_BYTES_MAX (256u << 10)
-#define SOCKET_BYTES     (12u << 10) /* What libwslay takes for a connection, about */
+#define SOCKET_BYTES     (12u << 10) /* Approximate memory of libwslay for one connection */
 #define KEY_BYTES        24
 
 struct websocket {
@@ -30,9 +35,9 @@ struct websocket {
     h2o_timeout_entry_t turn;
     struct text gathered, written;
     uint64_t heard_ms;
-    size_t incomplete_bytes; /* Have come since the last whole message */
+    size_t incomplete_bytes; /* Memory that libwslay holds for an incomplete incoming message */
     bool wants_room;
-    bool ended; /* The endpoint gets and sends no more */
+    bool ended; /* The endpoint receives and sends no more messages */
     bool broken;
     _Alignas(16) char own[];
 };
@@ -67,7 +72,9 @@ static void frames_gather(struct websocket *socket)
     turn_ask(socket);
 }
 
-/* libwslay would copy the message once more. It never holds a part of a frame back, so that frames cannot mix. */
+/* Appends one frame to the output. The frame is encoded here, because libwslay would copy the
+ * message once more. It cannot interleave with libwslay's own frames, because the library never
+ * holds back part of a frame. */
 static void frame_send(struct websocket *socket, uint8_t opcode, const h2o_iovec_t *parts,
                        size_t n_parts)
 {
@@ -79,7 +86,8 @@ static void frame_send(struct websocket *socket, uint8_t opcode, const h2o_iovec
     for (size_t i = 0; i < n_parts; i++) {
         n += parts[i].len;
     }
-    const size_t length_bytes = n < 126 ? 0 : n <= UINT16_MAX ? 2 : 8; /* RFC 6455, section 5.2 */
+    /* The length has one of three encodings (RFC 6455, section 5.2). */
+    const size_t length_bytes = n < 126 ? 0 : n <= UINT16_MAX ? 2 : 8;
     uint8_t head[10] = {0x80 | opcode, (uint8_t)(n < 126 ? n : length_bytes == 2 ? 126 : 127)};
     if (length_bytes > 0) {
         big_endian_put(head + 2, n, length_bytes);
@@ -151,7 +159,8 @@ static ssize_t on_input(wslay_event_context_ptr wslay, uint8_t *to, size_t room,
     return (ssize_t)n;
 }
 
-/* libwslay takes the memory for a frame when it begins. */
+/* Counts the memory of an incoming data frame. libwslay allocates all of it as soon as the frame
+ * begins. */
 static void on_frame(wslay_event_context_ptr wslay,
                      const struct wslay_event_on_frame_recv_start_arg *frame, void *pointer)
 {
@@ -191,10 +200,10 @@ static void on_read(h2o_socket_t *tcp, const char *error)
     if (socket->broken || socket->ended) {
         h2o_socket_read_stop(tcp);
     }
-    frames_gather(socket); /* libwslay answers pings and the end by itself */
+    frames_gather(socket); /* libwslay may have queued a pong or a close frame */
 }
 
-/* ---- The turn ---- */
+/* ---- Deferred writing and closing ---- */
 
 static void socket_close(struct websocket *socket)
 {
@@ -236,7 +245,8 @@ void websocket_look(struct connection *connection, uint64_t now_ms)
     connection->held_bytes = SOCKET_BYTES + socket->incomplete_bytes;
     connection->answer_bytes = socket->gathered.capacity + socket->written.capacity;
     connection->answering = socket->written.n > 0;
-    /* Not all clients answer. The kernel notices those that are gone, as nobody acknowledges the ping. */
+    /* Ping an idle client. No pong is required, because not all clients send one. If the client is
+     * gone, TCP gets no acknowledgement, and the kernel ends the connection. */
     if (now_ms >= socket->heard_ms + idle_ms_max) {
         socket->heard_ms = now_ms;
         frame_send(socket, WSLAY_PING, NULL, 0);
@@ -297,7 +307,8 @@ static void field_add(h2o_req_t *req, const char *name, const char *value)
                           strlen(value));
 }
 
-/* A client that offers subprotocols fails unless one is chosen. Those of etcd offer "Bearer" and a token. */
+/* Selects the first subprotocol that the client offers. A client that offers subprotocols fails
+ * unless one is selected. etcd's clients offer "Bearer" and a token. */
 static void subprotocol_choose(h2o_req_t *req)
 {
     const h2o_iovec_t offers = field_of(req, "sec-websocket-protocol");
@@ -312,7 +323,8 @@ static void subprotocol_choose(h2o_req_t *req)
 
 void *websocket_accept(h2o_req_t *req, struct loop *loop, const struct websocket_type *type)
 {
-    static const char suffix[] = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"; /* RFC 6455 */
+    /* The fixed GUID of the handshake, from RFC 6455. */
+    static const char suffix[] = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
     const h2o_iovec_t key = field_of(req, "sec-websocket-key");
     const h2o_iovec_t version = field_of(req, "sec-websocket-version");
     unsigned char both[KEY_BYTES + sizeof(suffix)], digest[SHA_DIGEST_LENGTH];

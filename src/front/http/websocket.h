@@ -1,43 +1,51 @@
-/* WebSocket on a connection of HTTP/1.1, by libwslay: messages in, messages out. Knows no endpoint. All
- * functions run on the loop's thread.
+/* Lets an endpoint receive and send WebSocket messages on an HTTP/1.1 connection. Built on
+ * libwslay. All functions run on the event loop's thread.
  *
- * `closed` comes last, and never inside a function of this file. What an endpoint sends after its
- * websocket_end() is dropped. */
+ * `closed` is the last callback, and never runs inside a function of this file. Messages that an
+ * endpoint sends after websocket_end() are dropped.
+ */
 #ifndef TIERKV_FRONT_HTTP_WEBSOCKET_H
 #define TIERKV_FRONT_HTTP_WEBSOCKET_H
 
 #include "front/loop/loop.h"
 
-/* A larger message of a client ends the connection, with the code 1009. */
+/* Size limit of a client's message. A larger message closes the connection with the code 1009. */
 #define WEBSOCKET_MESSAGE_BYTES_MAX 65536
 
 struct websocket;
 
 struct websocket_type {
-    size_t own_bytes; /* Of the endpoint's struct, which begins as zeros */
+    size_t own_bytes; /* Size of the endpoint's private struct `own`, initially zero */
     void (*opened)(void *own, struct websocket *socket, struct loop *loop);
     void (*message)(void *own, const char *bytes, size_t n);
-    /* websocket_has_room() has said no, and may now say yes. */
+    /* Called when there may be room to send again, after websocket_has_room() has returned false.
+     */
     void (*sent)(void *own);
     void (*closed)(void *own);
 };
 
 bool websocket_is_wanted(const h2o_req_t *req);
-/* Answers such a request. Returns the endpoint's struct, for what it wants to keep of the request. `opened`
- * comes later, unless the client is gone: then the struct is freed without `closed`. NULL: the request was
- * refused. */
+/* Performs the handshake for a request for which websocket_is_wanted() is true. Returns the
+ * endpoint's private struct, in which the endpoint can save data from the request. Returns NULL if
+ * the request was refused with an error.
+ *
+ * `opened` is called later. If the client disconnects before that, the struct is freed without a
+ * call of `closed`.
+ */
 void *websocket_accept(h2o_req_t *req, struct loop *loop, const struct websocket_type *type);
 
-/* Whether the client has taken enough of what was sent before. */
+/* Whether the client has received enough of the earlier messages that more may be sent. If not, the
+ * callback `sent` follows later. */
 bool websocket_has_room(struct websocket *socket);
-/* Copies a text message. Without memory the connection ends. */
+/* Sends a text message, which is copied. If memory runs out, the connection is closed. */
 void websocket_send(struct websocket *socket, const char *bytes, size_t n);
-/* The same for one message in several parts. */
+/* Like websocket_send(), for one message that is given in several buffers. */
 void websocket_send_parts(struct websocket *socket, const h2o_iovec_t *parts, size_t n_parts);
-/* Closes after what was sent. */
+/* Closes the connection after all queued messages are sent. */
 void websocket_end(struct websocket *socket);
 
-/* For server/patrol.c: says what the connection holds, and asks a silent client whether it is there. */
+/* The periodic check of a WebSocket, called by server/patrol.c. Records in `connection` how much
+ * memory it holds, and pings an idle client. */
 void websocket_look(struct connection *connection, uint64_t now_ms);
 
 #endif

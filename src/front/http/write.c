@@ -1,4 +1,6 @@
-/* See write.h. */
+/* Prepares a write of the native API for its handler. Parses the query, the conditions (If-Match,
+ * If-None-Match), and the author and note, and refuses the request if any is invalid. Derives the
+ * request's id from Idempotency-Key, so that a retried write is applied only once. */
 #include "front/http/write.h"
 
 #include "base/utf8.h"
@@ -11,7 +13,8 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-/* The first header of each name. Those that are absent have no base. */
+/* The values of the headers that concern a write. If a header is repeated, the first value is kept.
+ * An absent header has a NULL `base`. */
 struct headers {
     h2o_iovec_t match, none_match, id, author, note;
     bool has_date, has_two_conditions;
@@ -72,8 +75,13 @@ static bool condition_read(h2o_iovec_t value, bool takes_etag, struct write_cond
                                     (takes_etag || condition->etag.is_any));
 }
 
-/* What is not understood is refused: If-None-Match would hold for every unknown ETag, and the write would replace
- * what the client wants to keep. A list of ETags would need more than one guard, and nobody sends one for a write. */
+/* Parses If-Match and If-None-Match. `taken` has the route's flags of enum route_header. Responds
+ * with an error and returns false if a condition is unsupported or malformed.
+ *
+ * A malformed ETag must be refused: If-None-Match would be true for it, and the write would replace
+ * a value that the client wants to keep. A list of ETags is refused too. It would need several
+ * conditions in the command, and no client sends one for a write.
+ */
 static bool conditions_read(struct write_request *write, const struct headers *found,
                             unsigned taken)
 {
@@ -100,14 +108,15 @@ static bool conditions_read(struct write_request *write, const struct headers *f
 
 /* ---- The request's id ---- */
 
-/* 0 if there is no such header. */
+/* Returns the hash of a header's value, or 0 if the header is absent. */
 static XXH128_hash_t header_hash(h2o_iovec_t value)
 {
     return value.base != NULL ? XXH3_128bits(value.base, value.len) : (XXH128_hash_t){0};
 }
 
-/* Gives each user ids of its own. Nobody can find a request that has the id of another user's, which XXH3
- * alone would allow. */
+/* Mixes the caller's identity into the request id with a cryptographic hash, so that each user has
+ * separate ids. With XXH3 alone, an attacker could construct a request with the same id as another
+ * user's. */
 static void request_id_bind(const struct client_identity *identity, XXH128_canonical_t *id)
 {
     char text[sizeof(*id) + 1 + sizeof(identity->name)];
@@ -121,7 +130,9 @@ static void request_id_bind(const struct client_identity *identity, XXH128_canon
     memcpy(id, digest, sizeof(*id));
 }
 
-/* Only an equal request is a repetition. One text for two writes would otherwise lose the second. */
+/* Sets the request's id to a hash of Idempotency-Key, method, path, body and conditions. So only an
+ * identical request counts as a retry. Otherwise a client that reuses an Idempotency-Key for
+ * another write would lose that write. */
 static void request_id_make(h2o_req_t *req, struct loop *loop, const struct headers *found)
 {
     const XXH128_hash_t parts[] = {
@@ -138,15 +149,19 @@ static void request_id_make(h2o_req_t *req, struct loop *loop, const struct head
     http_caller_of(req)->request_id = id->digest;
 }
 
-/* ---- Who asks, and why ---- */
+/* ---- The author and the note ---- */
 
 static bool is_text(struct kv_bytes bytes)
 {
     return utf8_prefix(bytes.at, bytes.n) == bytes.n && memchr(bytes.at, '\0', bytes.n) == NULL;
 }
 
-/* Browsers cannot send UTF-8 in a header, so it may be percent-encoded. A value that does not decode to a text,
- * such as "100%", counts as it stands. */
+/* Reads the value of the header `name` as UTF-8 text. If it is invalid or too long, responds with
+ * 400 and returns false.
+ *
+ * The value may be percent-encoded, because browsers cannot send UTF-8 in a header. A value that
+ * does not decode to valid text, such as "100%", is taken literally.
+ */
 static bool text_read(const struct write_request *write, const char *name, h2o_iovec_t value,
                       size_t bytes_max, struct kv_bytes *ret_text)
 {
@@ -192,7 +207,8 @@ void write_dispatch(h2o_req_t *req, struct loop *loop, const struct route *route
         (has_origin && !origin_read(&write, &found))) {
         return;
     }
-    if (found.id.len > 0 && !write.query.dry_run) { /* A repeated dry run checks again */
+    /* A dry run gets no id, so that a repeated dry run is checked again. */
+    if (found.id.len > 0 && !write.query.dry_run) {
         loop_view_renew(loop);
         if (has_origin || loop->view.cluster_version >= WRITE_VERSION_OF_ALL_IDS) {
             request_id_make(req, loop, &found);

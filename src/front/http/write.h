@@ -1,5 +1,6 @@
-/* Reads the parameters and headers of a native write, as its route lists them. A client may rely on a parameter or a
- * condition, so all others are refused. Runs on the loop's thread. */
+/* Parses the query parameters and headers of a write of the native API. Parameters and conditions
+ * that the route does not list are refused rather than ignored, because the client may rely on
+ * them. Runs on the event loop's thread. */
 #ifndef TIERKV_FRONT_HTTP_WRITE_H
 #define TIERKV_FRONT_HTTP_WRITE_H
 
@@ -8,13 +9,13 @@
 #include "front/http/preferences.h"
 #include "front/http/route.h"
 
-/* Texts that are not given have no bytes. */
+/* The query parameters of a write. The fields of absent parameters are zero. */
 struct write_query {
     uint64_t ttl_ms, lease, flags, from, token;
     struct parameter_text locked, prefix;
     bool dry_run, keep, force, rows, all;
-    uint64_t given; /* As of parameters_parse() */
-    struct {        /* Those of reads, which have no effect */
+    uint64_t given; /* Bit i is set if the route's i-th parameter was given */
+    struct {        /* Parameters of reads, which a write accepts but ignores */
         bool raw;
         enum uri_level level;
         uint64_t stale_ms_max;
@@ -26,23 +27,27 @@ struct write_condition {
     struct etag etag;
 };
 
-/* Lasts while the handler runs, and points into the request's pool. Idempotency-Key needs nothing of the handler:
- * each struct request of the h2o_req_t has the id. */
+/* A parsed write, as its handler gets it. The struct is valid only while the handler runs, and
+ * points into the request's pool. The handler need not deal with Idempotency-Key: each struct
+ * request that is created for `req` gets the id automatically. */
 struct write_request {
     h2o_req_t *req;
     struct loop *loop;
-    h2o_iovec_t rest; /* What follows the row's path, as the client sent it */
+    h2o_iovec_t rest; /* The request's path after the route's path, as the client sent it */
     struct write_query query;
     struct write_condition match, none_match;
     struct kv_origin origin;
 };
 
-/* The cluster version from which on all writes can have an id. Before, only those of HEADER_ORIGIN have one. */
+/* The first cluster version in which all writes support Idempotency-Key. In older versions, only
+ * routes with HEADER_ORIGIN do. */
 #define WRITE_VERSION_OF_ALL_IDS 3
 
-/* Calls route->write, or refuses the request. `path` is whole, without the query. */
+/* Parses the request and calls route->write, or responds with an error. `path` is the whole path,
+ * without the query. */
 void write_dispatch(h2o_req_t *req, struct loop *loop, const struct route *route, h2o_iovec_t path);
-/* Whether this node leads, or asks the leader for the client. If not, the request was redirected. */
+/* Whether this node handles the write, as the leader or by forwarding it. If not, redirects the
+ * client and returns false. */
 bool write_is_taken_here(h2o_req_t *req, struct loop *loop);
 
 #endif

@@ -1,8 +1,10 @@
-/* See answer_fields.h. Runs on the connection's loop.
+/* The HPACK encoder for HTTP/2 responses, which replaces libh2o's (answer_fields.h explains why).
+ * Runs on the thread of the connection's event loop.
  *
- * The table needs no search. Each kind of field remembers its last value, and how many fields were
- * added before it. An entry has left the table once it and the entries added after it are larger
- * than the table.
+ * The encoder never searches HPACK's dynamic table. For each of a few header names, it remembers
+ * the last value, and how many entries and bytes were added to the table before that value. These
+ * counts give the entry's index. The entry has been evicted once it and all later entries together
+ * exceed the table's size.
  */
 #include "front/http/h2o/answer_fields.h"
 
@@ -14,7 +16,8 @@
 #include <h2o/http2_internal.h>
 #include <string.h>
 
-/* First bits of a field (RFC 7541, section 6), and the number of bits for the number after them. */
+/* For each representation of a header (RFC 7541, section 6): its leading bits, and how many bits of
+ * the first byte are left for the integer. */
 #define INDEXED          0x80
 #define INDEXED_BITS     7
 #define ADDED            0x40
@@ -27,9 +30,10 @@
 #define STATIC_STATUS       8
 #define STATIC_N            61
 #define TABLE_BYTES_DEFAULT 4096
-#define ENTRY_BYTES         32 /* Size of an entry without its texts */
+#define ENTRY_BYTES         32 /* Size of a table entry without its name and value */
 
-/* Needed in addition to the texts of a field: its first byte and three numbers. */
+/* The most bytes that an encoded header needs beside its name and value: the first byte and three
+ * integers. */
 #define FIELD_BYTES_MAX (1 + 3 * 10)
 #define DIGITS_MAX      20
 
@@ -43,7 +47,7 @@ h2o_iovec_t answer_field_names[ANSWER_FIELDS_OWN_N] = {
     [ANSWER_FIELD_POLICY] = {policy_name, sizeof(policy_name) - 1},
 };
 
-/* ---- The table ---- */
+/* ---- The dynamic table ---- */
 
 static uint32_t table_bytes_max(const struct answer_fields *fields)
 {
@@ -63,13 +67,16 @@ static bool is_in_table(const struct answer_fields *fields, const struct answer_
     return kept->is_added && fields->added_bytes - kept->earlier_bytes <= table_bytes_max(fields);
 }
 
-/* The fields that go into the table. TierKV's own come first, in their order. */
+/* The headers that may enter the dynamic table, as indexes into `kept`. The values of enum
+ * answer_field come first. */
 enum {
     KEPT_CACHE_CONTROL = ANSWER_FIELDS_OWN_N,
     KEPT_CONTENT_TYPE,
     KEPT_DATE,
     KEPT_SERVER,
-    KEPT_ETAG, /* From here on only if two answers in a row have the same value */
+    /* This header and the next enter the table only if two consecutive responses have the same
+     * value. */
+    KEPT_ETAG,
     KEPT_CONTENT_LENGTH,
     KEPT_N
 };
@@ -94,6 +101,9 @@ static uint64_t index_of(const struct answer_fields *fields, const struct answer
     return STATIC_N + fields->added_n - kept->earlier_n;
 }
 
+/* Records the header's value in `kept`, and adds it to the dynamic table if it fits and is likely
+ * to repeat. Returns whether it was added. An addition shifts all indexes, so the cached references
+ * are updated. */
 static bool table_add(struct answer_fields *fields, struct answer_field_kept *kept,
                       const h2o_iovec_t *name, const h2o_iovec_t *value)
 {
@@ -124,7 +134,8 @@ static bool table_add(struct answer_fields *fields, struct answer_field_kept *ke
 
 /* ---- Writing ---- */
 
-/* Writes a number in the last `bits` bits of a byte and, if needed, in the bytes after it. */
+/* Writes an HPACK integer into the low `bits` bits of the byte `first` and, if needed, into further
+ * bytes. Returns the end of the output. */
 static uint8_t *number_write(uint8_t *out, uint8_t first, unsigned bits, uint64_t number)
 {
     const uint8_t most = (uint8_t)((1U << bits) - 1);
@@ -143,7 +154,8 @@ static uint8_t *text_write(uint8_t *out, const char *text, size_t n)
     return out + n;
 }
 
-/* `kept` is the table's entry for this kind of field; NULL if the kind does not go into the
+/* Encodes a header as a reference to the dynamic table, or else as a literal, and returns the end
+ * of the output. `kept` is the state for this header name, or NULL if the name never enters the
  * table. */
 static uint8_t *field_spell(struct answer_fields *fields, struct answer_field_kept *kept,
                             uint8_t *out, h2o_iovec_t *name, const h2o_iovec_t *value)
@@ -167,7 +179,8 @@ static uint8_t *field_spell(struct answer_fields *fields, struct answer_field_ke
     return text_write(out, value->base, value->len);
 }
 
-/* Whether n bytes are equal. For so few, a call of memcmp() costs more than the comparison. */
+/* Whether `a` and `b` have the same `n` bytes. For such short strings, a call of memcmp() would
+ * cost more than the comparison. */
 static inline bool is_same(const char *a, const char *b, size_t n)
 {
     if (n >= 8) {
@@ -184,7 +197,8 @@ static inline bool is_same(const char *a, const char *b, size_t n)
     return n == 0 || (a[0] == b[0] && a[n / 2] == b[n / 2] && a[n - 1] == b[n - 1]);
 }
 
-/* Most fields are the same as in the last answer, and take one byte. */
+/* Encodes a header, and returns the end of the output. Most headers are the same as in the last
+ * response, and take the fast path of one byte. */
 __attribute__((always_inline)) static inline uint8_t *field_write(struct answer_fields *fields,
                                                                   struct answer_field_kept *kept,
                                                                   uint8_t *out, h2o_iovec_t *name,
@@ -228,13 +242,15 @@ size_t answer_fields_begin(struct answer_fields *fields, uint32_t bytes_max, uin
         return 0;
     }
     fields->is_to_be_told = false;
-    /* The size may have been smaller for a moment. So this first empties the client's table. */
+    /* First set the size to 0, which empties the client's table, because the size may briefly have
+     * been smaller than it is now. */
     uint8_t *end = number_write(out, SIZE_UPDATE, SIZE_UPDATE_BITS, 0);
     return (size_t)(number_write(end, SIZE_UPDATE, SIZE_UPDATE_BITS, fields->bytes_max) - out);
 }
 
-/* Completes the frames of a header block. The block begins after the room for one frame header. If
- * it is too long for one frame, it continues in others. */
+/* Writes the frame headers of an encoded header block. The block begins at the offset `at`, after
+ * room for one frame header. A block that is too long for one frame is split into CONTINUATION
+ * frames. */
 static void frames_finish(h2o_buffer_t **buffer, size_t at, uint32_t stream_id, size_t frame_bytes)
 {
     const size_t bytes = (*buffer)->size - at - H2O_HTTP2_FRAME_HEADER_SIZE;
@@ -261,7 +277,7 @@ static void frames_finish(h2o_buffer_t **buffer, size_t at, uint32_t stream_id, 
 
 static size_t block_bytes_max(const h2o_res_t *answer, const h2o_iovec_t *server_name)
 {
-    /* In addition to the answer's own fields: status, length, date, server. */
+    /* Four headers are added to those in `answer`: status, content length, date and server. */
     size_t bytes = ANSWER_FIELDS_BEGIN_BYTES_MAX + 4 * FIELD_BYTES_MAX + H2O_TIMESTR_RFC1123_LEN +
                    server_name->len;
     for (size_t i = 0; i < answer->headers.size; i++) {
@@ -271,7 +287,7 @@ static size_t block_bytes_max(const h2o_res_t *answer, const h2o_iovec_t *server
     return bytes;
 }
 
-/* libh2o finds these functions only if they are visible. */
+/* Export the function below, so that it overrides libh2o's function of the same name. */
 #pragma GCC visibility push(default)
 
 void h2o_hpack_flatten_response(h2o_buffer_t **buf, h2o_hpack_header_table_t *header_table,

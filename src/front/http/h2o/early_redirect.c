@@ -1,6 +1,10 @@
-/* See early_redirect.h. Hands the request to the server's handler at once. The request is marked by
- * a body that has a length but no bytes, as those that intake.c refuses. If this node becomes the
- * leader in between, it redirects the client to itself. Runs on the connection's loop. */
+/* Redirects an HTTP/1 write to the leader before the client sends its body.
+ *
+ * The request goes to the server's handler at once. It is marked by a body that has a length but a
+ * NULL pointer, like the requests that intake.c refuses. The handler then sends the redirect, or
+ * 503 if this node has become the leader in between. Runs on the thread of the connection's event
+ * loop.
+ */
 #include "front/http/h2o/early_redirect.h"
 
 #include "front/http/forward.h"
@@ -47,7 +51,8 @@ h2o_req_t *early_request_find(const h2o_socket_t *socket)
 void early_answer(h2o_req_t *req, size_t length)
 {
     req->entity = h2o_iovec_init(NULL, length);
-    req->http1_is_persistent = 0; /* The client may send the body nevertheless */
+    /* Close the connection after the response, because the client may send the body anyway. */
+    req->http1_is_persistent = 0;
     linger_prepare(req->conn->callbacks->get_socket(req->conn)->on_close.data);
     h2o_process_request(req);
 }

@@ -12,8 +12,9 @@
 
 #include "front/loop/loop.h"
 
-/* Call this when libh2o is about to write a 100 to this socket. Returns true if the request was
- * redirected instead. */
+/* Redirects the socket's current request, if it writes keys and must go to the leader. Call this
+ * when libh2o is about to send "100 Continue". Returns true if the request was redirected instead.
+ */
 bool early_redirect_send(h2o_socket_t *socket);
 
 /* Whether the request is to be redirected early. No endpoint may see it, because its body is
@@ -21,8 +22,9 @@ bool early_redirect_send(h2o_socket_t *socket);
 bool early_redirect_is_due(const h2o_req_t *req);
 /* The request that libh2o is reading from this socket, or NULL. */
 h2o_req_t *early_request_find(const h2o_socket_t *socket);
-/* Hands such a request to the server's handler, with a body of this length but without bytes. The connection
- * closes after the answer. */
+/* Passes a request whose body has not been read to the server's handler. The body is set to NULL
+ * with this `length`, which tells the handler how to respond. The connection closes after the
+ * response. */
 void early_answer(h2o_req_t *req, size_t length);
 
 #endif

@@ -1,4 +1,5 @@
-/* See framing.h. */
+/* Scans the raw headers of an HTTP/1 request for Content-Length and Transfer-Encoding, to find
+ * where the request ends. */
 #include "front/http/h2o/framing.h"
 
 #include <stdint.h>
@@ -32,7 +33,7 @@ size_t framing_request_bytes(const char *head, size_t n, size_t chunked_bytes)
     bool is_chunked = false;
 
     while (line < end && (*line == '\r' || *line == '\n')) {
-        line++; /* Some clients end a body with an empty line */
+        line++; /* Some clients send an empty line after the previous body */
     }
     while ((line = memchr(line, '\n', (size_t)(end - line))) != NULL && ++line < end) {
         if (*line == '\n' || (*line == '\r' && line + 1 < end)) {

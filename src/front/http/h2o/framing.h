@@ -10,11 +10,11 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* Returns false if `head` has more than one length, or both a length and chunks. It begins with the
- * request line; bytes after the empty line are ignored. */
+/* Whether the request has at most one Content-Length or Transfer-Encoding header in total. `head`
+ * begins with the request line. Bytes after the empty line are ignored. */
 bool framing_is_plain(const char *head, size_t n);
-/* The size of the whole request that begins in `head`. A chunked body counts as `chunked_bytes`. 0: the head is
- * not complete. */
+/* Returns the total size, headers and body, of the request that begins in `head`. A chunked body
+ * counts as `chunked_bytes`. Returns 0 if the headers are incomplete. */
 size_t framing_request_bytes(const char *head, size_t n, size_t chunked_bytes);
 
 #endif

@@ -1,15 +1,21 @@
-/* See guard.h.
+/* The guard filters the input of each HTTP/2 connection before libh2o ("the library") parses it.
+ * guard.h explains why.
  *
- * h2o_http2_accept() tells the guard about a new connection. h2o_socket_read_start() installs
- * on_read() instead of the library's callback. The library calls it at the start, and again
- * whenever it resumes reading after slow answers. The library consumes only whole frames, so that
- * the input always begins with a frame.
+ * This file overrides some functions of the library. h2o_http2_accept() tells the guard about a new
+ * connection. h2o_socket_read_start() installs on_read() in place of the library's read callback.
+ * The library calls that function at the start, and whenever it resumes reading after a slow client
+ * has caught up.
  *
- * The guard examines one frame after the other. It passes harmless frames on together. It stops
- * before each frame that needs some preparation.
+ * on_read() works on units: single frames, or whole header blocks. The input always begins with a
+ * frame, because the library consumes only whole frames. These steps repeat:
  *
- * Threads: each connection belongs to its loop. The library's callback is the same for all
- * connections.
+ * - Pass all harmless units at the start of the input to the library together.
+ * - Drop or rewrite the next unit, or wait until it is complete.
+ *
+ * A client that violates the protocol, or cancels too many requests, gets GOAWAY.
+ *
+ * Each connection is used only by the thread of its event loop. The library's callback is the same
+ * for all connections.
  */
 #include "front/http/h2o/guard.h"
 
@@ -32,8 +38,8 @@
 #include <stdatomic.h>
 
 #define PREFACE_BYTES 24
-/* Maximum number of frames that the library gets at once. It also bounds how many requests can come
- * to nothing before the guard counts them. */
+/* The most frames that the library gets at once. This also bounds how many requests can be
+ * cancelled before the guard counts them. */
 #define FRAMES_AT_ONCE 100
 
 /* A call of the library's parser. The call may close the connection and free all of its state. */
@@ -51,9 +57,9 @@ static _Atomic(h2o_socket_cb) library_on_read;
 static _Thread_local bool accepting;
 static _Thread_local struct parsing *parsing;
 
-/* ---- Requests that come to nothing ---- */
+/* ---- Cancelled and refused requests ---- */
 
-/* The number of streams that the library has ended because of what their clients sent. */
+/* Returns how many streams the library has ended because of protocol errors of their clients. */
 static uint64_t streams_refused(const h2o_context_t *context)
 {
     uint64_t n = 0;
@@ -64,9 +70,12 @@ static uint64_t streams_refused(const h2o_context_t *context)
     return n;
 }
 
-/* Counts requests that came to nothing. A request counts twice if it took a millisecond, because
- * its answer was expensive. After too many the connection takes no more. If the client goes on with the
- * streams that it has, the connection ends at once. */
+/* Adds `n` cancelled or refused requests to the connection's count, which decays over time.
+ * Expensive requests count more: each millisecond since `began_ms` adds one, up to `n`.
+ *
+ * Above a first limit, the connection accepts no new requests. If the client goes on cancelling up
+ * to a second limit, the connection is closed at once.
+ */
 static void cancelled_count(h2o_http2_conn_t *http2, uint64_t n, uint64_t began_ms)
 {
     static const char reason[] = "too many requests were cancelled at once";
@@ -92,8 +101,9 @@ static void cancelled_count(h2o_http2_conn_t *http2, uint64_t n, uint64_t began_
 
 /* Keeps the send windows of finished streams above zero.
  *
- * A stream that has sent everything stays in this list until the write is complete. If its window
- * were used up, an assertion would fail as soon as anything opens the window.
+ * A stream that has sent everything stays in the library's list `streams_to_proceed` until the
+ * write is complete. If its window were used up, an assertion in the library would fail as soon as
+ * a frame opens the window.
  */
 static void settle_windows(h2o_http2_conn_t *http2)
 {
@@ -108,7 +118,8 @@ static void settle_windows(h2o_http2_conn_t *http2)
     }
 }
 
-/* A connection that is closing takes no more input, which would only pile up. */
+/* Whether the connection is still open. If it is closing, discards its input, which would only pile
+ * up. */
 static bool is_open(h2o_socket_t *socket)
 {
     const h2o_http2_conn_t *http2 = socket->data;
@@ -125,12 +136,12 @@ static bool is_open(h2o_socket_t *socket)
 /* Frames at the start of the input that the library may get together. */
 struct harmless {
     size_t bytes;
-    unsigned cancels;       /* Requests that the client cancels at once */
-    bool opens;             /* They may open windows, which must be settled first */
-    struct guard_unit next; /* The unit after them; GUARD_WAIT if there is none */
+    unsigned cancels;       /* Number of requests cancelled in the read that brought them */
+    bool opens;             /* The frames may open windows: call settle_windows() first */
+    struct guard_unit next; /* The unit after these frames; GUARD_WAIT if there is none */
 };
 
-/* Whether a connection that takes no more requests ignores this unit. */
+/* Whether this unit must be dropped on a connection that accepts no new requests. */
 static bool is_ignored(const struct guard *guard, const uint8_t *frame,
                        const struct guard_unit *unit)
 {
@@ -138,7 +149,8 @@ static bool is_ignored(const struct guard *guard, const uint8_t *frame,
            (unit->stream != 0 && frame[3] == H2O_HTTP2_FRAME_TYPE_CONTINUATION);
 }
 
-/* `known`: the last stream that had begun before this read. */
+/* Finds the frames at the start of the input that the library can safely parse together, and the
+ * unit that follows them. `known` is the id of the last stream that began before this read. */
 static struct harmless find_harmless(const h2o_socket_t *socket, size_t preface_bytes,
                                      uint32_t known)
 {
@@ -146,7 +158,9 @@ static struct harmless find_harmless(const h2o_socket_t *socket, size_t preface_
     const struct guard *guard = guard_of(socket);
     const h2o_buffer_t *input = socket->input;
     struct harmless found = {.bytes = preface_bytes, .next.kind = GUARD_WAIT};
-    bool closes = false; /* They may end streams, so that windows must be settled again */
+    /* The frames so far may end streams. settle_windows() must then run again before a frame opens
+     * a window. */
+    bool closes = false;
 
     for (unsigned i = 0; found.bytes < input->size; i++) {
         uint8_t *frame = (uint8_t *)input->bytes + found.bytes;
@@ -174,9 +188,12 @@ static struct harmless find_harmless(const h2o_socket_t *socket, size_t preface_
     return found;
 }
 
-/* Lets the library parse the frames. The library frees an empty buffer, and waits if it has less
- * than the head of a frame. So it also gets one byte of what follows. Returns false if the
- * connection takes no more. */
+/* Lets the library parse `frames`, and hides the rest of the input from it meanwhile. Returns false
+ * if the connection is closed or closing.
+ *
+ * One byte of the rest stays visible, because the library would free an empty buffer. It does not
+ * parse that byte, which is less than a frame header.
+ */
 static bool input_parse(h2o_socket_t *socket, const struct harmless *frames)
 {
     h2o_http2_conn_t *http2 = socket->data;
@@ -220,7 +237,8 @@ const h2o_socket_t *guard_parsing(void)
 
 /* ---- Frames that need preparation ---- */
 
-/* The client has counted the bytes of a body against the connection's window, so it gets them back. */
+/* Discards `bytes` at the start of the input. For a DATA frame, sends a WINDOW_UPDATE, because the
+ * client has counted the payload against the connection's flow-control window. */
 static void frames_drop(h2o_socket_t *socket, size_t bytes)
 {
     h2o_http2_conn_t *http2 = socket->data;
@@ -233,7 +251,8 @@ static void frames_drop(h2o_socket_t *socket, size_t bytes)
     h2o_buffer_consume(&socket->input, bytes);
 }
 
-/* Spoils the header block at the start of the input. Later requests may refer to its fields. */
+/* Updates HPACK's table from the header block at the start of the input, without starting a
+ * request. Later requests may refer to the block's headers. The block's frames are overwritten. */
 static void block_pass_over(h2o_socket_t *socket, size_t bytes)
 {
     uint8_t *block = (uint8_t *)socket->input->bytes;
@@ -242,8 +261,9 @@ static void block_pass_over(h2o_socket_t *socket, size_t bytes)
                            guard_gather(block, bytes));
 }
 
-/* Trailers go to the library. For any other block, as after a reset, it would end the connection. Returns false if
- * the connection takes no more. */
+/* Handles a header block for a stream that has already begun. Trailers go to the library. Any other
+ * block, such as one after a reset, only resets its stream, whereas the library would close the
+ * whole connection. Returns false if the connection is closed or closing. */
 static bool late_take(h2o_socket_t *socket, const struct guard_unit *unit)
 {
     h2o_http2_conn_t *http2 = socket->data;
@@ -261,7 +281,8 @@ static bool late_take(h2o_socket_t *socket, const struct guard_unit *unit)
     return is_open(socket);
 }
 
-/* Deals with the unit at the start of the input. Returns whether the guard goes on reading. */
+/* Handles the unit at the start of the input according to its kind. Returns whether the guard
+ * should continue with the remaining input. */
 static bool unit_take(h2o_socket_t *socket, const struct guard_unit *unit)
 {
     uint8_t *bytes = (uint8_t *)socket->input->bytes;
@@ -325,9 +346,10 @@ static void on_read(h2o_socket_t *socket, const char *error)
     }
 }
 
-/* ---- Functions of libh2o that this program defines ---- */
+/* ---- Overrides of libh2o's functions ---- */
 
-/* libh2o finds these functions only if they are visible. Else it silently uses its own. */
+/* Export the functions below, so that they override libh2o's. Otherwise libh2o would silently use
+ * its own. */
 #pragma GCC visibility push(default)
 
 void h2o_socket_read_start(h2o_socket_t *sock, h2o_socket_cb cb)
@@ -359,8 +381,9 @@ void h2o_socket_close(h2o_socket_t *socket)
     library.socket_close(socket);
 }
 
-/* The library parses at once what came together with the preface. So this function hides that input
- * from it for the moment. */
+/* Accepts an HTTP/2 connection. The library would at once parse the input that came with the
+ * preface, bypassing the guard. So that input is hidden during the library's call, and then passed
+ * to on_read(). */
 void h2o_http2_accept(h2o_accept_ctx_t *ctx, h2o_socket_t *sock, struct timeval connected_at)
 {
     size_t came = sock->input->size;
@@ -396,11 +419,12 @@ int h2o_http2_handle_upgrade(h2o_req_t *request, struct timeval connected_at)
 
 #pragma GCC visibility pop
 
-/* Runs before main(), so that no thread ever finds the pointers unset. */
+/* Looks up the library's originals of the overridden functions. Runs before main(), so that no
+ * thread ever finds the pointers unset. */
 __attribute__((constructor)) static void find_library(void)
 {
-    /* From 32 MiB on, the library would put buffers into files in /tmp, and refuse bodies if it
-     * cannot. Here buffers are bounded, and stay in memory. */
+    /* Keep all buffers in memory, because this server bounds them itself. By default, the library
+     * would move buffers of 32 MiB or more to files in /tmp, and refuse bodies if that fails. */
     h2o_socket_buffer_mmap_settings.threshold = SIZE_MAX;
     *(void **)&library.http2_accept = dlsym(RTLD_NEXT, "h2o_http2_accept");
     *(void **)&library.socket_read_start = dlsym(RTLD_NEXT, "h2o_socket_read_start");

@@ -17,38 +17,45 @@ struct connection;
 struct loop;
 struct st_h2o_socket_t;
 
-/* Requests that come to nothing: the server resets them for a fault, or the client cancels them in the same read
- * that brought them. A connection may have twice its limit of streams at once, and so many more per second. Later
- * cancellations, as after a timeout, do not count. */
+/* The rate limit for wasted requests on one connection. A request is wasted if the server resets it
+ * for an error, or if the client cancels it in the same read that brought it. A connection may
+ * waste a burst of twice its stream limit, and this many more per second. Later cancellations, such
+ * as after a timeout, do not count. */
 #define GUARD_CANCELLED_PER_S_MAX 100
 
-/* State of one connection, only for the guard. All zeros at first. */
+/* The guard's private state for one connection. Initialize it with zeros. */
 struct guard {
     bool past_preface;
-    bool takes_no_more; /* Refuses requests on streams after the last one */
+    bool takes_no_more; /* Requests on streams after `last_stream` are refused */
     uint32_t last_stream;
-    uint32_t cancelled;    /* Requests that came to nothing and still count */
+    uint32_t cancelled;    /* Wasted requests that still count against the rate limit */
     uint64_t forgotten_ms; /* When `cancelled` was last reduced */
 };
 
-/* Whether libh2o uses the functions of this program. A server must not start without them. */
+/* Whether libh2o calls this program's overrides instead of its own functions. If not, the server
+ * must not start. */
 bool guard_is_linked(void);
 
 /* The socket whose frames libh2o is parsing now on this thread. */
 const struct st_h2o_socket_t *guard_parsing(void);
 
-/* Closes the connections that take no more requests and have answered all. The loop calls it now and then. */
+/* Closes the connections that accept no new requests and have answered all earlier ones. The loop
+ * calls this periodically. */
 void guard_turn(struct loop *loop);
 
-/* Takes the place of a cut, for a client that is too slow or holds too much. Resets the streams that wait for the
- * client, if there are others. Else ends the connection with GOAWAY, and marks it as cut. False: nothing was done,
- * because the connection is not HTTP/2 or takes no bytes. */
+/* Deals with an HTTP/2 client that is too slow or holds too much memory, more gently than by
+ * shutting down its socket. If only some streams are stalled by the client, resets those. Otherwise
+ * ends the connection with GOAWAY, and sets connection->cut.
+ *
+ * Returns false, and does nothing, if the connection is not HTTP/2, is already closing, or has a
+ * write pending.
+ */
 bool guard_cut(struct connection *connection, const char *reason);
 
-/* guard_stop_begin() tells the clients of a loop that the server stops. Then the loop calls
- * guard_stop_go_on() in each round. It takes no more requests, and closes connections once all
- * their requests are answered. libh2o alone would also drop the rest of uploads, and cut off the
- * ends of answers. */
+/* These two functions shut down a loop's HTTP/2 connections gracefully. guard_stop_begin() tells
+ * the clients that the server stops. The loop then calls guard_stop_go_on() in each iteration,
+ * which refuses new requests, and closes each connection once all its requests are answered.
+ * libh2o's own shutdown would drop the rest of uploads, and cut off the ends of responses. */
 void guard_stop_begin(struct loop *loop);
 void guard_stop_go_on(struct loop *loop);
 

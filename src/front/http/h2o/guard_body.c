@@ -1,7 +1,11 @@
-/* See guard_body.h. The library calls h2o_http2_decode_data_payload() for each DATA frame, before
- * it checks the size of the body. HTTP/2's windows count the whole frame, so that the client can go
- * on sending. Endpoints accept far less than the library, so that no endpoint takes a shortened
- * body for a complete one. Runs on the connection's loop. */
+/* Truncates oversized HTTP/2 request bodies, and holds large bodies back by flow control until the
+ * memory budget has room for them.
+ *
+ * This file overrides h2o_http2_decode_data_payload(), which libh2o calls for each DATA frame
+ * before it checks the size of the body. Flow control still counts the whole frame, so the client
+ * can continue to send. No endpoint mistakes a truncated body for a complete one, because the
+ * endpoints' limits are far below libh2o's. Runs on the thread of the connection's event loop.
+ */
 #include "front/http/h2o/guard_body.h"
 
 #include "base/bytes.h"
@@ -14,11 +18,12 @@
 
 #include <dlfcn.h>
 
-/* What a client may send on a stream before the body has room. It is the default of HTTP/2. */
+/* A stream's initial flow-control window: the bytes that a client may send before the body has room
+ * in the memory budget. This is the default of HTTP/2. */
 #define WINDOW_BYTES  65535
 #define SETTING_BYTES 6
 
-/* With the library's arguments. */
+/* libh2o's original h2o_http2_decode_data_payload(). */
 static int (*library_decode)(h2o_http2_data_payload_t *, const h2o_http2_frame_t *, const char **);
 
 bool guard_body_may_be_cut(const h2o_req_t *req)
@@ -32,7 +37,7 @@ const char *guard_body_at_least(const h2o_req_t *req)
     return guard_body_may_be_cut(req) ? "at least " : "";
 }
 
-/* Keeps only as much of the payload as the library has room for. */
+/* Truncates the payload so that the body does not exceed `bytes_max`. */
 static void cut_payload(h2o_http2_stream_t *stream, size_t bytes_max,
                         h2o_http2_data_payload_t *payload)
 {
@@ -40,12 +45,13 @@ static void cut_payload(h2o_http2_stream_t *stream, size_t bytes_max,
 
     if (payload->length > room) {
         payload->length = room;
-        stream->_expected_content_length = SIZE_MAX; /* Not to be compared with the rest */
+        /* Keep libh2o from comparing the truncated body with Content-Length. */
+        stream->_expected_content_length = SIZE_MAX;
     }
 }
 
-/* A body that comes in one frame takes only its size. The library would give it 8 KiB. Buffers of this
- * prototype are not kept for later, so that all threads can share it. */
+/* Gives a body that arrives in one frame a buffer of about its own size, instead of libh2o's 8 KiB.
+ * All threads can share the static prototype, because it keeps no freed buffers for reuse. */
 static void buffer_fit(h2o_http2_stream_t *stream, const h2o_http2_frame_t *frame)
 {
     static h2o_buffer_prototype_t fitting = {._initial_buf = {.capacity = 1}};
@@ -57,9 +63,9 @@ static void buffer_fit(h2o_http2_stream_t *stream, const h2o_http2_frame_t *fram
 
 /* ---- Flow control ---- */
 
-/* Lives in the request's pool. */
+/* A request body's reservation in the memory budget. Allocated in the request's pool. */
 struct body {
-    struct room room; /* First */
+    struct room room; /* Must be the first field */
     h2o_http2_stream_t *stream;
 };
 
@@ -76,7 +82,7 @@ bool guard_body_greet(struct st_h2o_http2_conn_t *http2)
     if (http2->_read_expect(http2, (const uint8_t *)input->bytes, input->size, &unused) < 0) {
         return false;
     }
-    /* The library has just written its settings. Ours take their place. */
+    /* libh2o has just written its SETTINGS frame to the output. Replace it with this server's. */
     http2->_write.buf->size = before;
     uint8_t *at = (uint8_t *)h2o_buffer_reserve(&http2->_write.buf,
                                                 GUARD_FRAME_HEAD_BYTES + n * SETTING_BYTES)
@@ -90,6 +96,8 @@ bool guard_body_greet(struct st_h2o_http2_conn_t *http2)
     return true;
 }
 
+/* Continues a body after its wait for room in the memory budget. Opens the stream's full window if
+ * the room was granted, and otherwise refuses the stream. */
 static void body_wait_ended(struct room *room, bool is_granted)
 {
     h2o_http2_stream_t *stream = ((struct body *)room)->stream;
@@ -107,7 +115,7 @@ static void body_wait_ended(struct room *room, bool is_granted)
     if (room->bytes == stream->_expected_content_length && room->bytes > stream->_req_body->size) {
         intake_buffer_fit(&stream->_req_body, room->bytes);
     }
-    /* From now on the client has the window that the library believes it has. */
+    /* Widen the client's window to the size that libh2o has assumed from the start. */
     h2o_http2_encode_window_update_frame(
         &http2->_write.buf, stream->stream_id,
         (int32_t)(H2O_HTTP2_SETTINGS_HOST.initial_window_size - WINDOW_BYTES));
@@ -118,7 +126,8 @@ static void body_disposed(void *pointer)
     room_leave(pointer);
 }
 
-/* A body asks for room with the frame that uses up half of its first window. */
+/* Asks for room for the whole body in the memory budget, if this frame is the one with which the
+ * body reaches half of the initial window. */
 static void body_ask(h2o_http2_conn_t *http2, h2o_http2_stream_t *stream,
                      const h2o_http2_frame_t *frame)
 {
@@ -143,7 +152,7 @@ static void body_ask(h2o_http2_conn_t *http2, h2o_http2_stream_t *stream,
     }
 }
 
-/* libh2o finds these functions only if they are visible. */
+/* Export the function below, so that it overrides libh2o's function of the same name. */
 #pragma GCC visibility push(default)
 
 int h2o_http2_decode_data_payload(h2o_http2_data_payload_t *payload, const h2o_http2_frame_t *frame,

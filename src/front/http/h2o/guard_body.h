@@ -11,20 +11,25 @@
 
 #include <stdbool.h>
 
-/* Returns "at least " if the end of this body may be missing, else "". For messages that tell the
- * size of the body. */
+/* Returns "at least " if the body may have been truncated, else "". Error messages put this before
+ * the size of the body. */
 const char *guard_body_at_least(const h2o_req_t *req);
-/* Whether the body is so large that libh2o would refuse it over HTTP/1. */
+/* Whether the body came over HTTP/2 and has reached libh2o's size limit, so that it may have been
+ * truncated. */
 bool guard_body_may_be_cut(const h2o_req_t *req);
 
-/* See guard_is_linked(). */
+/* Whether libh2o calls this module's override instead of its own function. guard_is_linked()
+ * includes this check. */
 bool guard_body_is_linked(void);
 
 struct st_h2o_http2_conn_t;
 
-/* Lets the library parse the client's preface, and announces this server's limits, with a small window for each stream. A larger
- * body gets the full window once it has room (front/loop/room.h), or REFUSED_STREAM after request_timeout. False: the
- * input is no preface. */
+/* Lets libh2o parse the client's preface, and announces this server's limits in a SETTINGS frame.
+ * Returns false if the input is not a valid preface.
+ *
+ * Each stream starts with a small flow-control window. A larger body gets the full window once it
+ * has room in the memory budget (front/loop/room.h), or REFUSED_STREAM after request_timeout.
+ */
 bool guard_body_greet(struct st_h2o_http2_conn_t *http2);
 
 #endif

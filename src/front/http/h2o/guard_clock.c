@@ -1,5 +1,6 @@
-/* See guard_clock.h. The library asks for the time with gettimeofday(), which this file defines for
- * the whole program. All other callers get the wall clock as usual. Any thread. */
+/* Makes libh2o's timers use the monotonic clock. libh2o reads the time with gettimeofday(), which
+ * this file overrides for the whole program. The return address shows whether libh2o is the caller.
+ * All other callers get the wall clock as usual. Any thread may call these functions. */
 #include "front/http/h2o/guard_clock.h"
 
 #define H2O_USE_LIBUV 0
@@ -11,8 +12,8 @@
 #include <sys/time.h>
 #include <time.h>
 
-/* The library subtracts timeouts from the time. So the time must not be near 0, as the monotonic
- * clock is after a boot. */
+/* An offset in seconds that is added to the monotonic clock. libh2o subtracts timeouts from the
+ * time, so the time must not be near 0, as it would be after a boot. */
 #define SINCE_BOOT_S_MIN 1000000000
 
 static struct {
@@ -21,10 +22,10 @@ static struct {
 } library;
 static _Thread_local bool writes_date;
 
-/* libh2o finds these functions only if they are visible. */
+/* Export the functions below, so that libh2o calls them instead of the originals. */
 #pragma GCC visibility push(default)
-/* NOLINTBEGIN(readability-inconsistent-declaration-parameter-name): the system's own are reserved
- */
+/* The parameter names differ from the system header's, which are reserved identifiers. */
+/* NOLINTBEGIN(readability-inconsistent-declaration-parameter-name) */
 
 int gettimeofday(struct timeval *restrict ret_now, void *restrict zone)
 {
@@ -32,14 +33,14 @@ int gettimeofday(struct timeval *restrict ret_now, void *restrict zone)
     bool for_timers = caller >= library.begin && caller < library.end && !writes_date;
     struct timespec now;
 
-    (void)zone; /* Obsolete */
+    (void)zone; /* The time zone argument is obsolete */
     clock_gettime(for_timers ? CLOCK_MONOTONIC : CLOCK_REALTIME, &now);
     ret_now->tv_sec = now.tv_sec + (for_timers ? SINCE_BOOT_S_MIN : 0);
     ret_now->tv_usec = now.tv_nsec / 1000;
     return 0;
 }
 
-/* Gives the library the wall clock for the date in answers. */
+/* Gives libh2o the wall clock while it formats the Date header for responses. */
 void h2o_context_update_timestamp_cache(h2o_context_t *context)
 {
     writes_date = true;

@@ -1,9 +1,14 @@
-/* See guard_expect.h. The library calls h2o_hpack_parse_headers() for the fields of each request.
- * If the client asks, this file writes the 100 at once. That is safe: the body is still to come, so
- * that no part of the final answer has been written. Runs on the connection's loop.
+/* Overrides h2o_hpack_parse_headers(), which libh2o calls for the headers of each HTTP/2 request.
+ * The override does four things:
  *
- * repeated_field.h uses the same call. It is also the place where a stream is admitted, or fails for malformed
- * fields. */
+ * - It admits streams beyond libh2o's built-in limit.
+ * - It skips the decoding of a repeated Authorization header (repeated_field.h).
+ * - It makes malformed headers fail only their stream, where possible.
+ * - It answers "Expect: 100-continue" at once. That is safe: the body is still to come, so no part
+ *   of the final response has been written.
+ *
+ * Runs on the thread of the connection's event loop.
+ */
 #include "front/http/h2o/guard_expect.h"
 
 #include "front/http/connection.h"
@@ -16,7 +21,7 @@
 #include <h2o/http2_internal.h>
 #include <string.h>
 
-/* Parses the fields of a request, with the library's arguments. */
+/* The type of libh2o's h2o_hpack_parse_headers(). */
 typedef int parse(h2o_req_t *, h2o_hpack_header_table_t *, const uint8_t *, size_t, int *, size_t *,
                   h2o_cache_digests_t **, const char **);
 
@@ -32,7 +37,8 @@ static bool is_asking(const h2o_req_t *req)
 
 static void write_continue(h2o_http2_conn_t *http2, uint32_t stream_id)
 {
-    /* The name is the 8th entry of HPACK's static table. The client's own table stays unchanged. */
+    /* This is ":status: 100" in HPACK. The name is entry 8 of the static table, and the client's
+     * dynamic table stays unchanged. */
     static const uint8_t status[] = {0x08, 3, '1', '0', '0'};
     struct connection *connection = http2->sock->on_close.data;
     uint8_t fields[ANSWER_FIELDS_BEGIN_BYTES_MAX + sizeof(status)];
@@ -50,7 +56,7 @@ static void write_continue(h2o_http2_conn_t *http2, uint32_t stream_id)
     h2o_http2_conn_request_write(http2);
 }
 
-/* ---- Faulty fields ---- */
+/* ---- Malformed headers ---- */
 
 static const char table_is_lost[] = "the header fields of a request are malformed";
 
@@ -68,7 +74,8 @@ void guard_expect_pass_over(h2o_http2_conn_t *http2, const uint8_t *fields, size
                               ? H2O_HTTP2_ERROR_COMPRESSION
                               : library_parse(&unread, &http2->_input_header_table, field,
                                               (size_t)(at - field), NULL, &length, NULL, &text);
-        /* The library has entered a field that it refuses without a text. */
+        /* Accept no more requests if HPACK's table is out of sync. A protocol error without a
+         * message is harmless: libh2o has then added the header to the table before refusing it. */
         if (error == H2O_HTTP2_ERROR_COMPRESSION ||
             (error == H2O_HTTP2_ERROR_PROTOCOL && text != NULL)) {
             guard_streams_drain(http2, table_is_lost);
@@ -78,10 +85,13 @@ void guard_expect_pass_over(h2o_http2_conn_t *http2, const uint8_t *fields, size
     }
 }
 
-/* Turns an error for which the library would end the connection into one for which it resets the stream: a request
- * without a method, or a body of the wrong length. `pseudo_fields` is NULL for trailers.
+/* Limits a header error to its stream, where libh2o would close the connection. It hides the error,
+ * and fakes one for which libh2o only resets the stream: a missing method or, for trailers, a wrong
+ * body length. `pseudo_fields` is NULL for trailers. Returns the error code to give to libh2o.
  *
- * The library does not tell where it stopped. If the rest may change HPACK's table, no later request can be read. */
+ * libh2o does not report where it stopped parsing. If the unparsed rest may change HPACK's table,
+ * no later request can be decoded, so the connection accepts no new requests.
+ */
 static int error_confine(h2o_http2_stream_t *stream, int error, const uint8_t *src, size_t len,
                          int *pseudo_fields)
 {
@@ -106,7 +116,7 @@ static int error_confine(h2o_http2_stream_t *stream, int error, const uint8_t *s
     return 0;
 }
 
-/* libh2o finds these functions only if they are visible. */
+/* Export the function below, so that it overrides libh2o's function of the same name. */
 #pragma GCC visibility push(default)
 
 int h2o_hpack_parse_headers(h2o_req_t *req, h2o_hpack_header_table_t *header_table,
@@ -120,7 +130,9 @@ int h2o_hpack_parse_headers(h2o_req_t *req, h2o_hpack_header_table_t *header_tab
     const bool is_trailer = pseudo_header_exists_map == NULL;
 
     if (http_of(connection)->guard.takes_no_more) {
-        return 0; /* HPACK's table is not kept any more. Trailers are ignored, and a request is reset */
+        /* HPACK's table is no longer maintained, so parse nothing. Trailers are then ignored, and a
+         * new request is reset. */
+        return 0;
     }
     if (http2->num_streams.pull.open > GUARD_LIBRARY_STREAMS_MAX) {
         guard_streams_admit(http2, stream);
@@ -132,8 +144,8 @@ int h2o_hpack_parse_headers(h2o_req_t *req, h2o_hpack_header_table_t *header_tab
         return error_confine(stream, error, src, len, pseudo_header_exists_map);
     }
     repeated_field_settle(connection, req, src, len, parsed);
-    if (stream->_req_body != NULL && !is_trailer &&
-        is_asking(req)) { /* The body is still to come */
+    if (stream->_req_body != NULL && !is_trailer && is_asking(req)) {
+        /* The client waits for "100 Continue". */
         write_continue(http2, stream->stream_id);
     }
     return 0;

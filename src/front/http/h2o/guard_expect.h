@@ -1,5 +1,6 @@
-/* Answers "Expect: 100-continue" over HTTP/2. libh2o ignores it there, so that clients would wait
- * for a second before they send the body. As with guard.h, nobody has to call this. */
+/* Answers "Expect: 100-continue" over HTTP/2. libh2o ignores the header there, so clients would
+ * wait for a second before they send the body. This works by overriding a function of libh2o, and
+ * needs no calls. */
 #ifndef TIERKV_FRONT_HTTP_H2O_GUARD_EXPECT_H
 #define TIERKV_FRONT_HTTP_H2O_GUARD_EXPECT_H
 
@@ -9,11 +10,12 @@
 
 struct st_h2o_http2_conn_t;
 
-/* Enters the fields of a header block that nobody reads into HPACK's table, as its client has done. If that fails,
- * the connection takes no more requests. */
+/* Updates HPACK's dynamic table from a header block that is otherwise discarded, so that the table
+ * stays equal to the client's. If that fails, the connection accepts no new requests. */
 void guard_expect_pass_over(struct st_h2o_http2_conn_t *http2, const uint8_t *fields, size_t n);
 
-/* See guard_is_linked(). */
+/* Whether libh2o calls this module's override instead of its own function. guard_is_linked()
+ * includes this check. */
 bool guard_expect_is_linked(void);
 
 #endif

@@ -1,5 +1,6 @@
-/* See guard_frames.h. For the formats see RFC 9113, sections 4 and 6, and RFC 7541, section 6. If
- * the content of a frame is malformed, libh2o refuses it. */
+/* Classifies a client's HTTP/2 frames before libh2o parses them, and rewrites header blocks in
+ * place. For the formats see RFC 9113, sections 4 and 6, and RFC 7541, section 6. Malformed content
+ * of a frame is mostly left for libh2o to refuse. */
 #include "front/http/h2o/guard_frames.h"
 
 #include "base/bytes.h"
@@ -23,10 +24,12 @@ enum {
 enum { END_STREAM = 1, ACK = 1, END_HEADERS = 4, PADDED = 8, WITH_PRIORITY = 32 };
 
 #define PRIORITY_BYTES 5
-/* Clients fill the frames of a large header block. Many small frames would be expensive to wait for. */
+/* The smallest payload of a CONTINUATION frame in the middle of an oversized header block. Normal
+ * clients fill these frames, and waiting for many small frames would be expensive. */
 #define FILLED_BYTES_MIN 12288
 
-/* This and number() run for each frame, and are cheaper than the loop of big_endian_get(). */
+/* Returns the payload length from a frame header. This runs for each frame, and the shifts are
+ * cheaper than the loop of big_endian_get(). */
 static size_t payload_bytes(const uint8_t *frame)
 {
     return (size_t)frame[0] << 16 | (size_t)frame[1] << 8 | frame[2];
@@ -51,7 +54,7 @@ static struct guard_unit frames_refuse(const char *refusal)
 /* ---- Header blocks ---- */
 
 struct piece {
-    uint8_t *priority; /* NULL if there is none */
+    uint8_t *priority; /* The frame's priority fields, or NULL if it has none */
     uint8_t *fields;
     size_t fields_bytes;
 };
@@ -119,7 +122,8 @@ static bool resizes_table(const uint8_t *at)
     return (*at & 224) == 32;
 }
 
-/* Skips a field, or a new size of the table. NULL: it is malformed. */
+/* Skips one HPACK header field or table size update. Returns the position after it, or NULL if it
+ * is malformed. */
 static const uint8_t *field_skip(const uint8_t *at, const uint8_t *end)
 {
     const bool indexed = (*at & 128) != 0, resizes = resizes_table(at);
@@ -191,8 +195,8 @@ static void look_whole_block(uint8_t *frame, struct guard_unit *unit)
     }
 }
 
-/* Examines a header block that continues in CONTINUATION frames. The size includes the heads of the
- * frames, so that a series of empty frames reaches the limit, too. */
+/* Classifies a header block that continues in CONTINUATION frames. The block's size includes the
+ * frame headers, so that a series of empty frames reaches the limit too. */
 static struct guard_unit look_parts(uint8_t *bytes, size_t n)
 {
     struct guard_unit unit = {
@@ -244,7 +248,8 @@ size_t guard_gather(uint8_t *block, size_t n)
     return size;
 }
 
-/* Makes one HEADERS frame of the `size` bytes behind the block's first head, at the block's end. */
+/* Turns the `size` bytes after the block's first frame header into one HEADERS frame, and moves it
+ * to the end of the block's `n` bytes. Returns the frame's offset. */
 static size_t frame_place(uint8_t *block, size_t n, size_t size)
 {
     const size_t whole = GUARD_FRAME_HEAD_BYTES + size;
@@ -261,7 +266,8 @@ size_t guard_join(uint8_t *block, size_t n)
     return frame_place(block, n, guard_gather(block, n));
 }
 
-/* GET / with more fields than any endpoint takes. All are entries of the static table. */
+/* Writes the substitute request: GET / with more headers than the server accepts. Each header is a
+ * one-byte reference to HPACK's static table. */
 size_t guard_stand_in(uint8_t *block, size_t n)
 {
     static const uint8_t request[] = {0x82, 0x86, 0x84};
@@ -299,7 +305,7 @@ struct guard_unit guard_look(uint8_t *bytes, size_t n)
         look_whole_block(bytes, &unit);
         break;
     case DATA:
-        unit.closes = true; /* If it comes after the end of its stream */
+        unit.closes = true; /* DATA after the end of its stream resets the stream */
         break;
     case RST_STREAM:
         unit.closes = unit.cancels = true;
