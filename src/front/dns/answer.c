@@ -317,8 +317,11 @@ static void lookup_answer(struct dns_answer *answer, const struct dns_names *nam
     } else {
         const size_t n = n_found < DNS_INSTANCES_MAX ? (size_t)n_found : DNS_INSTANCES_MAX;
         instances_shuffle(instances, n, shuffled);
-        (answer->query.type == ns_t_srv || answer->is_of_zone ? servers_answer : addresses_answer)(
-            answer, shuffled, n);
+        if (answer->query.type == ns_t_srv || answer->is_of_zone) {
+            servers_answer(answer, shuffled, n);
+        } else {
+            addresses_answer(answer, shuffled, n);
+        }
         if (n_found > DNS_INSTANCES_MAX && answer->response.counts[ns_s_an] > 0) {
             answer->response.truncated = true;
         }

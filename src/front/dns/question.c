@@ -36,10 +36,16 @@ static void label_cut(char *text, char *label)
 
 static enum dns_subject subject_of(const char *label)
 {
-    return strcmp(label, "service") == 0 ? DNS_SUBJECT_SERVICE
-           : strcmp(label, "node") == 0  ? DNS_SUBJECT_NODE
-           : strcmp(label, "addr") == 0  ? DNS_SUBJECT_ADDRESS
-                                         : DNS_SUBJECT_NOTHING;
+    if (strcmp(label, "service") == 0) {
+        return DNS_SUBJECT_SERVICE;
+    }
+    if (strcmp(label, "node") == 0) {
+        return DNS_SUBJECT_NODE;
+    }
+    if (strcmp(label, "addr") == 0) {
+        return DNS_SUBJECT_ADDRESS;
+    }
+    return DNS_SUBJECT_NOTHING;
 }
 
 /* Removes the optional datacenter and the label "service", "node" or "addr" from the end of `text`.
@@ -90,13 +96,17 @@ struct dns_question dns_question_parse(char *text, uint16_t type, const char *da
     label_cut(text, label);
     /* A name with an escaped character is treated as unknown, because nobody registers such names.
      */
-    const enum dns_subject subject =
-        strchr(text, '\\') != NULL ? DNS_SUBJECT_NOTHING : subject_cut(text, datacenter);
+    if (strchr(text, '\\') != NULL) {
+        return (struct dns_question){.subject = DNS_SUBJECT_NOTHING};
+    }
+    const enum dns_subject subject = subject_cut(text, datacenter);
     if (subject == DNS_SUBJECT_NOTHING || subject == DNS_SUBJECT_INNER) {
         return (struct dns_question){.subject = subject};
     }
-    return subject == DNS_SUBJECT_SERVICE ? service_read(text)
-                                          : (struct dns_question){.subject = subject, .name = text};
+    if (subject == DNS_SUBJECT_SERVICE) {
+        return service_read(text);
+    }
+    return (struct dns_question){.subject = subject, .name = text};
 }
 
 bool dns_name_is_below(const char *name, const char *suffix)

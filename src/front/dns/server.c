@@ -77,11 +77,10 @@ static int loop_open(struct dns_server *server)
         dns_watch_set(server->epoll, EPOLL_CTL_ADD, &server->stop, EPOLLIN) != 0) {
         return -1;
     }
-    return dns_udp_open(&server->udp, server->epoll, &server->udp_listeners, server->names) == 0 &&
-                   dns_tcp_open(&server->tcp, server->epoll, &server->tcp_listeners,
-                                server->names) == 0
-               ? 0
-               : -1;
+    if (dns_udp_open(&server->udp, server->epoll, &server->udp_listeners, server->names) != 0) {
+        return -1;
+    }
+    return dns_tcp_open(&server->tcp, server->epoll, &server->tcp_listeners, server->names);
 }
 
 static void server_free(struct dns_server *server)
@@ -109,16 +108,17 @@ int dns_server_start(const char *listen, const struct dns_names *names,
     server->epoll = server->stop.fd = -1;
     server->names = names;
     if (sockets_bind(server, listen, error_text, error_text_size) != 0) {
-        server_free(server);
-        return -1;
+        goto fail;
     }
     if (loop_open(server) != 0 || thread_start(&server->thread, "dns", server_run, server) != 0) {
         snprintf(error_text, error_text_size, "cannot listen on %s: %s", listen, strerror(errno));
-        server_free(server);
-        return -1;
+        goto fail;
     }
     *ret_server = server;
     return 0;
+fail:
+    server_free(server);
+    return -1;
 }
 
 uint16_t dns_server_port(const struct dns_server *server)

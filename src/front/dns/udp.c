@@ -94,9 +94,10 @@ static int addresses_want(int fd)
     if (getsockname(fd, (struct sockaddr *)&name, &length) != 0) {
         return -1;
     }
-    return name.ss_family == AF_INET6
-               ? setsockopt(fd, IPPROTO_IPV6, IPV6_RECVPKTINFO, &on, sizeof(on))
-               : setsockopt(fd, IPPROTO_IP, IP_PKTINFO, &on, sizeof(on));
+    if (name.ss_family == AF_INET6) {
+        return setsockopt(fd, IPPROTO_IPV6, IPV6_RECVPKTINFO, &on, sizeof(on));
+    }
+    return setsockopt(fd, IPPROTO_IP, IP_PKTINFO, &on, sizeof(on));
 }
 
 int dns_udp_open(struct dns_udp *udp, int epoll, const struct listeners *listeners,

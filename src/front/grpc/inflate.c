@@ -17,7 +17,11 @@ enum inflate_result inflate_text(struct text *text, size_t bytes_max)
     while (status == Z_OK && plain.n <= bytes_max) {
         zlib.next_out = (Bytef *)text_room(&plain, STEP_BYTES);
         zlib.avail_out = STEP_BYTES;
-        status = plain.failed ? Z_MEM_ERROR : inflate(&zlib, Z_NO_FLUSH);
+        if (plain.failed) {
+            status = Z_MEM_ERROR;
+            break;
+        }
+        status = inflate(&zlib, Z_NO_FLUSH);
         plain.n += STEP_BYTES - zlib.avail_out;
     }
     inflateEnd(&zlib);

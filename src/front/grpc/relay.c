@@ -349,7 +349,10 @@ void relay_begin(struct grpc_stream *stream, bool has_body)
         return;
     }
     struct relay *relay = malloc(sizeof(*relay));
-    h2o_socket_t *socket = relay != NULL ? sockets_open(stream->session) : NULL;
+    h2o_socket_t *socket = NULL;
+    if (relay != NULL) {
+        socket = sockets_open(stream->session);
+    }
     if (socket == NULL) {
         free(relay);
         fail(stream, 503, "too many connections are open (connections_max)");

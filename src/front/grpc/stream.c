@@ -502,9 +502,11 @@ static void message_inflate(struct grpc_stream *stream)
     struct grpc_session *session = stream->session;
     struct text *text = &stream->in.text;
     const size_t most = stream->call.message_bytes_max;
-    const enum inflate_result result =
-        session->inflated_bytes < INFLATED_BYTES_MAX ? inflate_text(text, most) : INFLATE_NO_MEMORY;
+    enum inflate_result result = INFLATE_NO_MEMORY;
 
+    if (session->inflated_bytes < INFLATED_BYTES_MAX) {
+        result = inflate_text(text, most);
+    }
     session->inflated_bytes += text->n;
     if (result == INFLATE_TOO_LARGE) {
         end_with(stream, GRPC_RESOURCE_EXHAUSTED,
@@ -698,9 +700,11 @@ void grpc_stream_take(struct grpc_stream *stream, uint8_t *out, size_t n)
 {
     assert(n <= grpc_stream_unsent(stream));
     for (size_t at = 0; at < n;) {
-        at += stream->inset.unsent > 0 && stream->taken == stream->inset.at
-                  ? inset_take(stream, out + at, n - at)
-                  : text_take(stream, out + at, n - at);
+        if (stream->inset.unsent > 0 && stream->taken == stream->inset.at) {
+            at += inset_take(stream, out + at, n - at);
+        } else {
+            at += text_take(stream, out + at, n - at);
+        }
     }
     if (stream->taken == stream->out.n && stream->inset.blob == NULL) {
         text_empty(&stream->out);

@@ -125,8 +125,10 @@ void authenticate_request(h2o_req_t *req, struct loop *loop)
         respond_unavailable(req, loop, "no_leader", NEWCOMER_TEXT, OUTCOME_NOT_APPLIED);
         return;
     }
-    h2o_iovec_t token =
-        !is_public && table->token_find != NULL ? table->token_find(req) : (h2o_iovec_t){0};
+    h2o_iovec_t token = {0};
+    if (!is_public && table->token_find != NULL) {
+        token = table->token_find(req);
+    }
     const ssize_t at = is_public || token.len > 0
                            ? -1
                            : h2o_find_header(&req->headers, H2O_TOKEN_AUTHORIZATION, -1);

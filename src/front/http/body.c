@@ -153,8 +153,42 @@ static bool flag_member(const struct body_object *object, const char *name, bool
     const struct body_member *member = body_object_find(object, name);
 
     *ret_flag = member != NULL && member->value_len == strlen("true");
-    return member == NULL || member->kind == BODY_BOOLEAN ||
-           body_refuse(ret_error, 400, "invalid_body", "\"%s\" must be true or false", name);
+    if (member != NULL && member->kind != BODY_BOOLEAN) {
+        return body_refuse(ret_error, 400, "invalid_body", "\"%s\" must be true or false", name);
+    }
+    return true;
+}
+
+/* Reads the JSON fields of POST /join into `join`. Returns false at the first invalid field. */
+static bool read_join_fields(const struct body_object *object, struct replica_join *join,
+                             struct body_error *ret_error)
+{
+    if (!text_member(object, "id", join->name, sizeof(join->name), ret_error)) {
+        return false;
+    }
+    if (!address_member(object, "httpAddr", join->http_address, sizeof(join->http_address),
+                        ret_error)) {
+        return false;
+    }
+    if (!address_member(object, "raftAddr", join->raft_address, sizeof(join->raft_address),
+                        ret_error)) {
+        return false;
+    }
+    if (body_object_find(object, "etcdAddr") != NULL &&
+        !address_member(object, "etcdAddr", join->etcd_address, sizeof(join->etcd_address),
+                        ret_error)) {
+        return false;
+    }
+    if (!incarnation_member(object, &join->incarnation, ret_error)) {
+        return false;
+    }
+    if (!flag_member(object, "ifMember", &join->if_member, ret_error)) {
+        return false;
+    }
+    if (body_object_find(object, "version") == NULL) {
+        return true;
+    }
+    return text_member(object, "version", join->version, sizeof(join->version), ret_error);
 }
 
 bool body_join_parse(const char *bytes, size_t n, struct replica_join *ret_join,
@@ -167,18 +201,7 @@ bool body_join_parse(const char *bytes, size_t n, struct replica_join *ret_join,
     if (!body_object_read(bytes, n, REQUEST_MEMBERS_MAX, &object, ret_error)) {
         return false;
     }
-    ok = text_member(&object, "id", join.name, sizeof(join.name), ret_error) &&
-         address_member(&object, "httpAddr", join.http_address, sizeof(join.http_address),
-                        ret_error) &&
-         address_member(&object, "raftAddr", join.raft_address, sizeof(join.raft_address),
-                        ret_error) &&
-         (body_object_find(&object, "etcdAddr") == NULL ||
-          address_member(&object, "etcdAddr", join.etcd_address, sizeof(join.etcd_address),
-                         ret_error)) &&
-         incarnation_member(&object, &join.incarnation, ret_error) &&
-         flag_member(&object, "ifMember", &join.if_member, ret_error) &&
-         (body_object_find(&object, "version") == NULL ||
-          text_member(&object, "version", join.version, sizeof(join.version), ret_error));
+    ok = read_join_fields(&object, &join, ret_error);
     body_object_free(&object);
     if (ok) {
         *ret_join = join;

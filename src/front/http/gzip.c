@@ -262,7 +262,10 @@ void gzip_turn(struct loop *loop)
             if (done_bytes >= SLICE_BYTES) {
                 return;
             }
-            const size_t n = atomic_load(&loop->stopping) ? 0 : slice_add(loop, response);
+            size_t n = 0;
+            if (!atomic_load(&loop->stopping)) {
+                n = slice_add(loop, response);
+            }
             if (n == 0) {
                 all_send_plain(loop);
                 return;

@@ -175,20 +175,28 @@ static ssize_t more_receive(h2o_socket_t *socket, size_t allowance)
 static void on_readable(h2o_socket_t *socket, const char *error)
 {
     struct connection *connection = socket->on_close.data;
-    const size_t allowance = error == NULL ? intake_allowance(connection) : 0;
+    ssize_t n;
 
-    if (allowance > 0) {
-        const ssize_t n = socket->input->size == 0 && is_http1(connection)
-                              ? first_receive(socket)
-                              : more_receive(socket, allowance);
-        if (n < 0 && (errno == EAGAIN || errno == EINTR)) {
-            return;
-        }
-        error = n > 0 ? NULL : n == 0 ? h2o_socket_error_closed : h2o_socket_error_io;
-    }
-    if (allowance > 0 || error != NULL) {
+    if (error != NULL) {
         http_of(connection)->intake.on_read(socket, error);
+        return;
     }
+    const size_t allowance = intake_allowance(connection);
+    if (allowance == 0) {
+        return;
+    }
+    if (socket->input->size == 0 && is_http1(connection)) {
+        n = first_receive(socket);
+    } else {
+        n = more_receive(socket, allowance);
+    }
+    if (n < 0 && (errno == EAGAIN || errno == EINTR)) {
+        return;
+    }
+    if (n <= 0) {
+        error = n == 0 ? h2o_socket_error_closed : h2o_socket_error_io;
+    }
+    http_of(connection)->intake.on_read(socket, error);
 }
 
 static void tls_socket_reader(h2o_socket_t *socket, const char *error)
@@ -203,7 +211,9 @@ static void tls_socket_reader(h2o_socket_t *socket, const char *error)
         }
         tls_socket_read(connection->tls, allowance);
     }
-    error = error != NULL ? error : tls_socket_input_error(connection->tls);
+    if (error == NULL) {
+        error = tls_socket_input_error(connection->tls);
+    }
     if (socket->input->size > before) {
         http_of(connection)->intake.on_read(socket, NULL);
     } else if (error != NULL) {

@@ -270,23 +270,22 @@ bool parameters_parse_texts(const struct parameter_list *list, const char *text,
     _Alignas(max_align_t) char values[PARAMETERS_STRUCT_BYTES];
     struct parsing parsing = {
         .parameters = list, .values = values, .room = room, .error_text = error_text};
-    bool ok = true;
 
     assert(struct_bytes <= sizeof(values));
     memcpy(values, ret_struct, struct_bytes);
-    while (text < end && ok) {
+    while (text < end) {
         const char *next = memchr(text, '&', (size_t)(end - text));
         const char *stop = next != NULL ? next : end;
-        ok = pair_read(&parsing, text, (size_t)(stop - text));
+        if (!pair_read(&parsing, text, (size_t)(stop - text))) {
+            return false;
+        }
         text = stop + 1;
     }
-    if (ok) {
-        memcpy(ret_struct, values, struct_bytes);
-    }
-    if (ok && ret_given != NULL) {
+    memcpy(ret_struct, values, struct_bytes);
+    if (ret_given != NULL) {
         *ret_given = parsing.given;
     }
-    return ok;
+    return true;
 }
 
 /* ---- Repeated parameters ---- */

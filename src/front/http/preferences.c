@@ -90,10 +90,14 @@ static struct wish wish_of(const h2o_req_t *req, const char *type)
         const h2o_iovec_t range = part_take(&element, ';');
         const bool is_group = range.len == group_len + 1 && range.base[group_len] == '*' &&
                               h2o_lcstris(range.base, group_len, type, group_len);
-        const enum fit fit = h2o_lcstris(range.base, range.len, type, strlen(type)) ? FIT_EXACT
-                             : is_group                                             ? FIT_GROUP
-                             : h2o_memis(range.base, range.len, H2O_STRLIT("*/*"))  ? FIT_ANY
-                                                                                    : FIT_NONE;
+        enum fit fit = FIT_NONE;
+        if (h2o_lcstris(range.base, range.len, type, strlen(type))) {
+            fit = FIT_EXACT;
+        } else if (is_group) {
+            fit = FIT_GROUP;
+        } else if (h2o_memis(range.base, range.len, H2O_STRLIT("*/*"))) {
+            fit = FIT_ANY;
+        }
         if (fit > wish.fit) {
             wish = (struct wish){fit, weight_read(element)};
         }

@@ -103,9 +103,12 @@ void report_text(struct report *report, struct text *text)
 
 void report_object(struct report *report, json_t *object, size_t flags)
 {
-    char *json = object != NULL ? json_dumps(object, flags) : NULL;
-    const size_t n = json != NULL ? strlen(json) : 0;
+    char *json = NULL;
 
+    if (object != NULL) {
+        json = json_dumps(object, flags);
+    }
+    const size_t n = json != NULL ? strlen(json) : 0;
     json_decref(object);
     report_text(report,
                 &(struct text){.bytes = json, .n = n, .capacity = n + 1, .failed = json == NULL});
@@ -191,9 +194,14 @@ void *report_runner_new(struct report *report, size_t bytes, runner_done *done)
  * NUL. */
 static void answer_relay(struct report *report, const char *answer, size_t n)
 {
-    const size_t status = n > STATUS_BYTES ? h2o_strtosize(answer, STATUS_BYTES) : 0;
-    const size_t code_len = status != 0 ? strlen(answer + STATUS_BYTES) : 0;
+    size_t status = 0, code_len = 0;
 
+    if (n > STATUS_BYTES) {
+        status = h2o_strtosize(answer, STATUS_BYTES);
+    }
+    if (status != 0) {
+        code_len = strlen(answer + STATUS_BYTES);
+    }
     if (status == 200) {
         report_end(report, 200, NULL, h2o_iovec_init(answer + STATUS_BYTES, n - STATUS_BYTES));
     } else if (status >= 400 && status < 600 && code_len < 64 && STATUS_BYTES + code_len < n) {
@@ -296,8 +304,10 @@ void report_begin(h2o_req_t *req, struct loop *loop, const struct route *route)
     *report =
         (struct report){.loop = loop, .caller = caller_of(req), .pool = &req->pool, .req = req};
     const size_t n_nodes = query_split(report, &node);
-    const long n =
-        n_nodes == 1 && node.len < sizeof(name) ? uri_decode(node.base, node.len, name) : 0;
+    long n = 0;
+    if (n_nodes == 1 && node.len < sizeof(name)) {
+        n = uri_decode(node.base, node.len, name);
+    }
     if (n_nodes > 0 && (n < 1 || strlen(name) != (size_t)n)) {
         report_error(report, 400, "invalid_query", "node takes the id of one member");
     } else if (n_nodes == 0 || strcmp(name, loop->server->options.name) == 0) {

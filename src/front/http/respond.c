@@ -211,8 +211,11 @@ void respond_json(h2o_req_t *req, struct loop *loop, int status, const char *tex
 
 void respond_object(h2o_req_t *req, struct loop *loop, json_t *object, size_t flags)
 {
-    char *text = object != NULL ? json_dumps(object, flags) : NULL;
+    char *text = NULL;
 
+    if (object != NULL) {
+        text = json_dumps(object, flags);
+    }
     json_decref(object);
     if (text == NULL) {
         respond_unavailable(req, loop, "out_of_memory", "out of memory", OUTCOME_NONE);
@@ -579,7 +582,10 @@ void respond_confirmed(h2o_req_t *req, struct loop *loop, json_t *object, const 
 {
     const bool is_whole =
         lagging == NULL || json_object_set_new(object, "lagging", names_split(lagging)) == 0;
-    char *text = is_whole ? json_dumps(object, JSON_COMPACT) : NULL;
+    char *text = NULL;
+    if (is_whole) {
+        text = json_dumps(object, JSON_COMPACT);
+    }
     json_decref(object);
     if (text == NULL) {
         respond_unavailable(req, loop, "out_of_memory", "out of memory", OUTCOME_UNKNOWN);

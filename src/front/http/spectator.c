@@ -147,8 +147,12 @@ void spectator_wait(struct runner *runner, enum audience_api api, struct kv_byte
     if (key.n > TIERS_LONG_KEY_BYTES_MAX) {
         return; /* The key is too long to exist, so the poll is not registered */
     }
-    const size_t end_len = is_prefix ? range_prefix_end(key.at, key.n, end)
-                                     : range_key_end(key.at, key.n, TIERS_LONG_KEY_BYTES_MAX, end);
+    size_t end_len;
+    if (is_prefix) {
+        end_len = range_prefix_end(key.at, key.n, end);
+    } else {
+        end_len = range_key_end(key.at, key.n, TIERS_LONG_KEY_BYTES_MAX, end);
+    }
     const struct spectator spectator = {
         .client = spectator_client(request->req),
         .user = request->caller->identity.name,

@@ -73,9 +73,13 @@ static bool has_news(struct topic_waiter *own)
 static void waiter_ended(struct waiter *waiter, enum waiter_end end)
 {
     struct topic_waiter *own = (struct topic_waiter *)waiter;
-    waiter_finish(own, end == WAITER_NO_LEADER ? TOPIC_NO_LEADER
-                       : has_news(own)         ? TOPIC_CHANGED
-                                               : TOPIC_UNCHANGED);
+    if (end == WAITER_NO_LEADER) {
+        waiter_finish(own, TOPIC_NO_LEADER);
+    } else if (has_news(own)) {
+        waiter_finish(own, TOPIC_CHANGED);
+    } else {
+        waiter_finish(own, TOPIC_UNCHANGED);
+    }
 }
 
 static void rights_look(struct waiter *waiter, uint64_t now_ms)

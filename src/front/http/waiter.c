@@ -169,12 +169,12 @@ static void look(struct waiting_client *client, uint64_t now)
 {
     struct waiter *waiter = H2O_STRUCT_FROM_MEMBER(struct waiter, client, client);
 
-    const int refusal =
-        waiter->watches && !waiter->sending ? subscriber_check(&waiter->subscriber) : 0;
-
-    if (refusal != 0) {
-        failed(&waiter->subscriber, refusal, 0);
-        return;
+    if (waiter->watches && !waiter->sending) {
+        const int refusal = subscriber_check(&waiter->subscriber);
+        if (refusal != 0) {
+            failed(&waiter->subscriber, refusal, 0);
+            return;
+        }
     }
     if (request_client_is_gone(waiter->req)) {
         metrics_add(METRIC_REQUESTS_VANISHED, 1);

@@ -37,11 +37,36 @@ static bool query_read(struct write_request *write, const struct parameter_list 
     const size_t n = req->path.len - req->query_at - 1;
     char error_text[URI_ERROR_BYTES];
 
-    return ((memchr(text, '&', n) == NULL || parameters_agree(text, n, error_text)) &&
-            parameters_parse_texts(list != NULL ? list : &none, text, n,
-                                   h2o_mem_alloc_pool(&req->pool, n + 1), &write->query,
-                                   sizeof(write->query), &write->query.given, error_text)) ||
-           refuse(write, 400, "invalid_query", error_text);
+    if (memchr(text, '&', n) != NULL && !parameters_agree(text, n, error_text)) {
+        return refuse(write, 400, "invalid_query", error_text);
+    }
+    char *room = h2o_mem_alloc_pool(&req->pool, n + 1);
+    if (!parameters_parse_texts(list != NULL ? list : &none, text, n, room, &write->query,
+                                sizeof(write->query), &write->query.given, error_text)) {
+        return refuse(write, 400, "invalid_query", error_text);
+    }
+    return true;
+}
+
+/* Returns the field of `found` that stores the header with this name, or NULL if there is none. */
+static h2o_iovec_t *header_place(struct headers *found, const h2o_iovec_t *name)
+{
+    if (name == &H2O_TOKEN_IF_MATCH->buf) {
+        return &found->match;
+    }
+    if (name == &H2O_TOKEN_IF_NONE_MATCH->buf) {
+        return &found->none_match;
+    }
+    if (h2o_memis(name->base, name->len, H2O_STRLIT("idempotency-key"))) {
+        return &found->id;
+    }
+    if (h2o_memis(name->base, name->len, H2O_STRLIT("tierkv-by"))) {
+        return &found->author;
+    }
+    if (h2o_memis(name->base, name->len, H2O_STRLIT("tierkv-note"))) {
+        return &found->note;
+    }
+    return NULL;
 }
 
 static void headers_find(const h2o_req_t *req, struct headers *found)
@@ -49,13 +74,7 @@ static void headers_find(const h2o_req_t *req, struct headers *found)
     for (size_t i = 0; i < req->headers.size; i++) {
         const h2o_header_t *header = &req->headers.entries[i];
         const h2o_iovec_t *name = header->name;
-        h2o_iovec_t *place =
-            name == &H2O_TOKEN_IF_MATCH->buf                                  ? &found->match
-            : name == &H2O_TOKEN_IF_NONE_MATCH->buf                           ? &found->none_match
-            : h2o_memis(name->base, name->len, H2O_STRLIT("idempotency-key")) ? &found->id
-            : h2o_memis(name->base, name->len, H2O_STRLIT("tierkv-by"))       ? &found->author
-            : h2o_memis(name->base, name->len, H2O_STRLIT("tierkv-note"))     ? &found->note
-                                                                              : NULL;
+        h2o_iovec_t *place = header_place(found, name);
         if (place == NULL) {
             found->has_date |= name == &H2O_TOKEN_IF_UNMODIFIED_SINCE->buf;
         } else if (place->base == NULL) {
@@ -96,14 +115,15 @@ static bool conditions_read(struct write_request *write, const struct headers *f
                           ? "use POST /txn for conditions on several keys"
                           : "this request does not support the condition in its If- header");
     }
-    return (!found->has_two_conditions &&
-            condition_read(found->match, takes_etags, &write->match) &&
-            condition_read(found->none_match, takes_etags, &write->none_match)) ||
-           refuse(
-               write, 400, "invalid_header",
-               takes_etags
-                   ? "If-Match and If-None-Match take one ETag, such as \"12\", or * without quotes"
-                   : "users and roles have no ETag: If-Match and If-None-Match take only *");
+    if (found->has_two_conditions || !condition_read(found->match, takes_etags, &write->match) ||
+        !condition_read(found->none_match, takes_etags, &write->none_match)) {
+        return refuse(
+            write, 400, "invalid_header",
+            takes_etags
+                ? "If-Match and If-None-Match take one ETag, such as \"12\", or * without quotes"
+                : "users and roles have no ETag: If-Match and If-None-Match take only *");
+    }
+    return true;
 }
 
 /* ---- The request's id ---- */

@@ -362,7 +362,10 @@ void h2o_socket_read_start(h2o_socket_t *sock, h2o_socket_cb cb)
     }
     struct connection *connection = sock->on_close.data;
     const bool is_served = connection != NULL && connection->handshake == NULL;
-    library.socket_read_start(sock, is_served ? intake_reader(connection, cb) : cb);
+    if (is_served) {
+        cb = intake_reader(connection, cb);
+    }
+    library.socket_read_start(sock, cb);
 }
 
 void h2o_socket_close(h2o_socket_t *socket)

@@ -70,10 +70,11 @@ void guard_expect_pass_over(h2o_http2_conn_t *http2, const uint8_t *fields, size
            (field = guard_table_change(&at, end, 0)) != end) {
         const char *text = NULL;
         size_t length;
-        const int error = field == NULL
-                              ? H2O_HTTP2_ERROR_COMPRESSION
-                              : library_parse(&unread, &http2->_input_header_table, field,
-                                              (size_t)(at - field), NULL, &length, NULL, &text);
+        int error = H2O_HTTP2_ERROR_COMPRESSION;
+        if (field != NULL) {
+            error = library_parse(&unread, &http2->_input_header_table, field, (size_t)(at - field),
+                                  NULL, &length, NULL, &text);
+        }
         /* Accept no more requests if HPACK's table is out of sync. A protocol error without a
          * message is harmless: libh2o has then added the header to the table before refusing it. */
         if (error == H2O_HTTP2_ERROR_COMPRESSION ||

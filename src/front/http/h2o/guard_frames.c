@@ -127,14 +127,27 @@ static bool resizes_table(const uint8_t *at)
 static const uint8_t *field_skip(const uint8_t *at, const uint8_t *end)
 {
     const bool indexed = (*at & 128) != 0, resizes = resizes_table(at);
+    unsigned prefix_bits = 4;
     size_t name;
 
-    at = integer_skip(at, end, indexed ? 7 : (*at & 64) != 0 ? 6 : resizes ? 5 : 4, &name);
+    if (indexed) {
+        prefix_bits = 7;
+    } else if ((*at & 64) != 0) {
+        prefix_bits = 6;
+    } else if (resizes) {
+        prefix_bits = 5;
+    }
+    at = integer_skip(at, end, prefix_bits, &name);
     if (indexed || resizes || at == NULL) {
         return at;
     }
-    at = name == 0 ? text_skip(at, end) : at;
-    return at == NULL ? NULL : text_skip(at, end);
+    if (name == 0) {
+        at = text_skip(at, end);
+        if (at == NULL) {
+            return NULL;
+        }
+    }
+    return text_skip(at, end);
 }
 
 /* Counts fields up to the first malformed one. libh2o stops there, too. */
