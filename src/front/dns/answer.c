@@ -43,7 +43,7 @@ struct dns_answer {
 
 /* Rolls the response back to `before` if the records added since then could not be written. Marks
  * the response as truncated if they did not fit. */
-static void response_settle(struct dns_response *response, const struct dns_response *before)
+static void roll_back_on_fault(struct dns_response *response, const struct dns_response *before)
 {
     if (response->fault != DNS_FAULT_NONE) {
         const bool is_full = response->fault == DNS_FAULT_FULL;
@@ -167,7 +167,7 @@ static void alias_answer(struct dns_answer *answer, const char *host)
     struct dns_response *response = &answer->response;
     const struct dns_response before = *response;
     dns_add_alias(response, response->owner, host);
-    response_settle(response, &before);
+    roll_back_on_fault(response, &before);
     if (response->counts[ns_s_an] == before.counts[ns_s_an]) {
         return;
     }
@@ -195,7 +195,7 @@ static void node_answer(struct dns_answer *answer, struct dns_instance node)
     if (type == ns_t_any || type == ns_t_txt) {
         dns_add_metadata(response, ns_s_an, response->owner, &node);
     }
-    response_settle(response, &before);
+    roll_back_on_fault(response, &before);
 }
 
 /* Whether one of the `n` instances has the same address as `instance`. With `is_server` (SRV and NS
@@ -251,7 +251,7 @@ static void servers_answer(struct dns_answer *answer, const struct dns_instance 
     if (answer->is_of_zone && type != ns_t_ns) {
         const struct dns_response before = answer->response;
         dns_add_zone(&answer->response, ns_s_an, answer->zone, answer->serial);
-        response_settle(&answer->response, &before);
+        roll_back_on_fault(&answer->response, &before);
     }
     dns_add_servers(&answer->response, &servers, instances, n_servers, &answer->hosts);
 }
@@ -273,7 +273,7 @@ static void addresses_answer(struct dns_answer *answer, const struct dns_instanc
                    !is_repeated(instances, n_added, instances[i], false)) {
             const struct dns_response before = *response;
             dns_add_address(response, ns_s_an, response->owner, &place);
-            response_settle(response, &before);
+            roll_back_on_fault(response, &before);
             instances[n_added++] = instances[i];
         }
     }

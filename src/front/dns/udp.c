@@ -86,7 +86,7 @@ static void on_readable(struct dns_watch *watch, uint32_t events)
 }
 
 /* Makes the socket report the destination address of each datagram. */
-static int addresses_want(int fd)
+static int enable_packet_info(int fd)
 {
     const int on = 1;
     struct sockaddr_storage name = {0};
@@ -107,7 +107,7 @@ int dns_udp_open(struct dns_udp *udp, int epoll, const struct listeners *listene
     for (size_t i = 0; i < listeners->n; i++) {
         struct dns_udp_socket *socket = &udp->sockets[i];
         *socket = (struct dns_udp_socket){.watch = {listeners->fds[i], on_readable}, .udp = udp};
-        if (addresses_want(listeners->fds[i]) != 0 ||
+        if (enable_packet_info(listeners->fds[i]) != 0 ||
             dns_watch_set(epoll, EPOLL_CTL_ADD, &socket->watch, EPOLLIN) != 0) {
             return -1;
         }

@@ -54,7 +54,7 @@ static void fail(struct grpc_stream *stream, int status, const char *text)
 }
 
 /* Whether this is a hop-by-hop header, which applies to one connection only and is not relayed. */
-static bool is_of_connection(h2o_iovec_t name)
+static bool is_hop_by_hop(h2o_iovec_t name)
 {
     static const char *const names[] = {"connection", "keep-alive", "transfer-encoding",
                                         "upgrade",    "expect",     "te"};
@@ -78,7 +78,7 @@ static void window_open(struct grpc_stream *stream)
 
 /* Parses the HTTP/1.1 status line and headers in relay->lines, and submits them as the HTTP/2
  * response. Returns whether a body follows. */
-static bool head_pass(struct grpc_stream *stream)
+static bool forward_response_head(struct grpc_stream *stream)
 {
     struct relay *relay = stream->relay;
     char *status = relay->lines.bytes + strlen("HTTP/1.1 ");
@@ -100,7 +100,7 @@ static bool head_pass(struct grpc_stream *stream)
             fail(stream, 503, "the response has too many headers");
             return false;
         }
-        if (!is_of_connection(name)) {
+        if (!is_hop_by_hop(name)) {
             fields[n++] =
                 (nghttp2_nv){(uint8_t *)line, (uint8_t *)value, name.len, strcspn(value, "\r"), 0};
         }
@@ -129,7 +129,7 @@ static bool line_handle(struct grpc_stream *stream)
         return true;
     }
     lines->n = 0;
-    return head_pass(stream);
+    return forward_response_head(stream);
 }
 
 /* Parses the next bytes of the HTTP/1.1 response, and passes its headers and body on to the stream.
@@ -288,7 +288,7 @@ void relay_field_add(struct grpc_stream *stream, h2o_iovec_t name, h2o_iovec_t v
     /* Forward all headers except hop-by-hop headers, a Host that :authority replaces, and cookies.
      * Only WebSockets use cookies, and HTTP/2 may split them into more headers than libh2o accepts.
      */
-    if (!is_of_connection(name) && !h2o_memis(name.base, name.len, H2O_STRLIT("cookie")) &&
+    if (!is_hop_by_hop(name) && !h2o_memis(name.base, name.len, H2O_STRLIT("cookie")) &&
         (head->authority[0] == '\0' || !h2o_memis(name.base, name.len, H2O_STRLIT("host")))) {
         field_write(stream, name, value);
     }

@@ -202,7 +202,7 @@ static bool output_send(struct grpc_session *session)
 
 /* Submits the deferred work to libnghttp2: a keepalive PING, the two steps of a graceful shutdown,
  * and new output of the streams. */
-static void notes_act(struct grpc_session *session)
+static void submit_pending_work(struct grpc_session *session)
 {
     nghttp2_session *http2 = session->http2;
 
@@ -232,7 +232,7 @@ static void notes_act(struct grpc_session *session)
 }
 
 /* Runs the callback `sent` of each stream whose endpoint waits for room to send. */
-static void emptied_tell(struct grpc_session *session)
+static void notify_drained_streams(struct grpc_session *session)
 {
     h2o_linklist_t emptied;
 
@@ -249,7 +249,7 @@ static void emptied_tell(struct grpc_session *session)
 
 void grpc_session_serve(struct grpc_session *session)
 {
-    notes_act(session);
+    submit_pending_work(session);
     if (!output_send(session)) {
         grpc_session_close(session);
         return;
@@ -257,7 +257,7 @@ void grpc_session_serve(struct grpc_session *session)
     if (session->rest != NULL) {
         return;
     }
-    emptied_tell(session);
+    notify_drained_streams(session);
     if (!h2o_linklist_is_linked(&session->awake) &&
         (session->input_ended || (!nghttp2_session_want_read(session->http2) &&
                                   !nghttp2_session_want_write(session->http2)))) {

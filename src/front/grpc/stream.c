@@ -267,7 +267,7 @@ void grpc_message_end(struct grpc_call *call)
 
 /* Queues the stream for the callback `sent`, if its endpoint waits for room and all its output is
  * sent. If output is left, grpc_stream_take() calls this function again later. */
-static void emptied_await(struct grpc_stream *stream)
+static void queue_if_drained(struct grpc_stream *stream)
 {
     if (stream->wants_room && !stream->ended && grpc_stream_unsent(stream) == 0 &&
         !h2o_linklist_is_linked(&stream->noted)) {
@@ -285,7 +285,7 @@ bool grpc_has_room(struct grpc_call *call)
         return true;
     }
     stream->wants_room = true;
-    emptied_await(stream);
+    queue_if_drained(stream);
     return false;
 }
 
@@ -711,5 +711,5 @@ void grpc_stream_take(struct grpc_stream *stream, uint8_t *out, size_t n)
         stream->taken = stream->message_at = 0;
     }
     grpc_stream_count(stream);
-    emptied_await(stream);
+    queue_if_drained(stream);
 }

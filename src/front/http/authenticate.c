@@ -70,8 +70,8 @@ static void password_checked(struct request *request, const struct password_answ
 /* Handles a request with Basic authentication: starts the password check, or dispatches or refuses
  * the request at once. Returns false, and does nothing, if the Authorization header has no
  * password. */
-static bool password_pass(h2o_req_t *req, struct loop *loop, const struct passing *passing,
-                          struct caller *caller)
+static bool handle_basic_auth(h2o_req_t *req, struct loop *loop, const struct passing *passing,
+                              struct caller *caller)
 {
     h2o_iovec_t name, password;
     if (!credentials_basic_read(&req->pool, passing->authorization, &name, &password)) {
@@ -139,7 +139,7 @@ void authenticate_request(h2o_req_t *req, struct loop *loop)
             route(req, loop, &passing);
             return;
         }
-        if (password_pass(req, loop, &passing, caller)) {
+        if (handle_basic_auth(req, loop, &passing, caller)) {
             return;
         }
     }

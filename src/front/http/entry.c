@@ -74,7 +74,7 @@ static void to_origin_form(h2o_req_t *req)
 
 /* Whether the headers give the length of the body unambiguously. Only an HTTP/1 request with a body
  * needs the check, and its raw headers are still at the start of the socket's input. */
-static bool end_is_certain(const h2o_req_t *req)
+static bool has_unambiguous_length(const h2o_req_t *req)
 {
     const h2o_socket_t *socket;
 
@@ -124,7 +124,7 @@ static bool is_surplus(const h2o_req_t *req, const struct loop *loop)
 
 /* Continues a request that has waited for memory to parse its body. `room` is NULL if none was
  * granted. */
-static void parser_go_on(void *own, h2o_req_t *req, struct loop *loop, struct room *room)
+static void on_parser_room(void *own, h2o_req_t *req, struct loop *loop, struct room *room)
 {
     (void)own;
     if (room == NULL) {
@@ -149,7 +149,7 @@ static bool path_begins(const h2o_req_t *req, const char *prefix, size_t n)
 /* Handles a request with a large body. Sends the refusal or redirect that was decided while the
  * body arrived. Otherwise first reserves memory for parsing the body, unless the body is a raw
  * value. */
-static void large_pass(h2o_req_t *req, struct loop *loop)
+static void handle_large_body(h2o_req_t *req, struct loop *loop)
 {
     const h2o_iovec_t body = req->entity;
 
@@ -162,7 +162,7 @@ static void large_pass(h2o_req_t *req, struct loop *loop)
     } else {
         const bool makes_tree = !path_begins(req, H2O_STRLIT("/key"));
         room_await(req, loop, body.len + (makes_tree ? json_tree_bytes(body.base, body.len) : 0),
-                   parser_go_on, NULL);
+                   on_parser_room, NULL);
     }
 }
 
@@ -177,7 +177,7 @@ static int on_request(h2o_handler_t *handler, h2o_req_t *req)
     if (req->entity.base != NULL) {
         intake_complete(req);
     }
-    if (!end_is_certain(req)) {
+    if (!has_unambiguous_length(req)) {
         req->http1_is_persistent = 0;
         linger_prepare(req->conn->callbacks->get_socket(req->conn)->on_close.data);
         respond_error(req, loop, 400, "bad_request",
@@ -206,7 +206,7 @@ static int on_request(h2o_handler_t *handler, h2o_req_t *req)
     if (req->entity.len < PARSED_FREE_BYTES) {
         authenticate_request(req, loop);
     } else {
-        large_pass(req, loop);
+        handle_large_body(req, loop);
     }
     return 0;
 }

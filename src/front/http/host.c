@@ -75,7 +75,7 @@ static bool is_listed(const char *list, h2o_iovec_t host)
 
 /* Whether `host` is an IP address, "localhost", or a subdomain of "localhost". An attacker's name
  * server cannot redirect such a host. */
-static bool is_fixed(h2o_req_t *req, h2o_iovec_t host)
+static bool is_ip_or_localhost(h2o_req_t *req, h2o_iovec_t host)
 {
     const char *text = h2o_strdup(&req->pool, host.base, host.len).base;
     const char *dot = strrchr(text, '.');
@@ -109,7 +109,7 @@ bool host_admit(h2o_req_t *req, struct loop *loop)
         return true;
     }
     const h2o_iovec_t host = host_of(req->input.authority.base, req->input.authority.len);
-    if (is_fixed(req, host) || is_own(&loop->server->options, host)) {
+    if (is_ip_or_localhost(req, host) || is_own(&loop->server->options, host)) {
         return true;
     }
     char message[256];

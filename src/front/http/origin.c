@@ -57,13 +57,13 @@ static void header_add(h2o_req_t *req, const char *name, const char *value, size
 
 /* Whether this is a CORS preflight request. Browsers send one before each cross-origin request that
  * CORS does not define as "simple". */
-static bool is_question(const h2o_req_t *req)
+static bool is_preflight(const h2o_req_t *req)
 {
     return h2o_memis(req->method.base, req->method.len, H2O_STRLIT("OPTIONS")) &&
            field(req, "access-control-request-method") != NULL;
 }
 
-static void answer_question(h2o_req_t *req, struct loop *loop)
+static void answer_preflight(h2o_req_t *req, struct loop *loop)
 {
     const h2o_iovec_t *headers = field(req, "access-control-request-headers");
 
@@ -98,10 +98,10 @@ __attribute__((noinline)) static bool page_admit(h2o_req_t *req, struct loop *lo
     if (is_allowed(loop->server->options.allowed_origins, *origin)) {
         header_add(req, "access-control-allow-origin", origin->base, origin->len);
         header_add(req, "access-control-expose-headers", H2O_STRLIT("*"));
-        if (!is_question(req)) {
+        if (!is_preflight(req)) {
             return true;
         }
-        answer_question(req, loop);
+        answer_preflight(req, loop);
         return false;
     }
     if (!host_admit(req, loop)) {

@@ -104,8 +104,8 @@ static bool value_read(const struct parameter *parameter, const char *value, cha
 
 /* Writes the error message for an unknown parameter. It suggests a similar name, or else lists all
  * known names. */
-static void unknown_tell(const struct parameter_list *parameters, const char *name,
-                         char error_text[URI_ERROR_BYTES])
+static void describe_unknown(const struct parameter_list *parameters, const char *name,
+                             char error_text[URI_ERROR_BYTES])
 {
     const char *names[64], *nearest;
 
@@ -233,7 +233,7 @@ static bool parameter_read(struct parsing *parsing, const char *name, const char
         value_refuse(parameter, value, parsing->error_text);
         return false;
     }
-    unknown_tell(parsing->parameters, name, parsing->error_text);
+    describe_unknown(parsing->parameters, name, parsing->error_text);
     return false;
 }
 

@@ -74,17 +74,17 @@ static unsigned weight_read(h2o_iovec_t parameters)
 
 enum fit { FIT_NONE, FIT_ANY, FIT_GROUP, FIT_EXACT };
 
-struct wish {
+struct preference {
     enum fit fit; /* How specific the match is. The most specific match sets `weight` */
     unsigned weight;
 };
 
 /* Returns the most specific match for the media type in the Accept headers, with its weight. */
-static struct wish wish_of(const h2o_req_t *req, const char *type)
+static struct preference find_preference(const h2o_req_t *req, const char *type)
 {
     struct elements ranges = {.headers = &req->headers, .name = H2O_TOKEN_ACCEPT};
     const size_t group_len = strcspn(type, "/") + 1;
-    struct wish wish = {FIT_NONE, 0};
+    struct preference preference = {FIT_NONE, 0};
 
     for (h2o_iovec_t element; element_next(&ranges, &element);) {
         const h2o_iovec_t range = part_take(&element, ';');
@@ -98,11 +98,11 @@ static struct wish wish_of(const h2o_req_t *req, const char *type)
         } else if (h2o_memis(range.base, range.len, H2O_STRLIT("*/*"))) {
             fit = FIT_ANY;
         }
-        if (fit > wish.fit) {
-            wish = (struct wish){fit, weight_read(element)};
+        if (fit > preference.fit) {
+            preference = (struct preference){fit, weight_read(element)};
         }
     }
-    return wish;
+    return preference;
 }
 
 /* Whether Accept is absent, accepts anything, or names only JSON. Most programs send one of these,
@@ -125,7 +125,8 @@ bool preferences_choose(const h2o_req_t *req, const char *type)
     if (is_usual(req)) {
         return false;
     }
-    const struct wish other = wish_of(req, type), json = wish_of(req, "application/json");
+    const struct preference other = find_preference(req, type),
+                            json = find_preference(req, "application/json");
     return other.weight > 0 && (other.fit == FIT_EXACT ? other.weight >= json.weight
                                                        : json.fit != FIT_NONE && json.weight == 0);
 }
@@ -133,18 +134,18 @@ bool preferences_choose(const h2o_req_t *req, const char *type)
 bool preferences_accept_gzip(const h2o_req_t *req)
 {
     struct elements codings = {.headers = &req->headers, .name = H2O_TOKEN_ACCEPT_ENCODING};
-    struct wish gzip = {FIT_NONE, 0};
+    struct preference gzip = {FIT_NONE, 0};
     unsigned identity_weight = 0;
 
     for (h2o_iovec_t element; element_next(&codings, &element);) {
         const h2o_iovec_t coding = part_take(&element, ';');
         if (h2o_lcstris(coding.base, coding.len, H2O_STRLIT("gzip")) ||
             h2o_lcstris(coding.base, coding.len, H2O_STRLIT("x-gzip"))) {
-            gzip = (struct wish){FIT_EXACT, weight_read(element)};
+            gzip = (struct preference){FIT_EXACT, weight_read(element)};
         } else if (h2o_lcstris(coding.base, coding.len, H2O_STRLIT("identity"))) {
             identity_weight = weight_read(element);
         } else if (h2o_memis(coding.base, coding.len, H2O_STRLIT("*")) && gzip.fit == FIT_NONE) {
-            gzip = (struct wish){FIT_ANY, weight_read(element)};
+            gzip = (struct preference){FIT_ANY, weight_read(element)};
         }
     }
     return gzip.weight > 0 && gzip.weight >= identity_weight;

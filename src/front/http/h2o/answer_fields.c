@@ -58,7 +58,7 @@ void answer_fields_resize(struct answer_fields *fields, uint32_t bytes_max)
 {
     if (bytes_max < table_bytes_max(fields)) {
         *fields = (struct answer_fields){
-            .is_smaller = true, .bytes_max = bytes_max, .is_to_be_told = true};
+            .is_smaller = true, .bytes_max = bytes_max, .needs_size_update = true};
     }
 }
 
@@ -157,8 +157,8 @@ static uint8_t *text_write(uint8_t *out, const char *text, size_t n)
 /* Encodes a header as a reference to the dynamic table, or else as a literal, and returns the end
  * of the output. `kept` is the state for this header name, or NULL if the name never enters the
  * table. */
-static uint8_t *field_spell(struct answer_fields *fields, struct answer_field_kept *kept,
-                            uint8_t *out, h2o_iovec_t *name, const h2o_iovec_t *value)
+static uint8_t *field_write_slow(struct answer_fields *fields, struct answer_field_kept *kept,
+                                 uint8_t *out, h2o_iovec_t *name, const h2o_iovec_t *value)
 {
     if (kept != NULL && is_in_table(fields, kept) && kept->value_len == value->len &&
         memcmp(kept->value, value->base, value->len) == 0) {
@@ -209,7 +209,7 @@ __attribute__((always_inline)) static inline uint8_t *field_write(struct answer_
         *out = kept->reference;
         return out + 1;
     }
-    return field_spell(fields, kept, out, name, value);
+    return field_write_slow(fields, kept, out, name, value);
 }
 
 static h2o_iovec_t decimal_of(uint64_t number, char digits[DIGITS_MAX])
@@ -238,10 +238,10 @@ static uint8_t *status_write(uint8_t *out, int status)
 size_t answer_fields_begin(struct answer_fields *fields, uint32_t bytes_max, uint8_t *out)
 {
     answer_fields_resize(fields, bytes_max);
-    if (!fields->is_to_be_told) {
+    if (!fields->needs_size_update) {
         return 0;
     }
-    fields->is_to_be_told = false;
+    fields->needs_size_update = false;
     /* First set the size to 0, which empties the client's table, because the size may briefly have
      * been smaller than it is now. */
     uint8_t *end = number_write(out, SIZE_UPDATE, SIZE_UPDATE_BITS, 0);

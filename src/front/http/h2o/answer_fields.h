@@ -39,7 +39,7 @@ extern h2o_iovec_t answer_field_names[ANSWER_FIELDS_OWN_N];
 struct answer_fields {
     bool is_smaller;    /* The client's table is smaller than the default */
     uint32_t bytes_max; /* The table's size, if `is_smaller` */
-    bool is_to_be_told;
+    bool needs_size_update;
     /* The total entries and bytes added, including entries that a full table has since evicted. */
     uint64_t added_n, added_bytes;
     struct answer_field_kept {

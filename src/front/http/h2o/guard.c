@@ -253,7 +253,7 @@ static void frames_drop(h2o_socket_t *socket, size_t bytes)
 
 /* Updates HPACK's table from the header block at the start of the input, without starting a
  * request. Later requests may refer to the block's headers. The block's frames are overwritten. */
-static void block_pass_over(h2o_socket_t *socket, size_t bytes)
+static void skip_header_block(h2o_socket_t *socket, size_t bytes)
 {
     uint8_t *block = (uint8_t *)socket->input->bytes;
 
@@ -264,7 +264,7 @@ static void block_pass_over(h2o_socket_t *socket, size_t bytes)
 /* Handles a header block for a stream that has already begun. Trailers go to the library. Any other
  * block, such as one after a reset, only resets its stream, whereas the library would close the
  * whole connection. Returns false if the connection is closed or closing. */
-static bool late_take(h2o_socket_t *socket, const struct guard_unit *unit)
+static bool handle_late_headers(h2o_socket_t *socket, const struct guard_unit *unit)
 {
     h2o_http2_conn_t *http2 = socket->data;
     const h2o_http2_stream_t *stream = h2o_http2_conn_get_stream(http2, unit->stream);
@@ -273,7 +273,7 @@ static bool late_take(h2o_socket_t *socket, const struct guard_unit *unit)
         (socket->input->bytes[4] & H2O_HTTP2_FRAME_FLAG_END_STREAM) != 0) {
         return input_parse(socket, &(struct harmless){.bytes = unit->bytes});
     }
-    block_pass_over(socket, unit->bytes);
+    skip_header_block(socket, unit->bytes);
     h2o_buffer_consume(&socket->input, unit->bytes);
     guard_streams_reset(http2, unit->stream,
                         stream != NULL ? H2O_HTTP2_ERROR_PROTOCOL : H2O_HTTP2_ERROR_STREAM_CLOSED);
@@ -297,7 +297,7 @@ static bool unit_take(h2o_socket_t *socket, const struct guard_unit *unit)
         h2o_buffer_consume(&socket->input, guard_join(bytes, unit->bytes));
         return true;
     case GUARD_EXCESS:
-        block_pass_over(socket, unit->bytes);
+        skip_header_block(socket, unit->bytes);
         h2o_buffer_consume(&socket->input, guard_stand_in(bytes, unit->bytes));
         return true;
     case GUARD_ENDLESS:
@@ -308,7 +308,7 @@ static bool unit_take(h2o_socket_t *socket, const struct guard_unit *unit)
         frames_drop(socket, unit->bytes);
         return true;
     case GUARD_LATE:
-        return late_take(socket, unit);
+        return handle_late_headers(socket, unit);
     case GUARD_REFUSE:
         guard_streams_abort(socket->data, H2O_HTTP2_ERROR_PROTOCOL, unit->refusal);
         return is_open(socket);
