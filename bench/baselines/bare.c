@@ -135,7 +135,8 @@ static long parse_number(const char *text, long least, long most)
     return *text == '\0' || *end != '\0' || value < least || value > most ? -1 : value;
 }
 
-/* Takes "name: value". False: it has another form, or there are too many. */
+/* Adds a response header, given as "name: value". Returns false if the text has another form, or if
+ * there are too many headers. */
 static bool field_add(const char *text)
 {
     const char *colon = strstr(text, ": ");

@@ -1,11 +1,13 @@
-/* What this machine allows a cluster of three nodes on one disk, with one write at a time: three
- * processes that only pass a message on, sync it and answer. There is no HTTP, no Raft and no state.
+/* Measures the best write rate that three nodes on one disk can reach on this machine, with one
+ * write at a time. Three processes only pass a message on, sync a block and answer. There is no
+ * HTTP, no Raft and no state.
  *
- * Happy path: the client sends a message to the leader. The leader sends it to both followers and
- * writes a block of its own file. It answers after the first follower has. Prints writes a second.
- * The program exits with 1 after any failure.
+ * The client sends a message to the leader. The leader sends the message to both followers and
+ * writes a block of its own file. It answers as soon as one follower has answered. The program
+ * prints the writes per second, and exits with 1 after any failure.
  *
- *   bare_quorum FOLDER SECONDS */
+ *   bare_quorum FOLDER SECONDS
+ */
 #include "baselines/loopback.h"
 #include "tierbench/base/clock.h"
 
@@ -23,7 +25,7 @@
 #include <unistd.h>
 
 #define FOLLOWERS     2
-#define MESSAGE_BYTES 320 /* As much as a PUT of 256 bytes puts into a log */
+#define MESSAGE_BYTES 320 /* The size of the log entry for a PUT of 256 bytes */
 #define BLOCK_BYTES   4096
 #define FILE_BLOCKS   4096
 
@@ -39,7 +41,8 @@ static _Noreturn void fail(const char *what)
     exit(1);
 }
 
-/* Writes the next block, synced. The file wraps round, so that its blocks are written before. */
+/* Writes the next block, which O_DSYNC syncs. The offset wraps around, so that measured writes only
+ * overwrite existing blocks. */
 static void journal_write(struct journal *journal)
 {
     off_t at = (off_t)(journal->next++ % FILE_BLOCKS) * BLOCK_BYTES;
@@ -61,7 +64,7 @@ static void journal_open(struct journal *journal, const char *folder, unsigned n
     for (unsigned i = 0; i < FILE_BLOCKS; i++) {
         journal_write(journal);
     }
-    /* Without a page cache where the file system allows it, as the Raft log does. */
+    /* Bypass the page cache if the file system allows it, as the Raft log does. */
     int direct = open(path, O_RDWR | O_DSYNC | O_DIRECT | O_CLOEXEC);
     journal->fd = direct >= 0 ? direct : open(path, O_RDWR | O_DSYNC | O_CLOEXEC);
     if (journal->fd < 0 || fsync(fd) != 0) {
@@ -96,7 +99,7 @@ static _Noreturn void follower_run(const char *folder, unsigned number, int lead
     struct journal journal;
     journal_open(&journal, folder, number);
     for (;;) {
-        message_send(leader); /* The first one says that the file is ready */
+        message_send(leader); /* The first message says that the file is ready */
         message_await(leader);
         journal_write(&journal);
     }
@@ -105,7 +108,7 @@ static _Noreturn void follower_run(const char *folder, unsigned number, int lead
 static _Noreturn void leader_run(const char *folder, int client, const int followers[FOLLOWERS])
 {
     struct journal journal;
-    unsigned behind[FOLLOWERS] = {0}; /* Answers that a follower owes */
+    unsigned behind[FOLLOWERS] = {0}; /* Unanswered messages, for each follower */
     journal_open(&journal, folder, 0);
     for (unsigned i = 0; i < FOLLOWERS; i++) {
         message_await(followers[i]);
@@ -134,7 +137,7 @@ static _Noreturn void leader_run(const char *folder, int client, const int follo
     }
 }
 
-/* True in a new process, which ends with this one. */
+/* Forks. Returns true in the child, which is killed when its parent ends. */
 static bool process_begin(void)
 {
     pid_t pid = fork();

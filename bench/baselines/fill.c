@@ -60,8 +60,8 @@ static size_t varint_bytes(uint64_t value)
     return bytes;
 }
 
-/* Values are printable but not repetitive, so that neither JSON escapes nor a compressor change
- * their size by much. */
+/* Generates the next value. Values are printable but not repetitive, so that neither JSON escapes
+ * nor a compressor change their size by much. */
 static void value_write(struct fill *fill, unsigned char *out)
 {
     static const char letters[] =
@@ -102,21 +102,21 @@ static size_t body_grpc(struct fill *fill, char *body, uint64_t first, uint64_t 
     for (uint64_t i = 0; i < n; i++) {
         char key[KEY_BYTES + 1];
         snprintf(key, sizeof(key), "fill-%010" PRIu64, first + i);
-        *out++ = 0x12; /* success */
+        *out++ = 0x12; /* Tag of TxnRequest.success */
         out = put_varint(out, operation_bytes);
-        *out++ = 0x12; /* request_put */
+        *out++ = 0x12; /* Tag of RequestOp.request_put */
         out = put_varint(out, put_bytes);
-        *out++ = 0x0a; /* key */
+        *out++ = 0x0a; /* Tag of PutRequest.key */
         out = put_varint(out, KEY_BYTES);
         memcpy(out, key, KEY_BYTES);
         out += KEY_BYTES;
-        *out++ = 0x12; /* value */
+        *out++ = 0x12; /* Tag of PutRequest.value */
         out = put_varint(out, fill->value_bytes);
         value_write(fill, out);
         out += fill->value_bytes;
     }
     size_t message_bytes = (size_t)(out - (unsigned char *)body) - frame_bytes;
-    body[0] = 0; /* Not compressed */
+    body[0] = 0; /* The message is not compressed */
     for (int i = 0; i < 4; i++) {
         body[1 + i] = (char)(unsigned char)(message_bytes >> (24 - 8 * i));
     }
@@ -130,7 +130,8 @@ static size_t on_body(char *data, size_t size, size_t n, void *context)
     return size * n;
 }
 
-/* gRPC sends its status in a trailer, which curl passes on like a header. */
+/* Notes whether a gRPC call succeeded. gRPC sends its status in a trailer, which curl passes on
+ * like a header. */
 static size_t on_header(char *data, size_t size, size_t n, void *context)
 {
     struct slot *slot = context;
@@ -246,7 +247,7 @@ static int fill_run(struct fill *fill, struct slot *slots)
             fill_collect(fill, &waiting) != 0) {
             return -1;
         }
-        /* The first step of a new request is due at once, so that the poll returns immediately. */
+        /* Wait for network activity. If a request was just added, the poll returns immediately. */
         if (curl_multi_poll(fill->multi, NULL, 0, 1000, NULL) != CURLM_OK) {
             return -1;
         }
@@ -275,7 +276,8 @@ static bool parse_number(const char *text, uint64_t most, uint64_t *ret_value)
     return true;
 }
 
-/* Returns 0 to go on, 1 if the user asked for help, or -1 after a mistake. */
+/* Parses the command line into `fill`. Returns 0 to go on, 1 if the user asked for help, or -1 for
+ * invalid arguments. */
 static int parse_arguments(struct fill *fill, int argc, char **argv)
 {
     static const struct option options[] = {

@@ -58,7 +58,7 @@ static void check_lmdb(int rc, const char *what)
     }
 }
 
-/* Uses the flags of the warm tier. */
+/* Opens the LMDB environment and its tree, with the same flags as the warm tier. */
 static void env_open(struct load *load, const char *folder)
 {
     MDB_txn *txn;
@@ -170,7 +170,8 @@ static void run_read(struct load *load)
            (double)done / processor);
 }
 
-/* Copies up to PAGE_KEYS keys behind `last` with their values. Returns the number. */
+/* Copies up to PAGE_KEYS keys after `last`, with their values, into `page`, and advances `last`.
+ * Returns the number of keys. */
 static uint64_t page_copy(const struct load *load, MDB_txn *txn, MDB_cursor *cursor,
                           unsigned char *page, MDB_val *last)
 {

@@ -1,4 +1,5 @@
-/* See loopback.h. After a failure the program ends, so nothing is closed. */
+/* Opens both ends of a TCP connection on loopback. Callers exit after a failure, so the error paths
+ * close nothing. */
 #include "baselines/loopback.h"
 
 #include <arpa/inet.h>

@@ -2,7 +2,7 @@
 #ifndef BENCH_BASELINES_LOOPBACK_H
 #define BENCH_BASELINES_LOOPBACK_H
 
-/* Opens both ends. 0, or -1 with errno. */
+/* Opens both ends of the connection. Returns 0, or -1 with errno. */
 int loopback_pair(int ret_fds[2]);
 
 #endif

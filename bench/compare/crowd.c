@@ -1,4 +1,5 @@
-/* See crowd.h. */
+/* The event loop for the HTTP/2 connections of folder_load. A connection that has input or output
+ * joins the list `crowd.due`, and only those connections are processed. */
 #include "compare/crowd.h"
 
 #include "compare/tls_transport.h"
@@ -16,7 +17,7 @@
 
 struct connection {
     struct h2_client *client;
-    bool due; /* It is in the list `due`, or at work */
+    bool due; /* The connection is in `crowd.due`, or is being processed */
     struct connection *next;
 };
 
@@ -92,7 +93,8 @@ void crowd_open(const char *address, size_t n, bool tls, const char *token)
             crowd_fail("no connection");
         }
         connection_schedule(connection);
-        crowd_turn(0); /* A server waits only seconds for the preface */
+        /* Send the HTTP/2 preface now, because a server waits only a few seconds for it. */
+        crowd_turn(0);
     }
 }
 
@@ -113,7 +115,8 @@ void crowd_turn(uint64_t wait_ns)
 
     connections_work();
     const int n = epoll_wait(crowd.epoll, ready, READY_MAX, 0);
-    if (n == 0) { /* epoll_wait() knows only whole milliseconds */
+    if (n == 0) {
+        /* Wait with ppoll(), because the timeout of epoll_wait() is in whole milliseconds. */
         struct pollfd all = {.fd = crowd.epoll, .events = POLLIN};
         ppoll(&all, 1, &(struct timespec){.tv_nsec = (long)wait_ns}, NULL);
     }

@@ -1,4 +1,5 @@
-/* See documents.h. A value is a list of members, each from a random template. */
+/* Generates keys and JSON values for benchmarks. A value is a JSON object whose members are
+ * expanded from randomly chosen templates. A last member pads the value to its exact size. */
 #include "compare/documents.h"
 
 #include "tierbench/load/workload.h"
@@ -8,10 +9,11 @@
 #include <stdio.h>
 
 #define WORDS_LOG2   12
-#define MEMBER_BYTES 512 /* More than any template gives */
+#define MEMBER_BYTES 512 /* Buffer size that fits any expanded template */
 #define ENDING       "\"note\":\""
 
-/* @ is a word, # a decimal digit, and % a hexadecimal one. */
+/* In these templates, @ stands for a random word, # for a decimal digit, and % for a hexadecimal
+ * digit. */
 static const char opening[] = "{\"uid\":\"%%%%%%%%%%%%%%%%\",\"name\":\"@-@\",";
 static const char *const templates[] = {
     "\"@\":{\"apiVersion\":\"apps/v1\",\"kind\":\"ReplicaSet\",\"name\":\"@-%%%%%%%%\","
@@ -34,7 +36,8 @@ void document_key(uint64_t number, char key[DOCUMENT_KEY_BYTES + 1])
              number / 1000 % 1000000, number % 1000);
 }
 
-/* Each doubling of a word's rank is equally likely, as under Zipf's law. */
+/* Writes a random word of a fixed vocabulary, and returns its end. The ranks 1, 2-3, 4-7 and so on
+ * are equally likely as groups, as under Zipf's law. */
 static char *write_word(char *out, uint64_t random)
 {
     uint64_t first = UINT64_C(1) << random % WORDS_LOG2;

@@ -14,7 +14,8 @@
 /* Writes DOCUMENT_KEY_BYTES bytes and a NUL. Keys are in the order of their numbers. */
 void document_key(uint64_t number, char key[DOCUMENT_KEY_BYTES + 1]);
 
-/* Writes a JSON object of exactly `bytes` bytes, without a NUL. Each number has its own one. */
+/* Writes a JSON object of exactly `bytes` bytes, without a NUL. `number` is the seed of its
+ * content. */
 void document_value(uint64_t number, char *value, size_t bytes);
 
 #endif

@@ -1,4 +1,5 @@
-/* See folder_data.h. */
+/* Generates the values and gRPC range requests of folder_load, and finds values and their
+ * timestamps in responses. */
 #include "compare/folder_data.h"
 
 #include "compare/crowd.h"
@@ -81,10 +82,10 @@ size_t folder_range(size_t folder, bool watch, char *message)
     const int n = snprintf(prefix, sizeof(prefix), FOLDER_PREFIX, folder);
 
     if (watch) {
-        *out++ = 0x0a; /* WatchRequest.create_request */
+        *out++ = 0x0a; /* Tag of WatchRequest.create_request */
         *out++ = (char)(2 * (2 + n));
     }
-    for (int field = 1; field <= 2; field++) { /* key and range_end */
+    for (int field = 1; field <= 2; field++) { /* The protobuf fields key and range_end */
         *out++ = (char)(field << 3 | 2);
         *out++ = (char)n;
         out = stpcpy(out, prefix);

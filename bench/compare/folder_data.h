@@ -12,25 +12,27 @@
 #define FOLDER_ROOT         "folder/"
 #define FOLDER_PREFIX       FOLDER_ROOT "%05zu/"
 #define FOLDER_KEY          FOLDER_PREFIX "%02zu"
-#define FOLDER_STAMP_DIGITS 15 /* A multiple of 3, for base64 */
+#define FOLDER_STAMP_DIGITS 15 /* A multiple of 3, so that the stamp fills whole groups of base64 */
 #define FOLDER_VALUE_MAX    16384
 #define FOLDER_RANGE_BYTES  40
 
 struct folder {
-    size_t last_key; /* Of this run's last acknowledged write */
+    size_t last_key; /* Key number of this run's last acknowledged write */
     uint64_t last_stamp;
-    uint64_t writes, stamps_sum; /* Of all of them */
+    uint64_t writes, stamps_sum; /* Number of acknowledged writes, and the sum of their stamps */
 };
 
-/* Writes a value of `n` bytes, without a NUL: a JSON document, or the stamp and then one letter. */
+/* Writes a value of `n` bytes, without a NUL: a JSON document, or the stamp padded with 'v'. */
 void folder_value(size_t key, uint64_t stamp, bool json, char *value, size_t n);
 
-/* Whether the text holds that whole document; with `escaped`, as a JSON string. */
+/* Whether [from, end) contains the whole JSON document for `key` and `stamp`. With `escaped`, the
+ * document's quotes must be escaped as in a JSON string. */
 bool folder_has_document(const char *from, const char *end, size_t key, uint64_t stamp, size_t n,
                          bool escaped);
 
-/* These end the program if the text lacks what they look for. The first returns the place behind `text`. The
- * second returns the next stamp; with `consul`, that of the next field Value. */
+/* Both functions search [from, end), and exit the program if they find nothing. folder_find()
+ * returns the position after `text`. folder_stamp() returns the next stamp; with `consul`, it
+ * decodes the stamp from the next JSON field "Value". */
 const char *folder_find(const char *from, const char *end, const char *text);
 uint64_t folder_stamp(const char *from, const char *end, bool consul);
 

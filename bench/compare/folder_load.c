@@ -1,11 +1,14 @@
-/* Clients that load folders of 50 keys over HTTP/2, watch them, or wait for a folder's next change. It loads etcd as
- * well. Reports the rate and cost of the loads, or the time from a write to the last of the blocking queries that it
- * wakes. With --value-bytes the clients read one value of that size instead. bench/server is based on it.
+/* A load generator for TierKV and etcd, used by bench/server. Its clients read ("load") folders of
+ * 50 keys over HTTP/2, watch them, or wait for a folder's next change. It reports the rate and cost
+ * of the reads, or the time from a write until all blocking queries are answered. With
+ * --value-bytes the clients read one value of that size instead.
  *
- * An answer must have the folder's last key, and the folder's last write that was acknowledged before the request.
- * Every 64th answer must have all keys, and each byte of their JSON values. Refusals are counted.
+ * A response must contain the folder's last key, and the folder's last write that was acknowledged
+ * before the request. Every 64th response is checked for all keys, and for each byte of their JSON
+ * values. Refusals are counted.
  *
- * The program exits with 1 after a wrong answer, or if one is missing for 30 s. Single-threaded.
+ * The program exits with 1 after a wrong response, or if a response is missing for 30 s.
+ * Single-threaded.
  */
 #include "compare/crowd.h"
 #include "compare/documents.h"
@@ -22,8 +25,8 @@
 #include <time.h>
 
 #define VALUE_BYTES 100
-#define STREAMS_MAX 100 /* On one connection */
-#define FILLS_MAX   16  /* Transactions under way */
+#define STREAMS_MAX 100 /* Concurrent HTTP/2 streams on one connection */
+#define FILLS_MAX   16  /* Transactions in flight while the folders are filled */
 #define WAKES       5
 
 #define FOLDER_LOAD_OPTIONS(X)                                                                     \
@@ -67,12 +70,12 @@ struct reader {
     struct h2_request request;
     bool busy;
     size_t folder, key;
-    uint64_t oldest;   /* That key's value has this stamp, or a later one */
-    uint64_t began_ns; /* Or should have begun */
+    uint64_t oldest;   /* The value of `key` must have this timestamp or a later one */
+    uint64_t began_ns; /* When the request began; at a fixed rate, when it was due */
     char asked[128];   /* The path, or the gRPC message */
 };
 
-/* Of the keys with one number, which have one write under way at most. */
+/* A write in flight. Writer i writes key i of any folder, with one request at a time. */
 struct writer {
     struct h2_request request;
     bool busy;
@@ -85,9 +88,11 @@ static struct {
     struct folder_load_options options;
     enum api api;
     struct folder *folders;
-    struct reader *readers; /* They share the connections from 1 on */
+    /* The readers share all connections but number 0, which is for writes. */
+    struct reader *readers;
     struct writer writers[FOLDER_KEYS];
-    unsigned char *answers, *bodies; /* Each reader and each writer has `room` bytes */
+    /* Buffers of `room` bytes, one for each reader (`answers`) and each writer (`bodies`). */
+    unsigned char *answers, *bodies;
     size_t room, value_bytes, reading, writing;
     char query[48]; /* The end of each read's path */
     bool repeats;   /* A reader asks again after its answer */
@@ -114,7 +119,8 @@ static void on_written(struct h2_request *request)
     load.written++;
 }
 
-/* Writes a key of the folder, or the one value. With `whole`, that key's writer puts all keys in a transaction. */
+/* Starts to write a key of the folder, or the single value of --value-bytes. With `whole`, writer
+ * number `key` puts all keys of the folder in one transaction. */
 static void write_begin(size_t folder, size_t key, bool whole)
 {
     struct writer *writer = &load.writers[key];
@@ -151,7 +157,8 @@ static void write_begin(size_t folder, size_t key, bool whole)
     crowd_submit(0, &writer->request);
 }
 
-/* The first key comes last, so that its revision is the folder's. */
+/* Writes all keys of folder 0. Key 0 is written last, so that its revision is the folder's newest.
+ */
 static void fill_one(void)
 {
     for (size_t key = 1; key < FOLDER_KEYS && load.options.value_bytes == 0; key++) {
@@ -160,7 +167,8 @@ static void fill_one(void)
     crowd_await(&load.writing);
     write_begin(0, 0, false);
     crowd_await(&load.writing);
-    load.folders[0].writes = load.folders[0].stamps_sum = 0; /* No watch has seen them */
+    /* Watches start later, and must not expect events for these writes. */
+    load.folders[0].writes = load.folders[0].stamps_sum = 0;
 }
 
 static void fill_all(void)
@@ -176,7 +184,8 @@ static void fill_all(void)
 
 /* ---- Reads ---- */
 
-/* Returns the place behind the key. */
+/* Finds a key's name in [from, end), and returns the position after it. Exits if the key is
+ * missing. */
 static const char *key_find(const char *from, const char *end, size_t folder, size_t key)
 {
     char name[64];
@@ -233,7 +242,7 @@ static void on_read(struct h2_request *request)
     }
 }
 
-/* Reader `i` loads a random folder, or the one value. */
+/* Lets reader `i` request a random folder, or the single value of --value-bytes. */
 static void read_begin(size_t i, uint64_t began_ns)
 {
     struct reader *reader = &load.readers[i];
@@ -270,7 +279,8 @@ static void read_begin(size_t i, uint64_t began_ns)
 
 /* ---- Measuring ---- */
 
-/* Returns how long it took, in seconds. A request that is due waits for the last one of its writer or reader. */
+/* Sends reads and writes at the configured rates for `duration_ns`. Returns the elapsed seconds. A
+ * request is delayed while its writer or reader is still busy. */
 static double loads_run(uint64_t duration_ns)
 {
     const uint64_t began_ns = clock_now_ns();
@@ -296,7 +306,7 @@ static double loads_run(uint64_t duration_ns)
 
 struct usage {
     double servers_us, client_us;
-    uint64_t resident_kib, anonymous_kib; /* Of the servers */
+    uint64_t resident_kib, anonymous_kib; /* Memory of all servers together */
 };
 
 static struct usage usage_read(void)
@@ -367,7 +377,7 @@ static void on_metrics(struct h2_request *request)
     load.writing--;
 }
 
-/* How many requests have begun to wait on the server. */
+/* Reads from the server's metrics how many requests have begun to wait for a change. */
 static uint64_t waits_begun(void)
 {
     static char text[1 << 18];
@@ -377,14 +387,15 @@ static uint64_t waits_begun(void)
                                         .answer_max = sizeof(text) - 1,
                                         .done = on_metrics};
 
-    load.writing++; /* It takes the writers' connection */
+    load.writing++; /* Counted as a write, because the request uses the writers' connection. */
     crowd_submit(0, &request);
     crowd_await(&load.writing);
     return strtoull(
         folder_find(text, text + request.answer_bytes, "\ntierkv_watch_requests_total "), NULL, 10);
 }
 
-/* Returns the nanoseconds from the start of a write to the last answer. */
+/* Starts a blocking query for each reader, and then wakes all of them with one write. Returns the
+ * nanoseconds from the start of that write to the last response. */
 static uint64_t wake(void)
 {
     const struct writer *writer = &load.writers[0];
@@ -403,7 +414,8 @@ static uint64_t wake(void)
             crowd_fail("the queries do not wait");
         }
     }
-    /* A query that is counted may still read, to see whether its index is the present one. */
+    /* Let the queries settle. A query that the server has counted may still be checking whether its
+     * index is current. */
     loads_run(NS_PER_SECOND / 10);
     began_ns = clock_now_ns();
     write_begin(0, 0, false);
@@ -423,7 +435,7 @@ static void wakes_measure(void)
 {
     uint64_t times_ns[WAKES];
 
-    wake(); /* Both sides take their memory */
+    wake(); /* Warm up, so that client and server allocate their memory */
     for (size_t i = 0; i < WAKES; i++) {
         times_ns[i] = wake();
     }
@@ -454,7 +466,8 @@ static void load_open(const char *address)
     const size_t needed = (options->in_flight + STREAMS_MAX - 1) / STREAMS_MAX;
     const size_t each = options->json_bytes > 0 ? options->json_bytes : VALUE_BYTES;
 
-    load.random = WRITES_RANDOM ^ clock_now_ns(); /* So that each round changes other folders */
+    /* Seed from the clock, so that each run changes different folders. */
+    load.random = WRITES_RANDOM ^ clock_now_ns();
     load.value_bytes = options->value_bytes > 0 ? options->value_bytes : each;
     load.room = FOLDER_KEYS * (2 * each + 256) + options->value_bytes;
     load.folders = crowd_allocate(options->folders, sizeof(*load.folders));

@@ -1,4 +1,5 @@
-/* See folder_watch.h. A stream counts its events and adds up their stamps. Both must match its folders' writes. */
+/* Opens and verifies the watches of folder_load. Each stream counts its events and adds up the
+ * timestamps in their values. Count and sum must match the writes to the stream's folders. */
 #include "compare/folder_watch.h"
 
 #include "compare/crowd.h"
@@ -50,7 +51,9 @@ static size_t message_bytes(const struct stream *stream)
 
 static void message_take(struct stream *stream, const char *at, const char *end)
 {
-    if (stream->messages++ < watch.folders_each) { /* "created", or the first "progress" */
+    if (stream->messages++ < watch.folders_each) {
+        /* The first message for each folder confirms its watch: etcd's "created", or TierKV's first
+         * "progress". */
         watch.unconfirmed--;
     }
     while ((at = memmem(at, (size_t)(end - at), FOLDER_ROOT, strlen(FOLDER_ROOT))) != NULL) {

@@ -5,12 +5,13 @@
 
 #include "compare/folder_data.h"
 
-#define FOLDER_WATCHES_MAX 16 /* On one connection */
+#define FOLDER_WATCHES_MAX 16 /* Watches on one connection */
 
-/* The connections 1 to `connections` watch `each` folders each. Returns when the server has confirmed all. */
+/* Watches `each` folders on every connection from 1 to `connections`. Returns when the server has
+ * confirmed all watches. */
 void folder_watch_open(size_t connections, size_t each, size_t n_folders, bool grpc);
 
-/* The delay of the writes that begin from now on counts. */
+/* Starts to measure the delay of events. Only writes that begin after this call count. */
 void folder_watch_measure(void);
 
 /* Waits for the events of all writes, which must be acknowledged. Prints their delay, and how many are missing. */

@@ -1,4 +1,4 @@
-/* See tls_transport.h. Single-threaded. */
+/* An OpenSSL transport for the HTTP/2 client of the benchmarks. Single-threaded. */
 #include "compare/tls_transport.h"
 
 #include <errno.h>
@@ -18,7 +18,8 @@ static ssize_t result_of(const SSL *tls, int n)
     return -1;
 }
 
-/* Takes all records that OpenSSL has read ahead, since poll() does not see them. */
+/* Receives like recv(). Also drains the TLS records that OpenSSL has read ahead, since poll() does
+ * not see them. */
 static ssize_t tls_receive(void *tls, void *bytes, size_t n)
 {
     size_t used = 0;
@@ -60,7 +61,8 @@ bool tls_transport_add(struct h2_client *client, unsigned timeout_ms)
     h2_client_use(client, &transport, tls);
     SSL_set_mode(tls, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
     SSL_set_read_ahead(tls, 1);
-    /* A machine may prefer P-384, with which a thousand handshakes take many seconds. */
+    /* Prefer X25519. The machine's default may be P-384, with which a thousand handshakes take many
+     * seconds. */
     if (SSL_set1_groups_list(tls, groups) != 1 || SSL_set_fd(tls, polled.fd) != 1 ||
         SSL_set_alpn_protos(tls, (const unsigned char *)"\2h2", 3) != 0) {
         return false;

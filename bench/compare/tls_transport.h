@@ -5,8 +5,9 @@
 
 #include "tierbench/replay/h2_client.h"
 
-/* Call this before the client's first h2_client_work(). It blocks for the handshake, and waits at most
- * `timeout_ms` for each of the server's messages. After false the caller has to close the client. */
+/* Switches the connection to TLS; call it before the first h2_client_work(). Blocks for the
+ * handshake, and waits at most `timeout_ms` for each of the server's messages. Returns false on
+ * failure, and the caller must then close the client. */
 bool tls_transport_add(struct h2_client *client, unsigned timeout_ms);
 
 #endif

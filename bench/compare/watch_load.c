@@ -1,11 +1,11 @@
-/* Clients that wait for changes of one prefix, over HTTP/2, and one that writes.
- * Reports the delay from the acknowledged write to its event, the processor time of the server for
- * each event, or the memory of a waiting client. It watches etcd as well. bench/server is based on it.
+/* A watch benchmark for TierKV and etcd, used by bench/server. Many clients watch one prefix over
+ * HTTP/2, and one client writes. Reports the delay from the acknowledged write to its event, the
+ * server's processor time for each event, or the server's memory for each waiting client.
  *
- * Happy path: each write is sent when all clients have the event of the one before. So each event
- * comes in a DATA frame of its own: a server-sent event of TierKV, or a gRPC message of etcd.
+ * A write is sent when all clients have the event of the previous write. So each event comes in a
+ * DATA frame of its own: a server-sent event of TierKV, or a gRPC message of etcd.
  *
- * The program exits with 1 if an answer is missing for 30 s. Single-threaded.
+ * The program exits with 1 if a response is missing for 30 s. Single-threaded.
  */
 #include "compare/writes.h"
 #include "tierbench/base/clock.h"
@@ -63,7 +63,7 @@ static const struct option_entry option_entries[] = {
 
 struct connection {
     int fd;
-    unsigned char rest[FRAME_BYTES]; /* The head of a frame of which a part has arrived */
+    unsigned char rest[FRAME_BYTES]; /* A partly received frame header */
     size_t rest_n;
     size_t frame_left; /* Bytes of the present frame still to come */
 };
@@ -76,9 +76,9 @@ static struct {
     int epoll;
     struct h2_client *writer;
     struct latency delay;
-    uint64_t acknowledged_ns; /* 0: the present write is not yet */
-    size_t n_early;           /* Events that came before that */
-    size_t n_events;          /* Of the present write */
+    uint64_t acknowledged_ns; /* When the current write was acknowledged; 0 until then */
+    size_t n_early;           /* Events that arrived before the acknowledgement */
+    size_t n_events;          /* Events received for the current write */
 } load;
 
 static void give_up(const char *what)
@@ -141,7 +141,7 @@ static unsigned char *frame_write(unsigned char *out, unsigned type, unsigned fl
     return out + sizeof(head) + n;
 }
 
-/* A header field that is not indexed. */
+/* Encodes a header as an HPACK literal without indexing. Returns the end of the output. */
 static unsigned char *field_write(unsigned char *out, const char *name, const char *value)
 {
     *out++ = 0;
@@ -153,7 +153,8 @@ static unsigned char *field_write(unsigned char *out, const char *name, const ch
 
 static void connection_begin(int fd)
 {
-    static const unsigned char settings[] = {0, 4, 0x7f, 0xff, 0xff, 0xff}; /* Window of a stream */
+    /* Sets the initial flow-control window of streams to its maximum. */
+    static const unsigned char settings[] = {0, 4, 0x7f, 0xff, 0xff, 0xff};
     static const unsigned char window[] = {0x7f, 0, 0, 0};
     unsigned char out[64], *at = frame_write(out, 4, 0, 0, settings, sizeof(settings));
 
@@ -162,7 +163,8 @@ static void connection_begin(int fd)
     send_all(fd, out, (size_t)(at - out));
 }
 
-/* Watches all keys that begin with "w". To etcd the stream stays open, as gRPC clients do it. */
+/* Watches all keys that begin with "w". For etcd the sending side of the stream stays open, as in
+ * gRPC clients. */
 static void watch(int fd, uint32_t stream)
 {
     /* WatchRequest.create_request: key "w", range_end "x" */
@@ -187,7 +189,8 @@ static void watch(int fd, uint32_t stream)
     send_all(fd, out, (size_t)(at - out));
 }
 
-/* Whether the frame brings a message. Answers those that want an answer. */
+/* Handles a frame header, and acknowledges SETTINGS. Returns true for a DATA frame that carries a
+ * message. */
 static bool frame_begins(struct connection *connection, const unsigned char *head)
 {
     static const unsigned char acknowledged[FRAME_BYTES] = {0, 0, 0, 4, 1, 0, 0, 0, 0};
@@ -199,7 +202,8 @@ static bool frame_begins(struct connection *connection, const unsigned char *hea
     return head[3] == 0 && connection->frame_left > GRPC_BYTES;
 }
 
-/* Returns the number of messages. Each comes in one frame. */
+/* Parses received bytes into frames, and returns the number of messages. Each message comes in one
+ * frame. */
 static size_t messages_count(struct connection *connection, const unsigned char *bytes, size_t n)
 {
     size_t found = 0;
@@ -243,7 +247,8 @@ static void connection_read(struct connection *connection)
     }
 }
 
-/* Reads what has arrived until `n` events were counted, and the write is acknowledged. */
+/* Receives until `n` events are counted. With `acknowledged`, also waits until the write is
+ * acknowledged. */
 static void events_wait(size_t n, bool acknowledged)
 {
     struct epoll_event ready[256];
@@ -350,7 +355,8 @@ static void events_measure(void)
     }
     watchers_open();
     epoll_ctl(load.epoll, EPOLL_CTL_ADD, h2_client_fd(load.writer), &writer);
-    events_wait(load.options.watchers, false); /* "created", or the first "progress" */
+    /* Wait until each watch is confirmed by etcd's "created", or TierKV's first "progress". */
+    events_wait(load.options.watchers, false);
     for (uint64_t i = 0; i < 10; i++) {
         write_one(i);
     }
@@ -380,7 +386,8 @@ static uint64_t resident_bytes(void)
     return process_usage_field(text, "RssAnon") * 1024;
 }
 
-/* The server's growth for each client that announces a body of this length, and sends none. They stay connected. */
+/* Connects clients whose requests announce a body of `body_len` bytes but send none. Returns the
+ * growth of the server's memory, in bytes per client. The clients stay connected. */
 static double growth_measure(int body_len)
 {
     const uint64_t before = resident_bytes();
@@ -397,7 +404,8 @@ static double growth_measure(int body_len)
     return ((double)resident_bytes() - (double)before) / (double)load.options.watchers;
 }
 
-/* What a request that waits takes beyond one that is incomplete. */
+/* Prints how much more memory the server needs for a waiting request than for an incomplete
+ * request. */
 static void memory_measure(void)
 {
     const double incomplete = growth_measure(1);

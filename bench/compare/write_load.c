@@ -1,16 +1,17 @@
-/* Writes to a cluster without a pause, and reports how steadily the writes are acknowledged:
- * latencies, and the longest time without an acknowledgement. It can also stop a server by a
- * signal, when the measurement begins. bench/cluster is based on it, and the parts of bench/server
- * that write. It writes to etcd as well.
+/* Writes to a cluster of TierKV or etcd without a pause, and reports how steadily the writes are
+ * acknowledged: latencies, and the longest time without an acknowledgement. It can also send a
+ * signal to a server when the measurement begins. bench/cluster and the write benchmarks of
+ * bench/server use this program.
  *
- * Happy path: each call puts a random key. With --rate, calls begin by a schedule, even if earlier
- * ones are late, and latencies count from the scheduled time. Without it, a call begins when
- * another one ends. Calls go to the leader if it is known, else to the nodes in turn. With
- * --fill it writes each key once, with etcd's API by transactions, and ends then.
+ * A "call" is one write of a random key, with all its retries. With --rate, calls begin by a
+ * schedule, even if earlier calls are late, and latencies count from the scheduled time. Without
+ * --rate, a call begins when another call ends. Calls go to the leader if it is known, else to the
+ * nodes in turn. With --fill the program writes each key once and then ends; etcd's API gets the
+ * keys in transactions.
  *
- * A call follows redirects. After a refusal (503) or a broken connection it goes to the next node
- * after a short pause, until it is acknowledged. So it does after an error of gRPC, once
- * any write has succeeded. The program exits with 1 after any other answer, or if a call is not
+ * A call follows redirects. After a refusal (503) or a broken connection, the call is retried on
+ * the next node after a short pause, until it is acknowledged. gRPC errors are retried too, once
+ * any write has succeeded. The program exits with 1 after any other response, or if a call is not
  * acknowledged at the end. Single-threaded.
  */
 #include "compare/documents.h"
@@ -39,11 +40,12 @@
 #define REST_NS         UINT64_C(2000000) /* Pause before the next request to a node that refused */
 #define POLL_NS_MAX     UINT64_C(1000000)
 #define CONNECT_MS_MAX  1000
-#define END_NS_MAX      (30 * NS_PER_SECOND) /* For unfinished calls at the end */
+#define END_NS_MAX      (30 * NS_PER_SECOND) /* How long to wait for unfinished calls at the end */
 #define KEY_PREFIX      "/key/"
-#define KEY_BYTES       (DOCUMENT_KEY_BYTES + 1) /* The longer kind, with its NUL */
+/* Fits the longer of the two key formats, with its NUL. */
+#define KEY_BYTES       (DOCUMENT_KEY_BYTES + 1)
 #define KEY_PATH_BYTES  (sizeof(KEY_PREFIX) + KEY_BYTES)
-#define BATCH_KEYS_MAX  100 /* In a transaction of --fill; etcd takes 128 */
+#define BATCH_KEYS_MAX  100 /* Keys in one transaction of --fill; etcd's limit is 128 */
 #define BATCH_BYTES_MAX (1 << 20)
 #define ANSWER_MAX      160
 
@@ -90,7 +92,8 @@ enum values { VALUES_SAME, VALUES_RANDOM, VALUES_JSON };
 struct node {
     char address[H2_ADDRESS_BYTES];
     struct h2_client *connections[CONNECTIONS_MAX]; /* NULL: closed */
-    uint64_t heard_ns[CONNECTIONS_MAX]; /* The last answer, or when a call found it idle */
+    /* Time of the last response, or of the first request after the connection was idle. */
+    uint64_t heard_ns[CONNECTIONS_MAX];
     size_t n_under_way[CONNECTIONS_MAX];
     uint64_t rests_until_ns;
 };
@@ -98,10 +101,10 @@ struct node {
 struct call {
     struct h2_request request;
     struct load *load;
-    struct call *next; /* In `idle` or `waiting` */
-    struct node *node; /* The node that got it */
-    size_t connection; /* Always the same of a node's, so that each has its share */
-    uint64_t began_ns; /* Or should have begun */
+    struct call *next; /* Link in the list `load->idle` or `load->waiting` */
+    struct node *node; /* The node that the request was last sent to */
+    size_t connection; /* Index into any node's connections; fixed, to spread the calls evenly */
+    uint64_t began_ns; /* When the call began; with --rate, when it was due */
     uint64_t key;
     char path[KEY_PATH_BYTES];
     char if_match[24];
@@ -116,25 +119,25 @@ struct load {
     struct node *leader; /* NULL if not known */
     struct call calls[CALLS_MAX];
     struct call *idle;
-    struct call *waiting; /* To be sent, again or for the first time */
+    struct call *waiting; /* Calls that wait to be sent or retried */
     size_t n_under_way;
-    unsigned char *bodies; /* Of all calls */
-    uint64_t *revisions;   /* Of all keys, with --cas; 0: this program has not written it yet */
+    unsigned char *bodies; /* One allocation for the request bodies of all calls */
+    uint64_t *revisions;   /* With --cas, the last known revision of each key; 0 if unknown */
     uint64_t *unfilled;    /* With --fill, the keys that no call has taken */
     uint64_t n_unfilled;
-    size_t batch_keys; /* In a call */
+    size_t batch_keys; /* Keys that one call writes */
     enum api api;
     enum values values;
     uint64_t random;
-    uint64_t n_begun; /* Since the schedule began */
+    uint64_t n_begun; /* Calls begun since `schedule_ns` */
     uint64_t schedule_ns;
     bool measures;
-    bool succeeded; /* Any write */
-    bool refused;   /* By an answer that makes a retry useless */
+    bool succeeded; /* At least one write was acknowledged */
+    bool refused;   /* A response was an error that no retry can fix */
 
     struct latency latency;
     uint64_t measured_ns; /* When measuring began */
-    uint64_t last_ns;     /* Last acknowledgement */
+    uint64_t last_ns;     /* Time of the last acknowledgement */
     uint64_t gap_ns;      /* Longest time between two acknowledgements */
     uint64_t n_redirected, n_repeated;
 };
@@ -195,8 +198,9 @@ static void node_rests(struct load *load, struct node *node)
     }
 }
 
-/* Keeps the revision that the answer tells. A refused condition gives 0: the key was written before this
- * run, or by a call whose answer was lost. The next one then writes in any case. */
+/* Stores the key's revision from the response. A failed condition stores 0: the key was written
+ * before this run, or by a call whose response was lost. The key's next write is then
+ * unconditional. */
 static void revision_keep(struct load *load, const struct call *call)
 {
     size_t n = call->request.answer_bytes < ANSWER_MAX ? call->request.answer_bytes : ANSWER_MAX;
@@ -207,6 +211,7 @@ static void revision_keep(struct load *load, const struct call *call)
             : strtoull((const char *)call->answer + strlen("{\"revision\":"), NULL, 10);
 }
 
+/* Handles the response to a write: counts the acknowledgement, or queues the call for a retry. */
 static void on_write_done(struct h2_request *request)
 {
     struct call *call = request->owner;
@@ -322,7 +327,7 @@ static void key_write(const struct load *load, uint64_t key, char name[KEY_BYTES
     }
 }
 
-/* Returns the offset behind the value. */
+/* Generates a value at `offset` in `body`. Returns the offset after the value. */
 static size_t value_write(struct load *load, unsigned char *body, size_t offset)
 {
     size_t n = load->options.value_bytes;
@@ -346,7 +351,8 @@ static uint64_t key_choose(struct load *load, const struct call *call)
                                                                   : load->n_unfilled - 1];
         key = *taken;
         *taken = load->unfilled[--load->n_unfilled];
-    } else if (load->revisions != NULL) { /* No two calls write the same key at a time */
+    } else if (load->revisions != NULL) {
+        /* Give each call its own keys, so that no two calls write the same key at once. */
         key = key / load->options.in_flight * load->options.in_flight +
               (uint64_t)(call - load->calls);
         key = key < load->options.keys ? key : (uint64_t)(call - load->calls);
@@ -380,7 +386,7 @@ static void put_write(struct load *load, struct call *call)
     call->request.body_bytes = value_write(load, call->body, value_at);
 }
 
-/* The same for a transaction of --fill. */
+/* Gives the request the path and the body of a transaction with the next keys of --fill. */
 static void batch_write(struct load *load, struct call *call)
 {
     char name[KEY_BYTES];
@@ -421,7 +427,7 @@ static bool is_filled(const struct load *load)
     return load->unfilled != NULL && load->n_unfilled == 0;
 }
 
-/* When the next call is due; 0: as soon as one is free. */
+/* Returns the time at which the next call is due, or 0 if no rate is set. */
 static uint64_t due_ns(const struct load *load)
 {
     if (load->options.rate <= 0) {
@@ -461,7 +467,8 @@ static void node_work(struct load *load, struct node *node, size_t i)
     }
 }
 
-/* Waits for the network, but not longer than until the next call is due. */
+/* Sends the waiting calls and processes responses. Waits for the network until `until_ns` at the
+ * latest. */
 static void exchange(struct load *load, uint64_t until_ns)
 {
     struct pollfd polled[NODES_MAX * CONNECTIONS_MAX];
@@ -481,7 +488,7 @@ static void exchange(struct load *load, uint64_t until_ns)
     if (load->waiting != NULL && until_ns > now + REST_NS / 10) {
         until_ns = now + REST_NS / 10;
     }
-    /* Answers that came just now have freed calls. */
+    /* Do not wait if responses have just freed calls for new writes. */
     if (load->idle != idle_before) {
         until_ns = now;
     }
@@ -518,7 +525,7 @@ static bool run_until(struct load *load, uint64_t end_ns)
     return !load->refused;
 }
 
-/* Returns false if a call was not acknowledged. */
+/* Waits up to END_NS_MAX for the unfinished calls. Returns false if a call was not acknowledged. */
 static bool finish_calls(struct load *load)
 {
     uint64_t end_ns = clock_now_ns() + END_NS_MAX;
@@ -561,7 +568,7 @@ static void print_report(const struct load *load)
     printf("repeated %" PRIu64 "\n", load->n_repeated);
 }
 
-/* Returns false if `endpoints` is not a list of addresses. */
+/* Parses --endpoints into `load->nodes`. Returns false if the option is not a list of addresses. */
 static bool nodes_read(struct load *load)
 {
     const char *from = load->options.endpoints;
@@ -670,7 +677,7 @@ int main(int argc, char **argv)
                 load.latency.count > 0 ? "not every write was acknowledged"
                                        : "no write was acknowledged");
     }
-    /* Unfinished calls refer to `load`, which exists until the end. */
+    /* Closing is safe with unfinished calls: they refer to `load`, which is static. */
     for (size_t i = 0; i < load.n_nodes; i++) {
         for (size_t j = 0; j < load.options.connections; j++) {
             connection_close(&load.nodes[i].connections[j]);

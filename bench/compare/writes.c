@@ -1,4 +1,5 @@
-/* See writes.h. */
+/* Helpers of the write benchmarks: random values, hand-encoded gRPC messages for etcd, and the
+ * latency report. */
 #include "compare/writes.h"
 
 #include "tierbench/base/clock.h"
@@ -37,10 +38,10 @@ static unsigned char *put_varint(unsigned char *out, size_t value)
 
 #define FRAME_BYTES 5
 
-/* Writes the head of a gRPC message of that size. */
+/* Writes the 5-byte header of a gRPC message of `n` bytes. */
 static void frame_begin(unsigned char *message, size_t n)
 {
-    message[0] = 0; /* Not compressed */
+    message[0] = 0; /* The message is not compressed */
     for (int i = 0; i < 4; i++) {
         message[1 + i] = (unsigned char)(n >> (24 - 8 * i));
     }
@@ -53,7 +54,7 @@ static unsigned char *put_text(unsigned char *out, unsigned char tag, const char
     return (unsigned char *)stpcpy((char *)out, text);
 }
 
-/* A PutRequest up to where its value begins. */
+/* Encodes a PutRequest without the bytes of its value. Returns the position for the value. */
 static unsigned char *put_request(unsigned char *out, const char *key, size_t value_bytes)
 {
     out = put_text(out, 0x0a, key);
@@ -76,7 +77,7 @@ size_t writes_etcd_operation(unsigned char *message, size_t offset, const char *
     size_t put_bytes = (size_t)(put_request(put, key, value_bytes) - put);
     size_t inner_bytes = (size_t)(put_varint(inner, put_bytes + value_bytes) - inner);
 
-    *out++ = 0x12; /* TxnRequest.success, then RequestOp.request_put */
+    *out++ = 0x12; /* Tag of TxnRequest.success; the next tag is RequestOp.request_put */
     out = put_varint(out, 1 + inner_bytes + put_bytes + value_bytes);
     *out++ = 0x12;
     out = (unsigned char *)mempcpy(out, inner, inner_bytes);
@@ -91,13 +92,13 @@ size_t writes_etcd_txn(unsigned char *message, const char *key, uint64_t revisio
 {
     unsigned char compare[64], *out = compare, *end;
 
-    *out++ = 0x10; /* Compare.target: MOD */
+    *out++ = 0x10; /* Tag of Compare.target; the value 2 is MOD */
     *out++ = 2;
     out = put_text(out, 0x1a, key);
-    *out++ = 0x30; /* Compare.mod_revision */
+    *out++ = 0x30; /* Tag of Compare.mod_revision */
     out = put_varint(out, revision);
     end = message + FRAME_BYTES;
-    *end++ = 0x0a; /* TxnRequest.compare */
+    *end++ = 0x0a; /* Tag of TxnRequest.compare */
     end = put_varint(end, (size_t)(out - compare));
     end = (unsigned char *)mempcpy(end, compare, (size_t)(out - compare));
     return writes_etcd_operation(message, (size_t)(end - message), key, value_bytes);
@@ -122,7 +123,7 @@ uint64_t writes_etcd_revision(const unsigned char *answer, size_t n)
     const unsigned char *at = answer + FRAME_BYTES + 1, *end = answer + n;
     uint64_t revision = 0;
 
-    if (n < FRAME_BYTES + 2 || answer[FRAME_BYTES] != 0x0a) { /* TxnResponse.header */
+    if (n < FRAME_BYTES + 2 || answer[FRAME_BYTES] != 0x0a) { /* Tag of TxnResponse.header */
         return 0;
     }
     uint64_t header_bytes = get_varint(&at, end);
@@ -132,7 +133,8 @@ uint64_t writes_etcd_revision(const unsigned char *answer, size_t n)
         uint64_t number = get_varint(&at, header_end);
         revision = tag == 0x18 ? number : revision;
     }
-    return at + 1 < end && at[0] == 0x10 && at[1] == 1 ? revision : 0; /* TxnResponse.succeeded */
+    /* The revision counts only if the next field, TxnResponse.succeeded, is true. */
+    return at + 1 < end && at[0] == 0x10 && at[1] == 1 ? revision : 0;
 }
 
 void writes_report(const struct latency *latency, uint64_t duration_ns)

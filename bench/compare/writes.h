@@ -1,4 +1,4 @@
-/* What the loads that write have in common: keys, random values and the report. */
+/* Helpers that the write benchmarks share: keys, random values, etcd's messages and the report. */
 #ifndef TIERKV_BENCH_COMPARE_WRITES_H
 #define TIERKV_BENCH_COMPARE_WRITES_H
 
@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 #define WRITES_KEY_FORMAT "fill-%010" PRIu64          /* The same keys as in baselines/fill.c */
-#define WRITES_RANDOM     UINT64_C(88172645463325252) /* Seed, so that runs are alike */
+#define WRITES_RANDOM     UINT64_C(88172645463325252) /* A fixed seed, for repeatable runs */
 
 /* Returns the next number of the sequence whose state is `*random`. */
 uint64_t writes_random(uint64_t *random);
@@ -17,20 +17,22 @@ uint64_t writes_random(uint64_t *random);
 void writes_value(uint64_t *random, unsigned char *value, size_t n_bytes);
 
 #define WRITES_ETCD_PATH      "/etcdserverpb.KV/Put"
-#define WRITES_ETCD_BYTES_MAX 110 /* Around the value */
+#define WRITES_ETCD_BYTES_MAX 110 /* Largest size of a message without its value */
 
-/* Writes the gRPC message that puts a key, up to where its value begins. Returns this place's
- * offset; the message ends with the value. */
+/* Encodes a gRPC message that puts a key, without the bytes of the value. Returns the offset at
+ * which the caller must append the value. */
 size_t writes_etcd_put(unsigned char *message, const char *key, size_t value_bytes);
 
 #define WRITES_ETCD_TXN_PATH "/etcdserverpb.KV/Txn"
-/* The same for a transaction that puts the key if its mod_revision is this one. */
+/* Like writes_etcd_put(), but encodes a transaction that puts the key only if its mod_revision
+ * equals `revision`. */
 size_t writes_etcd_txn(unsigned char *message, const char *key, uint64_t revision,
                        size_t value_bytes);
-/* The same for one more put in a transaction that has `offset` bytes so far; 0 begins one. */
+/* Appends a put to a transaction that has `offset` bytes so far; an offset of 0 begins a new
+ * transaction. Returns the offset at which the caller must append the value. */
 size_t writes_etcd_operation(unsigned char *message, size_t offset, const char *key,
                              size_t value_bytes);
-/* The revision of a transaction's answer. 0: its condition did not hold. */
+/* Returns the revision in a transaction's response, or 0 if the condition did not hold. */
 uint64_t writes_etcd_revision(const unsigned char *answer, size_t n);
 
 /* Prints the number of acknowledged writes, their rate and their latencies, one a line. */

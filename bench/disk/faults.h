@@ -1,4 +1,5 @@
-/* The file of `hard_disk --faults`. A test maps it too, and may change it at any time. */
+/* Layout of the shared file through which a test injects faults into `hard_disk --faults`. Both
+ * programs map the file, and the test may change it at any time. */
 #ifndef TIERKV_BENCH_DISK_FAULTS_H
 #define TIERKV_BENCH_DISK_FAULTS_H
 
@@ -6,8 +7,8 @@
 #include <stdint.h>
 
 struct disk_faults {
-    _Atomic bool is_fast;    /* No request waits for the head */
-    _Atomic bool reads_fail; /* With EIO. Writes work */
+    _Atomic bool is_fast;    /* Turns off the simulated seek and transfer delays */
+    _Atomic bool reads_fail; /* Reads fail with EIO; writes still work */
     _Atomic uint64_t n_failed;
 };
 

@@ -42,7 +42,7 @@ struct counters {
 struct disk {
     int fuse_fd, image_fd;
     uint64_t bytes;
-    uint64_t head, free_ns; /* Where and when the last request has ended */
+    uint64_t head, free_ns; /* End offset and completion time of the last request */
     bool has_written;
     struct counters *counters;
     struct disk_faults *faults;
@@ -56,15 +56,17 @@ static void need(bool holds, int status, const char *what)
     }
 }
 
-/* ---- The model ---- */
+/* ---- The timing model of the disk ---- */
 
 static uint64_t passing_ns(uint64_t bytes)
 {
     return bytes * 1000 / (BYTES_PER_SECOND / 1000000);
 }
 
-/* Returns when the request is done. The head lets a gap pass by if that is faster than a seek. A stream goes on for
- * the time of one seek while the host prepares its next request: a disk has a buffer for that. */
+/* Simulates the seek and the transfer of a request, and sleeps until a real disk would be done. A
+ * gap ahead of the head is passed at transfer speed if that is faster than a seek. A sequential
+ * request may start up to one seek time before it arrives, because a disk's buffer bridges such
+ * pauses. */
 static void head_move(struct disk *disk, uint64_t came_ns, uint64_t offset, uint32_t bytes)
 {
     const bool seeks = offset < disk->head || passing_ns(offset - disk->head) >= SEEK_NS;
@@ -85,7 +87,8 @@ static void head_move(struct disk *disk, uint64_t came_ns, uint64_t offset, uint
     }
 }
 
-/* Once the writes are on the platter, it has turned past the next sector. */
+/* Simulates a cache flush: after writes, the next request needs a seek. By the time the data is
+ * written, the platter has turned past the next sector. */
 static void head_flush(struct disk *disk)
 {
     if (disk->has_written) {
@@ -103,7 +106,7 @@ static void reply(const struct disk *disk, const struct fuse_in_header *request,
     const struct iovec parts[] = {{&header, sizeof(header)}, {body, error ? 0 : bytes}};
 
     header.len = (uint32_t)(parts[0].iov_len + parts[1].iov_len);
-    /* The kernel may have given the request up. */
+    /* ENOENT is harmless: the kernel has cancelled the request. */
     need(writev(disk->fuse_fd, parts, 2) > 0 || errno == ENOENT, EXIT_FAILURE, "reply");
 }
 
@@ -177,14 +180,16 @@ static void serve(struct disk *disk, const struct fuse_in_header *request)
     }
 }
 
-/* An unmount writes to the disk. So the server outlives its caller, ends only after the file system, and must not
- * keep any mount alive itself. */
+/* Serves FUSE requests until the file system is gone. An unmount writes to the disk, so the server
+ * must outlive both its parent and the file system. It detaches from all mounts, so that it keeps
+ * none of them alive. */
 static void server_run(struct disk *disk)
 {
     static uint64_t request[(REQUEST_BYTES_MAX + FUSE_MIN_READ_BUFFER) / sizeof(uint64_t)];
 
     setsid();
-    setpriority(PRIO_PROCESS, 0, -20); /* A disk does not wait for a processor */
+    /* Take the highest priority, because a real disk does not wait for a processor. */
+    setpriority(PRIO_PROCESS, 0, -20);
     need(chdir("/") == 0 && unshare(CLONE_NEWNS) == 0 &&
              mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0 &&
              umount2("/", MNT_DETACH) == 0,
@@ -205,7 +210,8 @@ static void server_run(struct disk *disk)
 
 /* ---- Mounting ---- */
 
-/* Returns the served file. It covers the image only until it is open. */
+/* Forks the FUSE server, and returns a descriptor of the file that it serves. That file is mounted
+ * over `image` only until it has been opened. */
 static int server_start(struct disk *disk, const char *image)
 {
     char options[128];
@@ -225,7 +231,8 @@ static int server_start(struct disk *disk, const char *image)
     return fd;
 }
 
-/* The device goes with its last user. Another program may take a free one first. */
+/* Attaches `fd` to a free loop device, and writes the device's path. The kernel detaches the device
+ * when its last user closes it. Retries, because another program may take a free device first. */
 static void loop_attach(int fd, char ret_path[32])
 {
     const struct loop_config config = {.fd = (uint32_t)fd,
@@ -277,7 +284,8 @@ int main(int argc, char **argv)
     disk.bytes = (uint64_t)status.st_size;
     disk.counters = argc == 4 ? file_map(argv[3], O_CREAT | O_TRUNC, sizeof(unread)) : &unread;
     loop_attach(server_start(&disk, argv[1]), device);
-    /* A new file system would spend its first minutes on zeroing its tables. */
+    /* Without noinit_itable, a new file system would spend its first minutes on zeroing its inode
+     * tables. */
     need(mount(device, argv[2], "ext4", 0, "noinit_itable") == 0, EXIT_FAILURE, argv[2]);
     return EXIT_SUCCESS;
 }

@@ -8,14 +8,15 @@
 #include <stdio.h>
 #include <string.h>
 
-#define SETTLE_MS      1500 /* The engine's threads have done each of their works by then */
+#define SETTLE_MS      1500 /* Time for the engine's threads to run each background job once */
 #define PAGE_KEYS      1000
 #define PAGE_BYTES_MAX (1u << 20)
 
 struct listing {
     struct tiers_range range;
     struct tiers_reader *reader;
-    char from[WORKLOAD_WIDE_KEY_BYTES + 1]; /* The last key and a zero byte */
+    /* Start of the next page: the last key and a zero byte. */
+    char from[WORKLOAD_WIDE_KEY_BYTES + 1];
     uint64_t done;
     bool is_busy;
 };

@@ -1,4 +1,5 @@
-/* See load.h. */
+/* Helpers for all commands of tiers_load: opening the engine, reading its statistics, and exiting
+ * on errors. */
 #include "compare/tiers_load/load.h"
 
 #include <stdio.h>

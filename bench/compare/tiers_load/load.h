@@ -1,5 +1,5 @@
-/* One measurement of tiers_load: its settings, its engine, and the commands that can make it. Every
- * function ends the program after an error. */
+/* The settings, the engine handle and the commands of the benchmark tiers_load. Every function
+ * exits the program after an error. */
 #ifndef TIERKV_BENCH_TIERS_LOAD_LOAD_H
 #define TIERKV_BENCH_TIERS_LOAD_LOAD_H
 
@@ -16,11 +16,11 @@ struct load {
     uint64_t keys;
     size_t value_bytes;
     unsigned threads;
-    unsigned depth; /* For all threads together */
-    unsigned batch; /* Reads that a thread announces and begins together */
+    unsigned depth; /* Reads in flight, in all threads together */
+    unsigned batch; /* Keys that a thread prefetches and reads together */
     double seconds;
-    double warmup;  /* Seconds of the same load before it */
-    double theta;   /* Zipf's law chooses the keys to read; 0: uniform */
+    double warmup;  /* Seconds of unmeasured load before the measurement */
+    double theta;   /* Zipf exponent for the choice of keys to read; 0: uniform */
     bool scattered; /* Documents are written in random order */
     struct zipf zipf;
     struct tiers *tiers;
@@ -28,7 +28,7 @@ struct load {
 
 void die(const char *what, const char *why) __attribute__((noreturn));
 
-/* Inline, because each measured read calls it. */
+/* Exits if `status` is an error of the engine. Inline, because each measured read calls it. */
 static inline void check_engine(int status, const char *what)
 {
     if (status != 0) {
@@ -38,7 +38,7 @@ static inline void check_engine(int status, const char *what)
 
 void pause_ms(long ms);
 
-/* Opens `tiers` with `options`. */
+/* Opens the engine `load->tiers` with `load->options`. */
 void load_open(struct load *load);
 struct tiers_stats load_stats(struct load *load);
 
@@ -48,7 +48,7 @@ struct tiers_stats load_stats(struct load *load);
 void load_await_ready(struct load *load);
 /* Puts all keys if `keep_every` is 0. Otherwise deletes all keys except each `keep_every`-th. */
 void load_apply_all(struct load *load, uint64_t keep_every);
-/* Writes all keys, waits until demotion has ended, and goes on like run_memory. */
+/* Writes all keys, waits until demotion has ended, and then calls run_memory(). */
 void run_fill(struct load *load);
 /* Prints the memory in use, and how many keys the tiers have. */
 void run_memory(struct load *load);
@@ -70,7 +70,8 @@ void run_hot(struct load *load);
 
 /* Writes JSON documents into empty folders. Prints their space, and the bytes written to the SSD. */
 void run_documents(struct load *load);
-/* Reads these documents by Zipf's law, and prints the shares of the tiers. */
+/* Reads the documents of run_documents() with a Zipf distribution. Prints the shares of the reads
+ * that the hot and the cold tier answer. */
 void run_shares(struct load *load);
 
 /* ---- list.c ---- */

@@ -1,10 +1,9 @@
-/* Loads the engine through its public API, for bench/tiers. Each call makes one measurement, and
- * prints its figures as lines of NAME VALUE.
+/* Benchmarks the engine through its public API, for bench/tiers. Each run makes one measurement,
+ * and prints its figures as lines of NAME VALUE.
  *
- * Happy path: `fill` makes the folders that the other commands open. Each command prints its
- * measurements and closes the engine. Values other than documents are random bytes, because compression would make the
- * rates look better. The program exits with 1 after any error, because a benchmark with half of the
- * data would be worthless.
+ * The command `fill` creates the folders that the other commands open. Values other than documents
+ * are random bytes, because compression would make the rates look better. The program exits with 1
+ * after any error, because a benchmark with half of the data would be worthless.
  */
 #include "compare/tiers_load/load.h"
 
@@ -14,7 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The same setting as in tierkvd. jemalloc reads it. */
+/* Lets jemalloc use transparent huge pages, as in tierkvd. */
 extern const char *malloc_conf;
 const char *malloc_conf = "thp:always";
 

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #define CLOCK_STRIDE 1024       /* Reads from memory between two readings of the clock */
-#define KEYS_AHEAD   1024       /* Keys written at a time */
+#define KEYS_AHEAD   1024       /* Key names that are formatted in one batch */
 #define DRAWN        (1u << 22) /* Keys drawn in advance per thread, because a draw takes time */
 
 struct slot {
@@ -26,15 +26,17 @@ struct worker {
     unsigned n_slots;
     unsigned n_idle;
     struct workload_random random;
-    uint32_t *drawn; /* NULL: uniform, drawn when needed */
-    size_t n_drawn;  /* Next one to use; starts again at the end */
-    /* The next keys. They are written some time before their use, like keys in a request. Bytes
-     * that were just written one by one are slow to read as a whole. */
+    /* Key numbers drawn in advance; NULL if they are uniform and drawn on demand. */
+    uint32_t *drawn;
+    size_t n_drawn; /* Index of the next entry of `drawn`, modulo DRAWN */
+    /* The names of the next keys to read. They are formatted some time before their use, like keys
+     * in a request, because the processor is slow to load a word whose bytes were just stored one
+     * by one. */
     char (*keys)[WORKLOAD_WIDE_KEY_BYTES];
-    unsigned n_used; /* Used ones of `keys` */
+    unsigned n_used; /* Entries of `keys` that were already read */
     uint64_t done;
-    double seconds;              /* How long it reads */
-} __attribute__((aligned(128))); /* No two threads write to one cache line */
+    double seconds;              /* How long the worker reads */
+} __attribute__((aligned(128))); /* Aligned, so that no two threads write to one cache line */
 
 static void read_done(struct tiers_read *read, int status, const struct tiers_record *record)
 {
@@ -76,7 +78,8 @@ static uint64_t key_next(struct worker *worker)
     if (worker->drawn != NULL) {
         return worker->drawn[worker->n_drawn++ % DRAWN];
     }
-    /* There are fewer than 2^32 keys. */
+    /* Scale a random 32-bit number to the range of keys. The product fits, because there are fewer
+     * than 2^32 keys. */
     return (workload_random_next(&worker->random) >> 32) * worker->load->keys >> 32;
 }
 
@@ -88,8 +91,8 @@ static void keys_fill(struct worker *worker)
     worker->n_used = 0;
 }
 
-/* Begins reads of the next keys. Announces them first if a batch has more than one. Returns the
- * number of reads begun. */
+/* Begins reads of the next keys, and prefetches the keys first if the batch size is above 1.
+ * Returns the number of reads begun. */
 static unsigned read_some(struct worker *worker)
 {
     const unsigned batch = worker->load->batch;

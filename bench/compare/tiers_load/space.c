@@ -8,9 +8,11 @@
 #include <poll.h>
 #include <stdio.h>
 
-#define GROUP_BYTES         (64u << 10)
-#define READS_PER_KEY       2   /* To warm up, and as many to measure */
-#define STILL_MS_PER_SECOND 200 /* Of `seconds`: so long without a write ends the background work */
+#define GROUP_BYTES   (64u << 10)
+#define READS_PER_KEY 2 /* Average reads of a key in the warm-up, and again in the measurement */
+/* Background work counts as finished after `load->seconds` times this many milliseconds without a
+ * disk write. */
+#define STILL_MS_PER_SECOND 200
 
 static void write_documents(struct load *load)
 {
@@ -44,7 +46,7 @@ void run_documents(struct load *load)
     process_usage(&before);
     write_documents(load);
     process_usage(&after);
-    /* The work in the background counts, too. */
+    /* Wait until the background work stops writing, so that its bytes are counted too. */
     for (uint64_t written = before.written_bytes; written != after.written_bytes;) {
         written = after.written_bytes;
         pause_ms((long)(load->seconds * STILL_MS_PER_SECOND));

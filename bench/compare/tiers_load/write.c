@@ -8,9 +8,9 @@
 #include <stdio.h>
 
 #define KEYS_PER_GROUP 500
-#define WAIT_SECONDS   600.0 /* Limit for each piece of background work */
+#define WAIT_SECONDS   600.0 /* Timeout of each wait for background work */
 #define STILL_SECONDS  3.0   /* Background work without progress for this time has ended */
-#define START_SECONDS  10.0  /* It has this time to begin */
+#define START_SECONDS  10.0  /* How long to wait for background work to begin */
 
 void load_await_ready(struct load *load)
 {
@@ -117,7 +117,8 @@ static void print_rate(struct load *load, const char *name, moved_bytes moved)
     }
 }
 
-/* The index alone may exceed the budget, so only a standstill shows the end of demotion. */
+/* Demotion also counts as ended when it makes no progress, because the index alone may exceed the
+ * warm tier's budget. */
 void run_fill(struct load *load)
 {
     struct tiers_placement placement;

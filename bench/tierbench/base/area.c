@@ -1,11 +1,12 @@
-/* See area.h. */
+/* Allocates large tables with mmap(), and asks for huge pages from 2 MiB on. */
 #include "tierbench/base/area.h"
 
 #include <sys/mman.h>
 
 #define HUGE_PAGE_BYTES ((size_t)2 << 20)
 
-/* The kernel aligns whole huge pages only. */
+/* Rounds a large size up to whole huge pages, because the kernel aligns only such mappings to a
+ * huge page. */
 static size_t mapped_bytes(size_t bytes)
 {
     return bytes < HUGE_PAGE_BYTES ? bytes : bytes + -bytes % HUGE_PAGE_BYTES;
@@ -20,7 +21,7 @@ void *area_new(size_t bytes)
         return NULL;
     }
     if (bytes >= HUGE_PAGE_BYTES) {
-        (void)madvise(area, mapped_bytes(bytes), MADV_HUGEPAGE); /* Else it only takes longer */
+        (void)madvise(area, mapped_bytes(bytes), MADV_HUGEPAGE); /* A failure only costs speed */
     }
     return area;
 }

@@ -5,14 +5,14 @@
 
 #include <stddef.h>
 
-/* Returns zeros, or NULL if out of memory. */
+/* Allocates zeroed memory. Returns NULL if out of memory. */
 void *area_new(size_t bytes);
 
-/* `bytes` as for area_new(). `area` may be NULL. */
+/* Frees an area, which may be NULL. `bytes` is the size that was given to area_new(). */
 void area_free(void *area, size_t bytes);
 
-/* Asks the memory for a place that is needed soon. Without the empty statement, gcc drops the calls
- * of a function that does nothing else. */
+/* Prefetches an address into the processor's cache. Without the empty asm statement, gcc drops the
+ * calls of a function that only prefetches. */
 static inline void area_prefetch(const void *place)
 {
     __builtin_prefetch(place);

@@ -7,7 +7,7 @@
 
 #define NS_PER_SECOND UINT64_C(1000000000)
 
-/* CLOCK_MONOTONIC */
+/* Returns the time of CLOCK_MONOTONIC in nanoseconds. */
 static inline uint64_t clock_now_ns(void)
 {
     struct timespec now;

@@ -1,4 +1,5 @@
-/* See ending.h. The handler may run on any thread, and on two at once. */
+/* Defers termination signals, so that a command can report its results first. The handler may run
+ * on any thread, and on two threads at once. */
 #include "tierbench/base/ending.h"
 
 #include "tierbench/base/clock.h"
@@ -21,7 +22,8 @@ static void note_signal(int number)
     uint64_t first_ns = 0, now_ns = clock_now_ns();
 
     if (atomic_compare_exchange_strong(&noted_ns, &first_ns, now_ns)) {
-        signal(SIGPIPE, SIG_IGN); /* Ctrl-C has also ended the reader of a pipe */
+        /* Ignore SIGPIPE, because Ctrl-C also ends a program that reads our output from a pipe. */
+        signal(SIGPIPE, SIG_IGN);
         atomic_store(&noted, number);
     } else if (now_ns >= first_ns + NS_PER_SECOND) {
         end_by(number);

@@ -1,10 +1,10 @@
-/* Lets a command report its whole rounds before a signal ends it. The signals are SIGINT, SIGTERM
- * and SIGHUP, unless the caller of the program ignores them. */
+/* Lets a command report its completed rounds of measurement before a signal ends it. Handles
+ * SIGINT, SIGTERM and SIGHUP, unless the program was started with them ignored. */
 #ifndef TIERKV_BENCH_TIERBENCH_BASE_ENDING_H
 #define TIERKV_BENCH_TIERBENCH_BASE_ENDING_H
 
-/* From now on, such a signal is only noted. Another one ends the process at once, if it comes a
- * second or more later: timeout(1) sends its signal twice. */
+/* Installs handlers that only note the first signal. A further signal ends the process at once, but
+ * only if it comes at least a second later, because timeout(1) sends its signal twice. */
 void ending_defer(void);
 
 /* Returns the noted signal, or 0. Any thread. */

@@ -1,4 +1,5 @@
-/* See figure.h. */
+/* Confidence intervals, comparison and formatting of the measured figures, such as miss ratio and
+ * latency. */
 #include "tierbench/base/figure.h"
 
 #include "tierbench/base/latency.h"
@@ -18,7 +19,7 @@ const struct figure figures[FIGURES_N] = {
 
 static const struct {
     double factor;
-    int decimals; /* At least */
+    int decimals; /* Minimum number of decimals shown */
     const char *suffix, *difference_suffix;
 } units[] = {
     [UNIT_SHARE] = {100, 2, " %", " points"}, [UNIT_RATE] = {1, 0, "/s", "/s"},
@@ -68,7 +69,8 @@ enum verdict figure_compare(enum figure_id id, const struct figure_values *a,
     return verdict;
 }
 
-/* Small numbers get more decimals, so that three digits show. */
+/* Returns the number of decimals to print. Small numbers get more, so that three significant digits
+ * show. */
 static int decimals_for(enum figure_unit unit, double shown)
 {
     int decimals = units[unit].decimals;
@@ -83,7 +85,7 @@ static struct figure_text text_with(enum figure_unit unit, struct interval inter
                                     const char *suffix)
 {
     double factor = units[unit].factor;
-    double mean = interval.mean * factor + 0.0; /* The sum is never -0 */
+    double mean = interval.mean * factor + 0.0; /* Adding 0.0 turns -0 into 0 */
     int decimals =
         decimals_for(unit, fmax(fabs(mean), (interval.high - interval.low) * factor / 2));
     struct figure_text result = {""};

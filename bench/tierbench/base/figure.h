@@ -8,7 +8,7 @@
 #include <jansson.h>
 #include <stdio.h>
 
-/* X(name in JSON and CSV, words for people, unit, better), the most important first. */
+/* All figures, the most important first: X(name in JSON and CSV, label, unit, better direction). */
 #define FIGURES(X)                                                                                 \
     X(miss_ratio, "miss ratio", SHARE, LOWER)                                                      \
     X(byte_miss_ratio, "byte miss ratio", SHARE, LOWER)                                            \
@@ -46,7 +46,7 @@ struct figure {
 
 extern const struct figure figures[FIGURES_N];
 
-/* One figure in each round. `n` is 0 if the figure was not measured. */
+/* The values of one figure, one for each round. `n` is 0 if the figure was not measured. */
 struct figure_values {
     size_t n;
     double values[STATISTICS_ROUNDS_MAX];
@@ -54,11 +54,12 @@ struct figure_values {
 
 void figure_add(struct figure_values *values, double value);
 
-/* The mean and its interval, cut to what the figure can be. Needs at least one round. */
+/* Returns the mean and its confidence interval, clamped to the figure's valid range. Needs at least
+ * one round. */
 struct interval figure_interval(enum figure_id id, const struct figure_values *values);
 
-/* Like statistics_compare_among(). A quantile comes from a histogram, so that the interval of its
- * difference grows by the width of a bucket. */
+/* Compares two series of a figure with statistics_compare_among(). A quantile comes from a
+ * histogram, so the interval of its difference is widened by the width of a bucket. */
 enum verdict figure_compare(enum figure_id id, const struct figure_values *a,
                             const struct figure_values *b, bool paired, size_t n_comparisons,
                             struct interval *ret_difference);
@@ -67,20 +68,21 @@ struct figure_text {
     char text[128];
 };
 
-/* "62.57 %" */
+/* Formats a value with its unit: "62.57 %". */
 struct figure_text figure_text(enum figure_id id, double value);
 
-/* "62.57 % (62.10 to 63.04)". An interval without width has no brackets. */
+/* Formats a mean with its interval: "62.57 % (62.10 to 63.04)". An interval of width 0 is omitted.
+ */
 struct figure_text figure_text_interval(enum figure_id id, struct interval interval);
 
-/* The same for a difference: "1.04 points (0.91 to 1.17)". */
+/* Formats a difference with its interval: "1.04 points (0.91 to 1.17)". */
 struct figure_text figure_text_difference(enum figure_id id, struct interval difference);
 
-/* Returns the member "intervals" for the measured ones of FIGURES_N figures. NULL if out of
- * memory. */
+/* Builds the JSON object "intervals" from the measured figures in `all`, which has FIGURES_N
+ * entries. Returns NULL if out of memory. */
 json_t *figure_intervals_json(const struct figure_values *all);
 
-/* Prints a line for each measured one of FIGURES_N figures. */
+/* Prints a line for each measured figure in `all`, which has FIGURES_N entries. */
 void figure_intervals_print(FILE *out, const struct figure_values *all);
 
 #endif

@@ -1,5 +1,6 @@
-/* See latency.h. Each doubling has LATENCY_STEPS buckets of the same width. Durations below
- * LATENCY_STEPS have one bucket each. No I/O; never fails. */
+/* A log-linear histogram of durations. The range between two powers of two has LATENCY_STEPS
+ * buckets of equal width. Durations below LATENCY_STEPS nanoseconds have one bucket each. No I/O;
+ * never fails. */
 #include "tierbench/base/latency.h"
 
 #include <assert.h>

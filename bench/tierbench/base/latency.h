@@ -5,7 +5,7 @@
 
 #include <stdint.h>
 
-#define LATENCY_STEPS   32 /* Buckets for each doubling */
+#define LATENCY_STEPS   32 /* Buckets between two powers of two */
 #define LATENCY_BUCKETS (44 * LATENCY_STEPS)
 
 struct latency {
@@ -22,7 +22,7 @@ void latency_merge(struct latency *into, const struct latency *from);
  * of a bucket at most. The result never exceeds the longest sample, and is 0 without samples. */
 uint64_t latency_quantile_ns(const struct latency *latency, double share);
 
-/* The same, and the mean, in microseconds. */
+/* These functions return a quantile and the mean, in microseconds. */
 double latency_quantile_us(const struct latency *latency, double share);
 double latency_mean_us(const struct latency *latency);
 

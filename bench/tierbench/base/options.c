@@ -1,5 +1,5 @@
-/* See options.h. getopt_long() finds the entry of an option, and the entry's type decides how to
- * read the value. Runs once at the start. */
+/* Parses a command line by a table of options. getopt_long() finds the entry of an option, and the
+ * entry's type decides how to parse the value. Runs once at the start. */
 #include "tierbench/base/options.h"
 
 #include "tierbench/base/text.h"
@@ -71,7 +71,8 @@ int options_bytes(const char *text, uint64_t *ret_bytes)
     return 0;
 }
 
-/* The first text of the user replaces the default. Returns false if the list is full. */
+/* Appends a value to a repeatable option. The user's first value replaces the default. Returns
+ * false if the list is full. */
 static bool set_list(const struct option_entry *entry, struct option_list *list, const char *text)
 {
     if (text == entry->text_default || list->texts[0] == entry->text_default) {
@@ -84,6 +85,8 @@ static bool set_list(const struct option_entry *entry, struct option_list *list,
     return true;
 }
 
+/* Parses `text` by the entry's type, and stores the value in the entry's field of `options`.
+ * Returns false if the value is invalid or out of range. */
 static bool set_field(const struct option_entry *entry, void *options, const char *text)
 {
     void *field = (char *)options + entry->offset;
@@ -184,7 +187,7 @@ int options_parse_arguments(const struct option_table *table, void *options, int
             return 1;
         }
         if (flag != 'x') {
-            return -1; /* getopt has printed the mistake */
+            return -1; /* getopt has printed the error */
         }
         if (!set_field(&table->entries[index - 1], options, optarg)) {
             return refuse_value(&table->entries[index - 1], flags[index].name, optarg);

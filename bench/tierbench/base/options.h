@@ -27,15 +27,15 @@ struct option_list {
 struct option_entry {
     enum option_type type;
     const char *name; /* As on the command line, but with _ instead of - */
-    size_t offset;    /* Of the field */
+    size_t offset;    /* Offset of the option's field in the caller's struct */
     const char *text_default;
-    double least, most; /* For numbers */
+    double least, most; /* Allowed range of a numeric option */
     const char *help;
 };
 
 #define OPTIONS_MAX 48
 
-/* `usage` is printed before the list of options. */
+/* The options of one command. --help prints `usage` before the list of options. */
 struct option_table {
     const char *usage;
     const struct option_entry *entries;
@@ -52,11 +52,11 @@ struct option_table {
 int options_parse(const struct option_table *table, void *options, int argc, char **argv,
                   const char **ret_argument);
 
-/* The same for up to `n_arguments` arguments that are not options. */
+/* Like options_parse(), but accepts up to `n_arguments` arguments that are not options. */
 int options_parse_arguments(const struct option_table *table, void *options, int argc, char **argv,
                             const char **ret_arguments, size_t n_arguments);
 
-/* Tells about a mistake on stderr. Returns -1. */
+/* Prints on stderr why `text` is invalid for `option`. Returns -1. */
 int options_refuse(const char *option, const char *text, const char *why);
 
 /* Returns the index of `text` in `words`, which end with NULL. Returns -1 after a message on stderr

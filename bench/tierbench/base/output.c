@@ -1,4 +1,5 @@
-/* See output.h. */
+/* Checks the paths of reports before a measurement, and writes reports to files or to standard
+ * output. */
 #include "tierbench/base/output.h"
 
 #include <errno.h>
@@ -10,7 +11,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* Does not open pipes and devices, because the other end might notice. */
+/* The check opens the file for writing. It skips pipes and devices, because the other end might
+ * notice the open. */
 int output_check(const char *path)
 {
     struct stat status;
@@ -38,7 +40,8 @@ static bool same_inode(const struct stat *a, const struct stat *b)
     return a->st_dev == b->st_dev && a->st_ino == b->st_ino;
 }
 
-/* Looks at the folder of a path, and returns the name in it. NULL if there is no such folder. */
+/* Calls stat() on the parent folder of `path`. Returns the path's last component, or NULL if there
+ * is no such folder. */
 static const char *split_path(const char *path, struct stat *ret_folder)
 {
     const char *slash = strrchr(path, '/'), *name = slash != NULL ? slash + 1 : path;
@@ -48,7 +51,7 @@ static const char *split_path(const char *path, struct stat *ret_folder)
     return stat(folder, ret_folder) == 0 ? name : NULL;
 }
 
-/* For files that do not exist yet. */
+/* Whether two paths have the same name in the same folder. The files need not exist yet. */
 static bool same_place(const char *a, const char *b)
 {
     struct stat folder_a, folder_b;
@@ -58,7 +61,8 @@ static bool same_place(const char *a, const char *b)
            same_inode(&folder_a, &folder_b);
 }
 
-/* Devices and pipes take any number of reports. */
+/* Whether writing to `b` would overwrite `a`. Devices and pipes never conflict, because they take
+ * any number of reports. */
 static bool same_file(const char *a, const char *b, bool a_is_read)
 {
     struct stat of_a, of_b;

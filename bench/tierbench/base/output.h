@@ -13,10 +13,11 @@ int output_check(const char *path);
  * paths are read. Paths may be NULL or empty. Returns 0, or -1 after a message on stderr. */
 int output_check_apart(const char *const *paths, size_t n_inputs, size_t n);
 
-/* Returns 0, or -1 with errno. */
+/* A callback that writes a report to `out`. Returns 0, or -1 with errno. */
 typedef int output_writer(const void *context, FILE *out);
 
-/* Opens the file for `write`, and closes it. Returns 0, or -1 after a message on stderr. */
+/* Opens the file, calls `write` on it, and closes it. Returns 0, or -1 after a message on stderr.
+ */
 int output_write(const char *path, output_writer *write, const void *context);
 
 /* The writer for `--format json`. `results` is a json_t. */

@@ -1,4 +1,4 @@
-/* See pace.h. */
+/* Paces requests by the timestamps of a trace, scaled by --speed. */
 #include "tierbench/base/pace.h"
 
 #include "tierbench/base/clock.h"
@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <sys/prctl.h>
 
-#define DELAY_NS_MAX 0x1p62 /* More than a century */
+#define DELAY_NS_MAX 0x1p62 /* Upper limit of a delay: more than a century */
 
 int pace_check(double speed, bool timed)
 {

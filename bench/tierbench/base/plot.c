@@ -1,5 +1,5 @@
-/* See plot.h. gnuplot reads the script from a pipe. Its exit status tells whether it could draw the
- * chart. One thread. */
+/* Draws charts by running gnuplot, which reads the script from a pipe. Its exit status tells
+ * whether it could draw the chart. One thread. */
 #include "tierbench/base/plot.h"
 
 #include <errno.h>
@@ -18,7 +18,8 @@ struct plot {
     char *path;
 };
 
-/* Returns gnuplot's terminal for such a file, or NULL. */
+/* Returns gnuplot's terminal setting for the extension of `path`, or NULL if the extension is not
+ * supported. */
 static const char *terminal_of(const char *path)
 {
     const char *ending = strrchr(path, '.');

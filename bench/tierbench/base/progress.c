@@ -1,4 +1,4 @@
-/* See progress.h. */
+/* Draws a progress bar on stderr. */
 #include "tierbench/base/progress.h"
 
 #include <stdio.h>

@@ -1,5 +1,7 @@
-/* See ranking.h. The contender with the best mean is compared with each other one, round by round.
- * Any of them could have been the best by chance, so that the intervals allow for all pairs. */
+/* Ranks the measured configurations ("contenders"), and describes the result in sentences. The
+ * contender with the best mean is compared with each of the others, round by round. Any contender
+ * could be the best by chance, so the confidence intervals are corrected for comparing all pairs.
+ */
 #include "tierbench/base/ranking.h"
 
 #include "tierbench/base/results.h"
@@ -10,11 +12,12 @@
 
 #define LIST_BYTES 640
 
-/* Contenders on one side of a verdict, the best first. */
+/* Contenders with the same verdict: either clearly behind the best contender, or within its noise.
+ * Sorted best first. */
 struct group {
     size_t n;
     const struct contender *members[RANKING_CONTENDERS_MAX];
-    struct interval lead; /* Of the best contender over the first member; positive is better */
+    struct interval lead; /* The best contender's lead over members[0]; positive is better */
 };
 
 static double mean_of(const struct contender *contender, enum figure_id id)
@@ -38,7 +41,7 @@ static void sort_best_first(const struct contender *contenders, size_t n, enum f
     }
 }
 
-/* Writes "a, b and c". */
+/* Joins the names of the group's members as "a, b and c". */
 static void list_names(const struct group *group, char text[LIST_BYTES])
 {
     text[0] = '\0';
@@ -86,6 +89,8 @@ static void tell_groups(json_t *findings, enum figure_id id, const struct conten
     }
 }
 
+/* Appends sentences that say who is best in one figure, who is clearly behind, and who is within
+ * the noise. */
 static void tell_figure(json_t *findings, const struct contender *contenders, size_t n,
                         enum figure_id id)
 {

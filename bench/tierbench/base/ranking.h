@@ -9,16 +9,17 @@
 
 struct contender {
     const char *name;
-    const struct figure_values *figures; /* FIGURES_N of them */
+    const struct figure_values *figures; /* Array of FIGURES_N entries */
 };
 
-/* Appends the sentences to the JSON array `findings`. They cover the hot share, the rate and the
- * p99 of reads, or of writes if nothing was read. A single contender gets its figures told. With
- * one round, the last sentence says that nothing is sure. */
+/* Appends sentences that rank the contenders to the JSON array `findings`. They cover the share of
+ * reads from the hot tier, and the rate and p99 of reads (of writes, if nothing was read). For a
+ * single contender they only state its figures. With one round, a last sentence warns that
+ * differences may be noise. */
 void ranking_tell(json_t *findings, const struct contender *contenders, size_t n, size_t rounds);
 
-/* Appends to the JSON array `notes` what several rounds mean. `same_requests`: all replayed one
- * trace. */
+/* Appends to the JSON array `notes` how to read figures from several rounds. `same_requests` says
+ * that all rounds replayed the same trace. */
 void ranking_explain(json_t *notes, size_t rounds, bool same_requests);
 
 #endif

@@ -1,4 +1,5 @@
-/* See results.h. What the machine does not tell about itself is "unknown" or 0. */
+/* Builds the common parts of the JSON results: command line, machine, intervals and findings. A
+ * fact about the machine that cannot be read is "unknown" or 0. */
 #include "tierbench/base/results.h"
 
 #include "tierbench/base/statistics.h"
@@ -32,7 +33,7 @@ void results_begin(int argc, char **argv)
     if (out == NULL) {
         return;
     }
-    /* Where the program lies means nothing to a reader on another machine. */
+    /* Omit the program's path, which means nothing to a reader on another machine. */
     fputs("tierbench", out);
     for (int i = 1; i < argc; i++) {
         fputc(' ', out);
@@ -50,7 +51,8 @@ json_t *results_text(const char *text)
     return string;
 }
 
-/* Only some architectures name their processor. The others get `fallback`. */
+/* Returns the processor's model name from /proc/cpuinfo, or `fallback` on architectures that give
+ * none. */
 static json_t *processor_name(const char *fallback)
 {
     FILE *file = fopen("/proc/cpuinfo", "re");
@@ -187,7 +189,8 @@ void results_tell_interruption(json_t *findings, size_t whole, size_t asked)
 
 void results_warn_of_interruption(size_t whole, size_t asked)
 {
-    if (whole < asked) { /* A terminal has just shown ^C */
+    if (whole < asked) {
+        /* The message begins with a newline, because a terminal has just echoed ^C. */
         fprintf(stderr, "\ntierbench: interrupted; reporting on %zu of %zu rounds\n", whole, asked);
     }
 }

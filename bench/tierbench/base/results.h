@@ -13,22 +13,22 @@
  * arguments. */
 void results_begin(int argc, char **argv);
 
-/* The cores that this process may use. */
+/* Returns the number of cores that this process may use. */
 uint64_t results_cores(void);
 
-/* Returns the member "about": command, version, command line, time, machine, and the seed of each
- * round. NULL if out of memory, like the next functions. */
+/* Builds the JSON object "about": command, version, command line, time, machine, and the seed of
+ * each round. Returns NULL if out of memory, as do all functions here that return JSON. */
 json_t *results_about(const char *command, const uint64_t *seeds, size_t n_seeds);
 
-/* The same for rounds with the seeds `seed`, `seed` + 1, and so on. Without `seeded` it names
- * none. */
+/* Like results_about(), for rounds with the seeds `seed`, `seed` + 1, and so on. Without `seeded`
+ * the list of seeds is empty. */
 json_t *results_about_rounds(const char *command, bool seeded, uint64_t seed, size_t rounds);
 
 /* Returns {"mean", "low", "high", "values"} for a figure of `n` rounds that cannot be negative.
  * The interval is cut at 0. */
 json_t *results_interval(const double *values, size_t n);
 
-/* The same for a share or a ratio. The interval is also cut at 1. */
+/* Like results_interval(), for a share or a ratio. The interval is also cut at 1. */
 json_t *results_share_interval(const double *values, size_t n);
 
 /* Returns a JSON string, with U+FFFD for each byte that is not UTF-8. */
@@ -37,14 +37,14 @@ json_t *results_text(const char *text);
 /* Returns a JSON number, or null for NAN. */
 json_t *results_number(double value);
 
-/* Returns `value`, unless `error` says that a part of it is missing. Then it frees it. */
+/* Returns `value` if `error` is 0. Otherwise frees the incomplete value and returns NULL. */
 json_t *results_unless(int error, json_t *value);
 
 /* Appends a sentence to a JSON array, such as "findings". Cuts it at 1,000 bytes. */
 __attribute__((format(printf, 2, 3))) void results_say(json_t *sentences, const char *format, ...);
 
-/* If a signal left fewer `whole` rounds than were `asked` for, the first function appends a
- * sentence to a JSON array, and the second prints a line on stderr. */
+/* These functions report an interruption, if fewer rounds were completed (`whole`) than `asked`
+ * for. The first appends a sentence to a JSON array, and the second prints a line on stderr. */
 void results_tell_interruption(json_t *findings, size_t whole, size_t asked);
 void results_warn_of_interruption(size_t whole, size_t asked);
 

@@ -1,4 +1,4 @@
-/* See saved_results.h. */
+/* Parses a file of saved JSON results, and explains on stderr why a file is unusable. */
 #include "tierbench/base/saved_results.h"
 
 #include "tierbench/base/text.h"
@@ -11,7 +11,7 @@
 struct input {
     FILE *file;
     size_t bytes, bytes_max;
-    bool wide; /* UTF-16, as the > of Windows PowerShell writes it */
+    bool wide; /* The file is UTF-16, as written by a redirection in Windows PowerShell */
     int error;
 };
 

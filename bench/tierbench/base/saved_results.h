@@ -6,8 +6,8 @@
 
 #define SAVED_RESULTS_HINT "give the output of simulate, tiers, run or replay with --format json"
 
-/* The path - is standard input. A byte-order mark is skipped. Returns NULL after a message on
- * stderr, also for a file of more than `bytes_max`. */
+/* Reads and parses a JSON file; the path "-" is standard input. A byte-order mark is skipped.
+ * Returns NULL after a message on stderr, also for a file larger than `bytes_max`. */
 json_t *saved_results_read(const char *path, size_t bytes_max);
 
 /* Tells on stderr why the file is of no use. Returns -1. */

@@ -1,4 +1,4 @@
-/* See scratch.h. */
+/* Creates and removes the temporary folders of a measurement. */
 #include "tierbench/base/scratch.h"
 
 #include <errno.h>

@@ -1,5 +1,6 @@
-/* See statistics.h. The tail of Student's t is an incomplete beta function, which is summed as a
- * series. Bisection inverts it. */
+/* Confidence intervals and t-tests (paired, and Welch's). The tail probability of Student's t is an
+ * incomplete beta function, which is summed as a series. Critical values are found from it by
+ * bisection. */
 #include "tierbench/base/statistics.h"
 
 #include <assert.h>
@@ -12,7 +13,8 @@ struct moments {
     double variance_of_mean;
 };
 
-/* Returns the chance that |T| exceeds `t`. */
+/* Returns the probability that |T| exceeds `t`, for Student's T with `freedom` degrees of freedom.
+ */
 static double tail(double t, double freedom)
 {
     double x = freedom / (freedom + t * t), half = freedom / 2;
@@ -42,7 +44,8 @@ double statistics_t(double risk, double freedom)
     return high;
 }
 
-/* Counts from the first value, so that equal values have exactly their value as the mean. */
+/* Returns the mean and its variance. Sums the offsets from the first value, so that the mean of
+ * equal values has no rounding error. */
 static struct moments moments_of(const double *values, size_t n)
 {
     assert(n >= 1 && n <= STATISTICS_ROUNDS_MAX);

@@ -12,7 +12,8 @@ struct interval {
     double mean, low, high;
 };
 
-/* `n` is from 1 to STATISTICS_ROUNDS_MAX, here and below. */
+/* Returns the mean of the values with its confidence interval. In all functions here, the number of
+ * values is from 1 to STATISTICS_ROUNDS_MAX. */
 struct interval statistics_interval(const double *values, size_t n);
 
 enum verdict {
@@ -22,13 +23,14 @@ enum verdict {
     VERDICT_HIGHER,
 };
 
-/* Judges b - a. `paired`: round i of both had the same load, and n_a equals n_b. Otherwise it uses
- * Welch's test. Each side needs two rounds; with fewer the interval has no width. */
+/* Tests whether b - a differs from 0, and stores the interval of that difference. Set `paired` if
+ * round i of both series had the same load; n_a must then equal n_b. Otherwise Welch's test is
+ * used. Each series needs two rounds; with fewer the interval has no width. */
 enum verdict statistics_compare(const double *a, size_t n_a, const double *b, size_t n_b,
                                 bool paired, struct interval *ret_difference);
 
-/* The same for one of `n_comparisons` that are read together. The interval is wider (Bonferroni),
- * so that the chance of any false alarm among them is at most 5 %. */
+/* Like statistics_compare(), for one of `n_comparisons` simultaneous tests. The interval is wider
+ * (Bonferroni correction), so that the chance of any false alarm among the tests is at most 5 %. */
 enum verdict statistics_compare_among(const double *a, size_t n_a, const double *b, size_t n_b,
                                       bool paired, size_t n_comparisons,
                                       struct interval *ret_difference);

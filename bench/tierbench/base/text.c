@@ -1,4 +1,5 @@
-/* See text.h. A NUL is no continuation byte, so that nothing after the end of a text is read. */
+/* String helpers for reports: UTF-8 repair, plurals, line wrapping and shell quoting. The UTF-8
+ * decoder never reads past the end of a string, because NUL is not a continuation byte. */
 #include "tierbench/base/text.h"
 
 #include <inttypes.h>
@@ -29,7 +30,8 @@ static size_t announced_bytes(unsigned char first)
 /* Returns the length of the well-formed character at the start of a text, or 0 if there is none. */
 static size_t character_bytes(const unsigned char *text)
 {
-    static const uint32_t least[] = {0, 0, 0x80, 0x800, 0x10000}; /* Smallest code by length */
+    /* Smallest code point for each length, to reject overlong encodings. */
+    static const uint32_t least[] = {0, 0, 0x80, 0x800, 0x10000};
     size_t length = announced_bytes(text[0]);
     uint32_t code = length > 1 ? text[0] & (0x7fu >> length) : text[0];
 
@@ -129,7 +131,8 @@ void text_group_digits(char *text, size_t size)
 void text_make_printable(char *text)
 {
     for (unsigned char *c = (unsigned char *)text; *c != '\0'; c++) {
-        if (c[0] == 0xc2 && c[1] >= 0x80 && c[1] < 0xa0) { /* U+0080 to U+009F */
+        if (c[0] == 0xc2 && c[1] >= 0x80 && c[1] < 0xa0) {
+            /* The C1 control characters, U+0080 to U+009F. */
             c[0] = c[1] = '?';
         } else if (*c < ' ' || *c == 0x7f) {
             *c = '?';
@@ -177,7 +180,8 @@ void text_write_quoted(FILE *out, const char *word)
     fputc('\'', out);
 }
 
-/* False also if out of memory. */
+/* Whether the text is valid UTF-8 without control characters. Also returns false if out of memory.
+ */
 static bool is_printable_utf8(const char *text)
 {
     char *copy = text_utf8(text);

@@ -1,4 +1,5 @@
-/* Texts for reports and help. Users may name things in any bytes, but JSON accepts only UTF-8. */
+/* String helpers for reports and help. Names from users may contain any bytes, but JSON accepts
+ * only UTF-8. */
 #ifndef TIERKV_BENCH_TIERBENCH_BASE_TEXT_H
 #define TIERKV_BENCH_TIERBENCH_BASE_TEXT_H
 
@@ -25,17 +26,19 @@ struct text_count text_count(uint64_t n, const char *noun);
 /* Puts commas between the thousands of each number in the text, as far as `size` has room. */
 void text_group_digits(char *text, size_t size);
 
-/* Replaces each control character by ?, so that a terminal shows the text and does not obey it. */
+/* Replaces each control character by '?', so that the text cannot send escape sequences to a
+ * terminal. */
 void text_make_printable(char *text);
 
-/* Ends the current line, of which `indent` columns are used, with this text. Continues on as many
- * lines as it needs, each of at most 80 columns. Breaks only at blanks, and not before a %. */
+/* Prints `text` wrapped at 80 columns, and a newline. The current line already has `indent`
+ * columns, and further lines are indented as much. Breaks only at blanks, and not before a %. */
 void text_wrap(FILE *out, size_t indent, const char *text);
 
 /* Writes a word for a POSIX shell, in quotes if it needs them. */
 void text_write_quoted(FILE *out, const char *word);
 
-/* The same, but the result is always printable UTF-8: other words get the form $'\012'. */
+/* Like text_write_quoted(), but the output is always printable UTF-8. A word with other bytes is
+ * written in the form $'\012'. */
 void text_write_shell_word(FILE *out, const char *word);
 
 #endif

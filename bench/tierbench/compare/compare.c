@@ -44,7 +44,8 @@ static const struct option_table table = {
     .n = sizeof(entries) / sizeof(entries[0]),
 };
 
-/* Returns like options_parse(). */
+/* Parses the command line. Returns 0 to go on, 1 after printing the help, or -1 after an error
+ * message. */
 static int parse_options(struct compare_options *options, int argc, char **argv)
 {
     static const char *const formats[] = {"table", "json", NULL};
@@ -62,7 +63,8 @@ static int parse_options(struct compare_options *options, int argc, char **argv)
     return format < 0 ? -1 : 0;
 }
 
-/* Returns NULL if out of memory, like the functions below. */
+/* Builds the JSON interval of a figure's values. All json_of_*() functions return NULL if out of
+ * memory. */
 static json_t *json_of_values(enum figure_id id, const struct figure_values *values)
 {
     return figures[id].unit == UNIT_SHARE ? results_share_interval(values->values, values->n)

@@ -1,4 +1,5 @@
-/* See findings.h. */
+/* Describes the comparison of two result files, A and B, in sentences: the outcomes, warnings about
+ * unequal conditions, and notes on the method. */
 #include "tierbench/compare/findings.h"
 
 #include "tierbench/base/results.h"
@@ -9,7 +10,7 @@
 
 #define TEXT_BYTES 400
 
-/* Members that describe the conditions of a measurement, with their names for people. */
+/* A JSON member that describes a condition of the measurement, and its name in warnings. */
 struct condition {
     const char *member, *words;
 };
@@ -107,7 +108,8 @@ static void describe(const json_t *value, char text[TEXT_BYTES])
     }
 }
 
-/* Is silent about a condition that only one side tells. */
+/* Appends a warning for each condition that differs between `a` and `b`. Skips a condition that
+ * either object lacks. */
 static void warn_of(const json_t *a, const json_t *b, const struct condition *conditions, size_t n,
                     json_t *findings)
 {
@@ -139,6 +141,8 @@ static bool member_differs(const struct comparison *comparison, const char *name
     return a != NULL && b != NULL && !json_equal(a, b);
 }
 
+/* Appends a warning for each difference in load, settings, prices, machine or version between A and
+ * B. */
 static void warn(const struct comparison *comparison, json_t *findings)
 {
     const struct compare_side *a = comparison->a, *b = comparison->b;
@@ -160,7 +164,8 @@ static void warn(const struct comparison *comparison, json_t *findings)
     if (member_differs(comparison, "prices")) {
         results_say(findings, "Warning: the prices differ, and with them the costs.");
     }
-    /* A simulation does not depend on the machine. */
+    /* Compare the machines only for real measurements. A simulation does not depend on the machine.
+     */
     if (a->command == COMPARE_RUN || a->command == COMPARE_REPLAY) {
         warn_of(json_object_get(a->about, "machine"), json_object_get(b->about, "machine"),
                 machine_parts, sizeof(machine_parts) / sizeof(machine_parts[0]), findings);
@@ -171,7 +176,8 @@ static void warn(const struct comparison *comparison, json_t *findings)
     }
 }
 
-/* Release 0.1.0 tells only "errors", of its single round. */
+/* Appends warnings about the failed requests and rounds of one file. Results of release 0.1.0 have
+ * no member "failures", only the count "errors" of their single round. */
 static void warn_of_failures(const struct compare_side *side, const char *name, json_t *findings)
 {
     const json_t *failures = json_object_get(side->root, "failures");

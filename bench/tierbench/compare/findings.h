@@ -4,10 +4,11 @@
 
 #include "tierbench/compare/rows.h"
 
-/* A sentence for each kind of outcome, then warnings where the sides were not measured alike. */
+/* Appends a sentence for each kind of outcome, and warnings if requests failed or the conditions of
+ * the two measurements differ. */
 void compare_findings(const struct comparison *comparison, json_t *findings);
 
-/* The method, and what was left out. */
+/* Appends notes on the statistical method, and on results that were left out. */
 void compare_notes(const struct comparison *comparison, json_t *notes);
 
 #endif

@@ -1,4 +1,5 @@
-/* See placements.h. */
+/* Matches and names the rows of two results of `tierbench tiers`. A row is identified by its
+ * "traits": trace, hot size, warm size, placement rule and eviction policy. */
 #include "tierbench/compare/placements.h"
 
 #include "tierbench/base/text.h"
@@ -9,7 +10,8 @@
 
 enum trait { TRACE = 1, HOT = 2, WARM = 4, RULE = 8, POLICY = 16 };
 
-/* Releases 0.3 and 0.4 name no policy. */
+/* Returns the row's eviction policy. The default is "lru", because releases 0.3 and 0.4 saved no
+ * policy. */
 static const char *policy_of(const struct compare_entry *entry)
 {
     const char *policy = member_text(entry->json, "policy");
@@ -17,7 +19,8 @@ static const char *policy_of(const struct compare_entry *entry)
     return policy[0] != '\0' ? policy : "lru";
 }
 
-/* False for lru and belady, which each case has. */
+/* Whether the row is a configuration under test. Returns false for the reference rows lru and
+ * belady, which are always present. */
 static bool competes(const struct compare_entry *entry)
 {
     return placement_row_of_engine(entry->json) || json_object_get(entry->json, "policy") != NULL;
@@ -43,7 +46,9 @@ static unsigned differences(const struct compare_entry *a, const struct compare_
     return traits;
 }
 
-/* A size such as 10% has other bytes for each trace, and is still one size. */
+/* Collects the traits that change from row to row. When the trace changes, other changes are
+ * ignored: a relative size such as 10% is still one setting, although its bytes differ for each
+ * trace. */
 unsigned compare_placements_varied(const struct compare_side *side)
 {
     const struct compare_entry *last = side->entries;

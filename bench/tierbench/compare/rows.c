@@ -1,5 +1,9 @@
-/* See rows.h. Entries match by policy and capacity. Traces with different numbers of keys have
- * different capacities for the same share, so that shares are used if more of them match. */
+/* Compares two result files, A and B: pairs their entries, makes a row for each figure that both
+ * entries have, and tests each difference. Fails if the files have nothing in common.
+ *
+ * Entries match by policy and cache capacity. For traces of different sizes, the same share of the
+ * trace gives different capacities. Entries are then matched by share, if that gives more pairs.
+ */
 #include "tierbench/compare/rows.h"
 
 #include "tierbench/base/text.h"
@@ -11,7 +15,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SHARE_TOLERANCE 0.02 /* Capacities are whole numbers, so that shares are rounded */
+/* Relative tolerance for matching shares, which are inexact because capacities are whole numbers.
+ */
+#define SHARE_TOLERANCE 0.02
 #define NO_PARTNER      SIZE_MAX
 #define NUMBER_BYTES    32
 
@@ -19,14 +25,16 @@ const char *const compare_outcome_names[OUTCOMES] = {"worse", "better", "differs
                                                      "noise", "equal",  "unknown"};
 
 struct matching {
-    bool any_policy; /* Each side has only one */
+    bool any_policy; /* Each file has only one policy, so the names need not match */
     bool by_share;
-    unsigned varied; /* For tiers */
+    unsigned varied; /* For `tierbench tiers`: the mask of compare_placements_varied() */
     size_t n;
-    size_t partners[COMPARE_ENTRIES_MAX]; /* For each entry of A */
+    /* For each entry of A, the index of its match in B, or NO_PARTNER. */
+    size_t partners[COMPARE_ENTRIES_MAX];
 };
 
-/* The simulator's ensemble has two names. */
+/* Returns the canonical name of the entry's policy. In the simulator, "auto" is an alias of
+ * "ensemble". */
 static const char *policy_of(const struct compare_side *side, const struct compare_entry *entry)
 {
     bool alias = side->command == COMPARE_SIMULATE && strcmp(entry->policy, "auto") == 0;
@@ -104,7 +112,7 @@ static void match_best(const struct compare_side *a, const struct compare_side *
     }
 }
 
-/* Writes "1,000". */
+/* Formats a whole number with thousands separators: "1,000". */
 static void group_digits(double number, char text[NUMBER_BYTES])
 {
     char digits[NUMBER_BYTES];
@@ -155,7 +163,7 @@ static void name_subject(const struct comparison *comparison, const struct compa
     text_make_printable(row->subject);
 }
 
-/* Returns 0, or -1 if out of memory. */
+/* Adds a row for each figure that both entries have. Returns 0, or -1 if out of memory. */
 static int add_rows(struct comparison *comparison, const struct compare_entry *a,
                     const struct compare_entry *b)
 {
@@ -172,7 +180,7 @@ static int add_rows(struct comparison *comparison, const struct compare_entry *a
         }
         name_subject(comparison, a, b, &row);
         size_t n = comparison->n_rows;
-        if ((n & (n - 1)) == 0) { /* The room doubles at each power of two */
+        if ((n & (n - 1)) == 0) { /* Double the array whenever its length reaches a power of two. */
             struct compare_row *rows = reallocarray(comparison->rows, 2 * n + 1, sizeof(row));
             if (rows == NULL) {
                 return -1;
@@ -194,7 +202,8 @@ static bool all_rounds_equal(const struct compare_row *row)
     return true;
 }
 
-/* An exact figure would be the same in a second round. */
+/* Duplicates the single value of a deterministic simulation, because the t-test needs two rounds. A
+ * second round would give the same value. */
 static struct figure_values repeated_if_exact(const struct compare_side *side,
                                               struct figure_values values)
 {
@@ -212,6 +221,7 @@ static bool is_test(const struct comparison *comparison, const struct compare_ro
            !all_rounds_equal(row);
 }
 
+/* Tests the difference between B and A in one row, and sets the row's difference and outcome. */
 static void judge(const struct comparison *comparison, struct compare_row *row)
 {
     if (all_rounds_equal(row)) {

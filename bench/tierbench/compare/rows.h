@@ -1,16 +1,17 @@
-/* Matches the entries of two sides, and judges each figure that both have. */
+/* Matches the entries of two result files (the "sides" A and B), and judges each figure that both
+ * have. */
 #ifndef TIERKV_BENCH_TIERBENCH_COMPARE_ROWS_H
 #define TIERKV_BENCH_TIERBENCH_COMPARE_ROWS_H
 
 #include "tierbench/compare/side.h"
 
-/* What B is, compared with A. */
+/* How B compares with A in one figure. */
 enum outcome {
     OUTCOME_WORSE,
     OUTCOME_BETTER,
-    OUTCOME_DIFFERS, /* In a figure for which no direction is better */
+    OUTCOME_DIFFERS, /* B differs, but neither direction is better for this figure */
     OUTCOME_NOISE,
-    OUTCOME_EQUAL,   /* In every round */
+    OUTCOME_EQUAL,   /* The values are equal in every round */
     OUTCOME_UNKNOWN, /* Too few rounds */
     OUTCOMES
 };
@@ -27,17 +28,19 @@ struct compare_row {
 
 struct comparison {
     const struct compare_side *a, *b;
-    const struct compare_entry *first_a, *first_b; /* The first pair */
-    unsigned varied;                               /* For tiers: see placements.h */
-    struct compare_row *rows;                      /* Free it */
+    const struct compare_entry *first_a, *first_b; /* The first pair of matched entries */
+    /* For `tierbench tiers`: mask of the settings that vary within a file; see placements.h. */
+    unsigned varied;
+    struct compare_row *rows; /* The caller of compare_rows() frees this array */
     size_t n_rows;
     size_t n_matched; /* Entries of each side that have a partner */
-    size_t n_tests;   /* Rows in which chance could raise a false alarm */
-    bool paired;      /* Round i of both sides had the same requests, and nothing else counts */
+    size_t n_tests;   /* Rows that need a statistical test, for the Bonferroni correction */
+    /* Use the paired t-test: both sides are simulations with the same requests in each round. */
+    bool paired;
 };
 
-/* Both sides are results of the same command. Returns 0 with at least one row, or -1 after a
- * message on stderr. */
+/* Compares two results, which must come from the same command. Returns 0 with at least one row, or
+ * -1 after a message on stderr. */
 int compare_rows(const struct compare_side *a, const struct compare_side *b,
                  struct comparison *ret_comparison);
 

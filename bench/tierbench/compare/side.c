@@ -1,5 +1,6 @@
-/* See side.h. The members of a file tell which command wrote it. Results of release 0.1.0 have no
- * intervals, so that their single round is calculated from the other members. */
+/* Loads and validates one result file of a comparison. The JSON members show which command wrote
+ * the file. Results of release 0.1.0 have no member "intervals", so the figures of their single
+ * round are calculated from other members. */
 #include "tierbench/compare/side.h"
 
 #include "tierbench/base/saved_results.h"
@@ -13,7 +14,8 @@
 #include <string.h>
 
 #define FILE_BYTES_MAX ((size_t)256 << 20)
-#define VALUE_MAX      1e30 /* Beyond any measurement, and its square is finite */
+/* Largest accepted value: above any measurement, but its square is still finite. */
+#define VALUE_MAX 1e30
 
 const char *const compare_command_names[] = {"simulate", "run", "replay", "tiers"};
 
@@ -27,7 +29,7 @@ static const char *text_of(const json_t *object, const char *name)
     return json_string_value(json_object_get(object, name));
 }
 
-/* NAN if the member is missing. */
+/* Returns a numeric JSON member, or NAN if there is none. */
 static double number_of(const json_t *object, const char *name)
 {
     const json_t *member = json_object_get(object, name);
@@ -35,7 +37,8 @@ static double number_of(const json_t *object, const char *name)
     return json_is_number(member) ? json_number_value(member) : NAN;
 }
 
-/* Release 0.1.0 tells a generated trace only by its name. */
+/* Whether a trace's name is that of a generator. Results of release 0.1.0 have no other sign of a
+ * generated trace. */
 static bool names_generator(const char *trace)
 {
     static const char *const generators[] = {"zipf", "shift", "scan"};
@@ -49,6 +52,8 @@ static bool names_generator(const char *trace)
     return false;
 }
 
+/* Detects which command wrote the file, and fills in `side`. Returns 0, or -1 after a message on
+ * stderr. */
 static int recognize(struct compare_side *side)
 {
     const json_t *root = side->root;
@@ -180,7 +185,7 @@ static double ratio_of(double part, double whole)
     return whole > 0 ? part / whole : NAN;
 }
 
-/* A latency of no calls is no measurement. */
+/* Returns the latency quantile for one kind of call, or NAN if no such call was made. */
 static double latency_in(const json_t *object, const char *call, const char *count,
                          const char *quantile)
 {
@@ -195,7 +200,8 @@ static double share_in(double hot, double warm, double cold, enum figure_id id)
                     hot + warm + cold);
 }
 
-/* This function and the next return NAN for a figure that release 0.1.0 does not tell. */
+/* Calculates a figure from single-round results of `run`, as single_of_replay() does for `replay`.
+ * Both return NAN for a figure that release 0.1.0 did not save. */
 static double single_of_run(const json_t *policy, enum figure_id id)
 {
     double hot = number_in(policy, "hot", "calls"), warm = number_in(policy, "warm", "calls");

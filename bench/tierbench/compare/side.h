@@ -10,20 +10,23 @@ enum compare_command { COMPARE_SIMULATE, COMPARE_RUN, COMPARE_REPLAY, COMPARE_TI
 
 extern const char *const compare_command_names[];
 
-/* A policy at a capacity (simulate), a row (tiers), a policy (run), or the cluster (replay). */
+/* One measured configuration. Depending on the command, this is a policy at a capacity (simulate),
+ * a row (tiers), a policy (run), or the cluster (replay). */
 struct compare_entry {
     const json_t *json;
-    const json_t *conditions; /* Has its load and settings: its case (tiers), or the root */
+    /* JSON object with the entry's load and settings: the root, or for `tiers` the entry's case. */
+    const json_t *conditions;
     const char *load;
     const char *policy;
-    double capacity, share; /* 0 except for simulate */
+    /* Cache size, absolute and relative to the trace; 0 except for `simulate`. */
+    double capacity, share;
 };
 
-/* All texts live as long as `root`. */
+/* A loaded result file. Strings from the file are valid as long as `root`. */
 struct compare_side {
-    const char *file; /* Borrowed */
+    const char *file; /* The file's path; borrowed */
     json_t *root;
-    json_t *about; /* NULL for release 0.1.0 */
+    json_t *about; /* The JSON member "about"; NULL in results of release 0.1.0 */
     enum compare_command command;
     const char *load;
     bool exact; /* A simulation in which nothing was random */
@@ -31,11 +34,13 @@ struct compare_side {
     size_t n_entries;
 };
 
-/* Returns 0, or -1 after a message on stderr. Close the side in both cases. */
+/* Loads and validates a result file. Returns 0, or -1 after a message on stderr. Call
+ * compare_side_close() in both cases. */
 int compare_side_open(struct compare_side *side, const char *file);
 void compare_side_close(struct compare_side *side);
 
-/* Finds a figure of an entry. It has no rounds if the file does not tell it. */
+/* Gets an entry's values of one figure, one for each round. `ret_values->n` is 0 if the file lacks
+ * the figure. */
 void compare_side_values(const struct compare_side *side, const struct compare_entry *entry,
                          enum figure_id id, struct figure_values *ret_values);
 

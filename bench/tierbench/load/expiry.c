@@ -1,10 +1,12 @@
-/* See expiry.h. One pass over the trace, on the caller's thread. */
+/* Applies the TTLs of a trace: turns the first read of an expired key into a delete. Makes one pass
+ * over the trace, on the caller's thread. */
 #include "tierbench/load/expiry.h"
 
 #include <errno.h>
 #include <stdlib.h>
 
-/* `ends_us` is by key; 0 if the key does not expire. Returns the request's new operation. */
+/* Updates the expiry time of the key of request `i`. Returns 'd' (delete) if the request reads an
+ * expired key, else its own operation. `ends_us` has each key's expiry time, or 0 for none. */
 static char expire_request(const struct trace_view *view, size_t i, uint64_t *ends_us)
 {
     uint64_t *end_us = &ends_us[view->numbers[i]];

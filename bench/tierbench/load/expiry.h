@@ -1,4 +1,5 @@
-/* Lets keys expire in a store that is measured faster or slower than the trace was recorded. */
+/* Turns the TTLs of a trace into explicit deletes, so that keys expire at the same requests at any
+ * replay speed. */
 #ifndef TIERKV_BENCH_TIERBENCH_LOAD_EXPIRY_H
 #define TIERKV_BENCH_TIERBENCH_LOAD_EXPIRY_H
 

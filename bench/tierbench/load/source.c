@@ -1,6 +1,6 @@
-/* See source.h. The requests of a trace are numbered, and the numbers continue when it repeats. A
- * cursor takes the next SOURCE_SHARE of them at a time. So the threads roughly follow the order of the
- * trace. */
+/* Produces the requests of a benchmark, from a trace or a Zipf distribution. Requests are numbered,
+ * and the numbers continue when a trace repeats. Each thread's cursor takes the next SOURCE_SHARE
+ * requests at a time, so the threads roughly follow the order of the trace. */
 #include "tierbench/load/source.h"
 
 #include "tierbench/base/results.h"
@@ -19,10 +19,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#define KEYS_WARNED         500000 /* That no request uses, and whose loading takes seconds */
+/* Warn if the trace's keys exceed --requests by more than this, because loading the unused keys
+ * takes seconds. */
+#define KEYS_WARNED         500000
 #define VALUE_BYTES_DEFAULT "256"
 
-/* Reads "256", "1KiB" or "64-4096". */
+/* Parses --value-bytes: a size such as "256" or "1KiB", or a range such as "64-4096". Returns 0 or
+ * -1. */
 static int parse_sizes(struct source *source, const char *text)
 {
     char least_text[32];
@@ -51,7 +54,8 @@ static int parse_sizes(struct source *source, const char *text)
     return 0;
 }
 
-/* Notes the size of each key, by the source's numbers. */
+/* Fills `source->key_sizes` with the value sizes of the trace, indexed by the scattered key number.
+ * Returns 0 or a negative errno. */
 static int gather_sizes(struct source *source, struct trace_block *block)
 {
     const struct trace *trace = &source->trace;
@@ -74,7 +78,8 @@ static int gather_sizes(struct source *source, struct trace_block *block)
     return error;
 }
 
-/* Takes from the trace what the cursors do not read, and frees those columns. */
+/* Extracts the value sizes and applies the TTLs of the trace. Then frees the columns that the
+ * cursors do not read. */
 static int digest_trace(struct source *source, const struct source_options *options)
 {
     struct trace *trace = &source->trace;
@@ -212,8 +217,8 @@ void source_cursor_init(struct source_cursor *cursor, uint64_t seed)
     workload_random_init(&cursor->random, seed);
 }
 
-/* Copies requests of the trace into the cursor, from its place `at` on. They end with the share or
- * with the trace. Returns their number. */
+/* Copies requests of the trace into the cursor's arrays, from index `at` on. Stops at the end of
+ * the cursor's batch or of the trace. Returns the number copied. */
 static size_t copy_requests(const struct source *source, struct source_cursor *cursor, size_t at)
 {
     const struct trace *trace = &source->trace;
@@ -233,7 +238,8 @@ static size_t copy_requests(const struct source *source, struct source_cursor *c
                 strerror(-error));
         _exit(1);
     }
-    /* The trace begins again one mean gap after its last request. */
+    /* Shift the times of a repeated trace. Each repetition starts after the previous one, with the
+     * mean gap between two requests. */
     uint64_t period_us = trace->duration_us + trace->duration_us / trace->n_requests;
     for (size_t i = 0; i < n && source->timed; i++) {
         cursor->times_us[at + i] += number / trace->n_requests * period_us;
@@ -241,7 +247,8 @@ static size_t copy_requests(const struct source *source, struct source_cursor *c
     return n;
 }
 
-/* Returns false if no requests are left. */
+/* Gives the cursor the next batch of up to SOURCE_SHARE requests. Returns false if no requests are
+ * left. */
 static bool take_share(struct source *source, struct source_cursor *cursor)
 {
     uint64_t end = source->requests_max > 0 ? source->requests_max : UINT64_MAX;
@@ -346,7 +353,8 @@ void source_tell_coverage(json_t *findings, uint64_t trace_requests, uint64_t se
     }
 }
 
-/* The wording is that of release 0.1.0: `tierbench compare` tells loads apart by it. */
+/* The description must keep the wording of release 0.1.0, because `tierbench compare` identifies
+ * loads by this text. */
 void source_describe(const struct source *source, const struct source_options *options, char *text,
                      size_t text_size)
 {

@@ -34,8 +34,8 @@ struct source_options {
 #define X(type, field, text_default, least, most, help) OPTION_FIELD_##type(field)
     SOURCE_OPTIONS(X)
 #undef X
-    const char *trace; /* A file; NULL if none */
-    bool cuts_trace;   /* The trace ends after `requests`, and has only the keys of those */
+    const char *trace; /* Path of a trace file; NULL if none */
+    bool cuts_trace;   /* Load only the first `requests` requests of the trace, and their keys */
 };
 
 #define SOURCE_SHARE 64 /* Requests that a cursor takes at a time */
@@ -46,10 +46,10 @@ struct source {
     uint64_t requests_max;
     bool from_trace;
     bool deletes;        /* The trace deletes keys, so that a key may be absent */
-    bool timed;          /* The requests have times */
-    struct trace trace;  /* If there is one; repeated from its beginning when it ends */
-    struct zipf zipf;    /* If there is no trace */
-    uint32_t *key_sizes; /* By key, if they come from the trace; else NULL */
+    bool timed;          /* The requests have timestamps */
+    struct trace trace;  /* Valid if `from_trace`; repeats when it ends */
+    struct zipf zipf;    /* Chooses the keys if there is no trace */
+    uint32_t *key_sizes; /* Value size of each key; NULL unless the sizes come from the trace */
     uint32_t value_bytes_least, value_bytes_most;
     _Atomic uint64_t taken; /* Requests given to cursors */
 };
@@ -58,7 +58,7 @@ struct source {
 struct source_cursor {
     struct workload_random random;
     uint64_t next, end;
-    /* The part of the trace from `first` to `end` */
+    /* The arrays below hold the trace's requests with numbers in [first, end). */
     uint64_t first;
     uint64_t times_us[SOURCE_SHARE];
     uint32_t numbers[SOURCE_SHARE];
@@ -67,11 +67,14 @@ struct source_cursor {
 
 struct source_request {
     uint64_t key;
-    uint64_t time_us; /* If timed: since the first request. It rises on when the trace repeats */
-    char op;          /* r, w or d, as in a trace */
+    /* Time since the first request, if the source has timestamps. Keeps rising when the trace
+     * repeats. */
+    uint64_t time_us;
+    char op; /* 'r' (read), 'w' (write) or 'd' (delete) */
 };
 
-/* Returns 0, or -1 with one sentence in error_text. Does not keep the texts of the options. */
+/* Loads or generates the trace, or sets up the Zipf distribution. Returns 0, or -1 with one
+ * sentence in error_text. Does not keep the strings of the options. */
 int source_open(struct source *source, const struct source_options *options, char *error_text,
                 size_t error_text_size);
 void source_close(struct source *source);
@@ -83,23 +86,23 @@ int source_begin_round(struct source *source, const struct source_options *optio
 /* The seed of the first round. A trace file has none. */
 uint64_t source_seed(const struct source *source, const struct source_options *options);
 
-/* Begins the requests anew, while no cursor is in use. A trace gives the same ones again; without a
- * trace they depend on the seeds of the cursors. */
+/* Restarts the requests; no cursor may be in use. A trace gives the same requests again. Without a
+ * trace, the requests depend on the seeds of the cursors. */
 void source_rewind(struct source *source);
 
 void source_cursor_init(struct source_cursor *cursor, uint64_t seed);
 
-/* Any thread, with a cursor of its own. Returns false after the last request. Ends the
- * process with a message if it cannot read the temporary files of the trace. */
+/* Gets the next request, or returns false if none is left. Any thread may call this with a cursor
+ * of its own. Exits with a message if the temporary files of the trace cannot be read. */
 bool source_next(struct source *source, struct source_cursor *cursor,
                  struct source_request *ret_request);
 
-/* From WORKLOAD_VALUE_BYTES_MIN to TIERS_VALUE_BYTES_MAX. */
+/* Returns the size of the key's value, from WORKLOAD_VALUE_BYTES_MIN to TIERS_VALUE_BYTES_MAX. */
 uint32_t source_value_bytes(const struct source *source, uint64_t key);
 
 uint32_t source_value_bytes_max(const struct source *source);
 
-/* Sum for all keys. */
+/* Returns the total size of the values of all keys. */
 uint64_t source_value_bytes_all(const struct source *source);
 
 /* Appends a sentence to the JSON array `findings` if a round sent only a part of a trace, or

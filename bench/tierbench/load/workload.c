@@ -1,8 +1,9 @@
-/* See workload.h. No I/O; no function fails.
+/* Generates random numbers, Zipf-distributed ranks, keys and values for benchmarks. No I/O; no
+ * function fails.
  *
  * Zipf ranks use the method of Gray et al., "Quickly Generating Billion-Record Synthetic Databases"
- * (SIGMOD 1994). YCSB uses it, too (Cooper et al., SoCC 2010). It calculates the sum zeta(n) once.
- * Then each rank takes constant time. Random numbers come from xorshift128+ (Vigna, 2014), seeded
+ * (SIGMOD 1994), as does YCSB (Cooper et al., SoCC 2010). The sum zeta(n) is calculated once, and
+ * then each rank takes constant time. Random numbers come from xorshift128+ (Vigna, 2014), seeded
  * by splitmix64.
  */
 #include "tierbench/load/workload.h"

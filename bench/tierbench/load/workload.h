@@ -15,7 +15,7 @@
 
 #define WORKLOAD_KEY_BYTES       20 /* "key-" and sixteen digits */
 #define WORKLOAD_WIDE_KEY_BYTES  64
-#define WORKLOAD_VALUE_BYTES_MIN 16 /* A key number and a version */
+#define WORKLOAD_VALUE_BYTES_MIN 16 /* Each value begins with its key number and a version */
 
 /* Constants of the distribution. After zipf_init() they are read-only, and all threads share
  * them. */
@@ -25,10 +25,11 @@ struct zipf {
     double alpha;
     double zeta_n;
     double eta;
-    double threshold_second; /* Below it the rank is 1 */
+    /* A draw in [0, zeta_n) gives rank 1 if it lies in [1, threshold_second). */
+    double threshold_second;
 };
 
-/* 0 <= theta < 1 and n >= 1. The time grows in proportion to n. */
+/* Prepares a distribution over `n` ranks, in O(n) time. Requires 0 <= theta < 1 and n >= 1. */
 void zipf_init(struct zipf *zipf, uint64_t n, double theta);
 
 /* A random number generator; one for each thread. */
@@ -38,21 +39,22 @@ struct workload_random {
 
 void workload_random_init(struct workload_random *random, uint64_t seed);
 uint64_t workload_random_next(struct workload_random *random);
-/* In [0, 1) */
+/* Returns a uniform random number in [0, 1). */
 double workload_random_unit(struct workload_random *random);
 /* Fills the buffer, whose size is a multiple of 8. */
 void workload_random_fill(struct workload_random *random, void *buffer, size_t bytes);
 
-/* A rank in [0, n). Rank 0 is the most popular. */
+/* Draws a rank in [0, n). Rank 0 is the most popular. */
 uint64_t zipf_next(const struct zipf *zipf, struct workload_random *random);
 
 /* Returns the key number for a rank. This is a permutation of [0, n). */
 uint64_t workload_scatter(uint64_t rank, uint64_t n);
 
-/* Writes WORKLOAD_KEY_BYTES bytes and a NUL. */
+/* Writes the name of key `number`: WORKLOAD_KEY_BYTES bytes and a NUL. */
 void workload_key(uint64_t number, char key[WORKLOAD_KEY_BYTES + 1]);
 
-/* The order of these keys is the order of numbers. Inline, since it is part of measured loops. */
+/* Writes a long binary key without a NUL. These keys sort like their numbers. Inline, because
+ * measured loops call it. */
 static inline void workload_wide_key(uint64_t number, char key[WORKLOAD_WIDE_KEY_BYTES])
 {
     uint64_t big_endian = htobe64(number);

@@ -1,4 +1,5 @@
-/* See about.h. */
+/* Writes the sections that every HTML report has: the findings, and the method with the command
+ * line, the machine and the raw results. */
 #include "tierbench/page/about.h"
 
 #include "tierbench/page/member.h"
@@ -52,7 +53,8 @@ static void write_seeds(struct page *page, const json_t *seeds)
     fputs("</dd></div>\n", page->out);
 }
 
-/* Each word is an element, so that a line does not break after the dashes of an option. */
+/* Writes the command line with each word in its own <span>, so that a line does not break after the
+ * dashes of an option. */
 static void write_command_line(struct page *page, const char *text)
 {
     char *copy = strdup(text);
@@ -93,7 +95,8 @@ void about_facts(struct page *page, const json_t *about)
     html_fact(page, "System", member_text(machine, "system"));
 }
 
-/* In JSON a < stands only in strings. Its escape keeps them from ending the element. */
+/* Callback that writes JSON into a <script> element. Escapes '<', which JSON has only in strings,
+ * so that no string can close the element. */
 static int write_json(const char *bytes, size_t n, void *out)
 {
     for (size_t i = 0; i < n; i++) {

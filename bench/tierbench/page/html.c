@@ -1,4 +1,5 @@
-/* See html.h. Errors of the stream are found once, when the page is complete. */
+/* Writes escaped text and the basic elements of the HTML report. Write errors are not checked here,
+ * but once when the page is complete. */
 #include "tierbench/page/html.h"
 
 #include <ctype.h>

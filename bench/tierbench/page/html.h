@@ -1,4 +1,5 @@
-/* The page while it is written, and its plain parts. One thread. */
+/* The state of an HTML report that is being written, and functions that write its basic elements.
+ * One thread. */
 #ifndef TIERKV_BENCH_TIERBENCH_PAGE_HTML_H
 #define TIERKV_BENCH_TIERBENCH_PAGE_HTML_H
 
@@ -8,7 +9,7 @@
 
 struct page {
     FILE *out;
-    unsigned n_figures; /* So far */
+    unsigned n_figures; /* Figures begun so far */
     bool out_of_memory; /* A part is missing, so that the page must not be used */
 };
 
@@ -16,18 +17,18 @@ struct page {
  * NULL. */
 void *html_allocate(struct page *page, size_t n, size_t size);
 
-/* Writes UTF-8 so that it stays text, in an element and in a quoted attribute. Control characters
- * become U+FFFD, also those that change the direction of writing. */
+/* Writes UTF-8 text, escaped for an element or a quoted attribute. Control characters become
+ * U+FFFD, including those that change the direction of writing. */
 void html_text(struct page *page, const char *text);
 
-/* The same for a sentence of the results. After a number, "us" becomes µs, and a line does not
- * break before that unit or a percent sign. */
+/* Writes a sentence like html_text(). After a number, "us" becomes µs, and a line does not break
+ * before that unit or a percent sign. */
 void html_sentence(struct page *page, const char *text);
 
 /* Writes <tag>text</tag>. `tag` may go on with attributes. */
 void html_element(struct page *page, const char *tag, const char *text);
 
-/* The row of facts about the load, below the findings. */
+/* Opens the <dl> for the row of facts about the load, which stands below the findings. */
 void html_facts_begin(struct page *page);
 
 void html_facts_end(struct page *page);
@@ -43,7 +44,8 @@ void html_figure_end(struct page *page);
 /* Writes a paragraph that says why something is missing. */
 void html_remark(struct page *page, const char *text);
 
-/* Panels are small charts of one figure. They stand side by side where the window has room. */
+/* Begins a group of panels, which are small charts of one figure. Panels stand side by side if the
+ * window has room. */
 void html_panels_begin(struct page *page);
 
 void html_panel_begin(struct page *page, const char *title);

@@ -1,4 +1,4 @@
-/* See member.h. */
+/* Reads members of JSON results, and returns "" or NAN for members that are missing or invalid. */
 #include "tierbench/page/member.h"
 
 #include <math.h>

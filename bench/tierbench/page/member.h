@@ -8,15 +8,16 @@
 
 #include <jansson.h>
 
-/* Returns a borrowed text; an empty one if there is none. */
+/* Returns a string member, borrowed from `object`, or "" if there is none. */
 const char *member_text(const json_t *object, const char *name);
 
-/* Returns NAN if `value` is no number, or so large that sums of it may overflow. */
+/* Converts a JSON number. Returns NAN if `value` is not a number, or so large that sums may
+ * overflow. */
 double member_value(const json_t *value);
 
 double member_number(const json_t *object, const char *name);
 
-/* Reads {"mean", "low", "high"}. */
+/* Converts a JSON object {"mean", "low", "high"} to an estimate. */
 struct estimate member_interval(const json_t *interval);
 
 /* Returns the interval object.intervals.name, or else `fallback` without an interval. */

@@ -1,4 +1,5 @@
-/* See number.h. No locale is set, so that the decimal mark is a point. */
+/* Formats numbers and intervals with their units for the HTML report. No locale is set, so the
+ * decimal mark is a point. */
 #include "tierbench/page/number.h"
 
 #include "tierbench/base/text.h"
@@ -11,7 +12,7 @@
 #define NO_BREAK_SPACE "\xc2\xa0"
 #define TICK_DIGITS    6
 
-/* A number in the multiple of its unit that suits it. */
+/* A number scaled to a readable unit, such as 1.5 with the suffix " MiB". */
 struct scaled {
     double value;
     const char *suffix;
@@ -52,13 +53,14 @@ static struct scaled scale(double value, enum number_unit unit, bool tick)
     }
 }
 
-/* Returns how many decimals show `digits` significant ones. */
+/* Returns the number of decimals needed to show `digits` significant digits. */
 static int decimals_for(double value, int digits)
 {
     return value > 0 ? (int)fmax(0, digits - 1 - floor(log10(value * (1 + 1e-9)))) : 0;
 }
 
-/* `value` is not negative. Groups the thousands. */
+/* Formats a non-negative value with thousands separators. Very large and very small values get an
+ * exponent. */
 static struct number digits_of(double value, int decimals, bool trims_zeros)
 {
     struct number plain;
@@ -77,6 +79,7 @@ static struct number digits_of(double value, int decimals, bool trims_zeros)
     return plain;
 }
 
+/* Formats a value with its sign and unit. `tick` selects the short form for an axis label. */
 static struct number format(double value, enum number_unit unit, bool tick)
 {
     struct number number = {{0}};

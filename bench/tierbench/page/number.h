@@ -1,4 +1,5 @@
-/* Numbers as people read them. NAN stands for a number that is not known. */
+/* Formats numbers with their units for the HTML report. NAN stands for a number that is not known.
+ */
 #ifndef TIERKV_BENCH_TIERBENCH_PAGE_NUMBER_H
 #define TIERKV_BENCH_TIERBENCH_PAGE_NUMBER_H
 
@@ -21,12 +22,13 @@ struct estimate {
     double mean, low, high;
 };
 
-/* Returned by value, so that `.text` lives until the end of the caller's expression. */
+/* A formatted number. It is returned by value, so `.text` is valid until the end of the caller's
+ * expression. */
 struct number {
     char text[128];
 };
 
-/* Returns "12,345", "1.50 MiB" or "53.79 %"; an empty text for NAN. */
+/* Formats a value, such as "12,345", "1.50 MiB" or "53.79 %". NAN gives an empty string. */
 struct number number_text(double value, enum number_unit unit);
 
 /* Returns the short form for a round number on an axis: "20k", "1.5 MiB" or "50 %". */
@@ -39,10 +41,10 @@ struct estimate estimate_exact(double value);
 
 bool estimate_has_interval(struct estimate estimate);
 
-/* Returns "5.02 to 5.18 %". */
+/* Formats the interval alone: "5.02 to 5.18 %". */
 struct number estimate_interval_text(struct estimate estimate, enum number_unit unit);
 
-/* Returns "5.10 % (5.02 to 5.18 %)", or the mean alone. */
+/* Formats the mean, and its interval if there is one: "5.10 % (5.02 to 5.18 %)". */
 struct number estimate_text(struct estimate estimate, enum number_unit unit);
 
 #endif

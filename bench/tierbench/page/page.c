@@ -1,5 +1,6 @@
-/* See page.h. The page is made in memory, so that a failure there leaves an old file as it is. It
- * is static HTML with inline SVG; page.js only adds sorting, copying and saving. */
+/* Writes the HTML report for the results of any command. The page is built in memory first, so that
+ * a failure at that stage leaves an old file unchanged. It is static HTML with inline SVG; page.js
+ * only adds sorting, copying and saving. */
 #include "tierbench/page/page.h"
 
 #include "tierbench/base/text.h"
@@ -17,19 +18,22 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* page.css and page.js, from cmake/embed.cmake. */
+/* The contents and hashes of page.css and page.js, embedded by cmake/embed.cmake. */
 extern const char page_css[], page_css_sha256[], page_js[], page_js_sha256[];
 
 struct command {
     const char *name;
-    const char *member; /* By which its results are known: those of release 0.1.0 name no command */
+    /* JSON member that identifies this command's results; release 0.1.0 did not save the command's
+     * name. */
+    const char *member;
     const char *title;
-    const char *subject; /* The member that says what was measured; NULL for two files */
+    /* JSON member that says what was measured; NULL for a comparison of two files. */
+    const char *subject;
     void (*write)(struct page *page, const json_t *results);
-    bool named; /* Its results must name it, too: another command has the same member */
+    bool named; /* about.command must match too, because another command has the same `member` */
 };
 
-/* The first that matches counts. */
+/* The order matters: command_of() takes the first entry that matches the results. */
 static const struct command commands[] = {
     {"tiers", "rows", "Placement on memory, SSD and hard disk", "load", page_of_tiers, true},
     {"compare", "rows", "Two results compared", NULL, page_of_compare, false},
@@ -44,7 +48,8 @@ static int refuse(const char *path, const char *why)
     return -1;
 }
 
-/* `--report trace.zst` is a page's name that was forgotten, not a wish to lose the trace. */
+/* Whether the file holds data other than an HTML page. This protects a trace when the user forgets
+ * the report's name, as in `--report trace.zst`. */
 static bool is_other_data(const char *path, const struct stat *status)
 {
     const char *dot = strrchr(path, '.');
@@ -56,7 +61,7 @@ static bool is_other_data(const char *path, const struct stat *status)
     FILE *file = fopen(path, "re");
     int first = file != NULL ? fgetc(file) : '<';
     if (file != NULL) {
-        (void)fclose(file); /* It was only read */
+        (void)fclose(file); /* Nothing was written, so an error does not matter */
     }
     return first != '<';
 }

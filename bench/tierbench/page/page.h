@@ -8,7 +8,8 @@
  * after a message on stderr. */
 int page_check(const char *path);
 
-/* `results` is what `--format json` prints. Returns 0, or -1 after a message on stderr. */
+/* Writes the HTML report to `path`. `results` is the JSON that `--format json` prints. Returns 0,
+ * or -1 after a message on stderr. */
 int page_write(const json_t *results, const char *path);
 
 /* `tierbench report RESULTS.json --report FILE.html`: draws saved results. argv[0] is the name of

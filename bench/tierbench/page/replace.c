@@ -1,4 +1,5 @@
-/* See replace.h. The new file is written beside the old one, and then takes its name. */
+/* Replaces a file atomically: writes a temporary file in the same folder, and renames it. Falls
+ * back to writing in place where that is impossible. */
 #include "tierbench/page/replace.h"
 
 #include "tierbench/base/clock.h"
@@ -15,7 +16,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define IN_PLACE (-1) /* No errno: the file cannot be replaced, but perhaps be written */
+/* Returned instead of an errno: the file cannot be replaced, so try to write it in place. */
+#define IN_PLACE (-1)
 
 static int write_and_close(int fd, const char *bytes, size_t size)
 {
@@ -32,7 +34,8 @@ static int write_and_close(int fd, const char *bytes, size_t size)
     return close(fd) != 0 && error == 0 ? errno : error;
 }
 
-/* `old` is NULL if there is no file yet. */
+/* Writes a temporary file with the owner and mode of `old`, and renames it to `path`. `old` is NULL
+ * if there is no file yet. Returns 0, an errno or IN_PLACE. */
 static int write_beside(const char *path, const struct stat *old, const char *bytes, size_t size)
 {
     const char *slash = strrchr(path, '/');
@@ -70,7 +73,9 @@ static bool is_standard_output(const struct stat *status)
 
 int replace_file(const char *path, const char *bytes, size_t size)
 {
-    void (*former)(int) = signal(SIGXFSZ, SIG_IGN); /* A limit on file sizes becomes an error */
+    /* Ignore SIGXFSZ, so that exceeding the file size limit gives an error and does not kill the
+     * process. */
+    void (*former)(int) = signal(SIGXFSZ, SIG_IGN);
     char real[PATH_MAX];
     struct stat old;
     int error = IN_PLACE;

@@ -4,9 +4,9 @@
 
 #include <stddef.h>
 
-/* Keeps symbolic links, mode and owner. Writes in place what a new file cannot stand in for: a
- * device, a pipe, standard output, a file with hard links, or one that may not be replaced. Returns
- * 0 or an errno. */
+/* Replaces the file's content, and keeps symbolic links, mode and owner. Some targets are written
+ * in place instead: a device, a pipe, standard output, a file with hard links, or a file that may
+ * not be replaced. Returns 0 or an errno. */
 int replace_file(const char *path, const char *bytes, size_t size);
 
 #endif

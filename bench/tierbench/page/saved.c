@@ -7,7 +7,7 @@
 
 #include <stdio.h>
 
-/* A longer file is refused. The longest results have a quarter of it. */
+/* Size limit for a result file: four times the size of the largest real results. */
 #define RESULTS_BYTES_MAX ((size_t)64 << 20)
 
 struct saved_options {

@@ -1,4 +1,5 @@
-/* See table.h. HTML ends cells and rows by itself, which keeps long tables small. */
+/* Writes the tables of the HTML report. The optional end tags of rows and numeric cells are
+ * omitted, to keep long tables small. */
 #include "tierbench/page/table.h"
 
 #include <math.h>

@@ -12,7 +12,7 @@ struct table {
     size_t n_rows;
 };
 
-/* A folded table shows only its title until the reader opens it. */
+/* Begins a table. If `folded`, the table shows only its title until the reader opens it. */
 struct table table_begin(struct page *page, const char *title, bool folded);
 
 /* Begins the folded table of the current figure. */
@@ -28,7 +28,7 @@ void table_text(struct table *table, const char *text);
 
 void table_number(struct table *table, double value, enum number_unit unit);
 
-/* `best` emphasizes the cell. */
+/* Writes a cell with a mean and its interval. `best` emphasizes the cell. */
 void table_estimate(struct table *table, struct estimate estimate, enum number_unit unit,
                     bool best);
 

@@ -1,4 +1,5 @@
-/* See axis.h. Ticks are tried from dense to sparse until their texts have room. */
+/* Chooses the range and the ticks of a chart's axis, and draws the axis. Tick spacings are tried
+ * from dense to sparse until the labels fit. */
 #include "tierbench/page/chart/axis.h"
 
 #include "tierbench/base/text.h"
@@ -7,11 +8,13 @@
 #include <math.h>
 
 #define LOGARITHMIC_RATIO_MIN 8
-#define SPAN_SHARE_MIN        1e-3 /* Of the values: the texts of closer ticks would be equal */
-#define TICK_GAP_VERTICAL     33
-#define TICK_GAP_HORIZONTAL   22 /* Between two texts */
-#define STEPS_MAX             12
-#define ROUNDING              1e-9
+/* Smallest range of an axis, relative to its values. In a smaller range the tick labels would be
+ * equal. */
+#define SPAN_SHARE_MIN      1e-3
+#define TICK_GAP_VERTICAL   33
+#define TICK_GAP_HORIZONTAL 22 /* Minimum pixels between two tick labels */
+#define STEPS_MAX           12
+#define ROUNDING            1e-9
 
 struct axis axis_make(const char *title, enum number_unit unit, bool logarithmic)
 {
@@ -55,7 +58,7 @@ static double tick_width(const struct axis *axis, size_t i)
     return svg_text_width(number_tick(axis->ticks[i], axis->unit).text);
 }
 
-/* Returns false if the axis has too many ticks. */
+/* Adds a tick, unless it lies outside the axis. Returns false if the axis has too many ticks. */
 static bool add_tick(struct axis *axis, double value)
 {
     double slack = (axis->logarithmic ? value : axis->most - axis->least) * ROUNDING;
@@ -120,7 +123,7 @@ static bool fit_logarithmic(struct axis *axis)
     return false;
 }
 
-/* Gives a range to values that have none, and begins at 0 where that costs little. */
+/* Widens an empty or very narrow range. Also extends the range to 0 if it begins near 0. */
 static void widen(struct axis *axis)
 {
     double size = fmax(fabs(axis->least), fabs(axis->most));
@@ -154,6 +157,7 @@ static double round_step(double step, enum number_unit unit)
     return power * (step <= power ? 1 : step <= 2 * power ? 2 : step <= 5 * power ? 5 : 10);
 }
 
+/* Makes the axis linear, with the smallest round step at which the tick labels fit. */
 static void fit_linear(struct axis *axis)
 {
     axis->logarithmic = false;

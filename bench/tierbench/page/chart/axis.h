@@ -1,5 +1,6 @@
-/* An axis of a chart: axis_make(), axis_include() for each value, axis_fit(), then positions.
- * Whatever the values are, also none, it has a length and at least two different ticks. */
+/* An axis of a chart. Call axis_make(), axis_include() for each value, axis_fit(), and then
+ * axis_position(). A fitted axis always has a non-empty range and at least two different ticks,
+ * even without values. */
 #ifndef TIERKV_BENCH_TIERBENCH_PAGE_CHART_AXIS_H
 #define TIERKV_BENCH_TIERBENCH_PAGE_CHART_AXIS_H
 
@@ -11,26 +12,28 @@
 struct axis {
     const char *title;
     enum number_unit unit;
-    bool logarithmic; /* A wish: values that lie close together get a linear axis */
-    bool tight;       /* A linear axis ends at its values instead of the next ticks */
+    /* Prefer a logarithmic scale; values that lie close together still get a linear scale. */
+    bool logarithmic;
+    bool tight; /* A linear axis ends at its values instead of the next ticks */
     double least, most, least_positive;
-    double from, to; /* Pixels of `least` and `most` */
+    double from, to; /* Pixel positions of `least` and `most` */
     double ticks[AXIS_TICKS_MAX];
     size_t n_ticks;
 };
 
 struct axis axis_make(const char *title, enum number_unit unit, bool logarithmic);
 
-/* Ignores NAN. */
+/* Extends the range to include `value`. Ignores NAN. */
 void axis_include(struct axis *axis, double value);
 
-/* Leaves out the part of an interval that is impossible, such as a share below 0. */
+/* Extends the range to include a mean and its interval, except for impossible parts such as a share
+ * below 0. */
 void axis_include_estimate(struct axis *axis, struct estimate estimate);
 
 /* Chooses the range and the ticks. An axis is vertical if `to` is less than `from`. */
 void axis_fit(struct axis *axis, double from, double to);
 
-/* A value outside the axis gets the nearer end. */
+/* Returns the pixel position of `value`, clamped to the ends of the axis. */
 double axis_position(const struct axis *axis, double value);
 
 /* Returns the room that a vertical axis needs for the texts of its ticks. */

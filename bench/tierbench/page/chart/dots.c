@@ -1,4 +1,5 @@
-/* See dots.h. If names and notes would leave little room for the marks, they stand above them. */
+/* Draws dot and bar charts. Each row has a name, its marks and a note. Name and note move above the
+ * marks if they would leave too little room beside them. */
 #include "tierbench/page/chart/dots.h"
 
 #include "tierbench/base/text.h"
@@ -34,7 +35,7 @@ static void draw_bar(const struct layout *layout, double value, double y, const 
 {
     double zero = axis_position(&layout->axis, 0), x = axis_position(&layout->axis, value);
 
-    /* A bar of 0 still shows. */
+    /* A bar is at least 2 pixels wide, so that a value of 0 is visible. */
     fprintf(layout->page->out,
             "<rect class=\"bar\" x=\"%.1f\" y=\"%.1f\" width=\"%.1f\" height=\"13\">",
             fmin(zero, x), y - 6.5, fmax(fabs(x - zero), 2));
@@ -93,7 +94,8 @@ static double row_height(const struct layout *layout, size_t i, size_t first)
            (begins_group(layout->chart, i, first) ? GROUP_HEIGHT : 0);
 }
 
-/* `bottom` is the lower edge of the row. */
+/* Draws row `i`, and its heading if it begins a group. `first` is the chart's first row, and
+ * `bottom` the lower edge of row `i`. */
 static void draw_row(const struct layout *layout, size_t i, size_t first, double bottom)
 {
     struct page *page = layout->page;
@@ -136,7 +138,8 @@ static void draw_legend(const struct layout *layout)
     }
 }
 
-/* Draws the rows from `first` on that fit into one chart. Returns the first of the others. */
+/* Draws as many rows from `first` on as fit into one chart. Returns the index of the first row not
+ * drawn. */
 static size_t draw_part(const struct layout *layout, enum svg_size size, size_t first)
 {
     const struct dots *chart = layout->chart;

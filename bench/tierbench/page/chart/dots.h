@@ -12,18 +12,19 @@ struct dot_row {
     const char *group; /* A heading for this row and the next ones of that group; or NULL */
     const char *name;
     struct svg_style style;
-    struct estimate marks[DOTS_MARKS_MAX]; /* NAN is left out */
+    struct estimate marks[DOTS_MARKS_MAX]; /* A mark whose mean is NAN is not drawn */
     char note[80];
 };
 
-/* Rows and texts are borrowed. */
+/* A dot or bar chart. Its rows and strings are borrowed. */
 struct dots {
-    const char *description; /* For those who cannot see it; NULL for the title of the axis */
+    const char *description; /* Text for screen readers; NULL uses the title of the axis */
     struct axis axis;
     const struct dot_row *rows;
     size_t n;
-    bool bars; /* From 0 to the mark */
-    /* With names, each row has that many marks, and a legend explains their shapes. Else one. */
+    bool bars; /* Draw bars that start at 0, instead of dots */
+    /* Names of the marks, for the legend. Each row has one mark for each name, or a single mark if
+     * there are no names. */
     const char *mark_names[DOTS_MARKS_MAX];
 };
 
@@ -31,7 +32,8 @@ struct dots {
 struct dot_row dots_row(const char *name, struct svg_style style, struct estimate value,
                         enum number_unit unit);
 
-/* Many rows become several charts with the same axis, each of which fits a printed page. */
+/* Draws the chart. Many rows are split into several charts with the same axis, each of which fits a
+ * printed page. */
 void dots_draw(struct page *page, const struct dots *chart, bool panel);
 
 #endif

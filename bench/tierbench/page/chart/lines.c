@@ -1,5 +1,5 @@
-/* See lines.h. The names stand in a column on the right, as near to the end of their curves as
- * they can. A leader line joins the two. */
+/* Draws line charts. The curves' names stand in a column on the right, each as near to the end of
+ * its curve as possible. A thin line, the "leader", joins curve and name. */
 #include "tierbench/page/chart/lines.h"
 
 #include "tierbench/base/text.h"
@@ -8,11 +8,12 @@
 #include <assert.h>
 #include <math.h>
 
-#define LEADER_WIDTH  26
-#define KEY_WIDTH     26 /* Of the piece of curve before a name */
-#define MARKS_MAX     13 /* On one curve. Other points show only under the pointer */
-#define CROWD         12 /* More curves have fewer marks */
-#define CALLOUT_SHIFT 90 /* To the right, where a falling curve leaves room */
+#define LEADER_WIDTH 26
+#define KEY_WIDTH    26 /* Width of the line sample before a curve's name */
+#define MARKS_MAX    13 /* Visible marks on one curve; other points show only on hover */
+#define CROWD        12 /* With more curves than this, each gets fewer marks */
+/* Pixels by which a callout's label moves to the right, where a falling curve leaves room. */
+#define CALLOUT_SHIFT 90
 
 struct layout {
     struct page *page;
@@ -58,7 +59,7 @@ static bool is_known(const struct line *line, size_t i)
     return i < line->n && isfinite(line->points[i].y.mean);
 }
 
-/* Returns NULL if the curve has no known point. */
+/* Returns the curve's last point with a finite y, or NULL if there is none. */
 static const struct point *last_point(const struct line *line)
 {
     for (size_t i = line->n; i-- > 0;) {

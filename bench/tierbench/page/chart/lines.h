@@ -9,19 +9,19 @@
 #define LINES_POINTS_MAX   128
 #define LINES_CALLOUTS_MAX 2
 #define LINES_COLUMNS_MAX                                                                          \
-    10 /* With more curves and more points, a table has a row for each point */
+    10 /* If both curves and points exceed this, a table has a row for each point */
 
 struct point {
     double x;
-    struct estimate y; /* NAN leaves a gap */
+    struct estimate y; /* NAN leaves a gap in the curve */
 };
 
 struct line {
     const char *name;
     struct svg_style style;
-    struct point points[LINES_POINTS_MAX]; /* By rising x */
+    struct point points[LINES_POINTS_MAX]; /* Sorted by ascending x */
     size_t n;
-    bool bound; /* Nothing can be better, so that a table does not count it as the best */
+    bool bound; /* The curve is a theoretical optimum, so a table never marks it as the best */
 };
 
 /* A single point, with two lines of text above the chart. */
@@ -32,14 +32,15 @@ struct callout {
     struct svg_style style;
 };
 
-/* Texts are borrowed. The axes may include further values, so that several charts share them. */
+/* A line chart. Its strings are borrowed. The caller may extend the axes, to give several charts
+ * the same scale. */
 struct lines {
     struct axis x, y;
     struct line lines[LINES_MAX];
     size_t n;
     struct callout callouts[LINES_CALLOUTS_MAX];
     size_t n_callouts;
-    const char *rule_name; /* Of a level line at `rule_y`; NULL for none */
+    const char *rule_name; /* Label of a horizontal line at `rule_y`; NULL for no line */
     double rule_y;
     bool least_is_best; /* The table emphasizes the least y at each x */
 };

@@ -1,4 +1,4 @@
-/* The numbers of a chart of curves; see lines.h. The table takes the shape that fits a page: a
+/* Writes the numbers of a line chart as a table. The table takes the shape that fits a page: a
  * column for each x, a column for each curve, or else a row for each point. */
 #include "tierbench/page/chart/lines.h"
 

@@ -1,4 +1,5 @@
-/* See svg.h. */
+/* Writes the SVG shapes and texts of charts, estimates text widths, and spreads labels so that they
+ * do not overlap. */
 #include "tierbench/page/chart/svg.h"
 
 #include <math.h>
@@ -8,7 +9,8 @@
 #define COLOURS 9
 #define DASHES  5
 
-/* The font has 13 pixels. The rest allows for other fonts than Helvetica and its kin. */
+/* Font size for width estimates: the real 13 pixels, plus a margin for fonts wider than Helvetica.
+ */
 #define EM 13.6
 
 struct svg_style svg_style_of(size_t index)
@@ -40,7 +42,8 @@ void svg_end(struct page *page)
     fputs("</svg>\n", page->out);
 }
 
-/* A character's width counts at its first byte. */
+/* Estimates the width in pixels of the character at `text`. Returns 0 for a UTF-8 continuation
+ * byte. */
 static double byte_width(const char *text)
 {
     unsigned char byte = (unsigned char)*text;
@@ -76,7 +79,8 @@ double svg_text_width(const char *text)
     return width;
 }
 
-/* Names often differ only at their end, so both ends stay. */
+/* Writes a text with its middle replaced by an ellipsis, to fit `width_max`. Both ends stay,
+ * because names often differ only at their end. */
 static void write_shortened(struct page *page, const char *text, double width_max)
 {
     char head[256];
@@ -126,7 +130,7 @@ void svg_line(struct page *page, double x1, double y1, double x2, double y2, con
 void svg_mark(struct page *page, double x, double y, enum svg_shape shape, const char *classes,
               const char *title)
 {
-    /* From the centre. They look equally heavy. */
+    /* SVG paths of the shapes, relative to their centre. They are sized to look equally large. */
     static const char *const outlines[SVG_SHAPES] = {
         [SVG_CIRCLE] = "m-4 0a4 4 0 1 0 8 0a4 4 0 1 0-8 0z",
         [SVG_SQUARE] = "m-3.6-3.6h7.2v7.2h-7.2z",
@@ -156,8 +160,9 @@ static int by_wanted_place(const void *first, const void *second)
     return a->index < b->index ? -1 : a->index > b->index;
 }
 
-/* With i gaps taken from the i-th place, the places must only not fall. The nearest such places
- * are the means of runs: each run ends where its mean is least. */
+/* Spreads the labels by isotonic regression. After subtracting i * gap from position i, the only
+ * constraint is that positions do not decrease. The closest solution splits the labels into runs,
+ * and gives each run its mean. Each run ends where its mean is smallest. */
 void svg_spread(struct svg_place *places, size_t n, double gap, double first, double last)
 {
     qsort(places, n, sizeof(*places), by_wanted_place);

@@ -7,7 +7,7 @@
 
 #define SVG_WIDE   800
 #define SVG_NARROW 376
-#define SVG_LINE   17 /* From one line of text to the next */
+#define SVG_LINE   17 /* Height of a line of text */
 
 /* A chart across the page is drawn twice, wide and narrow, and the window's width chooses one. A
  * panel is narrow and stands beside other panels. */
@@ -33,7 +33,8 @@ struct svg_style {
     enum svg_shape shape;
 };
 
-/* The first 45 styles differ even without colour. */
+/* Returns the colour, dash pattern and mark shape for curve `index`. The first 45 styles differ
+ * even without colour. */
 struct svg_style svg_style_of(size_t index);
 
 double svg_width(enum svg_size size);
@@ -42,24 +43,24 @@ void svg_begin(struct page *page, enum svg_size size, double height, const char 
 
 void svg_end(struct page *page);
 
-/* Estimates the width in the font of page.css, rather too large than too small. */
+/* Estimates the width of a text in the font of page.css. The estimate tends to be too large. */
 double svg_text_width(const char *text);
 
-/* `y` is the middle of the line. A text wider than `width_max` loses its middle, and shows in full
- * under the pointer. */
+/* Draws a text, centred vertically at `y`. A text wider than `width_max` is shortened in the
+ * middle, and shown in full as a tooltip. */
 void svg_text(struct page *page, double x, double y, enum svg_anchor anchor, const char *classes,
               const char *text, double width_max);
 
 void svg_line(struct page *page, double x1, double y1, double x2, double y2, const char *classes);
 
-/* `title` shows under the pointer, and may be NULL. */
+/* Draws a mark centred at (x, y). `title` is its tooltip, and may be NULL. */
 void svg_mark(struct page *page, double x, double y, enum svg_shape shape, const char *classes,
               const char *title);
 
 /* A label's place along one direction. */
 struct svg_place {
     double wanted, given;
-    size_t index; /* For the caller */
+    size_t index; /* Lets the caller identify the label after sorting */
 };
 
 /* Sorts labels by the wanted place and moves them as little as it can, until they are `gap` apart

@@ -1,5 +1,5 @@
-/* The middle of the page for each command: its facts, figures and tables. Each function leaves out
- * what the results lack. */
+/* Functions that write the command-specific part of the HTML report: facts, figures and tables.
+ * Each function omits the parts for which the results have no data. */
 #ifndef TIERKV_BENCH_TIERBENCH_PAGE_COMMAND_COMMAND_H
 #define TIERKV_BENCH_TIERBENCH_PAGE_COMMAND_COMMAND_H
 

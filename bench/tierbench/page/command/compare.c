@@ -1,5 +1,5 @@
-/* The page of `tierbench compare`. Its figure shows each difference as a share of A, so that
- * figures of different units have one axis. */
+/* Writes the HTML report of `tierbench compare`. Its chart shows each difference between the
+ * results A and B relative to A, so that measurements with different units share one axis. */
 #include "tierbench/page/command/command.h"
 
 #include "tierbench/base/text.h"
@@ -13,7 +13,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Of more rows the figure shows the real differences first, and of those the largest. */
+/* Most rows in the chart. If there are more, significant differences are chosen first, and then
+ * larger before smaller. */
 #define ROWS_DRAWN_MAX 72
 
 static const struct verdict_words {
@@ -34,10 +35,10 @@ static const struct verdict_words {
 struct row {
     const json_t *json;
     size_t index;
-    enum figure_id figure; /* FIGURES_N for one of a later release */
+    enum figure_id figure; /* FIGURES_N if this release does not know the figure */
     struct number figure_name;
     const struct verdict_words *verdict;
-    struct estimate change; /* NAN if A is 0 and B is not */
+    struct estimate change; /* (B - A) / A; NAN if A is 0 and B is not */
 };
 
 static struct row read_row(const json_t *json, size_t index)
@@ -134,7 +135,9 @@ static void draw(struct page *page, const struct row *rows, size_t n, bool all)
     struct dots chart = {
         .axis = axis_make("Change from A to B", NUMBER_CHANGE, false), .rows = drawn, .n = n};
     bool one_subject = true, any_wide = false;
-    double reach = 2; /* An interval beyond it would squeeze all differences onto the zero line */
+    /* Intervals that extend beyond `reach` are not drawn, because they would squeeze all
+     * differences onto the zero line. */
+    double reach = 2;
     char explanation[400];
 
     for (size_t i = 0; i < n; i++) {
