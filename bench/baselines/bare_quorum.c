@@ -65,8 +65,10 @@ static void journal_open(struct journal *journal, const char *folder, unsigned n
         journal_write(journal);
     }
     /* Bypass the page cache if the file system allows it, as the Raft log does. */
-    int direct = open(path, O_RDWR | O_DSYNC | O_DIRECT | O_CLOEXEC);
-    journal->fd = direct >= 0 ? direct : open(path, O_RDWR | O_DSYNC | O_CLOEXEC);
+    journal->fd = open(path, O_RDWR | O_DSYNC | O_DIRECT | O_CLOEXEC);
+    if (journal->fd < 0) {
+        journal->fd = open(path, O_RDWR | O_DSYNC | O_CLOEXEC);
+    }
     if (journal->fd < 0 || fsync(fd) != 0) {
         fail(path);
     }

@@ -154,8 +154,11 @@ static bool slot_send(struct fill *fill, struct slot *slot)
     if (n > fill->batch) {
         n = fill->batch;
     }
-    slot->body_bytes = fill->etcd ? body_grpc(fill, slot->body, fill->next, n)
-                                  : body_json(fill, slot->body, fill->next, n);
+    if (fill->etcd) {
+        slot->body_bytes = body_grpc(fill, slot->body, fill->next, n);
+    } else {
+        slot->body_bytes = body_json(fill, slot->body, fill->next, n);
+    }
     fill->next += n;
     slot->grpc_ok = false;
     curl_easy_setopt(slot->easy, CURLOPT_POSTFIELDS, slot->body);

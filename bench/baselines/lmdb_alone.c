@@ -182,8 +182,7 @@ static uint64_t page_copy(const struct load *load, MDB_txn *txn, MDB_cursor *cur
 
     check_lmdb(mdb_txn_renew(txn), "a snapshot was not had");
     check_lmdb(mdb_cursor_renew(txn, cursor), "a cursor was not had");
-    int rc = last->mv_size == 0 ? mdb_cursor_get(cursor, &key, &data, MDB_FIRST)
-                                : mdb_cursor_get(cursor, &key, &data, MDB_SET_RANGE);
+    int rc = mdb_cursor_get(cursor, &key, &data, last->mv_size == 0 ? MDB_FIRST : MDB_SET_RANGE);
     if (rc == 0 && last->mv_size > 0) {
         rc = mdb_cursor_get(cursor, &key, &data, MDB_NEXT);
     }

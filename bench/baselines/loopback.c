@@ -28,8 +28,9 @@ int loopback_pair(int ret_fds[2])
     }
     close(listener);
     const int on = 1;
-    return setsockopt(ret_fds[0], IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)) != 0 ||
-                   setsockopt(ret_fds[1], IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)) != 0
-               ? -1
-               : 0;
+    if (setsockopt(ret_fds[0], IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)) != 0 ||
+        setsockopt(ret_fds[1], IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)) != 0) {
+        return -1;
+    }
+    return 0;
 }

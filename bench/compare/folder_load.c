@@ -136,9 +136,10 @@ static void write_begin(size_t folder, size_t key, bool whole)
         if (load.options.value_bytes == 0) {
             snprintf(writer->path, sizeof(writer->path), "/key/" FOLDER_KEY, folder, i);
         }
-        if (grpc) {
-            n = whole ? writes_etcd_operation(body, n, name, load.value_bytes)
-                      : writes_etcd_put(body, name, load.value_bytes);
+        if (grpc && whole) {
+            n = writes_etcd_operation(body, n, name, load.value_bytes);
+        } else if (grpc) {
+            n = writes_etcd_put(body, name, load.value_bytes);
         }
         folder_value(i, writer->stamp, load.options.json_bytes > 0, (char *)body + n,
                      load.value_bytes);
@@ -515,7 +516,11 @@ int main(int argc, char **argv)
     if (load.options.folders == 1) {
         fill_one();
     }
-    (measure == LOADS ? loads_measure : wakes_measure)();
+    if (measure == LOADS) {
+        loads_measure();
+    } else {
+        wakes_measure();
+    }
     printf("answered %" PRIu64 "\nrefused %" PRIu64 "\nanswer_bytes %" PRIu64 "\n", load.answered,
            load.refused, load.answer_bytes);
     return 0;

@@ -54,7 +54,10 @@ bool tls_transport_add(struct h2_client *client, unsigned timeout_ms)
     if (context == NULL) {
         context = SSL_CTX_new(TLS_client_method());
     }
-    SSL *tls = context != NULL ? SSL_new(context) : NULL;
+    if (context == NULL) {
+        return false;
+    }
+    SSL *tls = SSL_new(context);
     if (tls == NULL) {
         return false;
     }

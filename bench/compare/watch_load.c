@@ -361,11 +361,16 @@ static void events_measure(void)
         write_one(i);
     }
     load.delay = (struct latency){0};
-    double before = load.options.process != 0 ? processor_us() : 0;
+    double before = 0, used = 0;
+    if (load.options.process != 0) {
+        before = processor_us();
+    }
     for (uint64_t i = 0; i < load.options.writes; i++) {
         write_one(i);
     }
-    double used = load.options.process != 0 ? processor_us() - before : 0;
+    if (load.options.process != 0) {
+        used = processor_us() - before;
+    }
     printf("events %" PRIu64 "\n", load.delay.count);
     printf("processor_us %.3f\n", used / (double)load.delay.count);
     printf("p50_ms %.3f\n", (double)latency_quantile_ns(&load.delay, 0.5) / 1e6);

@@ -281,7 +281,10 @@ static struct node *node_choose(struct load *load, size_t connection)
     uint64_t now = clock_now_ns();
 
     for (size_t i = 0; i <= load->n_nodes; i++) {
-        struct node *node = i == 0 ? load->leader : &load->nodes[load->next_node++ % load->n_nodes];
+        struct node *node = load->leader;
+        if (i > 0) {
+            node = &load->nodes[load->next_node++ % load->n_nodes];
+        }
         if (node == NULL || node->rests_until_ns > now) {
             continue;
         }

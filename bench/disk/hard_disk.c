@@ -282,7 +282,10 @@ int main(int argc, char **argv)
     disk.image_fd = open(argv[1], O_RDWR);
     need(disk.image_fd >= 0 && fstat(disk.image_fd, &status) == 0, EXIT_FAILURE, argv[1]);
     disk.bytes = (uint64_t)status.st_size;
-    disk.counters = argc == 4 ? file_map(argv[3], O_CREAT | O_TRUNC, sizeof(unread)) : &unread;
+    disk.counters = &unread;
+    if (argc == 4) {
+        disk.counters = file_map(argv[3], O_CREAT | O_TRUNC, sizeof(unread));
+    }
     loop_attach(server_start(&disk, argv[1]), device);
     /* Without noinit_itable, a new file system would spend its first minutes on zeroing its inode
      * tables. */

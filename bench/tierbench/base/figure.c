@@ -123,9 +123,12 @@ json_t *figure_intervals_json(const struct figure_values *all)
         if (all[id].n == 0) {
             continue;
         }
-        json_t *interval = figures[id].unit == UNIT_SHARE
-                               ? results_share_interval(all[id].values, all[id].n)
-                               : results_interval(all[id].values, all[id].n);
+        json_t *interval;
+        if (figures[id].unit == UNIT_SHARE) {
+            interval = results_share_interval(all[id].values, all[id].n);
+        } else {
+            interval = results_interval(all[id].values, all[id].n);
+        }
         if (json_object_set_new(intervals, figures[id].name, interval) != 0) {
             json_decref(intervals);
             return NULL;

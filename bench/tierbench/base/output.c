@@ -70,7 +70,13 @@ static bool same_file(const char *a, const char *b, bool a_is_read)
     if (a == NULL || b == NULL || a[0] == '\0' || b[0] == '\0') {
         return false;
     }
-    if ((a_is_read && strcmp(a, "-") == 0 ? fstat(STDIN_FILENO, &of_a) : stat(a, &of_a)) != 0) {
+    int error;
+    if (a_is_read && strcmp(a, "-") == 0) {
+        error = fstat(STDIN_FILENO, &of_a);
+    } else {
+        error = stat(a, &of_a);
+    }
+    if (error != 0) {
         return !a_is_read && same_place(a, b);
     }
     return S_ISREG(of_a.st_mode) && stat(b, &of_b) == 0 && same_inode(&of_a, &of_b);
@@ -96,7 +102,10 @@ int output_write(const char *path, output_writer *write, const void *context)
     int error = -1;
 
     errno = 0;
-    FILE *out = path[0] == '\0' ? stdout : fopen(path, "we");
+    FILE *out = stdout;
+    if (path[0] != '\0') {
+        out = fopen(path, "we");
+    }
     if (out != NULL) {
         error = write(context, out);
         if (fflush(out) != 0 || ferror(out)) {

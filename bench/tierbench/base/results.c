@@ -45,8 +45,11 @@ void results_begin(int argc, char **argv)
 json_t *results_text(const char *text)
 {
     char *utf8 = text_utf8(text);
-    json_t *string = utf8 != NULL ? json_string(utf8) : NULL;
 
+    if (utf8 == NULL) {
+        return NULL;
+    }
+    json_t *string = json_string(utf8);
     free(utf8);
     return string;
 }
@@ -132,7 +135,10 @@ json_t *results_about_rounds(const char *command, bool seeded, uint64_t seed, si
 
 json_t *results_number(double value)
 {
-    return isfinite(value) ? json_real(value) : json_null();
+    if (!isfinite(value)) {
+        return json_null();
+    }
+    return json_real(value);
 }
 
 json_t *results_unless(int error, json_t *value)

@@ -63,10 +63,12 @@ static void tell_fault(const char *path, const struct input *input, const json_e
 
 json_t *saved_results_read(const char *path, size_t bytes_max)
 {
-    struct input input = {.file = strcmp(path, "-") == 0 ? stdin : fopen(path, "re"),
-                          .bytes_max = bytes_max};
+    struct input input = {.file = stdin, .bytes_max = bytes_max};
     json_error_t error;
 
+    if (strcmp(path, "-") != 0) {
+        input.file = fopen(path, "re");
+    }
     if (input.file == NULL) {
         saved_results_refuse(path, strerror(errno));
         return NULL;

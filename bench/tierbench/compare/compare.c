@@ -67,8 +67,10 @@ static int parse_options(struct compare_options *options, int argc, char **argv)
  * memory. */
 static json_t *json_of_values(enum figure_id id, const struct figure_values *values)
 {
-    return figures[id].unit == UNIT_SHARE ? results_share_interval(values->values, values->n)
-                                          : results_interval(values->values, values->n);
+    if (figures[id].unit == UNIT_SHARE) {
+        return results_share_interval(values->values, values->n);
+    }
+    return results_interval(values->values, values->n);
 }
 
 static json_t *json_of_row(const struct compare_row *row)
@@ -154,8 +156,12 @@ static int write_reports(const struct compare_options *options, const struct com
         fprintf(stderr, "tierbench: %s\n", strerror(ENOMEM));
         return -1;
     }
-    int error = options->json ? output_write(options->output, output_json, results)
-                              : output_write(options->output, write_table, &report);
+    int error;
+    if (options->json) {
+        error = output_write(options->output, output_json, results);
+    } else {
+        error = output_write(options->output, write_table, &report);
+    }
     if (options->report[0] != '\0' && page_write(results, options->report) != 0) {
         error = -1;
     }
@@ -194,12 +200,24 @@ int compare_main(int argc, char **argv)
     }
     const char *const paths[] = {options.files[0], options.files[1], options.output,
                                  options.report};
-    bool done = output_check_apart(paths, 2, 4) == 0 &&
-                (options.report[0] == '\0' || page_check(options.report) == 0) &&
-                compare_side_open(&a, options.files[0]) == 0 &&
-                compare_side_open(&b, options.files[1]) == 0 &&
-                compare_sides(&options, &a, &b) == 0;
+    if (output_check_apart(paths, 2, 4) != 0) {
+        return 1;
+    }
+    if (options.report[0] != '\0' && page_check(options.report) != 0) {
+        return 1;
+    }
+    int error = compare_side_open(&a, options.files[0]);
+    if (error != 0) {
+        goto done;
+    }
+    error = compare_side_open(&b, options.files[1]);
+    if (error != 0) {
+        goto done;
+    }
+    error = compare_sides(&options, &a, &b);
+
+done:
     compare_side_close(&a);
     compare_side_close(&b);
-    return done ? 0 : 1;
+    return error == 0 ? 0 : 1;
 }

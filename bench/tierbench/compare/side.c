@@ -166,7 +166,10 @@ static int find_entries(struct compare_side *side)
 int compare_side_open(struct compare_side *side, const char *file)
 {
     *side = (struct compare_side){.file = file, .root = saved_results_read(file, FILE_BYTES_MAX)};
-    return side->root != NULL && recognize(side) == 0 ? find_entries(side) : -1;
+    if (side->root == NULL || recognize(side) != 0) {
+        return -1;
+    }
+    return find_entries(side);
 }
 
 void compare_side_close(struct compare_side *side)
@@ -265,6 +268,21 @@ static double single_of_tiers(const json_t *row, enum figure_id id)
     }
 }
 
+/* Returns a figure of an entry that has no member "intervals", or NAN if the entry lacks it. */
+static double single_value(enum compare_command command, const json_t *entry, enum figure_id id)
+{
+    switch (command) {
+    case COMPARE_RUN:
+        return single_of_run(entry, id);
+    case COMPARE_REPLAY:
+        return single_of_replay(entry, id);
+    case COMPARE_TIERS:
+        return single_of_tiers(entry, id);
+    default:
+        return number_of(entry, figures[id].name);
+    }
+}
+
 void compare_side_values(const struct compare_side *side, const struct compare_entry *entry,
                          enum figure_id id, struct figure_values *ret_values)
 {
@@ -277,10 +295,7 @@ void compare_side_values(const struct compare_side *side, const struct compare_e
     if (json_object_get(entry->json, "intervals") != NULL) {
         return;
     }
-    double single = side->command == COMPARE_RUN      ? single_of_run(entry->json, id)
-                    : side->command == COMPARE_REPLAY ? single_of_replay(entry->json, id)
-                    : side->command == COMPARE_TIERS  ? single_of_tiers(entry->json, id)
-                                                      : number_of(entry->json, figures[id].name);
+    double single = single_value(side->command, entry->json, id);
     if (value_valid(id, single)) {
         figure_add(ret_values, single);
     }

@@ -27,20 +27,29 @@ int expiry_apply(struct trace *trace, struct trace_block *block)
 {
     unsigned columns = 1u << TRACE_OPS | 1u << TRACE_NUMBERS | 1u << TRACE_TIMES | 1u << TRACE_TTLS;
     uint64_t *ends_us = calloc(trace->n_keys_all, sizeof(*ends_us));
-    int error = ends_us != NULL ? 0 : -ENOMEM;
     struct trace_view view = {0};
+    int error = 0;
 
-    for (uint64_t from = 0; from < trace->n_requests && error == 0; from += view.n) {
+    if (ends_us == NULL) {
+        return -ENOMEM;
+    }
+    for (uint64_t from = 0; from < trace->n_requests; from += view.n) {
         error = trace_view(trace, from, trace->n_requests, columns, block, &view);
-        for (size_t i = 0; i < view.n && error == 0; i++) {
+        if (error != 0) {
+            goto done;
+        }
+        for (size_t i = 0; i < view.n; i++) {
             char op = expire_request(&view, i, ends_us);
             trace->n_accesses -= op != view.ops[i];
             block->ops[i] = op;
         }
-        if (error == 0) {
-            error = trace_set(trace, TRACE_OPS, from, view.n, block->ops);
+        error = trace_set(trace, TRACE_OPS, from, view.n, block->ops);
+        if (error != 0) {
+            goto done;
         }
     }
+
+done:
     free(ends_us);
     return error;
 }

@@ -63,17 +63,26 @@ static int gather_sizes(struct source *source, struct trace_block *block)
     uint32_t *by_number = calloc(source->keys, sizeof(*by_number));
 
     source->key_sizes = calloc(source->keys, sizeof(*source->key_sizes));
-    int error = by_number != NULL && source->key_sizes != NULL ? 0 : -ENOMEM;
-    for (uint64_t from = 0; from < trace->n_requests && error == 0; from += view.n) {
+    int error = 0;
+    if (by_number == NULL || source->key_sizes == NULL) {
+        error = -ENOMEM;
+        goto done;
+    }
+    for (uint64_t from = 0; from < trace->n_requests; from += view.n) {
         error = trace_view(trace, from, trace->n_requests, 1u << TRACE_NUMBERS | 1u << TRACE_SIZES,
                            block, &view);
-        for (size_t i = 0; i < view.n && error == 0; i++) {
+        if (error != 0) {
+            goto done;
+        }
+        for (size_t i = 0; i < view.n; i++) {
             by_number[view.numbers[i]] = view.sizes[i];
         }
     }
-    for (uint64_t i = 0; i < source->keys && error == 0; i++) {
+    for (uint64_t i = 0; i < source->keys; i++) {
         source->key_sizes[workload_scatter(i, source->keys)] = by_number[i];
     }
+
+done:
     free(by_number);
     return error;
 }
@@ -85,18 +94,26 @@ static int digest_trace(struct source *source, const struct source_options *opti
     struct trace *trace = &source->trace;
     struct trace_block *block = malloc(sizeof(*block));
     bool sized = options->trace != NULL && !trace->traits.plain && trace->traits.sizes;
-    int error = block != NULL ? 0 : -ENOMEM;
+    int error = 0;
 
     source->keys = trace->n_keys_all;
     source->timed = trace->traits.times;
     trace_drop(trace, TRACE_HASHES);
-    if (error == 0 && (strcmp(options->value_bytes, "trace") == 0 ||
-                       (options->value_bytes[0] == '\0' && sized))) {
-        error = gather_sizes(source, block);
+    if (block == NULL) {
+        error = -ENOMEM;
+        goto done;
     }
-    if (error == 0 && trace->columns[TRACE_TTLS] != NULL) {
+    if (strcmp(options->value_bytes, "trace") == 0 || (options->value_bytes[0] == '\0' && sized)) {
+        error = gather_sizes(source, block);
+        if (error != 0) {
+            goto done;
+        }
+    }
+    if (trace->columns[TRACE_TTLS] != NULL) {
         error = expiry_apply(trace, block);
     }
+
+done:
     source->deletes = trace->n_accesses < trace->n_requests;
     trace_drop(trace, TRACE_SIZES);
     trace_drop(trace, TRACE_TTLS);
@@ -114,11 +131,13 @@ static int open_trace(struct source *source, const struct source_options *option
         .numbered = true,
         .timed = true,
         .requests_max = options->cuts_trace ? options->requests : 0};
-    int error =
-        options->trace != NULL
-            ? trace_load(name, &wanted, &source->trace, error_text, error_text_size)
-            : trace_generate(name, round, &wanted, &source->trace, error_text, error_text_size);
+    int error;
 
+    if (options->trace != NULL) {
+        error = trace_load(name, &wanted, &source->trace, error_text, error_text_size);
+    } else {
+        error = trace_generate(name, round, &wanted, &source->trace, error_text, error_text_size);
+    }
     if (error != 0) {
         return -1;
     }
@@ -217,6 +236,16 @@ void source_cursor_init(struct source_cursor *cursor, uint64_t seed)
     workload_random_init(&cursor->random, seed);
 }
 
+/* Ends the process if `error`, the result of trace_get(), is not 0. */
+static void check_trace_read(int error)
+{
+    if (error != 0) {
+        fprintf(stderr, "tierbench: cannot read the trace's temporary file: %s\n",
+                strerror(-error));
+        _exit(1);
+    }
+}
+
 /* Copies requests of the trace into the cursor's arrays, from index `at` on. Stops at the end of
  * the cursor's batch or of the trace. Returns the number copied. */
 static size_t copy_requests(const struct source *source, struct source_cursor *cursor, size_t at)
@@ -225,18 +254,10 @@ static size_t copy_requests(const struct source *source, struct source_cursor *c
     uint64_t number = cursor->first + at, from = number % trace->n_requests;
     uint64_t wanted = cursor->end - number, left = trace->n_requests - from;
     size_t n = (size_t)(wanted < left ? wanted : left);
-    int error = trace_get(trace, TRACE_NUMBERS, from, n, &cursor->numbers[at]);
-
-    if (error == 0) {
-        error = trace_get(trace, TRACE_OPS, from, n, &cursor->ops[at]);
-    }
-    if (error == 0 && source->timed) {
-        error = trace_get(trace, TRACE_TIMES, from, n, &cursor->times_us[at]);
-    }
-    if (error != 0) {
-        fprintf(stderr, "tierbench: cannot read the trace's temporary file: %s\n",
-                strerror(-error));
-        _exit(1);
+    check_trace_read(trace_get(trace, TRACE_NUMBERS, from, n, &cursor->numbers[at]));
+    check_trace_read(trace_get(trace, TRACE_OPS, from, n, &cursor->ops[at]));
+    if (source->timed) {
+        check_trace_read(trace_get(trace, TRACE_TIMES, from, n, &cursor->times_us[at]));
     }
     /* Shift the times of a repeated trace. Each repetition starts after the previous one, with the
      * mean gap between two requests. */

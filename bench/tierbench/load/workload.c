@@ -128,7 +128,10 @@ void workload_value(uint64_t number, uint64_t version, void *value, size_t value
     memcpy(bytes, &number, sizeof(number));
     memcpy(bytes + sizeof(number), &version, sizeof(version));
     for (size_t i = WORKLOAD_VALUE_BYTES_MIN; i < value_bytes; i += sizeof(state)) {
-        uint64_t word = i / sizeof(state) % 2 == 0 ? splitmix64(&state) : 0x2020202020202020u;
+        uint64_t word = 0x2020202020202020u;
+        if (i / sizeof(state) % 2 == 0) {
+            word = splitmix64(&state);
+        }
         size_t left = value_bytes - i;
         memcpy(bytes + i, &word, left < sizeof(word) ? left : sizeof(word));
     }

@@ -59,10 +59,11 @@ static bool is_other_data(const char *path, const struct stat *status)
         return false;
     }
     FILE *file = fopen(path, "re");
-    int first = file != NULL ? fgetc(file) : '<';
-    if (file != NULL) {
-        (void)fclose(file); /* Nothing was written, so an error does not matter */
+    if (file == NULL) {
+        return false;
     }
+    int first = fgetc(file);
+    (void)fclose(file); /* Nothing was written, so an error does not matter */
     return first != '<';
 }
 
@@ -81,13 +82,19 @@ int page_check(const char *path)
         if (is_other_data(path, &status)) {
             return refuse(path, "this file is no HTML page; --report would overwrite it");
         }
-        return access(path, W_OK) == 0 ? 0 : refuse(path, strerror(errno));
+        if (access(path, W_OK) != 0) {
+            return refuse(path, strerror(errno));
+        }
+        return 0;
     }
     if (errno != ENOENT || path[0] == '\0' || path[strlen(path) - 1] == '/') {
         return refuse(path, strerror(errno));
     }
     snprintf(folder, sizeof(folder), "%s", path);
-    return access(dirname(folder), W_OK | X_OK) == 0 ? 0 : refuse(path, strerror(errno));
+    if (access(dirname(folder), W_OK | X_OK) != 0) {
+        return refuse(path, strerror(errno));
+    }
+    return 0;
 }
 
 static const struct command *command_of(const json_t *results)
@@ -158,7 +165,13 @@ int page_write(const json_t *results, const char *path)
     write_document(&page, command, results);
     page.out_of_memory |= ferror(page.out) != 0;
     page.out_of_memory |= fclose(page.out) != 0;
-    int error = page.out_of_memory ? ENOMEM : replace_file(path, text, size);
+    int error = ENOMEM;
+    if (!page.out_of_memory) {
+        error = replace_file(path, text, size);
+    }
     free(text);
-    return error == 0 ? 0 : refuse(path, strerror(error));
+    if (error != 0) {
+        return refuse(path, strerror(error));
+    }
+    return 0;
 }

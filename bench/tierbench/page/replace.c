@@ -88,7 +88,11 @@ int replace_file(const char *path, const char *bytes, size_t size)
     }
     if (error == IN_PLACE) {
         int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
-        error = fd >= 0 ? write_and_close(fd, bytes, size) : errno;
+        if (fd < 0) {
+            error = errno;
+        } else {
+            error = write_and_close(fd, bytes, size);
+        }
     }
     signal(SIGXFSZ, former);
     return error;

@@ -46,7 +46,10 @@ int page_main(int argc, char **argv)
         return 2;
     }
     json_t *results = saved_results_read(path, RESULTS_BYTES_MAX);
-    int error = results != NULL ? page_write(results, options.report) : -1;
+    if (results == NULL) {
+        return 1;
+    }
+    int error = page_write(results, options.report);
     json_decref(results);
     return error == 0 ? 0 : 1;
 }

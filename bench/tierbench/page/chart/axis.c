@@ -154,7 +154,13 @@ static double round_step(double step, enum number_unit unit)
         return 0.25;
     }
     double power = pow(10, floor(log10(step)));
-    return power * (step <= power ? 1 : step <= 2 * power ? 2 : step <= 5 * power ? 5 : 10);
+    if (step <= power) {
+        return power;
+    }
+    if (step <= 2 * power) {
+        return 2 * power;
+    }
+    return step <= 5 * power ? 5 * power : 10 * power;
 }
 
 /* Makes the axis linear, with the smallest round step at which the tick labels fit. */

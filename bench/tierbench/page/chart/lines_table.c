@@ -79,10 +79,14 @@ static void write_row_for_each_point(struct table *table, const struct lines *ch
 
 void lines_table(struct page *page, const struct lines *chart, const char *title)
 {
-    struct table table =
-        title != NULL ? table_begin(page, title, false) : table_begin_numbers(page);
-    bool shared = lines_share_x(chart);
+    struct table table;
 
+    if (title != NULL) {
+        table = table_begin(page, title, false);
+    } else {
+        table = table_begin_numbers(page);
+    }
+    bool shared = lines_share_x(chart);
     if (shared && chart->lines[0].n <= LINES_COLUMNS_MAX && chart->n > 1) {
         write_row_for_each_line(&table, chart);
     } else if (shared && chart->n <= LINES_COLUMNS_MAX) {

@@ -55,7 +55,13 @@ static double byte_width(const char *text)
         if (strncmp(text, "µ", 2) == 0 || strncmp(text, "−", 3) == 0) {
             return 0.6 * EM;
         }
-        return (byte < 0xc0 ? 0 : byte < 0xe0 ? 0.85 : byte < 0xf0 ? 1.05 : 1.3) * EM;
+        if (byte < 0xc0) {
+            return 0;
+        }
+        if (byte < 0xe0) {
+            return 0.85 * EM;
+        }
+        return (byte < 0xf0 ? 1.05 : 1.3) * EM;
     }
     if (strchr("iljftI.,:;'|!/ ", byte) != NULL) {
         return 0.29 * EM;

@@ -167,8 +167,11 @@ static void draw(struct page *page, const struct row *rows, size_t n, bool all)
                 all ? "" : " The figure shows only the largest differences, the real ones first.");
     html_figure_begin(page, "How B differs from A", explanation);
     dots_draw(page, &chart, false);
-    write_table(all ? table_begin(page, "All differences", false) : table_begin_numbers(page), rows,
-                n);
+    if (all) {
+        write_table(table_begin(page, "All differences", false), rows, n);
+    } else {
+        write_table(table_begin_numbers(page), rows, n);
+    }
     html_figure_end(page);
 }
 
