@@ -37,7 +37,7 @@
 #define CONNECTIONS_MAX 16
 #define CALLS_MAX       1024
 #define VALUE_MAX       65536
-#define REST_NS         UINT64_C(2000000) /* Pause before the next request to a node that refused */
+#define PAUSE_NS        UINT64_C(2000000) /* Pause before the next request to a node that refused */
 #define POLL_NS_MAX     UINT64_C(1000000)
 #define CONNECT_MS_MAX  1000
 #define END_NS_MAX      (30 * NS_PER_SECOND) /* How long to wait for unfinished calls at the end */
@@ -95,7 +95,7 @@ struct node {
     /* Time of the last response, or of the first request after the connection was idle. */
     uint64_t heard_ns[CONNECTIONS_MAX];
     size_t n_under_way[CONNECTIONS_MAX];
-    uint64_t rests_until_ns;
+    uint64_t retry_after_ns;
 };
 
 struct call {
@@ -190,9 +190,9 @@ static struct node *node_of(struct load *load, const char *address)
     return &load->nodes[load->n_nodes++];
 }
 
-static void node_rests(struct load *load, struct node *node)
+static void pause_node(struct load *load, struct node *node)
 {
-    node->rests_until_ns = clock_now_ns() + REST_NS;
+    node->retry_after_ns = clock_now_ns() + PAUSE_NS;
     if (load->leader == node) {
         load->leader = NULL;
     }
@@ -245,7 +245,7 @@ static void on_write_done(struct h2_request *request)
     } else if (request->status == 0 || request->status == 503 ||
                (request->status == 500 && load->api != API_TIERKV && load->succeeded)) {
         load->n_repeated++;
-        node_rests(load, call->node);
+        pause_node(load, call->node);
     } else if (!load->refused) {
         size_t n = request->answer_bytes < ANSWER_MAX ? request->answer_bytes : ANSWER_MAX;
         fprintf(stderr, "write_load: %s answered %d: %.*s\n", call->node->address, request->status,
@@ -285,13 +285,13 @@ static struct node *node_choose(struct load *load, size_t connection)
         if (i > 0) {
             node = &load->nodes[load->next_node++ % load->n_nodes];
         }
-        if (node == NULL || node->rests_until_ns > now) {
+        if (node == NULL || node->retry_after_ns > now) {
             continue;
         }
         if (node->connections[connection] != NULL || node_connect(load, node, connection)) {
             return node;
         }
-        node_rests(load, node);
+        pause_node(load, node);
     }
     return NULL;
 }
@@ -313,7 +313,7 @@ static void send_waiting(struct load *load)
             }
         } else {
             if (node != NULL) {
-                node_rests(load, node);
+                pause_node(load, node);
             }
             call_wait(call);
         }
@@ -465,7 +465,7 @@ static void node_work(struct load *load, struct node *node, size_t i)
     struct h2_client **connection = &node->connections[i];
 
     if (*connection != NULL && (!h2_client_work(*connection) || is_silent(load, node, i))) {
-        node_rests(load, node);
+        pause_node(load, node);
         connection_close(connection);
     }
 }
@@ -488,8 +488,8 @@ static void exchange(struct load *load, uint64_t until_ns)
                                  : (struct pollfd){.fd = -1};
     }
     uint64_t now = clock_now_ns();
-    if (load->waiting != NULL && until_ns > now + REST_NS / 10) {
-        until_ns = now + REST_NS / 10;
+    if (load->waiting != NULL && until_ns > now + PAUSE_NS / 10) {
+        until_ns = now + PAUSE_NS / 10;
     }
     /* Do not wait if responses have just freed calls for new writes. */
     if (load->idle != idle_before) {

@@ -21,7 +21,7 @@ static const char *policy_of(const struct compare_entry *entry)
 
 /* Whether the row is a configuration under test. Returns false for the reference rows lru and
  * belady, which are always present. */
-static bool competes(const struct compare_entry *entry)
+static bool is_under_test(const struct compare_entry *entry)
 {
     return placement_row_of_engine(entry->json) || json_object_get(entry->json, "policy") != NULL;
 }
@@ -56,7 +56,7 @@ unsigned compare_placements_varied(const struct compare_side *side)
 
     for (const struct compare_entry *entry = last; entry < side->entries + side->n_entries;
          entry++) {
-        if (competes(entry)) {
+        if (is_under_test(entry)) {
             unsigned traits = differences(last, entry);
             varied |= (traits & TRACE) != 0 ? TRACE : traits;
             last = entry;
@@ -68,8 +68,8 @@ unsigned compare_placements_varied(const struct compare_side *side)
 bool compare_placements_match(const struct compare_entry *a, const struct compare_entry *b,
                               unsigned varied)
 {
-    return competes(a) == competes(b) &&
-           (differences(a, b) & (competes(a) ? varied : varied | RULE)) == 0;
+    return is_under_test(a) == is_under_test(b) &&
+           (differences(a, b) & (is_under_test(a) ? varied : varied | RULE)) == 0;
 }
 
 static struct number contender(const struct compare_entry *entry, bool with_policy)
@@ -97,7 +97,7 @@ void compare_placements_name(const struct compare_entry *a, const struct compare
                              unsigned varied, char *text, size_t size)
 {
     unsigned traits = differences(a, b);
-    bool with_policy = competes(a) && ((traits | varied) & POLICY) != 0;
+    bool with_policy = is_under_test(a) && ((traits | varied) & POLICY) != 0;
     struct number who = contender(b, with_policy);
 
     if ((traits & (RULE | POLICY)) != 0) {

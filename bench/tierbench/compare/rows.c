@@ -213,7 +213,7 @@ static struct figure_values repeated_if_exact(const struct compare_side *side,
     return values;
 }
 
-static bool is_test(const struct comparison *comparison, const struct compare_row *row)
+static bool needs_test(const struct comparison *comparison, const struct compare_row *row)
 {
     bool exact_a = comparison->a->exact, exact_b = comparison->b->exact;
 
@@ -292,7 +292,7 @@ int compare_rows(const struct compare_side *a, const struct compare_side *b,
     comparison.paired = simulated && compare_same_load(a->load, b->load) &&
                         same_member(a->about, b->about, "seeds");
     for (size_t i = 0; i < comparison.n_rows; i++) {
-        comparison.n_tests += is_test(&comparison, &comparison.rows[i]);
+        comparison.n_tests += needs_test(&comparison, &comparison.rows[i]);
     }
     for (size_t i = 0; i < comparison.n_rows; i++) {
         judge(&comparison, &comparison.rows[i]);
