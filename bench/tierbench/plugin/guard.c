@@ -1,5 +1,7 @@
-/* See guard.h. A call is checked on the node that it is about. If the policy damages another node,
- * that shows when that node is named or removed. Threads: the same as for any policy. */
+/* Wraps a user's eviction policy in a guard, which checks each call against the contract of
+ * tiers/policy.h. Only the node that a call takes or returns is checked. Damage to another node is
+ * found when that node becomes a victim or is removed. The thread rules are the same as for any
+ * policy. */
 #include "tierbench/plugin/guard.h"
 
 #include "tierbench/plugin/held.h"
@@ -14,7 +16,8 @@
 #include <stdlib.h>
 
 #define CACHE_LINE_BYTES 64
-/* No machine has so much memory. A count that went below 0 has. */
+/* The largest plausible result of a policy's bytes(). No machine has more memory, so a larger
+ * result points to an underflow. */
 #define BYTES_MAX (UINT64_C(1) << 48)
 
 #define FUNCTIONS(X)                                                                               \
@@ -31,7 +34,8 @@ struct guard {
     char subject[PATH_MAX + 128];
 };
 
-/* Instances of different threads share no line of the processor's cache. */
+/* An instance of a guarded policy. It is aligned so that instances of different threads share no
+ * cache line. */
 struct policy {
     _Alignas(CACHE_LINE_BYTES) const struct guard *guard;
     struct policy *inner;
@@ -41,7 +45,7 @@ struct policy {
 static struct guard guards[GUARDS_MAX];
 static size_t n_guards;
 
-/* ---- Rules ---- */
+/* ---- Checks of the contract ---- */
 
 static void check_unchanged(const struct watch_site *site, const struct policy_node *node,
                             uint64_t key_hash, uint32_t size)
@@ -198,7 +202,8 @@ static void guard_resize(struct policy *policy, uint64_t capacity)
     watch_leave();
 }
 
-/* The guard's own memory is left out, so that the policy has as much room as a built-in one. */
+/* Returns the memory of the wrapped policy. The guard's own memory is not counted, so that the
+ * policy has as much room as a built-in policy. */
 static size_t guard_bytes(const struct policy *policy)
 {
     watch_enter(&policy->guard->bytes);

@@ -1,4 +1,5 @@
-/* See held.h. Open addressing with linear probing, at most half full. */
+/* A hash set of the nodes that a policy holds. It uses open addressing with linear probing, and is
+ * at most half full. */
 #include "tierbench/plugin/held.h"
 
 #include <assert.h>
@@ -9,6 +10,8 @@
 #define ADDRESS_MASK ((UINT64_C(1) << 48) - 1)
 #define MULTIPLIER   UINT64_C(0x9e3779b97f4a7c15)
 
+/* Returns the slot value for a node: its address, with a checksum of key_hash and size in the top
+ * 16 bits. */
 static uint64_t sealed(const struct policy_node *node)
 {
     uint64_t mixed = (node->key_hash * MULTIPLIER + node->size) * MULTIPLIER;
@@ -21,7 +24,7 @@ static size_t home_of(const struct held *held, uint64_t address)
     return (size_t)(address * MULTIPLIER >> __builtin_clzll(held->mask));
 }
 
-/* The slot that has the address, or else the empty slot where it belongs. */
+/* Returns the slot that holds the address, or else the empty slot where the address belongs. */
 static size_t slot_of(const struct held *held, uint64_t address)
 {
     size_t i = home_of(held, address);

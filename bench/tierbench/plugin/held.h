@@ -1,34 +1,37 @@
-/* The nodes that one instance of a policy holds: a set of addresses. It can judge any pointer
- * without following it. Each node has a seal of 16 bits beside it, made of its key_hash and size.
+/* The set of the nodes that one instance of a policy holds, by address. Any pointer can be looked
+ * up without being dereferenced. Each address is stored with a 16-bit checksum of the node's
+ * key_hash and size.
  *
- * The set takes 16 to 32 bytes for each node, counted at the most nodes it ever had. One thread at
- * a time. */
+ * The set takes 16 to 32 bytes for each node, and never shrinks. Only one thread at a time may use
+ * it.
+ */
 #ifndef TIERKV_BENCH_TIERBENCH_PLUGIN_HELD_H
 #define TIERKV_BENCH_TIERBENCH_PLUGIN_HELD_H
 
 #include "tiers/policy.h"
 
 struct held {
-    uint64_t *slots; /* Seal and address; 0: empty */
-    size_t mask;     /* The number of slots less 1 */
+    uint64_t *slots; /* Checksum and address of a node; 0: empty slot */
+    size_t mask;     /* The number of slots minus 1 */
     size_t n;
 };
 
 enum held_state {
     HELD_ABSENT,
     HELD_INTACT,
-    HELD_CHANGED, /* Its key_hash or size is no longer the same as at held_add */
+    HELD_CHANGED, /* The node's key_hash or size has changed since held_add() */
 };
 
-/* False: out of memory. */
+/* Initializes an empty set. Returns false if out of memory. */
 bool held_open(struct held *held);
 void held_close(struct held *held);
 
-/* Returns 0, -EEXIST or -ENOMEM. */
+/* Adds the node. Returns 0, -EEXIST or -ENOMEM. */
 int held_add(struct held *held, const struct policy_node *node);
-/* Reads the node only if it is in the set. */
+/* Returns whether the node is in the set and unchanged. Dereferences `node` only if it is in the
+ * set. */
 enum held_state held_find(const struct held *held, const struct policy_node *node);
-/* The same, and takes the node out. */
+/* Removes the node, and returns the state that held_find() would have returned. */
 enum held_state held_remove(struct held *held, const struct policy_node *node);
 
 #endif

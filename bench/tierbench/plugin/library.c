@@ -1,4 +1,5 @@
-/* See library.h. Adds the watch and the messages on stderr to tiers/library.h. */
+/* Loads a user's shared library through tiers/library.h. Also detects crashes and hangs during
+ * loading, and prints errors on stderr. */
 #include "tierbench/plugin/library.h"
 
 #include "tierbench/plugin/watch.h"
@@ -40,7 +41,8 @@ const void *library_load(struct library *library, const char *path,
     }
     snprintf(library->path, sizeof(library->path), "%s", path);
     mask_controls(library->path);
-    /* Its constructors run now, and its pointers may be wild. */
+    /* Watch for crashes: loading runs the library's constructors, and its exported pointers may be
+     * invalid. */
     loading.subject = library->path;
     watch_enter(&loading);
     char reason[REASON_BYTES];

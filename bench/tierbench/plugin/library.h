@@ -1,4 +1,5 @@
-/* The user's shared libraries, whatever they export. Main thread. */
+/* Loads the user's shared libraries, with eviction policies or placement rules. Only for the main
+ * thread. */
 #ifndef TIERKV_BENCH_TIERBENCH_PLUGIN_LIBRARY_H
 #define TIERKV_BENCH_TIERBENCH_PLUGIN_LIBRARY_H
 
@@ -16,16 +17,19 @@ struct library {
     char path[PATH_MAX]; /* As the user wrote it, without control characters */
 };
 
-/* Loads the file into `library`, for good. Then calls `examine`, and returns its result. The
- * constructors of the file and `examine` are watched: see watch.h. NULL after one line on stderr. */
+/* Loads the file into `library`; it is never unloaded. Then calls `examine`, and returns its
+ * result. The file's constructors and `examine` are watched for crashes and hangs: see watch.h. On
+ * failure, prints one line on stderr and returns NULL. */
 const void *library_load(struct library *library, const char *path,
                          const void *(*examine)(const struct library *library));
 
-/* Prints one line about a file, or about another word of the command line. */
+/* Prints one error line on stderr about `word`, which is a path or another command-line argument.
+ */
 __attribute__((format(printf, 2, 3))) void library_refuse(const char *word, const char *format,
                                                           ...);
 
-/* Whether reports can show the name of a `kind`, "policy" or "rule". False after a message. */
+/* Checks that `name` is valid for use in reports. `kind` is "policy" or "rule". Prints an error and
+ * returns false if the name is invalid. */
 bool library_name_is_fit(const struct library *library, const char *kind, const char *name);
 
 #endif

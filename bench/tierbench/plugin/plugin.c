@@ -1,4 +1,5 @@
-/* The eviction policies of plugin.h. A word is a name or a file, and parameters after colons. */
+/* Finds or loads the eviction policy for a word of the command line. A word is a policy's name or a
+ * library's path, optionally followed by parameters after colons. */
 #include "tierbench/plugin/plugin.h"
 
 #include "tierbench/base/options.h"
@@ -15,15 +16,17 @@
 struct own {
     struct library library;
     const struct policy_type *exported;
-    const struct tiers_policy_tuning *tuning; /* NULL: it has no parameters */
+    const struct tiers_policy_tuning *tuning; /* The policy's parameters; NULL if it has none */
     const struct policy_type *guarded;
 };
 
-/* The one after the last is the library that is being loaded. */
+/* The user's loaded libraries. The entry after the last loaded library is used while a library is
+ * being loaded. */
 static struct own owns[GUARDS_MAX + 1];
 static size_t n_owns;
 static size_t n_registered;
-static unsigned extras_named; /* A bit for each number of tiers_policy_extra_at */
+/* Bit i is set if the command line has named tiers_policy_extra_at(i). */
+static unsigned extras_named;
 
 bool plugin_is_path(const char *word)
 {
@@ -59,7 +62,8 @@ static const struct policy_type *make_known(const char *word, const struct polic
 
 /* ---- The policy of a library ---- */
 
-/* The bit of a policy in `extras_named`; 0 if it is no extra. */
+/* Returns the policy's bit in `extras_named`, or 0 if tiers_policy_extra_at() does not list the
+ * policy. */
 static unsigned extra_bit(const struct policy_type *type)
 {
     for (unsigned i = 0; tiers_policy_extra_at(i) != NULL; i++) {
@@ -70,7 +74,9 @@ static unsigned extra_bit(const struct policy_type *type)
     return 0;
 }
 
-/* A library may have its own "fifo", unless the command has named the built-in one. */
+/* Checks that no other policy uses `name`, and prints an error otherwise. A library may reuse the
+ * name of an extra built-in policy, such as "fifo", unless the command line has named that policy.
+ */
 static bool name_is_free(const struct library *library, const char *name)
 {
     const struct policy_type *namesake = policy_find(name);
@@ -91,7 +97,7 @@ static bool name_is_free(const struct library *library, const char *name)
     return true;
 }
 
-/* The first required function that is NULL, or NULL. */
+/* Returns the name of the first required function that the policy lacks, or NULL if it has all. */
 static const char *function_missing(const struct policy_type *type)
 {
     return type->create == NULL    ? "create"
@@ -103,7 +109,8 @@ static const char *function_missing(const struct policy_type *type)
                                    : NULL;
 }
 
-/* The policy that the library exports, or NULL after a message. */
+/* Validates and returns the policy that the library exports. On failure, prints an error and
+ * returns NULL. */
 static const struct policy_type *policy_of(const struct library *library)
 {
     const struct tiers_policy_export *exported = dlsym(library->handle, LIBRARY_POLICY_SYMBOL);
@@ -142,7 +149,9 @@ static const struct policy_type *policy_of(const struct library *library)
     return type;
 }
 
-/* Returns the struct own of the library, which may have been loaded before. */
+/* Callback of library_load(): wraps the library's policy in a guard and registers it, unless the
+ * library was loaded before. Returns the library's entry in the table of loaded libraries, or NULL
+ * after printing an error. */
 static const void *own_examine(const struct library *library)
 {
     struct own *own = &owns[n_owns];
@@ -177,9 +186,10 @@ const char *plugin_policy_file(const struct policy_type *type)
     return NULL;
 }
 
-/* ---- Words ---- */
+/* ---- Parsing the words of the command line ---- */
 
-/* Where the parameters begin: at a colon, or at the end. A path may have colons too. */
+/* Returns the colon at which the parameters of `word` begin, or the end of `word` if it has none. A
+ * path may contain colons too. */
 static const char *parameters_of(const char *word)
 {
     const char *slash = strrchr(word, '/');
@@ -193,7 +203,8 @@ static const char *parameters_of(const char *word)
     return strchrnul(slash != NULL && !in_value ? slash : word, ':');
 }
 
-/* The policy without parameters, or NULL after a message. */
+/* Finds a built-in policy by name, or loads a policy by path. `name` has no parameters. On failure,
+ * prints an error and returns NULL. */
 static const struct policy_type *base_find(const char *name)
 {
     if (plugin_is_path(name)) {
@@ -208,6 +219,8 @@ static const struct policy_type *base_find(const char *name)
     return type;
 }
 
+/* Returns the policy `base` with the given parameters, and registers it on first use. On failure,
+ * prints an error and returns NULL. */
 static const struct policy_type *variant_find(const char *word, const struct policy_type *base,
                                               const char *parameters)
 {
@@ -276,7 +289,8 @@ static const void *accept_any(const struct library *library)
 
 int plugin_is_policy(const char *word, bool *ret_is_policy)
 {
-    static struct library library; /* The watch keeps a pointer to its path */
+    /* Static, because library_load() keeps a pointer to the path for crash messages. */
+    static struct library library;
     char path[PATH_MAX];
 
     if (!plugin_is_path(word)) {

@@ -12,20 +12,23 @@
 
 #include <stdio.h>
 
-#define PLUGIN_NAME_BYTES_MAX 96 /* With parameters and the NUL */
+#define PLUGIN_NAME_BYTES_MAX 96 /* Size of a policy's name, with parameters and the NUL */
 
-/* Whether a word, or a list of words, names a file: it has a slash, or a dot outside of values. */
+/* Whether a word, or a list of words, names a file: it has a slash, or a dot outside the values of
+ * parameters. */
 bool plugin_is_path(const char *word);
 
-/* The policy of a word such as `lru`, `s3fifo:small=0.2:hits=1`, `./mine.so` or `./mine.so:depth=3`.
- * Its name has the parameters, and is known to policy_find() and so to the engine. Returns the same
- * policy for the same word, or NULL after one line on stderr. */
+/* Returns the policy for a word such as `lru`, `s3fifo:small=0.2:hits=1`, `./mine.so` or
+ * `./mine.so:depth=3`. The policy's name includes the parameters, and is known to policy_find() and
+ * so to the engine. The same word always gives the same policy. On failure, prints one line on
+ * stderr and returns NULL. */
 const struct policy_type *plugin_policy(const char *word);
 
-/* The library of a policy, for messages. NULL for a built-in policy, and for one with parameters. */
+/* Returns the path of a policy's library, for messages. Returns NULL for a built-in policy, and for
+ * a policy with parameters. */
 const char *plugin_policy_file(const struct policy_type *type);
 
-/* Why the word names neither a policy nor a file, for a message; or NULL. */
+/* Returns an error text if the word names neither a policy nor a file, and NULL otherwise. */
 const char *plugin_unknown(const char *word);
 
 /* Tells whether a word is for plugin_policy() rather than plugin_rule(). Loads its library, if it names
@@ -35,11 +38,11 @@ int plugin_is_policy(const char *word, bool *ret_is_policy);
 /* Lists the built-in policies and their parameters, for --help. `other` is the last name in the list. */
 void plugin_policies_help(const char *other, FILE *out);
 
-/* The rule of a word such as `balanced` or `./mine.so`. Returns the same rule for the same file, or NULL
- * after one line on stderr. */
+/* Returns the placement rule for a word such as `balanced` or `./mine.so`. The same file always
+ * gives the same rule. On failure, prints one line on stderr and returns NULL. */
 const struct tiers_rule *plugin_rule(const char *word);
 
-/* The absolute path of the library that a rule came from. NULL for a built-in rule, and for NULL. */
+/* Returns the absolute path of the rule's library. Returns NULL if `rule` is built in or NULL. */
 const char *plugin_rule_path(const struct tiers_rule *rule);
 
 #endif

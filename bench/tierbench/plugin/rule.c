@@ -1,5 +1,6 @@
-/* The placement rules of plugin.h. A library's rule gets a guard around it, which checks each rank
- * against the contract of tiers/placement.h. Any thread may ask for ranks. */
+/* Finds or loads the placement rule for a word of the command line. A library's rule is wrapped in
+ * a guard, which checks each rank against the contract of tiers/placement.h. Any thread may ask for
+ * ranks. */
 #include "tierbench/plugin/plugin.h"
 
 #include "tierbench/base/options.h"
@@ -21,11 +22,14 @@ struct own {
     char absolute_path[PATH_MAX];
 };
 
-/* The one after the last is the library that is being loaded. */
+/* The user's loaded libraries. The entry after the last loaded library is used while a library is
+ * being loaded. */
 static struct own owns[GUARDS_MAX + 1];
 static size_t n_owns;
 
-/* Asks twice, since a rank that depends on more than the history would spoil the figures unseen. */
+/* Returns the rank from the user's rule, and ends the process if the rule breaks its contract.
+ * Calls the rule twice to detect a rank that depends on more than `use`, which would silently
+ * distort the results. */
 static unsigned guard_rank(const struct own *own, const struct tiers_key_use *use)
 {
     struct tiers_key_use copy = *use;
@@ -82,7 +86,7 @@ static bool name_is_free(const struct library *library, const char *name)
     return holder == NULL;
 }
 
-/* The rule that the library exports, or NULL after a message. */
+/* Returns the rule that the library exports. On failure, prints an error and returns NULL. */
 static const struct tiers_rule *rule_of(const struct library *library)
 {
     char reason[256];
@@ -95,7 +99,8 @@ static const struct tiers_rule *rule_of(const struct library *library)
     return name_is_free(library, rule->name) ? rule : NULL;
 }
 
-/* Returns the guarded rule of the library, which may have been loaded before. */
+/* Callback of library_load(): wraps the library's rule in a guard, unless the library was loaded
+ * before. Returns the guarded rule, or NULL after printing an error. */
 static const void *own_examine(const struct library *library)
 {
     struct own *own = &owns[n_owns];

@@ -1,5 +1,6 @@
-/* See site.h. After a failure the heap may be damaged and locks may be held. So the message is one
- * write(), and the process ends with _exit(). */
+/* Reports a failure of the user's code, and ends the process. After such a failure the heap may be
+ * damaged and locks may be held. So the message is one write(), and the process ends with _exit().
+ */
 #include "tierbench/plugin/site.h"
 
 #include <limits.h>
@@ -25,7 +26,7 @@ void watch_end_with(const char *const texts[])
     }
     *end++ = '\n';
     ssize_t written = write(STDERR_FILENO, line, (size_t)(end - line));
-    (void)written; /* There is no other place to tell */
+    (void)written; /* A failed write to stderr cannot be reported */
     _exit(1);
 }
 

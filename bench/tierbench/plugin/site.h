@@ -5,26 +5,28 @@
 #include <stdatomic.h>
 #include <stdint.h>
 
-/* How messages name a call. */
+/* Identifies a function of the user's code in error messages. */
 struct watch_site {
-    const char *subject;  /* "./mine.so: policy mine" */
-    const char *function; /* "victim" */
+    const char *subject;  /* For example "./mine.so: policy mine" */
+    const char *function; /* For example "victim" */
 };
 
-/* What a thread is doing. Only the thread itself writes it. */
+/* Tracks one thread's calls into the user's code. Only that thread writes the struct. */
 struct watch_calls {
-    _Atomic(const struct watch_site *) site; /* NULL: it runs our own code */
+    _Atomic(const struct watch_site *) site; /* The current call; NULL in tierbench's own code */
     _Atomic uint64_t n;                      /* Calls begun. 0: the thread is not watched yet */
 };
 
-/* Prints the site and the rule, and ends the process. If several threads fail, only one prints. */
+/* Prints the site and the formatted error text, and ends the process. If several threads fail, only
+ * one prints. */
 __attribute__((format(printf, 2, 3), cold)) _Noreturn void watch_fail(const struct watch_site *site,
                                                                       const char *format, ...);
 
-/* The same for a rule that needs no format. Safe in a signal handler, like the next function. */
+/* Like watch_fail(), with the fixed error text `rule`. Safe in a signal handler. */
 _Noreturn void watch_end_at(const struct watch_site *site, const char *rule);
 
-/* Prints the texts up to NULL as one line, and ends the process. */
+/* Prints a NULL-terminated array of strings as one line, and ends the process. Safe in a signal
+ * handler. */
 _Noreturn void watch_end_with(const char *const texts[]);
 
 #endif

@@ -1,4 +1,5 @@
-/* See variant.h. */
+/* Parses the parameters in a name such as `s3fifo:small=0.2`, and makes a variant: a copy of the
+ * policy that uses these values. */
 #include "tierbench/plugin/variant.h"
 
 #include "tierbench/plugin/guard.h"
@@ -73,7 +74,8 @@ bool variant_tuning_is_fit(const char *path, const struct tiers_policy_tuning *t
     return true;
 }
 
-/* The number of the parameter, or -1 after a message. */
+/* Returns the index of the parameter named `key`. If there is none, prints an error and returns -1.
+ */
 static int parameter_find(const struct variant *variant, const char *key)
 {
     char names[512] = "";
@@ -90,7 +92,8 @@ static int parameter_find(const struct variant *variant, const char *key)
     return -1;
 }
 
-/* Takes "KEY=VALUE", and changes that text. False after a message. */
+/* Sets a parameter from `text`, which is "KEY=VALUE" and is modified in place. `given` has a bit
+ * for each parameter that is already set. On failure, prints an error and returns false. */
 static bool parameter_set(struct variant *variant, char *text, unsigned *given)
 {
     const char *key = strsep(&text, "=");

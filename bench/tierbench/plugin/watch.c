@@ -1,5 +1,6 @@
-/* See watch.h. Signal handlers catch crashes, on a stack of their own. A handler for exit() and the
- * destructor of a thread's key catch the other ways out. watchdog.c finds the calls that hang. */
+/* Detects calls into the user's code that do not return. Signal handlers catch crashes, on an
+ * alternate stack. An atexit() handler catches exit(), and the destructor of a pthread key catches
+ * the end of a thread. watchdog.c finds the calls that hang. */
 #include "tierbench/plugin/watch.h"
 
 #include "tierbench/plugin/watchdog.h"
@@ -19,8 +20,8 @@ _Thread_local struct watch_calls watch_calls;
 
 static _Thread_local struct {
     struct watchdog_thread watched;
-    void *signal_stack;  /* NULL: the thread had one already */
-    uintptr_t stack_end; /* Its lowest address; 0: unknown */
+    void *signal_stack;  /* Allocated here; NULL if the thread had a signal stack already */
+    uintptr_t stack_end; /* Lowest address of the thread's stack; 0: unknown */
 } self;
 
 static const struct {
@@ -64,7 +65,7 @@ static _Noreturn void end_with_suspects(const char *crash)
     watch_end_with(texts);
 }
 
-/* ---- Ways out of a call ---- */
+/* ---- Handlers for crashes, exit() and the end of a thread ---- */
 
 static bool is_overflow(int number, const siginfo_t *info)
 {
@@ -93,7 +94,8 @@ static void on_crash(int number, siginfo_t *info, void *context)
             end_with_suspects(crashes[i].text);
         }
     }
-    /* No policy is to blame. A faulting instruction runs again and meets the old handler. */
+    /* No policy caused the signal, so restore the previous handler. A faulting instruction runs
+     * again and triggers that handler. Other signals must be raised again. */
     sigaction(number, &actions_before[i], NULL);
     if (is_sent || number == SIGTRAP) {
         raise(number);
@@ -151,7 +153,8 @@ void watch_thread_begin(const struct watch_site *site)
 {
     sigset_t signals;
 
-    /* A fault whose signal is blocked kills the process without a word. */
+    /* Unblock the crash signals. A fault whose signal is blocked kills the process without a
+     * message. */
     sigemptyset(&signals);
     for (size_t i = 0; i < N_CRASHES; i++) {
         sigaddset(&signals, crashes[i].number);
@@ -178,7 +181,8 @@ void watch_thread_end(void)
     }
 }
 
-/* The new process has no watchdog. The next call starts one. */
+/* Resets the state in a forked child, which has no watchdog thread. The next watched call starts
+ * that thread. */
 static void on_fork_in_child(void)
 {
     watchdog_forget();

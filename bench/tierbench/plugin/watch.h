@@ -14,13 +14,14 @@
 
 extern _Thread_local struct watch_calls watch_calls __attribute__((tls_model("initial-exec")));
 
-/* Installs the handlers, once. Call it before any thread starts. False after a message. */
+/* Installs the handlers for crashes and exits; later calls do nothing. Call this before any thread
+ * starts. On failure, prints an error and returns false. */
 bool watch_install(void);
 
-/* Only for watch_enter. */
+/* Starts watching the calling thread. Only watch_enter() calls this. */
 void watch_thread_begin(const struct watch_site *site);
 
-/* Begins a call. `site` stays valid until the process ends. */
+/* Marks the start of a call into the user's code. `site` must stay valid until the process ends. */
 static inline void watch_enter(const struct watch_site *site)
 {
     uint64_t n = atomic_load_explicit(&watch_calls.n, memory_order_relaxed);
@@ -41,7 +42,8 @@ static inline void watch_leave(void)
  * watchdog's thread ends too, so that the process can fork safely. */
 void watch_thread_end(void);
 
-/* From now on, a crash outside of all calls names `subject` too: it may have damaged memory. */
+/* Registers the policy or rule `subject` as a possible cause of memory damage. The message about a
+ * later crash outside the user's code then names it. */
 void watch_suspect(const char *subject);
 
 #endif

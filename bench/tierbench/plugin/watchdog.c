@@ -1,5 +1,5 @@
-/* See watchdog.h. It looks at each thread 20 times a second. The threads get no signals from it, so
- * that their system calls are not interrupted. */
+/* A thread that finds hanging calls into the user's code. It checks each watched thread 20 times a
+ * second. It sends them no signals, so that their system calls are not interrupted. */
 #include "tierbench/plugin/watchdog.h"
 
 #include <fcntl.h>
@@ -18,14 +18,15 @@
 
 #define NS_PER_SECOND 1000000000L
 #define TICK_NS       50000000L
-/* A sound policy may sleep for a while: malloc() waits for locks that slow threads hold. */
+/* A call may sleep this many times as long as it may compute. Even a correct policy may sleep for a
+ * while, because malloc() waits for locks that slow threads hold. */
 #define SLEEP_FACTOR 4
 
 static double limit_seconds;
 
 static struct watchdog {
-    pthread_mutex_t membership; /* Held while a thread comes or goes; taken before `lock` */
-    pthread_t thread;           /* Runs while there are `threads` */
+    pthread_mutex_t membership; /* Held to add or remove a thread; taken before `lock` */
+    pthread_t thread;           /* The watchdog; runs while `threads` is not empty */
     pthread_mutex_t lock;       /* Guards `threads` */
     pthread_cond_t emptied;
     struct watchdog_thread *threads;
@@ -75,6 +76,7 @@ static double clock_seconds(clockid_t clock)
     return (double)now.tv_sec + (double)now.tv_nsec / NS_PER_SECOND;
 }
 
+/* Ends the process if the thread's current call has computed or slept for too long. */
 static void look_at(struct watchdog_thread *thread)
 {
     uint64_t call = atomic_load(&thread->calls->n);
@@ -93,7 +95,8 @@ static void look_at(struct watchdog_thread *thread)
                    "(" LIMIT_VARIABLE " sets the limit)",
                    limit_seconds);
     }
-    /* Ticks are counted instead of time, since they too stand still in a stopped process. */
+    /* Sleep is measured in the watchdog's ticks, not by a clock, so that it does not grow while the
+     * process is stopped. */
     if (is_asleep(thread->id)) {
         thread->slept_seconds += (double)TICK_NS / NS_PER_SECOND;
     }
@@ -103,7 +106,8 @@ static void look_at(struct watchdog_thread *thread)
     }
 }
 
-/* Sleeps for a tick. False: no thread is left. The caller holds the lock. */
+/* Sleeps for TICK_NS. Returns false as soon as no watched thread is left. The caller holds the
+ * lock. */
 static bool tick(void)
 {
     struct timespec until;
@@ -130,7 +134,8 @@ static void *watchdog_run(void *argument)
     return argument;
 }
 
-/* The watchdog takes no signals: the main thread may be waiting for them. */
+/* Starts the watchdog thread with all signals blocked, because the main thread may be waiting for
+ * them. */
 static bool watchdog_start(void)
 {
     sigset_t all, before;

@@ -10,27 +10,29 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
-/* Belongs to the watchdog from watchdog_add to watchdog_remove. */
+/* The state of one watched thread. The watchdog owns it from watchdog_add() to watchdog_remove().
+ */
 struct watchdog_thread {
     struct watchdog_thread *next;
     struct watch_calls *calls;
     pid_t id;
-    clockid_t clock;      /* Its processor time */
+    clockid_t clock;      /* The thread's CPU-time clock */
     uint64_t call;        /* The number of the call that the watchdog saw last */
-    double seen_seconds;  /* The clock when it first saw that call */
-    double slept_seconds; /* In that call */
+    double seen_seconds;  /* Value of `clock` when the watchdog first saw `call` */
+    double slept_seconds; /* Time that the thread has slept during `call` */
 };
 
-/* Takes the limit from the environment. Call it before the first watchdog_add. False after a
- * message. */
+/* Reads the time limit from TIERBENCH_POLICY_SECONDS. Call this before the first watchdog_add(). If
+ * the value is invalid, prints an error and returns false. */
 bool watchdog_limit_read(void);
 
-/* Watches the calling thread. The first one starts the watchdog. False: it cannot start. */
+/* Watches the calling thread, and starts the watchdog if it is not running. Returns false on
+ * failure. */
 bool watchdog_add(struct watchdog_thread *thread, struct watch_calls *calls);
-/* The last one ends the watchdog, and waits for that. */
+/* Stops watching the thread. If no watched thread is left, stops and joins the watchdog. */
 void watchdog_remove(struct watchdog_thread *thread);
 
-/* For a process that was just forked: no thread is watched, and there is no watchdog. */
+/* Resets the state in a newly forked child, which has no watchdog and no watched threads. */
 void watchdog_forget(void);
 
 #endif

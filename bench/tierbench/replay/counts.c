@@ -1,4 +1,4 @@
-/* See counts.h. */
+/* Adds up the response counts and latencies of `tierbench replay`. */
 #include "tierbench/replay/counts.h"
 
 #include <stddef.h>

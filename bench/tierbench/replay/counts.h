@@ -9,20 +9,21 @@
 enum replay_call { REPLAY_READ, REPLAY_WRITE, REPLAY_CALLS };
 
 struct replay_counts {
-    struct latency latencies[REPLAY_CALLS]; /* Of calls with a good answer */
-    uint64_t statuses[REPLAY_STATUS_MAX];   /* Final answers by status; 0: no answer */
+    struct latency latencies[REPLAY_CALLS]; /* Latencies of the successful calls */
+    /* Final responses by HTTP status; index 0 counts calls without a response. */
+    uint64_t statuses[REPLAY_STATUS_MAX];
     uint64_t redirects;
-    uint64_t absent;     /* 404 where the trace deletes keys, which is no error */
+    uint64_t absent;     /* Reads that got 404 under a trace that deletes keys; not errors */
     uint64_t wrong;      /* Values that do not belong to their key */
     uint64_t unfinished; /* Calls that still waited at the end, which is no error */
 };
 
 void replay_counts_add(struct replay_counts *sum, const struct replay_counts *counts);
 
-/* Calls with a good answer. */
+/* Returns the number of successful calls. */
 uint64_t replay_counts_answered(const struct replay_counts *counts);
 
-/* Wrong values, missing answers, and unexpected statuses. */
+/* Returns the number of failed calls: wrong values, missing responses, and unexpected statuses. */
 uint64_t replay_counts_errors(const struct replay_counts *counts);
 
 #endif

@@ -1,5 +1,6 @@
-/* See export.h. A count is the mean of the rounds, rounded up so that
- * no error disappears. Latencies are those of all rounds together. */
+/* Converts the results of `tierbench replay` to JSON. A count is the mean of the rounds, rounded up
+ * so that no error disappears. Latencies cover all rounds together. All functions return NULL if
+ * out of memory. */
 #include "tierbench/replay/export.h"
 
 #include "tierbench/base/results.h"
@@ -7,7 +8,7 @@
 
 #include <math.h>
 
-/* Returns NULL if out of memory, like the functions below. */
+/* Returns the mean of `count` per round, rounded up. */
 static json_t *json_of_count(const struct replay_report *report, uint64_t count)
 {
     uint64_t rounds = report->options->rounds;
@@ -49,7 +50,7 @@ static json_t *json_of_statuses(const struct replay_report *report)
     return results_unless(error, object);
 }
 
-/* The hits are null if they are not known. */
+/* Returns the number of reads by tier, or JSON null if they are unknown. */
 static json_t *json_of_hits(const struct replay_report *report)
 {
     const struct replay_hits *hits = &report->hits;
@@ -86,7 +87,8 @@ static json_t *json_of_tier_latency(const struct replay_report *report)
     return results_unless(error, object);
 }
 
-/* The shares are null if they are not known. */
+/* Returns the request rates and the tiers' shares of reads between two samples. Unknown shares are
+ * JSON null. */
 static json_t *json_of_interval(const struct replay_sample *from, const struct replay_sample *to)
 {
     double hot = (double)(to->hot - from->hot), warm = (double)(to->warm - from->warm);
@@ -114,7 +116,7 @@ static json_t *json_of_series(const struct replay_series *series)
     return results_unless(error, array);
 }
 
-/* These counts are sums over all rounds. */
+/* Returns a summary of the failures. Its counts are sums over all rounds, not means. */
 static json_t *json_of_failures(const struct replay_report *report)
 {
     uint64_t errors = replay_counts_errors(&report->counts);

@@ -4,7 +4,7 @@
 
 #include "tierbench/replay/report.h"
 
-/* NULL if out of memory. */
+/* Returns the report as a new JSON object, or NULL if out of memory. */
 json_t *replay_report_json(const struct replay_report *report);
 
 #endif

@@ -1,4 +1,4 @@
-/* See files.h. */
+/* Checks and writes the output files of `tierbench replay`. */
 #include "tierbench/replay/files.h"
 
 #include "tierbench/base/output.h"

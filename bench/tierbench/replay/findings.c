@@ -1,4 +1,4 @@
-/* See findings.h. */
+/* Describes the results of `tierbench replay` and their limits in plain sentences. */
 #include "tierbench/replay/findings.h"
 
 #include "tierbench/base/ranking.h"
@@ -36,7 +36,8 @@ static void tell_failures(const struct replay_report *report, json_t *findings)
         results_say(findings, "No answer came in the measured time: %s still waited at its end.",
                     text_count(counts->unfinished, "request").text);
     }
-    /* With --speed or --rate, a silence without errors may be a pause of the load. */
+    /* Report a long time without a successful request as an outage. With --speed or --rate, do so
+     * only if there were errors: otherwise the load itself may have paused. */
     if ((errors > 0 || (options->speed == 0 && options->rate == 0)) &&
         report->silence_seconds >= SILENCE_SECONDS_TOLD) {
         results_say(findings,
@@ -74,7 +75,8 @@ static void tell_figures(const struct replay_report *report, json_t *findings)
     uint64_t rounds = report->options->rounds;
     size_t rounds_read = report->figures[FIGURE_read_p99_us].n;
 
-    if (rounds_read > 0 && rounds_read < rounds) { /* The ranking would turn to the writes */
+    if (rounds_read > 0 && rounds_read < rounds) {
+        /* Some rounds had no reads: ranking_tell() would describe the writes instead. */
         enum figure_id id = FIGURE_reads_per_second;
         results_say(findings, "The read rate of the cluster is %s.",
                     figure_text_interval(id, figure_interval(id, &report->figures[id])).text);

@@ -1,6 +1,6 @@
-/* See h2_client.h. libnghttp2 turns requests into bytes, and bytes into callbacks. This file moves
- * the bytes and keeps the list of unfinished requests. A request leaves the list when its stream or
- * the connection closes. */
+/* An HTTP/2 client for one connection. libnghttp2 turns requests into bytes, and bytes into
+ * callbacks. This file moves the bytes and keeps the list of unfinished requests. A request leaves
+ * the list when its stream or the connection closes. */
 #include "tierbench/replay/h2_client.h"
 
 #include <assert.h>
@@ -24,14 +24,16 @@
 
 struct h2_client {
     int fd;
-    const struct h2_transport *transport; /* Or NULL */
-    void *context;                        /* Of the transport */
+    const struct h2_transport *transport; /* NULL: the socket is used directly */
+    void *context;                        /* Passed to the transport's functions */
     bool broken;
     nghttp2_session *session;
     char address[H2_ADDRESS_BYTES];
     struct h2_request *first; /* Unfinished requests */
     size_t n_under_way;
-    const uint8_t *frame; /* Owned by libnghttp2; valid until it is asked for more */
+    /* Output of libnghttp2 that is not yet copied to `unsent`. libnghttp2 owns it, and it is valid
+     * until the next nghttp2_session_mem_send(). */
+    const uint8_t *frame;
     size_t frame_bytes;
     size_t unsent_bytes;
     uint8_t unsent[SEND_BYTES];
@@ -248,7 +250,7 @@ void h2_client_close(struct h2_client *client)
     if (client == NULL) {
         return;
     }
-    client->broken = true; /* So `done` can submit no new requests */
+    client->broken = true; /* Keeps the `done` callbacks from submitting new requests */
     while (client->first != NULL) {
         struct h2_request *request = client->first;
         remove_request(client, request);
@@ -265,7 +267,8 @@ void h2_client_close(struct h2_client *client)
     free(client);
 }
 
-/* libnghttp2 copies the texts. Its type lacks `const`, but it does not change them. */
+/* Makes a header for libnghttp2. nghttp2_nv lacks `const`, but the library only copies the strings.
+ */
 static nghttp2_nv field(const char *name, const char *value)
 {
     union {
@@ -294,7 +297,8 @@ bool h2_client_submit(struct h2_client *client, struct h2_request *request)
         fields[n_fields++] = field("accept", "text/event-stream");
     } else if (request->if_match != NULL) {
         fields[n_fields] = field("if-match", request->if_match);
-        fields[n_fields++].flags = NGHTTP2_NV_FLAG_NO_INDEX; /* No other request has this value */
+        /* Keep the header out of the HPACK table: no other request has this value. */
+        fields[n_fields++].flags = NGHTTP2_NV_FLAG_NO_INDEX;
     }
     request->status = 0;
     request->answer_bytes = 0;
@@ -348,7 +352,8 @@ static bool receive(struct h2_client *client)
     }
 }
 
-/* A call of the kernel for each frame would cost more than all else in a small request. */
+/* Collects outgoing frames in `unsent`, so that one system call sends many. A call for each frame
+ * would dominate the cost of a small request. Returns false if libnghttp2 fails. */
 static bool frames_gather(struct h2_client *client)
 {
     while (client->unsent_bytes < SEND_BYTES) {
@@ -393,7 +398,8 @@ bool h2_client_work(struct h2_client *client)
     if (!client->broken && !(receive(client) && transmit(client))) {
         client->broken = true;
     }
-    /* After a GOAWAY and the last answer nothing else can come. */
+    /* The session is over, as after a GOAWAY and the last response: treat the connection as broken.
+     */
     if (nghttp2_session_want_read(client->session) == 0 &&
         nghttp2_session_want_write(client->session) == 0) {
         client->broken = true;

@@ -13,7 +13,8 @@
 
 struct h2_client;
 
-/* The caller owns the memory, and must not move it until `done` has run. */
+/* One request and its response. The caller owns the memory, and must not move it until `done` has
+ * run. */
 struct h2_request {
     const char *method; /* Borrowed until `done` has run, like path and body */
     const char *path;
@@ -21,11 +22,11 @@ struct h2_request {
     size_t body_bytes;
     unsigned char *answer; /* Receives the first answer_max bytes of the answer's body */
     size_t answer_max;
-    const char *if_match;      /* Value of this header field; NULL: it is not sent */
-    const char *authorization; /* Likewise; gRPC calls this header `token` */
-    bool grpc; /* Sends the header fields of a gRPC call, whose failure gets status 500 */
-    /* If set, it gets each part of the answer's body. The request then asks for server-sent events,
-     * or leaves its side of a gRPC stream open. */
+    const char *if_match;      /* Value of the If-Match header, or NULL */
+    const char *authorization; /* Value of the Authorization header (`token` with gRPC), or NULL. */
+    bool grpc; /* Send the headers of a gRPC call. A gRPC error is reported as status 500. */
+    /* Optional callback for each chunk of the response body. If set, the request asks for
+     * server-sent events, or leaves its side of a gRPC stream open. */
     void (*received)(struct h2_request *request, const void *bytes, size_t n);
     void (*done)(struct h2_request *request);
     void *owner;
@@ -35,13 +36,13 @@ struct h2_request {
     size_t answer_bytes; /* Size of the whole body, even if only a part was kept */
     char location[H2_ADDRESS_BYTES]; /* "host:port" of the redirect; empty if none */
 
-    /* For the client only: */
+    /* Private to h2_client.c: */
     size_t body_sent;
     struct h2_request *previous, *next;
 };
 
-/* Accepts "host:port", or "http://host:port" with or without a path. Returns 0, or -1 for any other
- * text. */
+/* Extracts "host:port" from `url`, which is "host:port", or "http://host:port" with or without a
+ * path. Returns 0, or -1 for any other string. */
 int h2_address_parse(const char *url, char ret_address[H2_ADDRESS_BYTES]);
 
 /* Connects; blocks for at most `timeout_ms`. Returns 0 or a negative errno. */
@@ -54,11 +55,12 @@ struct h2_transport {
     void (*close)(void *context);
 };
 
-/* Call this before the first h2_client_work(). `transport` is borrowed. */
+/* Makes the client send and receive through `transport`, which is borrowed. Call this before the
+ * first h2_client_work(). */
 void h2_client_use(struct h2_client *client, const struct h2_transport *transport, void *context);
 
-/* Ends all unfinished requests with status 0. `client` may be NULL. Do not call this inside
- * `done`. */
+/* Closes and frees the client, and ends all unfinished requests with status 0. `client` may be
+ * NULL. Do not call this inside `done`. */
 void h2_client_close(struct h2_client *client);
 
 /* Starts a request. The next h2_client_work() sends it. Returns false if the connection is broken

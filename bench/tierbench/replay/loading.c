@@ -1,4 +1,6 @@
-/* See loading.h. */
+/* Handles writes that fail while `tierbench replay` loads the keys. A permanent client error (4xx)
+ * ends the replay at once. Other failures cause a warning, and end the replay if no write succeeds
+ * for too long. */
 #include "tierbench/replay/loading.h"
 
 #include "tierbench/base/clock.h"
@@ -8,8 +10,9 @@
 #include <math.h>
 #include <string.h>
 
-#define TOLD_SECONDS           3  /* Longer than an election */
-#define FIRST_PATIENCE_SECONDS 20 /* The first round may meet a cluster that is still starting */
+#define TOLD_SECONDS 3 /* Time without progress until a warning; longer than an election */
+/* Minimum time to retry in the first round, in which the cluster may still be starting. */
+#define FIRST_PATIENCE_SECONDS 20
 
 void replay_loading_advance(struct replay_loading *loading)
 {

@@ -1,25 +1,28 @@
-/* Decides whether `tierbench replay` repeats a write that failed while it loads the keys, and says
- * why not. Each worker has its own. */
+/* Decides whether `tierbench replay` retries a write that failed while it loads the keys, and
+ * reports why it gives up. Each worker has its own struct replay_loading. */
 #ifndef TIERKV_BENCH_TIERBENCH_REPLAY_LOADING_H
 #define TIERKV_BENCH_TIERBENCH_REPLAY_LOADING_H
 
 #include "tierbench/replay/worker.h"
 
-/* Begin with all zeros and replay_loading_advance(). */
+/* A worker's failed writes since its last successful write. To initialize, zero the struct and call
+ * replay_loading_advance(). */
 struct replay_loading {
     uint64_t advanced_ns;
     struct {
         const char *address;
         int status;
-    } refusals[REPLAY_TARGETS_MAX]; /* The last one of each node since then */
+    } refusals[REPLAY_TARGETS_MAX]; /* Each node's last failure since `advanced_ns` */
     size_t n;
 };
 
-/* Call it at the start, and after each good answer. */
+/* Records progress: restarts the timer and forgets the failures. Call this at the start, and after
+ * each successful write. */
 void replay_loading_advance(struct replay_loading *loading);
 
-/* Notes a failed write of `bytes`; status 0 is no answer. Calls replay_fail() if the refusal is
- * final, or if no key has been written for too long. Each node has one borrowed `address`. */
+/* Records a failed write of a value of `bytes`; status 0 means no response. Calls replay_fail() if
+ * the error is permanent, or if no key has been written for too long. `address` is borrowed, and
+ * must always be the same pointer for the same node. */
 void replay_loading_refused(struct replay_loading *loading, struct replay *replay,
                             const char *address, int status, size_t bytes);
 

@@ -1,4 +1,5 @@
-/* See metrics.h. Each request has a connection of its own. */
+/* Fetches and parses the tier counters in the nodes' /metrics. Each request opens its own
+ * connection. */
 #include "tierbench/replay/metrics.h"
 
 #include <assert.h>
@@ -9,8 +10,9 @@
 #include <string.h>
 
 #define ANSWER_BYTES_MAX ((size_t)1 << 20)
-#define POLLS_MAX        10000 /* Each poll brings bytes, or the time is up */
-#define PREFIX_BYTES     80
+/* Limit of poll() calls for one response. Each call brings bytes or times out. */
+#define POLLS_MAX    10000
+#define PREFIX_BYTES 80
 
 const char *const replay_tier_names[REPLAY_TIERS] = {"hot", "warm", "cold"};
 
@@ -28,7 +30,8 @@ static const char *line_after(const char *text, const char *prefix)
     return NULL;
 }
 
-/* Reads a number and multiplies it. Whatever cannot be a count becomes 0. */
+/* Parses a number, multiplies it by `factor`, and rounds it. Returns 0 if `text` is NULL, or if the
+ * result is negative, too large or NaN. */
 static uint64_t count_in(const char *text, double factor)
 {
     double value = text != NULL ? round(strtod(text, NULL) * factor) : 0;
@@ -44,7 +47,8 @@ static uint64_t value_of(const char *text, const char *name)
     return count_in(line_after(text, prefix), 1);
 }
 
-/* Each line has a limit in seconds, and counts all times up to it. */
+/* Parses a tier's Prometheus histogram of read latencies. Its buckets are cumulative: each line has
+ * a limit in seconds, and counts all reads up to that limit. */
 static void parse_histogram(const char *text, const char *tier, struct replay_histogram *histogram)
 {
     char prefix[PREFIX_BYTES];

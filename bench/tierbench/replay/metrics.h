@@ -22,14 +22,14 @@ struct replay_hits {
     struct replay_histogram latencies[REPLAY_TIERS];
 };
 
-/* What each node of --http told at one time. */
+/* One snapshot of the metrics of all nodes that --http names. */
 struct replay_reading {
-    int statuses[REPLAY_TARGETS_MAX];            /* 0: no answer */
-    struct replay_hits hits[REPLAY_TARGETS_MAX]; /* Only with status 200 */
+    int statuses[REPLAY_TARGETS_MAX];            /* HTTP status; 0: no response */
+    struct replay_hits hits[REPLAY_TARGETS_MAX]; /* Valid only if the status is 200 */
 };
 
-/* Returns the number of nodes that told their counters. Blocks for each node at most for
- * `timeout_seconds` and the time to connect. */
+/* Fetches /metrics from every node. Returns the number of nodes that sent their counters. Blocks
+ * for each node at most for `timeout_seconds` and the time to connect. */
 size_t replay_metrics_ask(const struct replay_options *options, double timeout_seconds,
                           struct replay_reading *ret_reading);
 
@@ -38,7 +38,8 @@ size_t replay_metrics_ask(const struct replay_options *options, double timeout_s
 bool replay_hits_add(struct replay_hits *sum, const struct replay_hits *before,
                      const struct replay_hits *after);
 
-/* Both need a count above 0. A quantile assumes that times are spread evenly within a bucket. */
+/* These functions return the mean and a quantile of a histogram, which must not be empty. The
+ * quantile assumes that times are spread evenly within a bucket. */
 double replay_histogram_mean_us(const struct replay_histogram *histogram);
 double replay_histogram_quantile_us(const struct replay_histogram *histogram, double share);
 

@@ -38,7 +38,7 @@ static bool is_named(const struct replay_options *options, const char *address)
     return false;
 }
 
-/* A repeated address counts once. */
+/* Parses the comma-separated URLs of --http into `addresses`, and drops duplicates. */
 static int split_addresses(struct replay_options *options)
 {
     for (const char *text = options->http; *text != '\0';) {
@@ -59,7 +59,8 @@ static int split_addresses(struct replay_options *options)
     return options->n_addresses > 0 ? 0 : options_refuse("http", "", "give the address of a node");
 }
 
-/* It must need no escape in a URL. */
+/* Whether `text` is a valid key prefix: short enough, and without characters that need escaping in
+ * a URL. */
 static bool is_prefix(const char *text)
 {
     const size_t n =

@@ -9,7 +9,8 @@
 #define REPLAY_TARGETS_MAX      16
 #define REPLAY_PREFIX_BYTES_MAX 64
 
-/* X(type, field, default, minimum, maximum, help), in addition to those in source.h. */
+/* The table of options, as X(type, field, default, minimum, maximum, help). source.h adds the
+ * options of the load. */
 #define REPLAY_OPTIONS(X)                                                                          \
     X(text, http, "", 0, 0, "Addresses of the nodes, as http://HOST:PORT, separated by commas.")   \
     X(text, level, "default", 0, 0, "Level of the reads: default, consistent or stale.")           \
@@ -44,8 +45,8 @@ struct replay_options {
     bool json;
 };
 
-/* Returns 0 to go on, 1 after printing the help, or -1 after a message about a mistake on stderr.
- * Texts are borrowed from argv. */
+/* Parses the command line. Returns 0 to go on, 1 after printing the help, or -1 after printing an
+ * error on stderr. Strings are borrowed from argv. */
 int replay_options_parse(struct replay_options *options, int argc, char **argv);
 
 #endif

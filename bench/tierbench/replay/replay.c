@@ -1,8 +1,11 @@
-/* `tierbench replay`: in each round it writes all keys, warms up and measures. Then it reports. The
- * threads that load end before those that measure begin. The main thread only watches the time.
+/* `tierbench replay`: each round writes all keys, warms up and measures. The report follows the
+ * last round. The loading threads end before the measuring threads begin. The main thread only
+ * watches the time.
  *
- * A signal ends the process at once during the first round. Later it ends only the current round;
- * the whole ones are reported first. So they are if a later round cannot load its keys. */
+ * During the first round, a signal ends the process at once. Later, a signal aborts the current
+ * round, and the completed rounds are reported first. They are also reported if a later round
+ * cannot load its keys.
+ */
 #include "tierbench/replay/replay.h"
 
 #include "tierbench/base/clock.h"
@@ -21,13 +24,15 @@
 #define WATCH_NS      10000000
 #define WATCHES_SHOWN 50 /* The progress is shown after this number of checks */
 
-/* Whether `calls` calls have ended. */
+/* Whether at least `calls` requests have ended. Always false if `calls` is 0, which means no limit.
+ */
 static bool calls_completed(struct replay *replay, uint64_t calls)
 {
     return calls > 0 && atomic_load_explicit(&replay->completed, memory_order_relaxed) >= calls;
 }
 
-/* The requests have run for another `passed_ns`. */
+/* Tracks the longest time without a successful response. `passed_ns` is the time since the previous
+ * check. */
 static void watch_silence(struct replay *replay, uint64_t passed_ns)
 {
     uint64_t good = atomic_load(&replay->completed);
@@ -43,8 +48,8 @@ static void watch_silence(struct replay *replay, uint64_t passed_ns)
     }
 }
 
-/* Watches until `until_ns` on the clock, until `calls` calls have ended (0: no such limit), or
- * until a failure. */
+/* Waits and shows the progress until the time `until_ns`, until `calls` requests have ended (0: no
+ * such limit), or until a failure. */
 static void watch_workers(struct replay *replay, const char *doing, uint64_t until_ns,
                           uint64_t calls)
 {
@@ -141,7 +146,7 @@ static void measure_cluster(struct replay *replay, struct replay_counts *counts,
     atomic_store(&replay->phase, REPLAY_STOP);
     *ret_seconds = seconds_since(began_ns);
     join_workers(replay, workers, counts);
-    if (requests > 0) { /* This thread has noticed the end later */
+    if (requests > 0) { /* Use the workers' end time: this thread notices the end late */
         *ret_seconds = (double)(replay->ended_ns - began_ns) / NS_PER_SECOND;
     }
 }
@@ -170,8 +175,8 @@ static void add_calls(struct replay_report *report, const struct replay_counts *
     report->seconds += seconds;
 }
 
-/* Returns the growth of the nodes' counters. If a node has disappeared or restarted in any round,
- * it has no meaning. */
+/* Records which nodes disappeared or restarted, and returns the summed growth of the nodes'
+ * counters. The sum is meaningless if a node has disappeared or restarted in any round. */
 static struct replay_hits add_nodes(struct replay_report *report,
                                     const struct replay_reading *before,
                                     const struct replay_reading *after)
@@ -221,7 +226,7 @@ static void add_hits(struct replay_report *report, const struct replay_hits *gro
     }
 }
 
-/* Adds a round to the report, unless the replay fails. */
+/* Loads and measures one round. Adds its results to the report, unless the replay fails. */
 static void run_round(struct replay *replay, uint64_t round, struct replay_report *report)
 {
     const struct replay_options *options = replay->options;
@@ -267,7 +272,8 @@ static void run_round(struct replay *replay, uint64_t round, struct replay_repor
     add_hits(report, &grown);
 }
 
-/* Names each node that does not answer, and fails if none does. */
+/* Probes /metrics on all nodes. Warns about each node that does not answer, and fails the replay if
+ * none answers. */
 static void find_nodes(struct replay *replay, struct replay_report *report)
 {
     const struct replay_options *options = replay->options;
@@ -291,7 +297,7 @@ static void find_nodes(struct replay *replay, struct replay_report *report)
     }
 }
 
-/* Returns the exit status. */
+/* Writes the reports of the completed rounds. Returns the exit status. */
 static int write_report(const struct replay *replay, struct replay_report *report)
 {
     report->interrupted = atomic_load(&replay->failed);
@@ -321,7 +327,8 @@ static int run_replay(const struct replay_options *options, struct source *sourc
     report->options = options;
     report->keys = source->keys;
     report->trace = &source->trace;
-    /* Another generated trace has other keys, which only a new load brings. */
+    /* With --load 0, all rounds reuse one generated trace. A new trace would have other keys, which
+     * the cluster lacks. */
     report->same_requests = options->source.trace != NULL ||
                             (source->from_trace && options->load == 0 && options->rounds > 1);
     report->seed = source_seed(source, &options->source);

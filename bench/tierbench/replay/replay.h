@@ -2,7 +2,7 @@
 #ifndef TIERKV_BENCH_TIERBENCH_REPLAY_REPLAY_H
 #define TIERKV_BENCH_TIERBENCH_REPLAY_REPLAY_H
 
-/* argv[0] is "replay". Returns the program's exit code. */
+/* Runs the command; argv[0] is "replay". Returns the program's exit code. */
 int replay_main(int argc, char **argv);
 
 #endif

@@ -1,4 +1,4 @@
-/* See report.h. */
+/* The latency quantiles that the reports of `tierbench replay` show. */
 #include "tierbench/replay/report.h"
 
 const double replay_quantiles[REPLAY_QUANTILES] = {0.5, 0.9, 0.99, 0.999};

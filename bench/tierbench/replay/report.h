@@ -1,40 +1,40 @@
-/* What all reports of `tierbench replay` are made from. */
+/* The collected results of `tierbench replay`, from which all report formats are written. */
 #ifndef TIERKV_BENCH_TIERBENCH_REPLAY_REPORT_H
 #define TIERKV_BENCH_TIERBENCH_REPLAY_REPORT_H
 
 #include "tierbench/base/figure.h"
 #include "tierbench/replay/series.h"
 
-/* What /metrics has shown of a node. */
+/* A node's availability, as seen by requests for its /metrics. */
 struct replay_node {
-    bool absent; /* It did not answer before the first round */
-    bool lost;   /* It answered, and later did not */
+    bool absent; /* The node did not answer before the first round */
+    bool lost;   /* The node answered at first, but not later */
     bool restarted;
 };
 
-/* Counts and durations are sums over all rounds. */
+/* The results of a replay. Counts and durations are sums over all rounds. */
 struct replay_report {
     const struct replay_options *options;
-    char load[512]; /* One line that describes it */
+    char load[512]; /* One-line description of the load */
     uint64_t keys;
-    bool same_requests;             /* In each round */
-    uint64_t seed;                  /* Else: that of the first round */
-    bool interrupted;               /* `options` has only the rounds that were finished */
-    const char *failure;            /* Then: the cause; NULL for a signal */
-    uint64_t rounds_unanswered;     /* With requests, but without a good answer */
-    uint64_t rounds_idle;           /* Without a request in the measured time */
-    const struct trace *trace;      /* All zeros if the load has none */
-    uint64_t sent_least, sent_most; /* In a round */
-    double silence_seconds;         /* Longest time without a good answer */
+    bool same_requests; /* All rounds send the same requests */
+    uint64_t seed;      /* Seed of the first round, unless `same_requests` */
+    bool interrupted; /* The replay ended early; options->rounds counts only the finished rounds. */
+    const char *failure;            /* Cause of the interruption; NULL for a signal */
+    uint64_t rounds_unanswered;     /* Rounds that had requests, of which none succeeded */
+    uint64_t rounds_idle;           /* Rounds without a request in the measured time */
+    const struct trace *trace;      /* All zeros if the load has no trace */
+    uint64_t sent_least, sent_most; /* Fewest and most requests in one round */
+    double silence_seconds;         /* Longest time without a successful response */
     struct replay_counts counts;
-    double load_seconds; /* 0 if nothing was loaded */
+    double load_seconds; /* Time spent loading keys; 0 if none were loaded */
     double seconds;
-    struct replay_hits hits;  /* During the requests, for the nodes given by --http */
-    const char *hits_unknown; /* Why they are not known, in a few words; NULL if they are */
-    size_t nodes_counted;     /* The fewest of any round */
+    struct replay_hits hits;  /* Growth of the counters of the --http nodes during the requests */
+    const char *hits_unknown; /* Short reason why `hits` is unknown; NULL if it is known */
+    size_t nodes_counted;     /* Fewest nodes that sent their counters in any round */
     struct replay_node nodes[REPLAY_TARGETS_MAX];
     struct figure_values figures[FIGURES_N];
-    struct replay_series series; /* Of the first round */
+    struct replay_series series; /* Samples over time, from the first round */
 };
 
 #define REPLAY_QUANTILES 4

@@ -1,4 +1,5 @@
-/* See series.h. The lock guards only `runs`. */
+/* A thread that samples the request counts and the nodes' metrics at intervals during a replay. The
+ * lock guards only `runs`. */
 #include "tierbench/replay/series.h"
 
 #include "tierbench/base/clock.h"
@@ -6,8 +7,12 @@
 #include <math.h>
 #include <string.h>
 
-#define ASK_SECONDS_MIN 1 /* A node that hangs delays a sample by this or by one interval */
+/* Minimum timeout for /metrics. A hanging node delays a sample by this time or by one interval, but
+ * not beyond --timeout. */
+#define ASK_SECONDS_MIN 1
 
+/* Adds the reads by tier since the previous reading to the sums. Counts a gap instead if no node
+ * answers, or if a node has left, returned or restarted. */
 static void add_reading(struct replay_series *series, const struct replay_reading *reading)
 {
     struct replay_hits grown = {0};
@@ -127,7 +132,8 @@ void replay_series_stop(struct replay_series *series)
 void replay_series_finish(struct replay_series *series, const struct replay_reading *after,
                           double seconds)
 {
-    /* Rates over a very short interval mean little. */
+    /* Replace the last sample if it is recent, because rates over a very short interval mean
+     * little. */
     if (series->n > 1 && seconds - series->samples[series->n - 1].seconds < series->interval / 2) {
         series->n--;
     }

@@ -1,5 +1,5 @@
-/* How the rates and the shares of the tiers change during a replay. A thread of its own asks the nodes, so that a
- * slow answer cannot delay the end of the measurement. */
+/* Samples the request rates and the tiers' shares of reads during a replay. A separate thread asks
+ * the nodes, so that a slow response cannot delay the end of the measurement. */
 #ifndef TIERKV_BENCH_TIERBENCH_REPLAY_SERIES_H
 #define TIERKV_BENCH_TIERBENCH_REPLAY_SERIES_H
 
@@ -8,7 +8,8 @@
 
 #include <pthread.h>
 
-/* Even. When they are full, every second sample is removed and the interval doubles. */
+/* Must be even. When the array of samples is full, every second sample is removed and the interval
+ * doubles. */
 #define REPLAY_SAMPLES_MAX 1000
 
 struct replay_sample {
@@ -18,16 +19,17 @@ struct replay_sample {
     uint64_t gaps; /* Grows with each interval in which the reads of the tiers are not known */
 };
 
-/* Begin with all zeros. Read the samples only after replay_series_stop(). */
+/* The samples of one replay. Zero the struct before use. Read the samples only after
+ * replay_series_stop(). */
 struct replay_series {
     struct replay_sample samples[REPLAY_SAMPLES_MAX];
     size_t n;
-    bool restarted[REPLAY_TARGETS_MAX]; /* A counter of this node has fallen */
+    bool restarted[REPLAY_TARGETS_MAX]; /* By node: a counter fell, so the node restarted */
 
     /* For series.c only: */
     struct replay *replay;
     struct replay_sample sums;
-    struct replay_reading last; /* The last statuses, and the last hits that each node told */
+    struct replay_reading last; /* Each node's last status, and the last counters that it sent */
     double interval;
     pthread_t thread;
     pthread_mutex_t lock;
@@ -35,8 +37,9 @@ struct replay_series {
     bool runs;
 };
 
-/* Begins with the counters from before the requests. An interval is a gap if no node answers, or if
- * a node leaves, returns or restarts in it. Calls replay_fail() if there can be no thread. */
+/* Starts the sampling thread. `before` has the counters from before the requests. An interval is a
+ * gap if no node answers, or if a node leaves, returns or restarts in it. Calls replay_fail() if
+ * the thread cannot be created. */
 void replay_series_start(struct replay_series *series, struct replay *replay,
                          const struct replay_reading *before);
 

@@ -1,4 +1,4 @@
-/* See table.h. */
+/* Prints the results of `tierbench replay` as plain text. */
 #include "tierbench/replay/table.h"
 
 #include "tierbench/base/results.h"

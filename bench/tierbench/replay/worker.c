@@ -1,14 +1,16 @@
-/* See worker.h. Everything here belongs to the worker's thread.
+/* A thread of `tierbench replay` that sends requests to the cluster. All state here belongs to that
+ * thread.
  *
- * Happy path: take the next request from the source, send it to the next node, and check the
- * answer. A request that needs the leader goes there as soon as a redirect has named it. A
- * redirected call goes on at the named node.
+ * The worker takes the next request from the source, sends it to the next node, and checks the
+ * response. A request that needs the leader goes there once a redirect has named the leader. A
+ * redirected call is sent again to the named node.
  *
- * If a connection breaks, or brings no answer during --timeout, its calls fail. The next call opens
- * it again. While loading, a call is repeated until the answer is 200, or loading.h gives up.
+ * If a connection breaks, or brings no response during --timeout, its calls fail. The next call
+ * reconnects. While loading, a call is retried until it gets status 200, or until
+ * replay_loading_refused() gives up.
  *
- * With --speed or --rate a request waits for its time, and its latency counts from then. So a slow cluster
- * cannot hide its delays by holding back the next requests.
+ * With --speed or --rate a request waits for its planned time, and its latency counts from then. So
+ * a slow cluster cannot hide its delays by holding back the next requests.
  */
 #include "tierbench/replay/worker.h"
 
@@ -37,7 +39,7 @@
 struct target {
     char address[H2_ADDRESS_BYTES];
     struct h2_client *client; /* NULL if not connected */
-    uint64_t answered_ns;     /* Last answer, or when it began to wait for one */
+    uint64_t answered_ns;     /* Time of the last response, or the start of the current wait */
     uint64_t rests_until_ns;
 };
 
@@ -45,7 +47,7 @@ struct call {
     struct h2_request request;
     struct replay_worker *worker;
     struct call *next_free;
-    uint64_t number; /* Of the key */
+    uint64_t number; /* The key's number */
     char op;
     unsigned redirects;
     size_t target;
@@ -53,7 +55,7 @@ struct call {
     char path[PATH_BYTES];
     unsigned char *value;
     size_t value_room;
-    unsigned char head[WORKLOAD_VALUE_BYTES_MIN]; /* Of the value that was read */
+    unsigned char head[WORKLOAD_VALUE_BYTES_MIN]; /* First bytes of the value that was read */
 };
 
 struct replay_worker {
@@ -63,14 +65,14 @@ struct replay_worker {
     struct target targets[REPLAY_TARGETS_MAX];
     size_t n_targets;
     size_t next_target;
-    size_t leader; /* REPLAY_TARGETS_MAX if not known */
+    size_t leader; /* Index in `targets`; REPLAY_TARGETS_MAX if unknown */
     bool loads;
-    bool ended;     /* Its unfinished calls count nowhere */
+    bool ended;     /* The worker is being freed; calls that end now are not counted */
     bool exhausted; /* No requests are left */
-    bool paced;     /* Requests follow the trace's clock */
+    bool paced;     /* Requests wait for their planned time (--speed or --rate) */
     bool holds;     /* `held` was taken from the source, and is not yet begun */
     struct source_request held;
-    uint64_t due_ns; /* Of `held`; 0 if not paced */
+    uint64_t due_ns; /* Planned time of `held`; 0 if not paced */
     struct call *calls;
     struct call *free;
     struct call *again; /* While loading: calls to be repeated */
@@ -165,7 +167,8 @@ static void call_finish(struct call *call, int status)
 {
     struct replay_worker *worker = call->worker;
     size_t kind = call->op == 'r' ? REPLAY_READ : REPLAY_WRITE;
-    bool measured = measures(worker); /* Before this call may end the measurement */
+    /* Read the phase first: counting this call as completed may end the measurement. */
+    bool measured = measures(worker);
     bool absent = status == 404 && call->op == 'r' && worker->replay->source->deletes;
 
     worker->n_under_way--;
@@ -270,7 +273,7 @@ static void send_call(struct call *call)
     }
 }
 
-/* Returns false if out of memory. */
+/* Generates a new value for the call's key, as the request body. Returns false if out of memory. */
 static bool make_value(struct call *call)
 {
     struct replay_worker *worker = call->worker;
@@ -338,7 +341,8 @@ static bool next_request(struct replay_worker *worker, struct source_request *re
     return ret_request->key < replay->source->keys;
 }
 
-/* Takes a request unless one is held. Returns whether its time has come. */
+/* Fetches the next request into `held`, unless a request already waits there. Returns whether that
+ * request is due. */
 static bool request_due(struct replay_worker *worker)
 {
     const struct replay *replay = worker->replay;
@@ -357,7 +361,8 @@ static bool request_due(struct replay_worker *worker)
     return worker->holds && (!worker->paced || worker->due_ns <= clock_now_ns());
 }
 
-/* Begins as many calls as allowed. */
+/* Retries the failed writes of the loading phase, then begins new calls that are due, up to
+ * --in-flight. */
 static void begin_calls(struct replay_worker *worker)
 {
     if (worker->loads && clock_now_ns() < worker->rests_until_ns) {
@@ -379,7 +384,7 @@ static void begin_calls(struct replay_worker *worker)
         worker->holds = false;
         begin_call(call, worker->held.key, worker->held.op);
         if (worker->n_under_way == 0) {
-            return; /* It failed at once: no node can be reached */
+            return; /* The call failed at once: no node can be reached */
         }
     }
 }
@@ -395,7 +400,8 @@ static void check_silence(struct replay_worker *worker, struct target *target)
     }
 }
 
-/* Lets every connection work as far as possible, then waits until one can go on. */
+/* Runs one turn of the event loop: receives, begins new calls, sends, and then polls the
+ * connections. */
 static void work_once(struct replay_worker *worker)
 {
     struct pollfd fds[REPLAY_TARGETS_MAX];

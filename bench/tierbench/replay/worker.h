@@ -14,22 +14,24 @@ enum replay_phase { REPLAY_LOAD, REPLAY_WARMUP, REPLAY_MEASURE, REPLAY_STOP };
 struct replay {
     const struct replay_options *options;
     struct source *source;
-    uint64_t round;        /* From 0 */
-    uint64_t seed;         /* Of this round */
-    uint64_t began_ns;     /* Of its requests; the start of the trace's clock */
-    uint64_t ended_ns;     /* With --requests: when the last call ended. Read it after the joins */
+    uint64_t round;    /* The current round, counted from 0 */
+    uint64_t seed;     /* Random seed of the current round */
+    uint64_t began_ns; /* When the round's requests began; the start of the trace's clock */
+    /* With --requests: when the last call ended. Read it only after joining the workers. */
+    uint64_t ended_ns;
     _Atomic uint64_t load; /* Next key to load */
     _Atomic int phase;
-    _Atomic bool failed;        /* A message is on stderr */
+    _Atomic bool failed; /* A signal or an error ended the replay; an error is already on stderr */
     _Atomic uint64_t completed; /* Calls that have ended, for the progress */
-    _Atomic uint64_t failures;  /* Those of them that failed */
+    _Atomic uint64_t failures;  /* Completed calls that failed */
     _Atomic bool told_of_waiting;
-    char failure[REPLAY_FAILURE_BYTES]; /* Of replay_fail(). Read it after the joins */
+    /* The first message of replay_fail(). Read it only after joining the workers. */
+    char failure[REPLAY_FAILURE_BYTES];
 
     /* For the main thread: */
-    uint64_t answered;   /* Good answers of these workers that it has seen */
-    uint64_t silent_ns;  /* Time of requests since the last one, also in earlier rounds */
-    uint64_t silence_ns; /* The most of that during a measurement */
+    uint64_t answered;   /* Successful calls of the current workers at the last check */
+    uint64_t silent_ns;  /* Time spent on requests since the last success, across rounds */
+    uint64_t silence_ns; /* Maximum of `silent_ns` during a measurement */
 };
 
 struct replay_worker;

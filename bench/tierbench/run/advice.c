@@ -1,4 +1,5 @@
-/* See advice.h. Sizes and costs have the same digits as on the page. */
+/* Recommends the cheapest split, that is, sizes of memory, SSD and disk, in plain sentences. Sizes
+ * and costs are rounded as on the HTML page. */
 #include "tierbench/run/advice.h"
 
 #include "tierbench/base/results.h"
@@ -8,11 +9,13 @@
 #include <math.h>
 #include <string.h>
 
-#define GB_BYTES         1e9
-#define FACTOR_TOLERATED 1.25  /* Between the model and the run */
-#define SHARE_TOLERATED  0.002 /* Of cold reads, in addition */
+#define GB_BYTES 1e9
+/* The model and the measurement may differ by this factor without a warning. */
+#define FACTOR_TOLERATED 1.25
+#define SHARE_TOLERATED  0.002 /* Additional absolute tolerance for the share of cold reads. */
 
-/* With a plain blank before the unit, for terminals. */
+/* Formats a size for terminals, with an ordinary space before the unit instead of a no-break space.
+ */
 static struct number size_text(double bytes)
 {
     struct number size = number_text(bytes, NUMBER_BYTES);
@@ -158,7 +161,8 @@ static void tell_costs(json_t *findings, const struct run_outcome *outcome,
     }
 }
 
-/* For the check of a split that leaves nothing to estimate. */
+/* Reports each policy's measured mean read latency. A user who checks a recommended split needs it
+ * even if the run allows no new estimate. */
 static void tell_means(json_t *findings, const struct run_report *report)
 {
     for (size_t i = 0; i < report->n_outcomes; i++) {
@@ -171,7 +175,8 @@ static void tell_means(json_t *findings, const struct run_report *report)
     }
 }
 
-/* Without a target each policy has its own one, so that their costs cannot be compared. */
+/* Whether `splits` is a better recommendation than `than`. Without --target-us, each policy's
+ * target is its own measured latency. Costs are then not comparable, so the faster policy wins. */
 static bool is_preferred(const struct run_options *options, const struct run_splits *splits,
                          const struct run_splits *than)
 {

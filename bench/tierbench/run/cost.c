@@ -1,10 +1,12 @@
-/* See cost.h. A sample of the source's requests gives the two curves of the load. The curve of the
- * warm tier comes from the keys with the most reads per byte. The curve of the hot tier comes from
- * simulations of the policy with several capacities.
+/* Calculates the monthly cost of a run, and models the load as two curves of hit rate by tier size.
+ * Both come from a sample of the source's requests. The warm tier's curve comes from the keys with
+ * the most reads per byte. The hot tier's curve comes from simulations of the policy with several
+ * capacities.
  *
  * The first half of the sample fills the tiers, and only the reads of the second half count. The
- * sample cannot fill a tier that is larger than its keys, so that a curve goes straight to its end
- * from there. */
+ * sample cannot fill a tier that is larger than the sampled data. Beyond that size, a curve is a
+ * straight line to its end point.
+ */
 #include "tierbench/run/cost.h"
 
 #include "tierbench/simulate/simulator.h"
@@ -99,8 +101,8 @@ static double hit_rate_of_second_half(const struct trace *trace,
     return accesses > 0 ? 1 - (double)misses / (double)accesses : 0;
 }
 
-/* Finds the policy's hit rate with half of the memory, with a quarter, and so on. The ensemble
- * stands in for "auto": both come near the best policy. */
+/* Simulates the policy's hit rate with half of the memory, with a quarter, and so on. The setting
+ * "auto" is simulated by policy_auto, an ensemble of policies: both come near the best policy. */
 static int hot_curve(const struct trace *trace, const char *policy, double memory_bytes,
                      struct tiers_cost_curve *curve)
 {
@@ -126,7 +128,7 @@ static int hot_curve(const struct trace *trace, const char *policy, double memor
 }
 
 struct popularity {
-    uint32_t counts[2]; /* Of reads, in each half of the sample */
+    uint32_t counts[2]; /* Reads of the key in each half of the sample */
     uint32_t bytes;
 };
 
@@ -138,7 +140,8 @@ static int by_density(const void *a, const void *b)
     return left > right ? -1 : left < right;
 }
 
-/* Finds the share of reads for the most popular values, per byte. */
+/* Builds the warm tier's curve: the share of reads that a given number of bytes serves, if the
+ * values with the most reads per byte come first. */
 static int value_curve(const struct trace *trace, struct tiers_cost_curve *curve)
 {
     struct popularity *keys = calloc(trace->n_keys_all, sizeof(*keys));
@@ -149,7 +152,7 @@ static int value_curve(const struct trace *trace, struct tiers_cost_curve *curve
         return TIERS_NO_MEMORY;
     }
     for (uint64_t i = 0; i < trace->n_requests; i++) {
-        uint32_t number = 0, size = 0; /* A sample lies in memory, so that reads cannot fail */
+        uint32_t number = 0, size = 0; /* The sample is in memory, so trace_get() cannot fail */
         char op = 0;
         (void)trace_get(trace, TRACE_OPS, i, 1, &op);
         (void)trace_get(trace, TRACE_NUMBERS, i, 1, &number);

@@ -5,14 +5,15 @@
 #include "tierbench/run/result.h"
 
 struct run_cost {
-    double tiered; /* For the memory, SSD and HDD that the run used */
-    double memory; /* With all data in memory, in a store with the same overhead */
+    double tiered; /* Cost of the memory, SSD and HDD that the run used */
+    double memory; /* Cost with all data in memory, in a store with the same overhead */
     double memory_bytes;
-    double fixed; /* The part of `tiered` for memory beside the hot tier. `memory` lacks it */
+    double fixed; /* The part of `tiered` for memory outside the hot tier; not in `memory` */
     double fixed_bytes;
 };
 
-/* `result` must be complete. The currency is that of the prices. */
+/* Calculates the monthly cost of a run, in the currency of the prices. `result` must be complete.
+ */
 void run_cost(const struct run_options *options, const struct source *source,
               const struct run_result *result, struct run_cost *ret_cost);
 

@@ -1,9 +1,10 @@
-/* See engine.h.
+/* Measures the tier engine with one policy.
  *
- * Happy path: open the engine and write every key once. Let the workers run through warm-up and
- * measurement, while this thread takes samples. Then flush, close, and fill in the result.
+ * The calling thread opens the engine and writes every key once. The workers then run through
+ * warm-up and measurement, while the calling thread takes samples. Finally it flushes, closes, and
+ * fills in the result. The first error ends the run.
  *
- * Threads: the workers share struct run. Its lock makes one of them at a time the engine's applier.
+ * The workers share struct run. Only the holder of its lock applies writes to the engine.
  */
 #include "tierbench/run/engine.h"
 
@@ -18,7 +19,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#define LOAD_GROUP     64 /* Keys in one group while loading */
+#define LOAD_GROUP     64 /* Keys in one atomic batch of writes while loading */
 #define PROGRESS_EVERY 16384
 #define WAIT_NS_MAX    10000000
 
@@ -45,20 +46,21 @@ static void on_failed(void *context, int error, const char *detail)
     on_ready(context);
 }
 
-/* Call this with the lock held. Waits until the engine accepts writes. Returns false if the run has
- * ended. */
+/* Waits until the engine accepts writes. Returns false if the run has failed. The caller holds the
+ * lock. */
 static bool write_ready(struct run *run)
 {
     while (!tiers_apply_ready(run->tiers) && !atomic_load(&run->failed)) {
         struct timespec until;
         clock_gettime(CLOCK_REALTIME, &until);
-        until.tv_sec++; /* A limit, in case the mover fails */
+        until.tv_sec++; /* Time out, in case the engine's background thread fails */
         pthread_cond_timedwait(&run->ready, &run->lock, &until);
     }
     return !atomic_load(&run->failed);
 }
 
-/* Call this with the lock held, inside a group. */
+/* Puts or deletes the key with this number. Call this with the lock held, between
+ * tiers_apply_begin() and tiers_apply_end(). */
 static int write_one(struct run *run, uint64_t number, bool put)
 {
     char key[WORKLOAD_KEY_BYTES + 1];
@@ -122,9 +124,9 @@ static void load_engine(struct run *run, const char *policy)
 
 /* Returns the bytes written to files so far.
  *
- * The kernel counts LMDB's writes. If it does not count, their keys and values are used, without
- * the rest of the pages. Cold segments are written by io_uring. So the engine counts their values,
- * without headers.
+ * LMDB's bytes come from the kernel's I/O accounting. Without it, *ret_by_kernel is false, and only
+ * the flushed keys and values count, not whole pages. The kernel's count omits cold segments, which
+ * io_uring writes. Their bytes come from the engine, which counts values without headers.
  */
 static uint64_t written_so_far(struct run *run, bool *ret_by_kernel)
 {
@@ -149,7 +151,8 @@ static void take_sample(struct run *run, uint64_t began_ns, struct run_result *r
     tiers_stats(run->tiers, &sample->stats);
 }
 
-/* Makes room for the last sample: rates over a very short interval mean little. */
+/* Drops the last sample if the final sample, at `seconds`, would follow within half an interval.
+ * Rates over a very short interval mean little. */
 static void drop_last_if_recent(struct run_result *result, double seconds)
 {
     if (result->n_samples > 1 &&
@@ -172,7 +175,7 @@ static void show_progress(const struct run_result *result, const char *doing)
             rates.share_cold * 100);
 }
 
-/* Whether all requests have been taken. */
+/* Whether the number of requests is limited, and the workers have taken them all. */
 static bool requests_exhausted(const struct run *run)
 {
     return run->source->requests_max > 0 &&
@@ -180,7 +183,7 @@ static bool requests_exhausted(const struct run *run)
                run->source->requests_max;
 }
 
-/* When the next sample is due, on the clock. */
+/* Returns the time at which the next sample is due, as a value of clock_now_ns(). */
 static uint64_t next_sample_ns(const struct run_result *result, uint64_t began_ns)
 {
     return began_ns + (uint64_t)(result->sample_interval * NS_PER_SECOND) * result->n_samples;

@@ -15,14 +15,14 @@ struct run {
     struct tiers *tiers;
     _Atomic int phase;
     _Atomic bool failed;
-    uint64_t began_ns; /* Of the requests; the start of the trace's clock */
+    uint64_t began_ns; /* When the requests began; the start of the trace's clock */
 
-    pthread_mutex_t lock; /* Its holder is the engine's applier */
-    pthread_cond_t ready; /* The engine accepts writes again */
+    pthread_mutex_t lock; /* Held while a thread applies writes to the engine */
+    pthread_cond_t ready; /* Signalled when the engine accepts writes again */
     uint64_t next_index;
     uint64_t next_version;
     uint64_t put_bytes;
-    unsigned char *value;    /* Of the current write */
+    unsigned char *value;    /* Buffer for the value of the current write */
     _Atomic uint64_t writes; /* Puts and deletes */
 };
 
@@ -36,8 +36,8 @@ bool run_engine(const struct run_options *options, struct source *source, const 
 /* Prints the first failure and ends the run. Any thread. */
 void run_fail(struct run *run, const char *what, const char *why);
 
-/* Puts or deletes the keys [first, first + n) in one group. Any thread. Waits while the engine
- * accepts no writes. */
+/* Puts or deletes the keys [first, first + n) in one atomic batch. Waits while the engine accepts
+ * no writes. Any thread may call this. */
 void run_write(struct run *run, uint64_t first, uint64_t n, bool put);
 
 #endif

@@ -1,6 +1,6 @@
-/* See export.h. Columns of CSV and members of JSON have the same names.
- * Durations are in microseconds, sizes in bytes. A figure is the mean of the rounds, but the
- * latencies of a kind of call are those of all rounds together. */
+/* Writes the results of `tierbench run` as CSV or JSON. CSV columns and JSON fields have the same
+ * names. Latencies are in microseconds, sizes in bytes. Each number is the mean of the rounds,
+ * except that the latencies of a kind of call cover all rounds together. */
 #include "tierbench/run/export.h"
 
 #include "tierbench/base/results.h"
@@ -37,7 +37,7 @@
     X(cost, cost->tiered)                                                                          \
     X(cost_in_memory, cost->memory)
 
-/* The same for an interval. */
+/* X(name, value): the fields of one interval of the time series. */
 #define SERIES(X)                                                                                  \
     X(seconds, rates.seconds)                                                                      \
     X(reads_per_second, rates.reads_per_second)                                                    \
@@ -54,7 +54,7 @@
     X(warm_bytes, (double)rates.warm_bytes)                                                        \
     X(cold_bytes, (double)rates.cold_bytes)
 
-/* The figures that have columns for their intervals. */
+/* The figures that get CSV columns for their confidence intervals. */
 static const enum figure_id interval_columns[] = {
     FIGURE_reads_per_second, FIGURE_writes_per_second,   FIGURE_share_hot,   FIGURE_share_warm,
     FIGURE_share_cold,       FIGURE_read_mean_us,        FIGURE_read_p50_us, FIGURE_read_p99_us,
@@ -82,7 +82,8 @@ static struct summary summarize(const struct run_outcome *outcome)
     return summary;
 }
 
-/* Rounded up, so that only a kind of call that never happened has none. */
+/* Returns the mean number of calls of one kind per round. It is rounded up, so that 0 means that no
+ * such call happened. */
 static uint64_t calls_per_round(const struct run_outcome *outcome, size_t call)
 {
     return (outcome->latencies[call].count + outcome->n_rounds - 1) / outcome->n_rounds;
@@ -181,7 +182,8 @@ int run_report_series(const void *context, FILE *out)
     return 0;
 }
 
-/* Returns NULL if out of memory, like all functions below. */
+/* Returns the count, the latency quantiles and the mean latency of one kind of call. Returns NULL
+ * if out of memory, like all functions below. */
 static json_t *json_of_latency(const struct run_outcome *outcome, size_t call)
 {
     const struct latency *latency = &outcome->latencies[call];

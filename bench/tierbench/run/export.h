@@ -1,4 +1,4 @@
-/* The reports of `tierbench run` for programs. */
+/* The machine-readable reports of `tierbench run`: CSV and JSON. */
 #ifndef TIERKV_BENCH_TIERBENCH_RUN_EXPORT_H
 #define TIERKV_BENCH_TIERBENCH_RUN_EXPORT_H
 
@@ -6,11 +6,12 @@
 
 #include <stdio.h>
 
-/* Writers for output_write(). The context is a struct run_report. */
+/* These callbacks for output_write() print the summary and the time series as CSV. `context` is a
+ * struct run_report. */
 int run_report_csv(const void *context, FILE *out);
 int run_report_series(const void *context, FILE *out);
 
-/* NULL if out of memory. */
+/* Returns the report as a new JSON object, or NULL if out of memory. */
 json_t *run_report_json(const struct run_report *report);
 
 #endif

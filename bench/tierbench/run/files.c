@@ -1,4 +1,4 @@
-/* See files.h. */
+/* Checks and writes the output files of `tierbench run`. */
 #include "tierbench/run/files.h"
 
 #include "tierbench/base/output.h"

@@ -1,4 +1,4 @@
-/* See findings.h. */
+/* Describes the results of `tierbench run` and their limits in plain sentences. */
 #include "tierbench/run/findings.h"
 
 #include "tierbench/base/ranking.h"
@@ -13,7 +13,8 @@
 
 static_assert(RUN_POLICIES_MAX <= RANKING_CONTENDERS_MAX, "every policy can be ranked");
 
-/* What the figures are based on, where that is less than a reader would think. */
+/* Reports where the results rest on less data than expected: an interruption, rounds without reads,
+ * or a partly used trace. */
 static void tell_extent(json_t *findings, const struct run_report *report)
 {
     uint64_t least = UINT64_MAX, most = 0;

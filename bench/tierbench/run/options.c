@@ -33,7 +33,8 @@ static const struct option_table table = {
     .n = sizeof(entries) / sizeof(entries[0]),
 };
 
-/* A library's policy goes by its own name. */
+/* Appends the policy that `word` names to the options. A library's policy is stored under its
+ * exported name, not its path. */
 static int add_policy(struct run_options *options, const char *word)
 {
     const char *name = word;
@@ -74,8 +75,8 @@ static int split_policies(struct run_options *options, const char *list)
     return 0;
 }
 
-/* Of several options the last one counts, so that a script can override its default. Libraries run
- * beside the others, though. */
+/* Builds the list of policies from the --policy options. Only the last option counts, so that a
+ * script can override its default. But if any option names a library, all options count. */
 static int derive_policies(struct run_options *options)
 {
     const struct option_list *lists = &options->policy;
@@ -135,8 +136,9 @@ static int parse_model(struct run_options *options)
     return 0;
 }
 
-/* A run reads from the page cache whatever fits there, and its cold folder may be on an SSD. So only
- * a modelled disk is taken as measured. */
+/* Sets the minimum latency of each tier for the cost estimates, from --latencies or the defaults.
+ * Measured latencies may be too low: a run reads from the page cache, and its cold folder may be on
+ * an SSD. A modelled hard disk needs no minimum. */
 static int parse_latencies(struct run_options *options)
 {
     options->latencies_min_us =

@@ -12,9 +12,11 @@
 
 #define RUN_POLICIES_MAX     16
 #define RUN_POLICY_BYTES_MAX PLUGIN_NAME_BYTES_MAX
-#define RUN_SAMPLES_SPARE    1000 /* For --requests, in addition to those for --seconds; even */
+/* Room for samples beyond those that --seconds needs, for runs with --requests. Must be even. */
+#define RUN_SAMPLES_SPARE 1000
 
-/* X(type, field, default, minimum, maximum, help), in addition to those in source.h. */
+/* The table of options, as X(type, field, default, minimum, maximum, help). source.h adds the
+ * options of the load. */
 #define RUN_OPTIONS(X)                                                                             \
     X(list, policy, "lru", 0, 0,                                                                   \
       "Eviction policies of the hot tier, separated by commas, such as lru,s3fifo:small=0.2. "     \
@@ -60,14 +62,14 @@ struct run_options {
     size_t n_policies;
     enum run_format format_kind;
     struct tiers_cost_tiers prices_each;
-    struct tiers_cost_tiers latencies_min_us; /* The splits take no tier to be faster */
+    struct tiers_cost_tiers latencies_min_us; /* Minimum latency of each tier in cost estimates */
     bool splits; /* Some report shows the cost of other sizes of the tiers */
     bool cold_modelled;
     struct tiers_disk_model disk;
 };
 
-/* Returns 0 to go on, 1 after printing the help, or -1 after a message about a mistake on stderr.
- * Texts are borrowed from argv. */
+/* Parses the command line. Returns 0 to go on, 1 after printing the help, or -1 after printing an
+ * error on stderr. Strings are borrowed from argv. */
 int run_options_parse(struct run_options *options, int argc, char **argv);
 
 #endif

@@ -1,5 +1,5 @@
-/* See outcome.h. A round without reads has no shares and no latency of reads; likewise for
- * writes. */
+/* Collects the results of all rounds of one policy. A round without reads adds no tier shares and
+ * no read latencies. A round without writes adds no write latency and no write amplification. */
 #include "tierbench/run/outcome.h"
 
 #include <assert.h>

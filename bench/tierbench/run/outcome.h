@@ -5,19 +5,19 @@
 #include "tierbench/base/figure.h"
 #include "tierbench/run/cost.h"
 
-/* Begin with all zeros. */
+/* The results of one policy. Zero the struct before use. */
 struct run_outcome {
     size_t n_rounds;
-    struct run_result *rounds[STATISTICS_ROUNDS_MAX]; /* Only the first keeps its samples */
+    struct run_result *rounds[STATISTICS_ROUNDS_MAX]; /* Only round 0 keeps its samples */
     struct run_cost costs[STATISTICS_ROUNDS_MAX];
     struct figure_values figures[FIGURES_N];
-    /* Of all rounds together: */
+    /* Totals over all rounds: */
     struct latency latencies[RUN_CALLS];
     struct latency reads;
     double seconds;
 };
 
-/* Copies a complete result. Returns 0 or TIERS_NO_MEMORY. */
+/* Adds a copy of a complete result as the next round. Returns 0 or TIERS_NO_MEMORY. */
 int run_outcome_add(struct run_outcome *outcome, const struct run_result *result,
                     const struct run_cost *cost);
 

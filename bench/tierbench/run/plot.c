@@ -1,4 +1,4 @@
-/* See plot.h. */
+/* Draws the hot and cold shares of the reads of `tierbench run` over time, with gnuplot. */
 #include "tierbench/run/plot.h"
 
 #include "tierbench/base/plot.h"
@@ -22,7 +22,8 @@ static void write_panel(const struct run_report *report, FILE *script, struct pl
             most = fmax(most, percent);
         }
     }
-    /* Equal values still get a range, and a margin keeps the lines off the frame. */
+    /* Widen the y range, so that it is not empty if all values are equal. A margin keeps the lines
+     * off the frame. */
     least = fmax(least - 1, 0);
     most = fmin(most + 1, 100);
     double margin = (most - least) / 25;
@@ -51,7 +52,7 @@ int run_report_plot(const struct run_report *report, const char *path)
         for (size_t i = 1; i < result->n_samples; i++) {
             struct run_rates rates;
             run_series_rates(&result->samples[i - 1], &result->samples[i], &rates);
-            if (i == 1) { /* The first sample holds from the start, so that one makes a line */
+            if (i == 1) { /* Add a point at time 0, so that even one sample makes a line */
                 fprintf(script, "0 %.4f %.4f\n", rates.share_hot * 100, rates.share_cold * 100);
             }
             fprintf(script, "%.6f %.4f %.4f\n", rates.seconds, rates.share_hot * 100,

@@ -4,7 +4,7 @@
 
 #include "tierbench/run/report.h"
 
-/* Returns 0, or -1 after a message on stderr. */
+/* Draws the chart into the file `path`. Returns 0, or -1 after a message on stderr. */
 int run_report_plot(const struct run_report *report, const char *path);
 
 #endif

@@ -1,5 +1,5 @@
-/* See process_usage.h. Reads /proc/self/status and /proc/self/io. The latter needs a kernel with
- * task I/O accounting. Any thread.
+/* Reads this process's memory use and written bytes from /proc/self/status and /proc/self/io. The
+ * latter needs a kernel with task I/O accounting. Any thread may call these functions.
  *
  * Written bytes come from wchar, the bytes that the program passed to write calls. The field
  * write_bytes would be too large: for each written page it counts the whole large folio of that
@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define TEXT_BYTES 8192 /* More than either file contains */
+#define TEXT_BYTES 8192 /* Buffer size; larger than either file in /proc */
 
 uint64_t process_usage_field(const char *text, const char *name)
 {

@@ -8,11 +8,12 @@
 struct process_usage {
     uint64_t anonymous_bytes; /* Resident memory that no file backs */
     uint64_t mapped_bytes;    /* Resident pages of mapped files */
-    uint64_t written_bytes; /* By write(2) and similar calls of all threads, but not by io_uring */
-    bool io_known;          /* If not, the kernel does not count, and written_bytes is 0 */
+    /* Bytes that all threads passed to write(2) and similar calls, but not to io_uring. */
+    uint64_t written_bytes;
+    bool io_known; /* The kernel has I/O accounting; otherwise written_bytes is 0 */
 };
 
-/* Unknown figures are 0. */
+/* Reads the current usage. Values that cannot be read are 0. */
 void process_usage(struct process_usage *ret_usage);
 
 /* Reads "NAME: NUMBER" from the text of a file in /proc. Returns 0 if the name is absent. */

@@ -1,4 +1,4 @@
-/* See report.h. */
+/* Names and descriptions that all report formats of `tierbench run` share. */
 #include "tierbench/run/report.h"
 
 #include "tierbench/base/text.h"

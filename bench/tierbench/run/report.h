@@ -1,4 +1,4 @@
-/* What all reports of `tierbench run` are made from. */
+/* The collected results of `tierbench run`, from which all report formats are written. */
 #ifndef TIERKV_BENCH_TIERBENCH_RUN_REPORT_H
 #define TIERKV_BENCH_TIERBENCH_RUN_REPORT_H
 
@@ -6,13 +6,15 @@
 
 struct run_report {
     const struct run_options *options;
-    const char *load; /* One line that describes it */
+    const char *load; /* One-line description of the load */
     uint64_t keys;
-    const struct trace *trace;           /* All zeros if the load has none */
-    uint64_t rounds_asked;               /* After an interruption, options->rounds is less */
-    bool same_requests;                  /* In each round */
-    uint64_t seed;                       /* Else: that of the first round */
-    struct run_outcome *const *outcomes; /* One for each policy, with all rounds; at least one */
+    const struct trace *trace; /* All zeros if the load has no trace */
+    /* The value of --rounds. After an interruption, options->rounds is smaller. */
+    uint64_t rounds_asked;
+    bool same_requests; /* All rounds send the same requests */
+    uint64_t seed;      /* Seed of the first round, unless `same_requests` */
+    /* The results of each policy that completed all rounds. Never empty. */
+    struct run_outcome *const *outcomes;
     size_t n_outcomes;
 };
 
@@ -22,7 +24,8 @@ extern const char *const run_call_names[RUN_CALLS];
 extern const double run_quantiles[RUN_QUANTILES];
 extern const char *const run_quantile_names[RUN_QUANTILES];
 
-/* Writes "hdd modelled: ...", or where the cold tier really was. */
+/* Describes the cold tier in `text`: its directory, and the modelled hard disk or the use of the
+ * page cache. */
 void run_report_cold(const struct run_report *report, char *text, size_t text_size);
 
 #endif

@@ -20,24 +20,27 @@ struct run_written {
 
 struct run_result {
     char policy[RUN_POLICY_BYTES_MAX];
-    bool complete; /* If not, the run failed, and the rest has no meaning */
+    bool complete; /* False if the run failed; the other fields are then invalid */
     double load_seconds;
     double seconds; /* Length of the measurement */
     struct latency latencies[RUN_CALLS];
-    uint64_t sent;       /* Requests, with those of the warm-up */
-    double sample_share; /* Of all keys that the load has; 1 unless its trace is a sample */
-    uint64_t absent;     /* Reads of keys that the trace had deleted */
-    struct tiers_stats before, after; /* Around the measurement */
-    struct run_written loading;       /* Until all keys were durable */
-    struct run_written running;       /* From then until all writes were durable */
-    bool written_by_kernel;           /* If not, disk_bytes lacks the pages of LMDB */
-    uint64_t memory_bytes;            /* Growth since before the engine was opened */
+    uint64_t sent; /* Requests sent, including the warm-up */
+    /* Share of all keys that the load covers; 1 unless its trace is a sample. */
+    double sample_share;
+    uint64_t absent;                  /* Reads of keys that the trace had deleted */
+    struct tiers_stats before, after; /* The engine's counters before and after measuring */
+    struct run_written loading;       /* Written until all loaded keys were durable */
+    struct run_written running;       /* Written after loading, up to the final flush */
+    /* The kernel counted the writes. If false, disk_bytes omits the overhead of LMDB's pages. */
+    bool written_by_kernel;
+    /* Growth of the process's anonymous memory since before the engine was opened. */
+    uint64_t memory_bytes;
     uint64_t mapped_bytes;
-    uint64_t late_ns; /* With --speed: the longest that a request began after its time */
+    uint64_t late_ns; /* With --speed: the longest delay of a request behind its planned time */
     bool modelled;    /* `model` has the sizes and curves of the load */
     struct tiers_cost_input model;
     double sample_interval; /* Seconds; doubled whenever samples are thinned out */
-    size_t n_samples;       /* The first at the start of the requests, the last at their end */
+    size_t n_samples;       /* The samples span the requests, from their start to their end */
     struct run_sample samples[];
 };
 

@@ -1,11 +1,10 @@
-/* `tierbench run`: in each round, runs one policy after the other. Each round begins with the next
- * policy, so that none always has the same place. Each run has its own process and folders, so that
- * it finds no memory, pages or files of another one. Its results come back through shared memory.
- * If a run fails, the reason is printed and its policy is left out. The other policies go on, and
- * the exit status is 1.
+/* `tierbench run`: each round runs the policies one after the other. Their order rotates from round
+ * to round. Each run has its own process and folders, so that it inherits no memory, pages or files
+ * from another run. Its results come back through shared memory. If a run fails, the reason is
+ * printed and its policy is left out. The other policies go on, and the exit status is 1.
  *
- * During the rounds, the main process holds back signals that ask for its end. It first kills the
- * child process, removes the folders, and reports on the whole rounds. Then the signal has its
+ * During the rounds, the main process blocks the termination signals. When one arrives, the process
+ * kills its child, removes the folders, and reports the completed rounds. Then the signal has its
  * default effect.
  */
 #include "tierbench/run/run.h"
@@ -28,18 +27,18 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-/* What the runs of all policies and rounds share. */
+/* The state that the runs of all policies and rounds share. */
 struct rounds {
     const struct run_options *options;
     struct source *source;
-    struct run_result *result; /* Of the current run, in shared memory */
+    struct run_result *result; /* Result of the current run, in shared memory */
     size_t samples_max;
     sigset_t signals; /* Blocked during the rounds */
-    sigset_t mask;    /* Before that */
+    sigset_t mask;    /* The signal mask from before the rounds */
 };
 
-/* Returns the signals that ask for the end, and SIGCHLD. Leaves out signals that the caller had
- * ignored. */
+/* Fills the set with SIGCHLD and the termination signals, except termination signals that the
+ * process ignores. */
 static void signals_waited_for(sigset_t *ret_set)
 {
     static const int ends[] = {SIGINT, SIGTERM, SIGHUP};
@@ -54,7 +53,7 @@ static void signals_waited_for(sigset_t *ret_set)
     }
 }
 
-/* Returns a pending signal that asks for the end, or 0. */
+/* Returns a pending termination signal, or 0. */
 static int end_asked(const sigset_t *signals)
 {
     sigset_t pending;
@@ -69,8 +68,8 @@ static int end_asked(const sigset_t *signals)
     return 0;
 }
 
-/* Waits for the process that runs a policy. The signals are blocked. If one asks for the end, this
- * function kills the process and leaves the signal pending. */
+/* Waits for the child process that runs a policy. `signals` must be blocked. If a termination
+ * signal arrives, kills the child and leaves the signal pending. */
 static void wait_for(pid_t child, const char *policy, const sigset_t *signals)
 {
     int status = 0;
@@ -103,8 +102,8 @@ static void child_begin(pid_t parent, const sigset_t *mask)
     sigprocmask(SIG_SETMASK, mask, NULL);
 }
 
-/* The work of a run's process. It also simulates the policy for the model, so that the code of a
- * user's policy cannot take the other results with it. */
+/* Measures one policy in the child process. The simulation for the cost model also runs here, so
+ * that a crash of a user's policy cannot destroy the other results. */
 static void child_run(const struct rounds *rounds, const char *policy, uint64_t round,
                       const char *warm_dir, const char *cold_dir)
 {
@@ -177,7 +176,8 @@ static bool run_round(const struct rounds *rounds, uint64_t round, struct run_ou
     return true;
 }
 
-/* Returns the number of whole rounds; 0 after a message if one cannot begin. */
+/* Runs the rounds until all are done or a signal arrives, and returns the number of completed
+ * rounds. If a round cannot begin, prints an error and returns 0. */
 static uint64_t run_whole_rounds(const struct rounds *rounds, struct run_outcome *outcomes)
 {
     const struct run_options *options = rounds->options;
@@ -197,8 +197,8 @@ static uint64_t run_whole_rounds(const struct rounds *rounds, struct run_outcome
     return round;
 }
 
-/* Unblocks the signals, so that another one ends the process at once. Returns the one that has
- * asked for the end, or 0. */
+/* Unblocks the signals, so that a further signal ends the process at once. Consumes and returns the
+ * pending termination signal, or returns 0. */
 static int release_signals(const struct rounds *rounds)
 {
     int number = end_asked(&rounds->signals);
@@ -206,7 +206,7 @@ static int release_signals(const struct rounds *rounds)
     if (number != 0) {
         while (sigtimedwait(&rounds->signals, NULL, &(struct timespec){0}) > 0) {
         }
-        signal(SIGPIPE, SIG_IGN); /* Ctrl-C has also ended the reader of a pipe */
+        signal(SIGPIPE, SIG_IGN); /* Ctrl-C may also have ended the reader of the output pipe */
     }
     sigprocmask(SIG_SETMASK, &rounds->mask, NULL);
     return number;
@@ -294,7 +294,7 @@ int run_main(int argc, char **argv)
         fprintf(stderr, "tierbench: %s\n", error_text);
         return 2;
     }
-    signal(SIGCHLD, SIG_DFL); /* If it were ignored, it would not report the child's end */
+    signal(SIGCHLD, SIG_DFL); /* An ignored SIGCHLD would not report the child's end */
     if (options.cold_modelled) {
         tiers_cold_model_set(&options.disk);
     }

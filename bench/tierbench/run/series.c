@@ -1,4 +1,5 @@
-/* See series.h. */
+/* Calculates rates from samples of the engine's counters, and thins out the samples of a long run.
+ */
 #include "tierbench/run/series.h"
 
 #include <assert.h>

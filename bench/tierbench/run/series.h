@@ -12,12 +12,13 @@ struct run_sample {
 };
 
 struct run_rates {
-    double seconds; /* Until the end of the interval */
+    double seconds; /* End of the interval, counted from the start of the requests */
     double reads_per_second, writes_per_second;
-    double share_hot, share_warm, share_cold; /* Of the answered reads; 0 without any */
-    double flushed_per_second, demoted_per_second, compacted_per_second; /* Bytes */
-    double promoted_warm_per_second, promoted_hot_per_second;            /* Values */
-    uint64_t hot_bytes, warm_bytes, cold_bytes; /* At the end of the interval */
+    /* Each tier's share of the reads that found a value; 0 without such reads. */
+    double share_hot, share_warm, share_cold;
+    double flushed_per_second, demoted_per_second, compacted_per_second; /* In bytes */
+    double promoted_warm_per_second, promoted_hot_per_second;            /* In values */
+    uint64_t hot_bytes, warm_bytes, cold_bytes; /* Tier sizes at the end of the interval */
 };
 
 /* Calculates the rates between two samples of one run; `from` is the earlier one. All rates are 0
@@ -25,9 +26,9 @@ struct run_rates {
 void run_series_rates(const struct run_sample *from, const struct run_sample *to,
                       struct run_rates *ret_rates);
 
-/* Makes room for another sample after *n of at most `max`, which is even and at least 2. If there
- * is no room, it removes every second sample and doubles *interval. The first sample always
- * stays. */
+/* Makes room for another sample in an array that holds *n of at most `max` samples. If the array is
+ * full, removes every second sample and doubles *interval. The first sample always stays. `max`
+ * must be even and at least 2. */
 void run_series_make_room(struct run_sample *samples, size_t *n, size_t max, double *interval);
 
 /* Bytes written for each byte put; 0 if none was put. */

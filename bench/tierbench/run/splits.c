@@ -1,44 +1,63 @@
-/* See splits.h. tiers_cost() knows only bytes of values, a simulated hot tier, and a warm tier with
- * the most popular values. The run corrects all three: it tells how much SSD a value takes, how
- * much memory the engine needs for the hits of the simulation, and how near it came to that choice
- * of values.
+/* Estimates the cheapest split, that is, sizes of memory, SSD and disk, for a target read latency.
  *
- * The model needs a latency for each tier, and each at least that of the tier above. A short run
- * may lack one or measure them out of order. No assumption then makes a tier faster than it was.
- * The page cache is no disk, so that the options give each tier a least latency. */
+ * tiers_cost() is an ideal model: it counts only bytes of values, simulates the hot tier, and
+ * assumes that the warm tier has the most popular values. This file first fits that model to the
+ * run:
+ *
+ * - how much SSD a value really takes;
+ * - how much memory the engine needs to reach the simulated hit rate;
+ * - how near the warm tier came to holding the most popular values.
+ *
+ * It then searches the fitted model for the cheapest split. There is no estimate if the hot tier
+ * answered all reads or none, or if the simulation failed.
+ *
+ * The model needs a latency for each tier, and no tier may be faster than the tier above. A short
+ * run may lack a latency, or measure them out of order. Latencies are then only raised, never
+ * lowered. The options also set a minimum for each tier, because the page cache makes disks look
+ * fast.
+ */
 #include "tierbench/run/splits.h"
 
 #include <math.h>
 
-#define COST_STEP_MIN  1e-6 /* A split that is dearer by less than this share is the same one */
+#define COST_STEP_MIN  1e-6 /* Splits whose costs differ by less than this share count as equal */
 #define WARM_BYTES_MIN 1048576.0
 #define WARM_FILL      (15.0 / 16) /* Demotion empties the warm tier down to this share */
-#define DISK_PER_LIVE  2           /* Compaction waits until half of a segment is dead */
+/* Disk bytes for each live byte: compaction waits until half of a segment is dead. */
+#define DISK_PER_LIVE 2
 
 /* What a cold record has beside its value: a header, the key, and padding. */
 #define RECORD_EXTRA_BYTES (72 + WORKLOAD_KEY_BYTES + 7)
 
-/* The hot tier's shards, dirty records and rules of admission cost memory. A greater loss than this
- * has another cause, such as a short warm-up. */
+/* The engine needs at most this many times the simulation's memory for the same hit rate. The hot
+ * tier's shards, dirty records and admission rules cost memory. A larger factor has another cause,
+ * such as a short warm-up. */
 #define MEMORY_FACTOR_MAX 2.5
 #define BISECTIONS        20
 
-/* SSD for each stored byte of a value. LMDB gives a value of half a page a whole one. */
+/* The most SSD bytes for each stored byte of a value. LMDB gives a whole page to a value of half a
+ * page. */
 #define SSD_PER_BYTE_MAX 2.1
 
 struct model {
-    struct tiers_cost_input input; /* Its prices are for bytes of values */
+    /* Input of tiers_cost(), with prices scaled to bytes of values. */
+    struct tiers_cost_input input;
     double ssd_per_byte, disk_per_byte;
-    double sorted; /* The warm tier's values: 1 if the most popular ones, 0 if chosen by chance */
-    double scale;  /* From a sample to all keys */
-    bool cold;     /* The cold tier answered reads. If not, the model's one is more of the SSD */
-    bool raised;   /* See struct run_splits */
+    /* Quality of the warm tier's content, from 0 (random values) to 1 (the most popular values). */
+    double sorted;
+    double scale; /* Factor from the sampled keys to all keys */
+    /* The cold tier answered reads. If false, the model treats the cold tier as more SSD. */
+    bool cold;
+    bool raised; /* A measured latency was raised to the minimum in the options */
     const char *unknown, *caveat;
-    double predicted_us, share_cold_best; /* See struct run_splits */
+    /* For the run's tier sizes: the predicted mean read latency, and the share of cold reads with
+     * an ideal warm tier. */
+    double predicted_us, share_cold_best;
 };
 
-/* A read from memory waits for no disk. If a few reads make most of the mean, or a lower tier seems
- * faster, then the thread lost its processor during these reads. */
+/* Whether scheduling pauses distort the mean latency of hot reads. A read from memory waits for no
+ * disk. So if the mean exceeds p99, or a lower tier seems faster, the thread was preempted during
+ * some reads. */
 static bool hot_reads_stalled(const struct latency *latencies)
 {
     double mean_us = latency_mean_us(&latencies[TIERS_TIER_HOT]);
@@ -50,7 +69,8 @@ static bool hot_reads_stalled(const struct latency *latencies)
     return stalled;
 }
 
-/* Returns false if the latencies allow no split. */
+/* Sets the model's latency of each tier to the measured latency, but at least to `least`. Sets
+ * model->unknown and returns false if the measurements allow no estimate. */
 static bool set_latencies(struct model *model, const struct latency *latencies,
                           const struct tiers_cost_tiers *least)
 {
@@ -93,6 +113,8 @@ static bool set_latencies(struct model *model, const struct latency *latencies,
     return true;
 }
 
+/* Derives from the run how much SSD and disk a byte of a value takes, and scales the prices by
+ * these factors. */
 static void set_space(struct model *model, const struct tiers_cost_tiers *prices,
                       const struct tiers_stats *stats)
 {
@@ -103,7 +125,7 @@ static void set_space(struct model *model, const struct tiers_cost_tiers *prices
 
     per_stored = fmin(fmax(per_stored, 1), SSD_PER_BYTE_MAX);
     double per_byte = per_stored * compression;
-    /* What the values do not explain belongs to the index. */
+    /* Used SSD space that the values do not account for is counted as index. */
     input->index_bytes = fmax(input->index_bytes, used_bytes - per_stored * stored) / per_byte;
     model->ssd_per_byte = per_byte / WARM_FILL;
     model->disk_per_byte =
@@ -114,13 +136,15 @@ static void set_space(struct model *model, const struct tiers_cost_tiers *prices
     input->prices.hdd = model->cold ? prices->hdd * model->disk_per_byte : input->prices.ssd;
 }
 
-/* Values that were chosen by chance answer their part of the reads that memory leaves. */
+/* Returns the share of reads that memory and SSD answer together, if the SSD holds `value_bytes` of
+ * randomly chosen values. */
 static double share_by_chance(const struct model *model, double share_hot, double value_bytes)
 {
     return share_hot + (1 - share_hot) * fmin(value_bytes / model->input.data_bytes, 1);
 }
 
-/* Returns the input for splits with at least this much memory. */
+/* Returns the input of tiers_cost() for splits with at least `hot_bytes` of memory. The warm tier's
+ * curve lies between random and ideal content, as model->sorted says. */
 static struct tiers_cost_input input_for(const struct model *model, double hot_bytes)
 {
     struct tiers_cost_input input = model->input;
@@ -151,8 +175,9 @@ static struct tiers_cost_input with_memory_factor(struct tiers_cost_input input,
     return input;
 }
 
-/* Stretches the hot curve until it promises no more hits for this memory than the run had. The
- * factor of memory is nearly the same for all sizes; that of the misses is not. */
+/* Scales the sizes in the hot curve, by bisection, until the curve predicts no more hits at
+ * `hot_bytes` than the run had. Sizes are scaled rather than misses, because only the factor for
+ * memory is nearly the same at all sizes. */
 static void fit_memory(struct model *model, double hot_bytes, double share_hot)
 {
     double low = 1, high = MEMORY_FACTOR_MAX;
@@ -170,8 +195,8 @@ static void fit_memory(struct model *model, double hot_bytes, double share_hot)
     model->input = with_memory_factor(model->input, low);
 }
 
-/* Fits the model of the first round to some latencies, and to the tiers at the end of a round.
- * Returns false with model->unknown. */
+/* Fits the load model of the round `first` to the measured `latencies`, and to the engine's `stats`
+ * at the end of a round. On failure, stores the reason in model->unknown and returns false. */
 static bool fit(struct model *model, const struct run_options *options,
                 const struct run_result *first, const struct latency *latencies,
                 const struct tiers_stats *stats)
@@ -203,7 +228,8 @@ static bool fit(struct model *model, const struct run_options *options,
     return true;
 }
 
-/* Turns bytes of values into the sizes to provide, for all keys. */
+/* Converts a split from bytes of values to the tier sizes that a user must provide: with overhead,
+ * and scaled to all keys. */
 static struct tiers_cost_split to_provide(const struct model *model, struct tiers_cost_split split)
 {
     if (!model->cold) {
@@ -224,7 +250,8 @@ static struct tiers_cost_split to_provide(const struct model *model, struct tier
     return split;
 }
 
-/* The curve of the warm tier depends on the memory, so that each size of memory gets a search. */
+/* Returns the cheapest split that meets `target_us`, or the fastest if none does. The warm tier's
+ * curve depends on the memory, so each size of memory gets its own search. */
 static struct tiers_cost_split cheapest_for(const struct model *model, double target_us)
 {
     const struct tiers_cost_curve *curve = &model->input.hot_curve;
@@ -251,8 +278,8 @@ bool run_split_better(const struct tiers_cost_split *split, const struct tiers_c
     return split->feasible ? split->cost < than->cost : split->latency_us < than->latency_us;
 }
 
-/* The targets fall from the latency of the cheapest split to that of memory, by a constant
- * factor. */
+/* Collects the cheapest splits for a series of target latencies in splits->frontier. The targets
+ * fall by a constant factor, from the latency of the cheapest split to the latency of memory. */
 static void find_frontier(const struct model *model, struct run_splits *splits)
 {
     splits->frontier[splits->n_frontier++] = cheapest_for(model, model->input.latencies.hdd);
@@ -268,6 +295,8 @@ static void find_frontier(const struct model *model, struct run_splits *splits)
     }
 }
 
+/* Fits the model to each round alone, and records the smallest and largest tier sizes of the
+ * cheapest splits. */
 static void find_range(const struct run_options *options, const struct run_outcome *outcome,
                        struct run_splits *splits)
 {

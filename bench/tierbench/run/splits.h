@@ -1,10 +1,11 @@
-/* Cost against latency: the cheapest sizes of the tiers for each mean latency of reads. They follow
- * from a model of the load that is fitted to what a run measured. No I/O.
+/* Estimates the cheapest split, that is, sizes of the three tiers, for each mean read latency. The
+ * estimates come from a model of the load that is fitted to a run's measurements. No I/O.
  *
- * Sizes are those to provide: warm_bytes is a value for --warm-bytes, and cold_bytes has room for
- * dead records and for the newest segment. Sizes and costs are for all keys, also if the trace is a
- * sample. Costs leave out what does not grow with the data: that segment, and the engine's fixed
- * memory. */
+ * The sizes include overhead: warm_bytes is a value for --warm-bytes, and cold_bytes has room for
+ * dead records and for the newest segment. Sizes and costs are for all keys, even if the trace is a
+ * sample. Costs omit the newest segment and the engine's fixed memory, which do not grow with the
+ * data.
+ */
 #ifndef TIERKV_BENCH_TIERBENCH_RUN_SPLITS_H
 #define TIERKV_BENCH_TIERBENCH_RUN_SPLITS_H
 
@@ -17,28 +18,34 @@
 #define RUN_SEGMENT_BYTES (256.0 * 1048576)
 
 struct run_splits {
-    const char *unknown; /* A sentence that says why the rest has no meaning; or NULL */
-    const char *caveat;  /* A sentence on a latency that had to be assumed; or NULL */
-    struct tiers_cost_tiers latencies; /* Of one read, as the splits take them */
+    /* Why there is no estimate, or NULL. If set, the other fields are invalid. */
+    const char *unknown;
+    const char *caveat;                /* A sentence on a latency that had to be assumed; or NULL */
+    struct tiers_cost_tiers latencies; /* The read latency that the model uses for each tier */
     bool raised; /* A tier answered faster than options->latencies_min_us allows */
     double target_us;
     double memory_cost;
-    struct tiers_cost_split
-        measured;           /* What the run used and measured; if `raised`, with `latencies` */
-    double predicted_us;    /* The model's mean read for the sizes of the run */
-    double share_cold_best; /* For these sizes, with the most popular values in the warm tier */
+    /* The run's own split; if `raised`, its latency is from `latencies`. */
+    struct tiers_cost_split measured;
+    double predicted_us; /* The model's mean read latency for the run's tier sizes */
+    /* Share of cold reads for the run's tier sizes, if the warm tier had the most popular values.
+     */
+    double share_cold_best;
     struct tiers_cost_split cheapest;
-    struct tiers_cost_split least, most; /* Only sizes: the range of `cheapest` over the rounds */
-    struct tiers_cost_split frontier[RUN_FRONTIER_MAX]; /* By rising cost */
+    /* The range of the tier sizes of `cheapest` over the rounds. Only the sizes are valid. */
+    struct tiers_cost_split least, most;
+    /* The cheapest splits for a series of target latencies, by rising cost. */
+    struct tiers_cost_split frontier[RUN_FRONTIER_MAX];
     size_t n_frontier;
 };
 
-/* Without options->target_us, the target is the latency of `measured`. */
+/* Estimates the splits for one policy. Without options->target_us, the target is the latency of
+ * `measured`. */
 void run_splits(const struct run_options *options, const struct run_outcome *outcome,
                 struct run_splits *ret_splits);
 
-/* A split that meets its target is better than one that does not. Then the cheaper one is; of two
- * that miss it, the faster one. */
+/* Whether `split` is better than `than`. A split that meets the target beats a split that misses
+ * it. If both meet it, the cheaper wins. If both miss it, the faster wins. */
 bool run_split_better(const struct tiers_cost_split *split, const struct tiers_cost_split *than);
 
 #endif

@@ -1,4 +1,4 @@
-/* See table.h. */
+/* Prints the results of `tierbench run` as plain text. */
 #include "tierbench/run/table.h"
 
 #include "tierbench/base/results.h"
@@ -30,7 +30,8 @@ static void table_latencies(const struct run_outcome *outcome, FILE *out)
     }
 }
 
-/* Prints at most SERIES_LINES_MAX lines. Each covers the same number of samples. */
+/* Prints the rates over time in at most SERIES_LINES_MAX lines. All lines but the last cover the
+ * same number of samples. */
 static void table_series(const struct run_result *result, FILE *out)
 {
     size_t intervals = result->n_samples - 1;

@@ -1,12 +1,13 @@
-/* See worker.h. Everything here belongs to the worker's thread.
+/* A thread of `tierbench run` that sends requests to the engine. All state here belongs to that
+ * thread.
  *
- * Happy path: take the next request from the source, and note how long it takes. Reads go through
- * the thread's own tiers_reader; for writes the thread becomes the applier. Up to --depth reads of
- * the cold tier overlap. If the engine refuses a read with TIERS_BUSY, the worker repeats it after
- * another one has completed. The next request waits for that.
+ * The worker takes the next request from the source, and measures its latency. Reads go through the
+ * thread's own tiers_reader, and writes through run_write(). Up to --depth reads of the cold tier
+ * overlap. If the engine refuses a read with TIERS_BUSY, the worker retries it after another read
+ * has completed. The next request waits for that retry.
  *
- * Every value is checked. A wrong or missing one fails the run, and so does any other error of the
- * engine.
+ * Every value is checked. A wrong or missing value fails the run, and so does any other error of
+ * the engine.
  */
 #include "tierbench/run/worker.h"
 
@@ -20,12 +21,12 @@
 
 #define COMPLETE_EVERY  8 /* Operations between two checks for completed reads */
 #define POLL_TIMEOUT_MS 100
-#define PACE_TIMEOUT_MS 10 /* A worker that waits notices the end of the run this late */
+#define PACE_TIMEOUT_MS 10 /* A waiting worker checks for the end of the run at this interval */
 
 struct slot {
     struct tiers_read read;
     struct run_worker *worker;
-    struct slot *next; /* In the list of free or of refused ones */
+    struct slot *next; /* Link in the worker's list `free` or `refused` */
     uint64_t number;
     uint64_t began_ns;
 };
@@ -42,7 +43,7 @@ struct run_worker {
     uint64_t sent;
     uint64_t absent;
     uint64_t ended_ns;
-    uint64_t late_ns; /* See struct run_result */
+    uint64_t late_ns; /* Longest delay of a request behind its planned time */
     struct latency latencies[RUN_CALLS];
 };
 
@@ -53,7 +54,8 @@ static void count_latency(struct run_worker *worker, size_t call, uint64_t began
     }
 }
 
-/* Takes over the reference to the record. */
+/* Ends a read: counts it, checks its value, releases `record`, and returns the slot to the free
+ * list. */
 static void read_finish(struct slot *slot, int status, const struct tiers_record *record)
 {
     struct run_worker *worker = slot->worker;
@@ -106,7 +108,8 @@ static void read_complete(struct run_worker *worker, bool wait)
     }
 }
 
-/* A refusal is fatal if no other read is in progress: then nothing could change. */
+/* Starts or retries the slot's read. After TIERS_BUSY the read is queued for a retry. If no other
+ * read is in progress, TIERS_BUSY fails the run, because waiting could not help. */
 static void read_try(struct slot *slot)
 {
     struct run_worker *worker = slot->worker;
@@ -135,7 +138,8 @@ static void read_begin(struct run_worker *worker, uint64_t number)
     read_try(slot);
 }
 
-/* Waits until a read completes, if there is one, and then repeats the refused ones. */
+/* Waits for a read in progress, if any, and then retries the refused reads. Retries nothing if no
+ * read completed during the wait. */
 static void read_wait(struct run_worker *worker)
 {
     uint64_t before = worker->under_way;

@@ -7,11 +7,12 @@
 
 struct run_worker;
 
-/* Starts a worker. Returns NULL after a call of run_fail(). */
+/* Starts a worker thread. On failure, calls run_fail() and returns NULL. */
 struct run_worker *run_worker_start(struct run *run, uint64_t number);
 
-/* Waits for the worker's end, which comes with RUN_STOP or after the last request. Adds its figures
- * to the result, and frees the worker. Returns when the worker ended, or 0 if `worker` is NULL. */
+/* Waits for the worker's end, which comes with RUN_STOP or after the last request. Adds its
+ * measurements to the result, and frees the worker. Returns the time in ns at which the worker
+ * ended, or 0 if `worker` is NULL. */
 uint64_t run_worker_join(struct run_worker *worker, struct run_result *result);
 
 #endif

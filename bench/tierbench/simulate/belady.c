@@ -1,22 +1,25 @@
-/* See belady.h. The cache is a set of positions in the trace: the next request of each cached key.
- * A request hits if its position is in the set, and an eviction removes the largest position. */
+/* Counts the misses of Belady's optimal eviction algorithm. A backward pass finds each request's
+ * next request for the same key. A forward pass then simulates the cache as a set of positions in
+ * the trace: the next request of each cached key. A request hits if its position is in the set, and
+ * an eviction removes the largest position. */
 #include "tierbench/simulate/belady.h"
 
 #include <errno.h>
 #include <stdbool.h>
 #include <stdlib.h>
 
-#define NEVER     0 /* No request is followed by the first one */
+#define NEVER     0 /* The key has no next request; position 0 cannot be a next request */
 #define WORD_BITS 64
-#define LEVELS    6 /* 64^6 is more than 2^32 */
+#define LEVELS    6 /* Enough for 2^32 positions, since 64^6 is larger */
 
-/* Level 0 has a bit for each position. A higher one has a bit for each word below that is not 0. */
+/* A set of positions as a hierarchical bitmap. Level 0 has a bit for each position. Each higher
+ * level has a set bit for each nonzero word of the level below. */
 struct positions {
     uint64_t *levels[LEVELS];
     size_t height;
 };
 
-/* The caller frees levels[0]. */
+/* Allocates an empty set for `n` positions. Returns 0 or -ENOMEM. The caller frees levels[0]. */
 static int positions_init(struct positions *set, size_t n)
 {
     size_t starts[LEVELS], all = 0;
@@ -50,7 +53,7 @@ static void positions_add(struct positions *set, size_t position)
     }
 }
 
-/* The set must not be empty. */
+/* Removes the largest position. The set must not be empty. */
 static void positions_remove_largest(struct positions *set)
 {
     size_t position = 0;
@@ -68,7 +71,8 @@ static void positions_remove_largest(struct positions *set)
     }
 }
 
-/* Returns for each request the position of its key's next one, or NULL. The caller frees it. */
+/* Returns an array that holds, for each request, the position of the next request for the same key,
+ * or NEVER. The caller frees the array. Returns NULL if out of memory. */
 static uint32_t *find_next_requests(const uint32_t *keys, size_t n)
 {
     uint32_t largest = 0;

@@ -1,4 +1,5 @@
-/* See bound.h. Turns the trace into the key numbers that belady.h takes. One thread. */
+/* Finds the lower bound of a trace's misses: numbers the keys, and runs Belady's algorithm for each
+ * capacity. Single-threaded. */
 #include "tierbench/simulate/bound.h"
 
 #include "tierbench/base/ending.h"
@@ -13,13 +14,14 @@
 /* Gives each key a number. A delete ends the life of a number: the key's next request gets a new
  * one, and so misses. Numbers begin at 1. */
 struct numbering {
-    uint32_t *slots; /* Open addressing; 0 is free. At most half of them are in use */
+    /* Hash table of key numbers, with open addressing; 0 is a free slot. At most half full. */
+    uint32_t *slots;
     size_t n_slots;
-    uint64_t *hashes; /* By number */
+    uint64_t *hashes; /* The key's hash for each number */
     uint32_t last;
 };
 
-#define DELETED (UINT32_C(1) << 31) /* A flag of a slot */
+#define DELETED (UINT32_C(1) << 31) /* Set in a slot whose key was deleted */
 
 uint64_t bound_requests_max(const struct study *study)
 {
@@ -36,7 +38,8 @@ static uint32_t *slot_of(const struct numbering *numbering, uint64_t hash)
     return &numbering->slots[i];
 }
 
-/* Returns the number of accesses, which it stores in `keys`. */
+/* Stores the key number of each read or write of `view` in `keys`, and returns their count. Deletes
+ * take effect only if `deletes` is set. */
 static size_t number_view(struct numbering *numbering, const struct trace_view *view, bool deletes,
                           uint32_t *keys)
 {
@@ -57,7 +60,8 @@ static size_t number_view(struct numbering *numbering, const struct trace_view *
     return n;
 }
 
-/* Fills `keys` for all accesses, and counts those of the warm-up. */
+/* Stores the key number of each read or write of the trace in `keys`. *ret_warmup gets the number
+ * of these accesses in the warm-up. Returns 0 or a negative errno. */
 static int number_keys(const struct study *study, const struct trace *trace, uint32_t *keys,
                        size_t *ret_warmup)
 {

@@ -1,11 +1,14 @@
-/* See entries.h. Only this file writes the struct. */
+/* Adds and removes entries in the hash table of a simulated cache. entries.h describes the layout.
+ * Only this file writes struct entries. */
 #include "tierbench/simulate/entries.h"
 
 #include <errno.h>
 
 #define SLAB_NODES ((size_t)1 << ENTRIES_SLAB_SHIFT)
 #define SLABS_MAX  ((size_t)1 << (32 - ENTRIES_SLAB_SHIFT))
-#define PASSED_MAX (UINT64_MAX << 48) /* A count that reaches it stays there */
+/* The top 16 bits of a bucket's `tags` count the keys that overflowed past the bucket. The count
+ * saturates at this value, and then never falls. */
+#define PASSED_MAX (UINT64_MAX << 48)
 
 /* Entries for each bucket, when the table is made and when it grows. A small table gets a bucket
  * for each entry: it fits into the processor's cache anyway. */
@@ -26,7 +29,8 @@ static void place_entry(struct entries *entries, uint64_t key_hash, uint32_t num
     bucket->numbers[place] = number;
 }
 
-/* Makes a new table. No node is free or leaving now, so the nodes tell its content. */
+/* Replaces the hash table with a table of `n_buckets`, and inserts all nodes. So every node must be
+ * in use: none may be on the free list or in `leaving`. */
 static int make_table(struct entries *entries, uint64_t n_buckets)
 {
     area_free(entries->buckets, entries->n_buckets * sizeof(*entries->buckets));
@@ -71,7 +75,8 @@ static bool is_full(const struct entries *entries)
     return entries->n_made >= (uint64_t)entries->n_buckets * LOAD_MAX;
 }
 
-/* Returns the number of a node that was never used, or ENTRIES_NONE. */
+/* Allocates a new node, and grows the table if it is full. Returns the node's number, or
+ * ENTRIES_NONE on failure. */
 static uint32_t make_node(struct entries *entries)
 {
     if (entries->n_made == ENTRIES_NONE ||
@@ -91,7 +96,7 @@ static uint32_t make_node(struct entries *entries)
     return entries->n_made++;
 }
 
-/* Takes the entry that has waited longest out of the table. Returns its number. */
+/* Takes the oldest entry of the ring `leaving` out of the hash table. Returns its number. */
 static uint32_t release_oldest(struct entries *entries)
 {
     const struct policy_node *node = entries->leaving[entries->n_released++ % ENTRIES_LEAVING];
@@ -129,7 +134,8 @@ uint32_t entries_add(struct entries *entries, uint64_t key_hash, uint32_t size)
 void entries_remove(struct entries *entries, struct policy_node *node)
 {
     area_prefetch(entries_home(entries, node->key_hash));
-    node->key_hash = ~node->key_hash; /* No search finds it: that hash has another tag */
+    /* Hide the node from searches: the inverted hash does not match the node's tag in the table. */
+    node->key_hash = ~node->key_hash;
     if (entries->n_removed - entries->n_released == ENTRIES_LEAVING) {
         uint32_t number = release_oldest(entries);
         entries_node(entries, number)->size = entries->free;

@@ -1,11 +1,12 @@
-/* The entries of a simulated cache, by the hash of their key. Memory grows with the entries, not
- * with the keys of the trace: 32 bytes for the node and 11 to 16 in the table. One thread.
+/* A hash table of the entries of a simulated cache. Memory grows with the entries, not with the
+ * keys of the trace: 32 bytes for the node and 11 to 16 in the table. Single-threaded.
  *
- * A bucket of the table has six places and fills half a cache line. One word holds a byte of each
- * hash, so that a search compares all six at once. A key whose bucket is full goes to the next one.
- * Each bucket counts the keys that passed it, and a search ends at a bucket that none has passed.
+ * A bucket has six places and fills half a cache line. One word holds a tag, one byte from the
+ * hash, for each place. So a search compares all six at once. A key whose bucket is full overflows
+ * to the next bucket. Each bucket counts the keys that overflowed past it, and a search ends at a
+ * bucket whose count is 0.
  *
- * A removed entry leaves the table some removals later. By then its bucket has come from memory.
+ * A removed entry leaves the table only some removals later, when its bucket has been prefetched.
  */
 #ifndef TIERKV_BENCH_TIERBENCH_SIMULATE_ENTRIES_H
 #define TIERKV_BENCH_TIERBENCH_SIMULATE_ENTRIES_H
@@ -22,11 +23,13 @@
 #define ENTRIES_PASSED_ONCE (UINT64_C(1) << 48)
 
 struct entries_bucket {
-    uint64_t tags; /* Six tags, 0 for a free place; above them the keys that passed */
+    /* Six one-byte tags, 0 for a free place. The top 16 bits count the keys that overflowed past
+     * this bucket. */
+    uint64_t tags;
     uint32_t numbers[ENTRIES_PLACES];
 };
 
-/* Nodes never move, since the policy links them. */
+/* A block of nodes. Nodes never move, because the policy keeps pointers to them. */
 struct entries_slab {
     struct policy_node *nodes;
     uint64_t *expires_us; /* NULL unless the entries expire */
@@ -36,14 +39,16 @@ struct entries {
     struct entries_bucket *buckets;
     uint32_t n_buckets;
     uint32_t n_made; /* Nodes that were ever used */
-    uint32_t free;   /* The first of a list through `size` */
+    uint32_t free;   /* Head of the free list, which is linked through the nodes' `size` */
     bool expire;
     struct entries_slab *slabs;
-    struct policy_node *leaving[ENTRIES_LEAVING]; /* A ring: removed, but still in the table */
+    /* A ring of the nodes that are removed, but still in the table. */
+    struct policy_node *leaving[ENTRIES_LEAVING];
     uint32_t n_removed, n_released;
 };
 
-/* `expected` entries fit without growing. Returns 0 or -ENOMEM; close the entries in any case. */
+/* Makes an empty table in which `expected` entries fit without growing. Returns 0 or -ENOMEM. Call
+ * entries_close() in both cases. */
 int entries_init(struct entries *entries, uint64_t expected, bool expire);
 void entries_close(struct entries *entries);
 
@@ -80,7 +85,8 @@ static inline uint64_t entries_tag(uint64_t key_hash)
     return key_hash >> 57 | 0x80;
 }
 
-/* Returns the top bit of each tag that is the key's, and rarely of a used one above it. */
+/* Returns a mask with the top bit of each tag in the bucket that equals the key's tag. Rarely, a
+ * used tag above a match is a false positive. */
 static inline uint64_t entries_matches(const struct entries_bucket *bucket, uint64_t key_hash)
 {
     uint64_t differences = bucket->tags ^ entries_tag(key_hash) * ENTRIES_TAG_ONES;
@@ -88,12 +94,13 @@ static inline uint64_t entries_matches(const struct entries_bucket *bucket, uint
     return (differences - ENTRIES_TAG_ONES) & ~differences & ENTRIES_TAG_USED;
 }
 
-/* Asks the memory for the node that probably is the key's. Its bucket should have come before. */
+/* Prefetches the node that probably belongs to the key. The key's bucket should have been
+ * prefetched earlier. */
 static inline void entries_prefetch_node(const struct entries *entries, uint64_t key_hash)
 {
     const struct entries_bucket *bucket = entries_home(entries, key_hash);
     uint64_t bits = entries_matches(bucket, key_hash);
-    /* Without a match it asks for node 0, which saves a branch that is hard to predict. */
+    /* If no tag matches, node 0 is prefetched. This saves a branch that is hard to predict. */
     uint32_t number = bucket->numbers[__builtin_ctzll(bits | UINT64_C(1) << 47) / 8];
 
     area_prefetch(entries_node(entries, number & -(uint32_t)(bits != 0)));

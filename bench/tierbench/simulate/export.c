@@ -1,4 +1,5 @@
-/* See export.h. Ratios in CSV have 6 digits, as in published papers. One thread. */
+/* Writes the results of `tierbench simulate` as CSV or JSON. Ratios in CSV have 6 digits, as in
+ * published papers. Single-threaded. */
 #include "tierbench/simulate/export.h"
 
 #include "tierbench/base/results.h"
@@ -25,7 +26,8 @@ static void write_row(const struct study *study, size_t c, size_t p, FILE *out)
     fputc('\n', out);
 }
 
-/* The bound knows no bytes: these fields are empty. */
+/* Writes the CSV row of Belady's lower bound at capacity `c`. The bound counts no bytes, so the
+ * byte columns are empty. */
 static void write_bound(const struct study *study, size_t c, FILE *out)
 {
     const struct study_cell *bound = &study->bounds[c];
@@ -123,7 +125,8 @@ static json_t *json_of_cells(const struct study *study)
     return cells;
 }
 
-/* They stand apart from the results, in which programs look for the best policy. */
+/* Returns Belady's lower bound for each capacity. The bounds are kept out of "results", where
+ * programs look for the best policy. */
 static json_t *json_of_bounds(const struct study *study)
 {
     json_t *bounds = json_array();
@@ -144,7 +147,8 @@ static json_t *json_of_bounds(const struct study *study)
     return bounds;
 }
 
-/* Whether the trace's clock is fine enough to give each part an end of its own. */
+/* Whether the trace's timestamps are fine enough to give each part of the trace a different end
+ * time. */
 static bool parts_are_timed(const struct study *study)
 {
     const struct trace *trace = &study->trace;
@@ -191,7 +195,8 @@ json_t *simulate_json(const struct study *study)
     bool timed = parts_are_timed(study), seeded = options->trace == NULL || study->rounds > 1;
     json_t *findings = simulate_findings(study), *warnings = simulate_warnings(study);
 
-    (void)json_array_extend(findings, warnings); /* Without memory, the next call fails too */
+    /* An error is ignored: if memory has run out, json_pack() below fails too. */
+    (void)json_array_extend(findings, warnings);
     json_decref(warnings);
     /* clang-format off */
     return json_pack("{s:o, s:s, s:I, s:I, s:I, s:o, s:s, s:I, s:I, s:I, s:I, s:o, s:f, s:o, s:s,"

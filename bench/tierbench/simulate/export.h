@@ -1,4 +1,4 @@
-/* The results of `tierbench simulate` for programs. Counts are means over the rounds. */
+/* The machine-readable results of `tierbench simulate`. Counts are means over the rounds. */
 #ifndef TIERKV_BENCH_TIERBENCH_SIMULATE_EXPORT_H
 #define TIERKV_BENCH_TIERBENCH_SIMULATE_EXPORT_H
 
@@ -7,10 +7,11 @@
 #include <jansson.h>
 #include <stdio.h>
 
-/* Returns NULL if out of memory. */
+/* Returns the results as a new JSON object, or NULL if out of memory. */
 json_t *simulate_json(const struct study *study);
 
-/* An output_writer; its context is a study. With several rounds it adds columns for the intervals. */
+/* Prints the results as CSV. This is an output_writer; `context` is a struct study. With several
+ * rounds, it adds columns for the confidence intervals. */
 int simulate_csv(const void *context, FILE *out);
 
 #endif

@@ -1,6 +1,10 @@
-/* See findings.h. A lead is judged by paired samples. These are the rounds if each has a trace of
- * its own. Otherwise they are the parts of the one trace: a lead that is small compared with its
- * change from part to part may not hold for the next hour of the same load. One thread. */
+/* Describes the results of `tierbench simulate` in plain sentences. Single-threaded.
+ *
+ * Paired samples decide whether one policy's lead over another is significant. The samples are the
+ * rounds, if each round has its own trace. Otherwise they are the parts of the one trace. A lead
+ * that is small compared with its change from part to part may not hold for the next hour of the
+ * same load.
+ */
 #include "tierbench/simulate/findings.h"
 
 #include "tierbench/base/results.h"
@@ -14,9 +18,11 @@
 
 #define NAMES_BYTES           1024
 #define REFUSALS_TOLD_DIVISOR 10
-#define BYTES_TOLD_DIVISOR    20 /* A twentieth fewer missed bytes is worth a sentence */
-#define CAPACITY_BYTES        128
-#define CAPACITIES_TOLD       5 /* The first, the last, and some between them */
+/* A policy is mentioned if it misses over 1/20 fewer bytes than the winner. */
+#define BYTES_TOLD_DIVISOR 20
+#define CAPACITY_BYTES     128
+/* Capacities that get a sentence: the first, the last, and some between them. */
+#define CAPACITIES_TOLD 5
 
 /* A list of names for a sentence. */
 struct names {
@@ -25,7 +31,7 @@ struct names {
     char text[NAMES_BYTES];
 };
 
-/* Returns "a, b and c". */
+/* Joins the names as in "a, b and c". Returns names->text. */
 static const char *names_text(struct names *names)
 {
     names->text[0] = '\0';
@@ -82,7 +88,7 @@ static size_t ratios_by_part(const struct study_cell *cell, double ratios[SIMULA
     return n;
 }
 
-/* VERDICT_HIGHER: the lead of `best` holds. */
+/* Tests whether `other` misses significantly more than `best`. Returns VERDICT_HIGHER if so. */
 static enum verdict judge_lead(const struct study *study, const struct study_cell *best,
                                const struct study_cell *other)
 {
@@ -99,7 +105,8 @@ static enum verdict judge_lead(const struct study *study, const struct study_cel
     return statistics_compare(a, n, b, ratios_by_part(other, b), true, &difference);
 }
 
-/* The ensemble is a yardstick that no server can run. So it competes only against one policy. */
+/* Whether policy `p` takes part in the ranking. The ensemble (policy_auto) is only a reference that
+ * no server can run. So it takes part only if there is at most one other policy. */
 static bool competes(const struct study *study, size_t p)
 {
     return study->options->policies[p].type != &policy_auto || study->options->n_policies <= 2;
@@ -118,7 +125,8 @@ static size_t best_at(const struct study *study, size_t c)
     return best;
 }
 
-/* The policy that a gain is told against: lru, or else the first one. */
+/* Returns the index of the policy against which gains are reported: lru, or else the first policy.
+ */
 static size_t baseline_of(const struct study *study)
 {
     for (size_t p = 0; p < study->options->n_policies; p++) {
@@ -142,8 +150,9 @@ static void ratio_text(const struct study *study, const struct study_cell *cell,
     }
 }
 
-/* A policy can win by accesses and lose by bytes, if it prefers small objects. Leaves `text` as it
- * is unless another policy misses clearly fewer bytes. */
+/* Writes a remark to `text` if another policy misses clearly fewer bytes than the winner at
+ * capacity `c`. Otherwise leaves `text` unchanged. A policy that prefers small objects can win by
+ * accesses and lose by bytes. */
 static void bytes_text(const struct study *study, size_t c, char *text, size_t size)
 {
     size_t best = best_at(study, c), leanest = best;
@@ -166,6 +175,8 @@ static void bytes_text(const struct study *study, size_t c, char *text, size_t s
     }
 }
 
+/* Reports which policies miss least at capacity `c`, their gain over the baseline, and whether
+ * their lead is significant. */
 static void tell_capacity(const struct study *study, size_t c, json_t *findings)
 {
     const struct simulate_options *options = study->options;

@@ -1,4 +1,4 @@
-/* Says in plain sentences what a study found, and how it was made. */
+/* Describes the results and the method of `tierbench simulate` in plain sentences. */
 #ifndef TIERKV_BENCH_TIERBENCH_SIMULATE_FINDINGS_H
 #define TIERKV_BENCH_TIERBENCH_SIMULATE_FINDINGS_H
 
@@ -6,15 +6,17 @@
 
 #include <jansson.h>
 
-/* Each returns an array of strings, or NULL if out of memory. */
+/* Each function returns a JSON array of strings, or NULL if out of memory. */
 
-/* Which policy misses least at up to five capacities, and whether its lead is noise. */
+/* Reports which policy misses least at up to five capacities, and whether its lead is noise. */
 json_t *simulate_findings(const struct study *study);
 
-/* What the trace has, what was left out, and what the intervals mean. */
+/* Describes the trace, the parts of it that were ignored, and the meaning of the confidence
+ * intervals. */
 json_t *simulate_notes(const struct study *study);
 
-/* What the user may not have meant: a capacity above the trace, odd times, unused columns. */
+/* Warns of likely mistakes: a capacity larger than the trace's data, odd timestamps, or unused
+ * columns. */
 json_t *simulate_warnings(const struct study *study);
 
 #endif

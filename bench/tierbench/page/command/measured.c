@@ -1,4 +1,6 @@
-/* See measured.h. */
+/* Writes the charts and tables that the HTML pages of `tierbench run` and `tierbench replay` share.
+ * A figure is a measured quantity, such as the read rate. An owner is the JSON object that holds
+ * the figures: one policy of `run`, or the whole results of `replay`. */
 #include "tierbench/page/command/measured.h"
 
 #include "tierbench/base/text.h"
@@ -57,12 +59,14 @@ static double inner_number(const json_t *owner, const char *object, const char *
     return member_number(json_object_get(owner, object), name);
 }
 
-/* Run counts the reads of a tier with their latency, replay counts them as hits. */
+/* Returns the number of reads that a tier answered. `tierbench run` stores it as TIER.calls, and
+ * `tierbench replay` as hits.TIER. */
 static double reads_of(const json_t *owner, const char *tier)
 {
     return fmax(inner_number(owner, tier, "calls"), inner_number(owner, "hits", tier));
 }
 
+/* Derives a figure from the raw counts, for old results that have no "intervals". */
 static double calculate(const json_t *owner, enum figure_id id)
 {
     double reads = reads_of(owner, "hot") + reads_of(owner, "warm") + reads_of(owner, "cold");
@@ -159,7 +163,7 @@ static const json_t *rounds_of(const json_t *owner, enum figure_id id)
                            "values");
 }
 
-/* A load may have no reads, or no writes. */
+/* Counts the rounds by their read rates, or by their write rates if the load had no reads. */
 size_t measured_rounds(const json_t *owner)
 {
     size_t n = json_array_size(rounds_of(owner, FIGURE_reads_per_second));
@@ -167,7 +171,8 @@ size_t measured_rounds(const json_t *owner)
     return n > 0 ? n : json_array_size(rounds_of(owner, FIGURE_writes_per_second));
 }
 
-/* A round without reads has no value for their shares and latencies; likewise for writes. */
+/* Returns a figure's value in one round, or NAN if it has none. The lists of read shares and read
+ * latencies skip rounds without reads. The lists of write figures skip rounds without writes. */
 static double value_in_round(const json_t *owner, enum figure_id id, size_t round)
 {
     const json_t *values = rounds_of(owner, id);

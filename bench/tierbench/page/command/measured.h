@@ -1,5 +1,6 @@
-/* What the pages of run and replay share. An "owner" of figures is a policy of run, or all results
- * of replay. */
+/* The charts and tables that the HTML pages of `tierbench run` and `tierbench replay` share. A
+ * figure is a measured quantity, such as the read rate. An owner is the JSON object that holds the
+ * figures: one policy of `run`, or the whole results of `replay`. */
 #ifndef TIERKV_BENCH_TIERBENCH_PAGE_COMMAND_MEASURED_H
 #define TIERKV_BENCH_TIERBENCH_PAGE_COMMAND_MEASURED_H
 
@@ -9,10 +10,11 @@
 
 enum number_unit measured_unit(enum figure_id id);
 
-/* Returns "Hot share". */
+/* Returns the figure's name with a capital first letter, such as "Hot share". */
 struct number measured_name(enum figure_id id);
 
-/* Results of release 0.1.0 have no intervals: then it calculates the figure if it can. */
+/* Returns the figure's mean and confidence interval. Results of release 0.1.0 have no intervals, so
+ * their figures are derived from the raw counts where possible. */
 struct estimate measured_estimate(const json_t *owner, enum figure_id id);
 
 /* Draws the main figures side by side: of several owners, or of the rounds of one. Writes nothing
@@ -24,17 +26,18 @@ void measured_tables(struct page *page, const json_t *const *owners, size_t n);
 
 /* The latency of one kind of call. */
 struct measured_latency {
-    const char *group; /* May be NULL */
+    const char *group; /* Heading shared by related rows; may be NULL */
     const char *name;
     const char *classes;
-    const json_t *quantiles; /* "p50_us" and so on */
+    const json_t *quantiles; /* JSON object with "p50_us", "p90_us" and so on */
 };
 
-/* Leaves out those without calls, and the whole figure if none is left. */
+/* Writes a chart and a table of latency quantiles. The chart omits entries without calls. Writes
+ * nothing if no entry has calls. */
 void measured_latencies(struct page *page, const struct measured_latency *latencies, size_t n,
                         const char *title);
 
-/* Returns 0 if the results do not tell. */
+/* Returns the number of measured rounds, or 0 if the results do not record it. */
 size_t measured_rounds(const json_t *owner);
 
 #endif

@@ -1,4 +1,4 @@
-/* The page of `tierbench replay`. */
+/* Writes the HTML report of `tierbench replay` from its JSON results. */
 #include "tierbench/page/command/command.h"
 
 #include "tierbench/page/chart/dots.h"
@@ -12,7 +12,7 @@
 #include <stdlib.h>
 
 #define TIERS     3
-#define STEPS_MAX 100 /* Longer series are averaged */
+#define STEPS_MAX 100 /* Points in a chart; a longer series is averaged down */
 
 static const char *const tiers[TIERS] = {"hot", "warm", "cold"};
 
@@ -84,7 +84,8 @@ static void draw_shares(struct page *page, const json_t *results)
     }
 }
 
-/* Each point is the mean of a member in `stride` samples. */
+/* Adds the JSON field `member` of the samples to the chart's current line. Each point is the mean
+ * of `stride` samples. */
 static void add_rate(struct lines *chart, const json_t *series, size_t stride, const char *member)
 {
     size_t n = json_array_size(series);
@@ -139,7 +140,8 @@ static void draw_rate(struct page *page, const json_t *results)
     free(chart);
 }
 
-/* The metrics tell quantiles, or means, or nothing. */
+/* Draws the read latency of each tier: the quantiles if the server's metrics had them, else the
+ * means. Draws nothing if neither is known. */
 static void draw_tier_latencies(struct page *page, const json_t *by_tier)
 {
     struct measured_latency latencies[TIERS];

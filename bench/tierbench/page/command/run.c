@@ -1,4 +1,4 @@
-/* The page of `tierbench run`. */
+/* Writes the HTML report of `tierbench run` from its JSON results. */
 #include "tierbench/page/command/command.h"
 
 #include "tierbench/base/text.h"
@@ -70,7 +70,7 @@ static void draw_curves(struct page *page, const json_t *const *policies, size_t
         for (size_t i = 0; i < json_array_size(curve); i++) {
             const json_t *point = json_array_get(curve, i);
             double bytes = member_number(point, "bytes");
-            /* A logarithmic axis has no place for 0. */
+            /* A size of 0 becomes NAN, because a logarithmic axis cannot show 0. */
             lines_add_point(chart, bytes > 0 ? bytes : NAN,
                             estimate_exact(member_number(point, "miss_ratio")));
         }

@@ -17,16 +17,16 @@
 
 struct grid {
     const json_t *root;
-    enum number_unit unit; /* Of capacities */
+    enum number_unit unit; /* Unit of the capacities: bytes or objects */
     const char *policies[LINES_MAX];
-    double capacities[CAPACITIES_MAX];              /* Rising */
-    const json_t *cells[LINES_MAX][CAPACITIES_MAX]; /* May be NULL */
-    const json_t *bounds[CAPACITIES_MAX];           /* Of Belady's algorithm; may be NULL */
+    double capacities[CAPACITIES_MAX];              /* In ascending order */
+    const json_t *cells[LINES_MAX][CAPACITIES_MAX]; /* Result by policy and capacity, or NULL */
+    const json_t *bounds[CAPACITIES_MAX];           /* Result of Belady's algorithm, or NULL */
     size_t n_policies, n_capacities;
-    bool incomplete; /* Some results had no room */
+    bool incomplete; /* Some results did not fit into the grid */
 };
 
-/* Returns n_policies if it is not there. */
+/* Returns the index of the named policy, or n_policies if the grid lacks it. */
 static size_t find_policy(const struct grid *grid, const char *name)
 {
     size_t i = 0;
@@ -37,7 +37,7 @@ static size_t find_policy(const struct grid *grid, const char *name)
     return i;
 }
 
-/* Returns the place that it has, or would have. */
+/* Returns the index of `capacity` in the sorted capacities, or the index at which to insert it. */
 static size_t find_capacity(const struct grid *grid, double capacity)
 {
     size_t i = 0;
@@ -95,7 +95,7 @@ static struct axis capacity_axis(const struct grid *grid)
                      true);
 }
 
-/* Returns "a capacity of 3,211 objects". */
+/* Describes capacity number `c`, for example as "a capacity of 3,211 objects". */
 static struct number capacity_text(const struct grid *grid, size_t c)
 {
     struct number text = {{0}};
@@ -108,7 +108,8 @@ static struct number capacity_text(const struct grid *grid, size_t c)
     return text;
 }
 
-/* The caller frees the chart. */
+/* Makes a chart of the ratio `member` over the capacities, with a line for each policy. The caller
+ * frees the chart. Returns NULL if out of memory. */
 static struct lines *curves_of(struct page *page, const struct grid *grid, const char *member,
                                const char *title)
 {
@@ -154,7 +155,8 @@ static void draw_by_capacity(struct page *page, const struct grid *grid, const s
     }
 }
 
-/* Returns the number of rounds, or 0 if their values are not all known. */
+/* Stores the miss ratio of each round in `values`. Returns the number of rounds, or 0 if any ratio
+ * is unknown. */
 static size_t rounds_of(const json_t *result, double values[STATISTICS_ROUNDS_MAX])
 {
     const json_t *interval = json_object_get(json_object_get(result, "intervals"), "miss_ratio");
@@ -170,7 +172,8 @@ static size_t rounds_of(const json_t *result, double values[STATISTICS_ROUNDS_MA
     return n;
 }
 
-/* In a round all policies have the same load, so the rounds are compared in pairs. */
+/* Returns the relative change of the miss ratio from `baseline` to `result`. In a round all
+ * policies have the same load, so the rounds are compared in pairs. */
 static struct estimate change_of(const json_t *baseline, const json_t *result)
 {
     double a[STATISTICS_ROUNDS_MAX], b[STATISTICS_ROUNDS_MAX];
@@ -213,6 +216,7 @@ static void draw_changes(struct page *page, const struct grid *grid)
     free(chart);
 }
 
+/* Draws how each policy's miss ratio develops during the trace, at the middle capacity. */
 static void draw_course(struct page *page, const struct grid *grid)
 {
     const json_t *parts = json_object_get(grid->root, "parts");

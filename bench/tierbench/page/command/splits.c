@@ -1,4 +1,5 @@
-/* See splits.h. The charts of all policies have the same axes. */
+/* Draws cost against latency on the HTML page of `tierbench run`. A split is a choice of sizes for
+ * memory, SSD and disk. The charts of all policies have the same axes. */
 #include "tierbench/page/command/splits.h"
 
 #include "tierbench/base/text.h"
@@ -40,7 +41,8 @@ static bool is_feasible(const json_t *splits)
     return !json_is_false(json_object_get(splits, "feasible"));
 }
 
-/* If no split meets the target, "cheapest" is the one that comes nearest. */
+/* Returns the label of the recommended split. If no split meets the target latency, the JSON field
+ * "cheapest" holds the split that comes nearest. */
 static const char *name_of_chosen(const json_t *splits)
 {
     return is_feasible(splits) ? "cheapest" : "nearest";
@@ -62,7 +64,8 @@ static void add_callout(struct lines *chart, const json_t *split, const char *na
     axis_include(&chart->y, callout->y);
 }
 
-/* Replaces the chart's content. Its axes only grow. */
+/* Replaces the chart's content with the splits of one policy. The ranges of the axes never shrink.
+ */
 static void fill(struct lines *chart, const json_t *splits)
 {
     const json_t *frontier = json_object_get(splits, "frontier");
@@ -89,7 +92,7 @@ static void fill(struct lines *chart, const json_t *splits)
     axis_include(&chart->y, chart->rule_y);
 }
 
-/* Returns "4.00 MiB of" or "no". */
+/* Formats a tier's size for a sentence, such as "4.00 MiB of". Returns "no" for a size of 0. */
 static struct number amount_of(const json_t *split, const char *member)
 {
     double bytes = member_number(split, member);
@@ -113,6 +116,7 @@ static void spell_out_split(struct page *page, const char *opening, const json_t
             number_text(member_number(split, "latency_us"), NUMBER_MICROSECONDS).text);
 }
 
+/* Writes a paragraph with the target latency, the recommended split, and the caveats. */
 static void spell_out(struct page *page, const json_t *splits)
 {
     const json_t *cheapest = json_object_get(splits, "cheapest");
@@ -207,7 +211,8 @@ static void draw(struct page *page, struct lines *chart, const json_t *const *po
     html_figure_end(page);
 }
 
-/* Policies with the same reason share one remark. */
+/* Writes remarks that say why some policies have no splits. Policies with the same reason share one
+ * remark. */
 static void write_reasons(struct page *page, const json_t *const *policies, size_t n)
 {
     bool told[LINES_MAX] = {false};

@@ -6,7 +6,8 @@
 
 #include <jansson.h>
 
-/* Draws a chart for each of the `n` policies that has "splits". For the others it says why not. */
+/* Draws a chart for each of the `n` policies that has the JSON field "splits". For the other
+ * policies, writes why the splits are unknown. */
 void splits_figure(struct page *page, const json_t *const *policies, size_t n);
 
 #endif

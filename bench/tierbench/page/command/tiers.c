@@ -1,5 +1,10 @@
-/* The page of `tierbench tiers`: which tier answered the reads under each placement policy, and what
- * the policy cost the disks. Several cases begin with their league. */
+/* Writes the HTML report of `tierbench tiers`: which tier answered the reads under each placement
+ * policy, and how much disk work the policy caused.
+ *
+ * A case is one trace with one size of memory and SSD. A row is the result of one policy in one
+ * case. With several cases, the page begins with the league, which compares the policies by their
+ * means over all cases.
+ */
 #include "tierbench/page/command/command.h"
 
 #include "tierbench/base/text.h"
@@ -13,18 +18,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define ROWS_MAX   32 /* In a figure; the table has all */
-#define CASES_MAX  32 /* Likewise */
+#define ROWS_MAX   32 /* Rows in a chart; the tables show all rows */
+#define CASES_MAX  32 /* Cases that get charts; the table of all rows shows all cases */
 #define TIERS      3
 #define ROW_HEIGHT 30
-#define NAME_WIDTH 90 /* At least */
+#define NAME_WIDTH 90 /* Minimum width of the column of names */
 #define NOTE_WIDTH 70
 #define LEGEND     30
 
 static const struct column {
     const char *member, *title;
     enum number_unit unit;
-    bool drawn; /* In the figure of the disks' work */
+    bool drawn; /* The column gets a panel in the figure "Work of the disks" */
 } columns[] = {
     {"hot_share", "Memory", NUMBER_SHARE, false},
     {"warm_share", "SSD", NUMBER_SHARE, false},
@@ -39,7 +44,8 @@ static const struct column {
 
 #define COLUMNS (sizeof(columns) / sizeof(columns[0]))
 
-/* Of a row, and of an entry of the league. */
+/* The columns of the summary tables. Both a row and an entry of the league have these JSON fields.
+ */
 static const struct column outcomes[] = {
     {"gap_closed", "Gap closed", NUMBER_SHARE, false},
     {"cold_share", "Reads from the hard disk", NUMBER_SHARE, false},
@@ -80,7 +86,8 @@ static bool has_reads(const json_t *rows)
     return false;
 }
 
-/* Up to release 0.5, lru and belady had less room than the placement policies. Such results lack this member. */
+/* Whether the reference rows lru and belady had as much space as the placement policies. Up to
+ * release 0.5 they had less. Results of those releases lack the field "unread_keys". */
 static bool has_equal_room(const json_t *results)
 {
     return json_object_get(results, "unread_keys") != NULL;
@@ -161,7 +168,8 @@ static void draw_shares(struct page *page, const json_t *rows, enum svg_size siz
     svg_end(page);
 }
 
-/* Rows without the engine have none of these figures, and get no bar. */
+/* Draws a bar chart of one column of disk work. Rows that did not run on the engine have no such
+ * values, and get no bar. */
 static void draw_work(struct page *page, const json_t *rows, const struct column *column)
 {
     struct dot_row bars[ROWS_MAX];
@@ -207,7 +215,8 @@ static void end_figure(struct page *page, const json_t *rows, size_t from, size_
     html_figure_end(page);
 }
 
-/* With `cases`, each line also names its case. */
+/* Fills the table with the `outcomes` columns of all rows, and ends the table. With `cases`, each
+ * line also shows its trace and tier sizes. */
 static void write_outcomes(struct table table, const json_t *rows, bool cases)
 {
     table_text_column(&table, "Placement");
@@ -319,7 +328,8 @@ static void draw_league(struct page *page, const json_t *league)
     html_figure_end(page);
 }
 
-/* A curve for each entry of the league, over the cases [first, end). */
+/* Draws the share of cold reads against the size of the SSD for the cases [first, end), with a
+ * curve for each policy. */
 static void draw_curves(struct page *page, const json_t *results, size_t first, size_t end)
 {
     const json_t *league = json_object_get(results, "league");

@@ -1,5 +1,6 @@
-/* See timeline.h. A sample describes the time since the sample before it, so it is drawn as a step.
- * A single sample thus fills its chart. A null in a sample makes its step unknown. */
+/* Draws the read shares or the sizes of the three tiers over time, as stacked areas. A sample
+ * describes the time since the previous sample, so it is drawn as a step. A single sample thus
+ * fills its chart. A JSON null in a sample makes its step unknown. */
 #include "tierbench/page/command/timeline.h"
 
 #include "tierbench/base/text.h"
@@ -13,7 +14,7 @@
 #include <stdlib.h>
 
 #define TIERS        3
-#define STEPS_MAX    100 /* Longer series are averaged */
+#define STEPS_MAX    100 /* Steps in a chart; a longer series is averaged down */
 #define LEADER_WIDTH 25
 
 static const char *const tier_names[TIERS] = {"hot", "warm", "cold"};
@@ -40,7 +41,7 @@ static const struct kind {
 
 struct step {
     double end_seconds;
-    double values[TIERS]; /* 0 if unknown */
+    double values[TIERS]; /* Share or bytes of each tier; 0 if `unknown` */
     bool unknown;
 };
 
@@ -52,7 +53,8 @@ struct series {
     bool has_unknown;
 };
 
-/* Shares are weighted by the rate of reads, so that a pause does not count as misses. */
+/* Averages the JSON samples of `owner` into at most STEPS_MAX steps. Shares are weighted by the
+ * read rate, so that a pause does not count as misses. */
 static void read_series(const json_t *owner, const struct kind *kind, struct series *series)
 {
     const json_t *samples = json_object_get(owner, "series");
@@ -95,7 +97,8 @@ static double level(const struct step *step, size_t n)
     return sum;
 }
 
-/* The layers begin at the axis, and the lower ones cover the upper ones. */
+/* Draws the stacked areas. Each area reaches down to the x axis, so the tallest is drawn first and
+ * the others cover it in part. */
 static void draw_layers(struct page *page, const struct series *series, const struct axis *x,
                         const struct axis *y)
 {
@@ -111,7 +114,7 @@ static void draw_layers(struct page *page, const struct series *series, const st
     }
 }
 
-/* Names each run of unknown steps that is wide enough. */
+/* Writes the label "unknown" over each sequence of unknown steps that is wide enough for it. */
 static void draw_unknown(struct page *page, const struct series *series, const struct axis *x,
                          const struct axis *y)
 {
@@ -132,6 +135,7 @@ static void draw_unknown(struct page *page, const struct series *series, const s
     }
 }
 
+/* Adds a tooltip with the values of each step. */
 static void draw_spots(struct page *page, const struct series *series, const struct axis *x,
                        const struct axis *y)
 {
@@ -152,7 +156,8 @@ static void draw_spots(struct page *page, const struct series *series, const str
     }
 }
 
-/* The value of a single sample stands beside the name. */
+/* Returns the label of a tier: its name, followed by its value if the series has only one sample.
+ */
 static struct number label_of(const struct series *series, size_t tier, enum number_unit unit)
 {
     struct number label = {{0}};

@@ -8,8 +8,8 @@
 
 enum timeline_kind { TIMELINE_SHARES, TIMELINE_BYTES };
 
-/* Each of the `n` owners has the member "series", and may have "policy". A series of only zeros
- * gets no chart. */
+/* Draws a chart for each of the `n` JSON objects in `owners`. Each has the field "series", and may
+ * have "policy". A series of only zeros gets no chart. */
 void timeline_figure(struct page *page, const json_t *const *owners, size_t n,
                      enum timeline_kind kind);
 
