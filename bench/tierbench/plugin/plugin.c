@@ -100,13 +100,25 @@ static bool name_is_free(const struct library *library, const char *name)
 /* Returns the name of the first required function that the policy lacks, or NULL if it has all. */
 static const char *function_missing(const struct policy_type *type)
 {
-    return type->create == NULL    ? "create"
-           : type->destroy == NULL ? "destroy"
-           : type->insert == NULL  ? "insert"
-           : type->hit == NULL     ? "hit"
-           : type->remove == NULL  ? "remove"
-           : type->victim == NULL  ? "victim"
-                                   : NULL;
+    if (type->create == NULL) {
+        return "create";
+    }
+    if (type->destroy == NULL) {
+        return "destroy";
+    }
+    if (type->insert == NULL) {
+        return "insert";
+    }
+    if (type->hit == NULL) {
+        return "hit";
+    }
+    if (type->remove == NULL) {
+        return "remove";
+    }
+    if (type->victim == NULL) {
+        return "victim";
+    }
+    return NULL;
 }
 
 /* Validates and returns the policy that the library exports. On failure, prints an error and
@@ -239,12 +251,18 @@ static const struct policy_type *variant_find(const char *word, const struct pol
     if (type != NULL || !has_room(word)) {
         return type;
     }
-    type = own != NULL ? variant_new(own->exported, own->tuning, name)
-                       : variant_new(base, tiers_policy_tuning_of(base), name);
+    if (own != NULL) {
+        type = variant_new(own->exported, own->tuning, name);
+    } else {
+        type = variant_new(base, tiers_policy_tuning_of(base), name);
+    }
     if (type == NULL) {
         return NULL;
     }
-    return make_known(word, own != NULL ? guard_new(type, own->library.path) : type);
+    if (own != NULL) {
+        type = guard_new(type, own->library.path);
+    }
+    return make_known(word, type);
 }
 
 const char *plugin_unknown(const char *word)
@@ -279,7 +297,10 @@ const struct policy_type *plugin_policy(const char *word)
     }
     snprintf(name, sizeof(name), "%.*s", (int)(parameters - word), word);
     const struct policy_type *base = base_find(name);
-    return base == NULL || *parameters == '\0' ? base : variant_find(word, base, parameters);
+    if (base == NULL || *parameters == '\0') {
+        return base;
+    }
+    return variant_find(word, base, parameters);
 }
 
 static const void *accept_any(const struct library *library)

@@ -13,7 +13,10 @@ int replay_files_check(const struct replay_options *options)
     if (output_check_apart(paths, 1, 3) != 0 || output_check(options->output) != 0) {
         return -1;
     }
-    return options->report[0] != '\0' ? page_check(options->report) : 0;
+    if (options->report[0] == '\0') {
+        return 0;
+    }
+    return page_check(options->report);
 }
 
 int replay_files_write(const struct replay_report *report)
@@ -25,8 +28,12 @@ int replay_files_write(const struct replay_report *report)
         fputs("tierbench: the report: out of memory\n", stderr);
         return -1;
     }
-    int error = options->json ? output_write(options->output, output_json, results)
-                              : output_write(options->output, replay_report_table, report);
+    int error;
+    if (options->json) {
+        error = output_write(options->output, output_json, results);
+    } else {
+        error = output_write(options->output, replay_report_table, report);
+    }
     if (options->report[0] != '\0' && page_write(results, options->report) != 0) {
         error = -1;
     }

@@ -230,7 +230,12 @@ int h2_client_open(const char *address, unsigned timeout_ms, struct h2_client **
     }
     snprintf(client->address, sizeof(client->address), "%s", address);
     client->fd = socket_connect(address, timeout_ms);
-    int error = client->fd < 0 ? client->fd : open_session(client);
+    int error;
+    if (client->fd < 0) {
+        error = client->fd;
+    } else {
+        error = open_session(client);
+    }
     if (error != 0) {
         h2_client_close(client);
         return error;
@@ -334,9 +339,12 @@ static bool receive(struct h2_client *client)
     static _Thread_local uint8_t buffer[RECEIVE_BYTES];
 
     for (;;) {
-        ssize_t n = client->transport != NULL
-                        ? client->transport->receive(client->context, buffer, sizeof(buffer))
-                        : recv(client->fd, buffer, sizeof(buffer), 0);
+        ssize_t n;
+        if (client->transport != NULL) {
+            n = client->transport->receive(client->context, buffer, sizeof(buffer));
+        } else {
+            n = recv(client->fd, buffer, sizeof(buffer), 0);
+        }
         if (n == 0) {
             return false;
         }
@@ -380,10 +388,12 @@ static bool transmit(struct h2_client *client)
         if (client->unsent_bytes == 0) {
             return true;
         }
-        ssize_t sent =
-            client->transport != NULL
-                ? client->transport->send(client->context, client->unsent, client->unsent_bytes)
-                : send(client->fd, client->unsent, client->unsent_bytes, MSG_NOSIGNAL);
+        ssize_t sent;
+        if (client->transport != NULL) {
+            sent = client->transport->send(client->context, client->unsent, client->unsent_bytes);
+        } else {
+            sent = send(client->fd, client->unsent, client->unsent_bytes, MSG_NOSIGNAL);
+        }
         if (sent < 0) {
             return errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR;
         }

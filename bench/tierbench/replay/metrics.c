@@ -130,17 +130,22 @@ bool replay_hits_add(struct replay_hits *sum, const struct replay_hits *before,
                      const struct replay_hits *after)
 {
 #define ADD(counter) add_growth(&sum->counter, before->counter, after->counter)
-    bool grown = ADD(hot) && ADD(warm) && ADD(cold) && ADD(misses) && ADD(flushed_bytes) &&
-                 ADD(demoted_bytes) && ADD(compacted_bytes);
-
+    if (!ADD(hot) || !ADD(warm) || !ADD(cold) || !ADD(misses) || !ADD(flushed_bytes) ||
+        !ADD(demoted_bytes) || !ADD(compacted_bytes)) {
+        return false;
+    }
     for (size_t tier = 0; tier < REPLAY_TIERS; tier++) {
-        grown = grown && ADD(latencies[tier].count) && ADD(latencies[tier].sum_us);
+        if (!ADD(latencies[tier].count) || !ADD(latencies[tier].sum_us)) {
+            return false;
+        }
         for (size_t i = 0; i < REPLAY_BUCKETS; i++) {
-            grown = grown && ADD(latencies[tier].buckets[i]);
+            if (!ADD(latencies[tier].buckets[i])) {
+                return false;
+            }
         }
     }
 #undef ADD
-    return grown;
+    return true;
 }
 
 size_t replay_metrics_ask(const struct replay_options *options, double timeout_seconds,

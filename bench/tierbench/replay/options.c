@@ -56,7 +56,10 @@ static int split_addresses(struct replay_options *options)
         options->n_addresses += !is_named(options, options->addresses[options->n_addresses]);
         text += length + (text[length] == ',');
     }
-    return options->n_addresses > 0 ? 0 : options_refuse("http", "", "give the address of a node");
+    if (options->n_addresses == 0) {
+        return options_refuse("http", "", "give the address of a node");
+    }
+    return 0;
 }
 
 /* Whether `text` is a valid key prefix: short enough, and without characters that need escaping in
@@ -74,8 +77,10 @@ static int derive_fields(struct replay_options *options)
     static const char *const levels[] = {"default", "consistent", "stale", NULL};
     static const char *const formats[] = {"table", "json", NULL};
     int level = options_choose("level", options->level, levels);
-    int format = level < 0 ? -1 : options_choose("format", options->format, formats);
-
+    if (level < 0) {
+        return -1;
+    }
+    int format = options_choose("format", options->format, formats);
     if (format < 0) {
         return -1;
     }
@@ -97,5 +102,8 @@ int replay_options_parse(struct replay_options *options, int argc, char **argv)
     *options = (struct replay_options){0};
     int parsed = options_parse(&table, options, argc, argv, &options->source.trace);
 
-    return parsed != 0 ? parsed : derive_fields(options);
+    if (parsed != 0) {
+        return parsed;
+    }
+    return derive_fields(options);
 }

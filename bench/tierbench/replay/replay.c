@@ -370,7 +370,10 @@ int replay_main(int argc, char **argv)
         fprintf(stderr, "tierbench: %s\n", error_text);
         return 2;
     }
-    int result = pace_check(options.speed, source.timed) == 0 ? run_replay(&options, &source) : 2;
+    int result = 2;
+    if (pace_check(options.speed, source.timed) == 0) {
+        result = run_replay(&options, &source);
+    }
     source_close(&source);
     ending_raise();
     return result;

@@ -185,15 +185,20 @@ int run_cost_model(const struct run_options *options, struct source *source, con
                                      .index_bytes = (double)source->keys * INDEX_BYTES_PER_KEY};
     int error = sample_requests(source, options->source.seed, &trace);
 
-    if (error == 0) {
-        error = hot_curve(&trace, policy, model.memory_bytes, &model.hot_curve);
+    if (error != 0) {
+        goto done;
     }
-    if (error == 0) {
-        error = value_curve(&trace, &model.value_curve);
+    error = hot_curve(&trace, policy, model.memory_bytes, &model.hot_curve);
+    if (error != 0) {
+        goto done;
     }
+    error = value_curve(&trace, &model.value_curve);
+    if (error != 0) {
+        goto done;
+    }
+    *ret_model = model;
+
+done:
     trace_close(&trace);
-    if (error == 0) {
-        *ret_model = model;
-    }
     return error;
 }

@@ -283,9 +283,11 @@ static json_t *json_of_outcome(const struct run_report *report, const struct run
                                      json_of_curve(&first->model.hot_curve, first->sample_share));
     }
     run_splits(report->options, outcome, &splits);
-    error |= splits.unknown != NULL
-                 ? json_object_set_new(object, "splits_unknown", json_string(splits.unknown))
-                 : json_object_set_new(object, "splits", json_of_splits(outcome, &splits));
+    if (splits.unknown != NULL) {
+        error |= json_object_set_new(object, "splits_unknown", json_string(splits.unknown));
+    } else {
+        error |= json_object_set_new(object, "splits", json_of_splits(outcome, &splits));
+    }
     return results_unless(error, object);
 }
 

@@ -23,22 +23,33 @@ int run_files_check(const struct run_options *options)
             return -1;
         }
     }
-    return options->report[0] != '\0' ? page_check(options->report) : 0;
+    if (options->report[0] == '\0') {
+        return 0;
+    }
+    return page_check(options->report);
 }
 
 int run_files_write(const struct run_report *report)
 {
     const struct run_options *options = report->options;
     bool json = options->format_kind == RUN_JSON, page = options->report[0] != '\0';
-    json_t *results = json || page ? run_report_json(report) : NULL;
+    json_t *results = NULL;
+    int error;
 
-    if ((json || page) && results == NULL) {
-        fprintf(stderr, "tierbench: the report: %s\n", tiers_strerror(TIERS_NO_MEMORY));
-        return -1;
+    if (json || page) {
+        results = run_report_json(report);
+        if (results == NULL) {
+            fprintf(stderr, "tierbench: the report: %s\n", tiers_strerror(TIERS_NO_MEMORY));
+            return -1;
+        }
     }
-    output_writer *write = options->format_kind == RUN_CSV ? run_report_csv : run_report_table;
-    int error = json ? output_write(options->output, output_json, results)
-                     : output_write(options->output, write, report);
+    if (json) {
+        error = output_write(options->output, output_json, results);
+    } else if (options->format_kind == RUN_CSV) {
+        error = output_write(options->output, run_report_csv, report);
+    } else {
+        error = output_write(options->output, run_report_table, report);
+    }
     if (page && page_write(results, options->report) != 0) {
         error = -1;
     }

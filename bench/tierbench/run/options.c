@@ -167,8 +167,10 @@ static int derive_fields(struct run_options *options)
         return options_refuse("prices", options->prices, "give three numbers separated by commas");
     }
     options->splits = options->format_kind != RUN_CSV || options->report[0] != '\0';
-    return derive_policies(options) == 0 && parse_model(options) == 0 ? parse_latencies(options)
-                                                                      : -1;
+    if (derive_policies(options) != 0 || parse_model(options) != 0) {
+        return -1;
+    }
+    return parse_latencies(options);
 }
 
 int run_options_parse(struct run_options *options, int argc, char **argv)
@@ -176,5 +178,8 @@ int run_options_parse(struct run_options *options, int argc, char **argv)
     *options = (struct run_options){0};
     int parsed = options_parse(&table, options, argc, argv, &options->source.trace);
 
-    return parsed != 0 ? parsed : derive_fields(options);
+    if (parsed != 0) {
+        return parsed;
+    }
+    return derive_fields(options);
 }

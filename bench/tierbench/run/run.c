@@ -239,10 +239,11 @@ static int run_rounds(struct rounds *rounds, struct run_outcome *outcomes)
             complete[report.n_outcomes++] = &outcomes[i];
         }
     }
+    int error = -1;
     if (report.n_outcomes > 0) {
         results_warn_of_interruption(options.rounds, report.rounds_asked);
+        error = run_files_write(&report);
     }
-    int error = report.n_outcomes > 0 ? run_files_write(&report) : -1;
     if (ending != 0) {
         raise(ending);
     }
@@ -298,7 +299,10 @@ int run_main(int argc, char **argv)
     if (options.cold_modelled) {
         tiers_cold_model_set(&options.disk);
     }
-    int result = pace_check(options.speed, source.timed) == 0 ? run_all(&options, &source) : 2;
+    int result = 2;
+    if (pace_check(options.speed, source.timed) == 0) {
+        result = run_all(&options, &source);
+    }
     source_close(&source);
     return result;
 }

@@ -81,7 +81,10 @@ static uint32_t *find_next_requests(const uint32_t *keys, size_t n)
         largest = keys[i] > largest ? keys[i] : largest;
     }
     uint32_t *earliest = calloc((size_t)largest + 1, sizeof(*earliest));
-    uint32_t *next = earliest != NULL ? calloc(n + 1, sizeof(*next)) : NULL;
+    if (earliest == NULL) {
+        return NULL;
+    }
+    uint32_t *next = calloc(n + 1, sizeof(*next));
     for (size_t i = n; next != NULL && i-- > 0;) {
         next[i] = earliest[keys[i]];
         earliest[keys[i]] = (uint32_t)i;

@@ -94,13 +94,17 @@ int bound_find(const struct study *study, const struct trace *trace, uint64_t *r
 {
     uint32_t *keys = calloc(trace->n_accesses, sizeof(*keys));
     size_t warmup = 0;
-    int error = keys != NULL ? number_keys(study, trace, keys, &warmup) : -ENOMEM;
-
+    if (keys == NULL) {
+        return -ENOMEM;
+    }
+    int error = number_keys(study, trace, keys, &warmup);
     for (size_t c = 0; c < study->n_capacities && error == 0; c++) {
-        error = ending_signal() != 0
-                    ? -ECANCELED
-                    : belady_misses(keys, trace->n_accesses, warmup, study->capacities[c].simulated,
-                                    &ret_misses[c]);
+        if (ending_signal() != 0) {
+            error = -ECANCELED;
+            break;
+        }
+        error = belady_misses(keys, trace->n_accesses, warmup, study->capacities[c].simulated,
+                              &ret_misses[c]);
     }
     free(keys);
     return error;

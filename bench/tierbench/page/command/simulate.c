@@ -317,8 +317,11 @@ static void write_all_results(struct page *page, const struct grid *grid)
 static void write_grid(struct page *page, const struct grid *grid)
 {
     struct lines *objects = curves_of(page, grid, "miss_ratio", "Miss ratio");
-    struct lines *bytes =
-        sizes_differ(grid) ? curves_of(page, grid, "byte_miss_ratio", "Byte miss ratio") : NULL;
+    struct lines *bytes = NULL;
+
+    if (sizes_differ(grid)) {
+        bytes = curves_of(page, grid, "byte_miss_ratio", "Byte miss ratio");
+    }
     bool sized = grid->unit != NUMBER_BYTES &&
                  member_number(grid->root, "unique_bytes") > member_number(grid->root, "keys");
     char explanation[320];
