@@ -63,7 +63,7 @@ static void check_listed(const struct watch_site *site, const struct policy_node
     }
 }
 
-static void check_sealed(const struct watch_site *site, enum held_state state)
+static void check_intact(const struct watch_site *site, enum held_state state)
 {
     if (state == HELD_CHANGED) {
         watch_fail(site, "met an entry whose size or key_hash has changed since insert; a policy "
@@ -143,7 +143,7 @@ static void guard_remove(struct policy *policy, struct policy_node *node, bool e
     enum held_state state = held_remove(&policy->held, node);
 
     assert(state != HELD_ABSENT);
-    check_sealed(&guard->remove, state);
+    check_intact(&guard->remove, state);
     watch_enter(&guard->remove);
     guard->inner.remove(policy->inner, node, evicted);
     watch_leave();
@@ -175,7 +175,7 @@ static struct policy_node *guard_victim(struct policy *policy)
                                    "removed, one of another instance, or no entry at all. Does the "
                                    "policy keep its state in global variables?");
     }
-    check_sealed(&guard->victim, state);
+    check_intact(&guard->victim, state);
     check_listed(&guard->victim, node);
     return node;
 }

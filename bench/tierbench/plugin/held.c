@@ -12,7 +12,7 @@
 
 /* Returns the slot value for a node: its address, with a checksum of key_hash and size in the top
  * 16 bits. */
-static uint64_t sealed(const struct policy_node *node)
+static uint64_t slot_value(const struct policy_node *node)
 {
     uint64_t mixed = (node->key_hash * MULTIPLIER + node->size) * MULTIPLIER;
 
@@ -74,14 +74,14 @@ int held_add(struct held *held, const struct policy_node *node)
     if (held->slots[i] != 0) {
         return -EEXIST;
     }
-    held->slots[i] = sealed(node);
+    held->slots[i] = slot_value(node);
     held->n++;
     return 0;
 }
 
 static enum held_state state_of(uint64_t slot, const struct policy_node *node)
 {
-    return slot == 0 ? HELD_ABSENT : slot == sealed(node) ? HELD_INTACT : HELD_CHANGED;
+    return slot == 0 ? HELD_ABSENT : slot == slot_value(node) ? HELD_INTACT : HELD_CHANGED;
 }
 
 enum held_state held_find(const struct held *held, const struct policy_node *node)

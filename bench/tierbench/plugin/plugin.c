@@ -13,7 +13,7 @@
 
 #define TUNING_SYMBOL "tiers_policy_tuning_exported"
 
-struct own {
+struct plugin {
     struct library library;
     const struct policy_type *exported;
     const struct tiers_policy_tuning *tuning; /* The policy's parameters; NULL if it has none */
@@ -22,8 +22,8 @@ struct own {
 
 /* The user's loaded libraries. The entry after the last loaded library is used while a library is
  * being loaded. */
-static struct own owns[GUARDS_MAX + 1];
-static size_t n_owns;
+static struct plugin plugins[GUARDS_MAX + 1];
+static size_t n_plugins;
 static size_t n_registered;
 /* Bit i is set if the command line has named tiers_policy_extra_at(i). */
 static unsigned extras_named;
@@ -50,7 +50,7 @@ static bool has_room(const char *word)
     return n_registered < GUARDS_MAX;
 }
 
-static const struct policy_type *make_known(const char *word, const struct policy_type *type)
+static const struct policy_type *register_policy(const char *word, const struct policy_type *type)
 {
     n_registered++;
     if (!tiers_policy_register(type)) {
@@ -81,10 +81,10 @@ static bool name_is_free(const struct library *library, const char *name)
 {
     const struct policy_type *namesake = policy_find(name);
 
-    for (size_t i = 0; i < n_owns; i++) {
-        if (owns[i].guarded == namesake) {
+    for (size_t i = 0; i < n_plugins; i++) {
+        if (plugins[i].guarded == namesake) {
             library_refuse(library->path, "policy %s: the name is taken by %s; change .name", name,
-                           owns[i].library.path);
+                           plugins[i].library.path);
             return false;
         }
     }
@@ -164,35 +164,35 @@ static const struct policy_type *policy_of(const struct library *library)
 /* Callback of library_load(): wraps the library's policy in a guard and registers it, unless the
  * library was loaded before. Returns the library's entry in the table of loaded libraries, or NULL
  * after printing an error. */
-static const void *own_examine(const struct library *library)
+static const void *examine_library(const struct library *library)
 {
-    struct own *own = &owns[n_owns];
+    struct plugin *plugin = &plugins[n_plugins];
 
-    for (size_t i = 0; i < n_owns; i++) {
-        if (owns[i].library.handle == library->handle) {
-            return &owns[i];
+    for (size_t i = 0; i < n_plugins; i++) {
+        if (plugins[i].library.handle == library->handle) {
+            return &plugins[i];
         }
     }
     const struct tiers_policy_tuning *const *tuning = dlsym(library->handle, TUNING_SYMBOL);
-    own->tuning = tuning != NULL ? *tuning : NULL;
-    own->exported = policy_of(library);
-    if (own->exported == NULL || !variant_tuning_is_fit(library->path, own->tuning) ||
+    plugin->tuning = tuning != NULL ? *tuning : NULL;
+    plugin->exported = policy_of(library);
+    if (plugin->exported == NULL || !variant_tuning_is_fit(library->path, plugin->tuning) ||
         !has_room(library->path)) {
         return NULL;
     }
-    own->guarded = make_known(library->path, guard_new(own->exported, library->path));
-    if (own->guarded == NULL) {
+    plugin->guarded = register_policy(library->path, guard_new(plugin->exported, library->path));
+    if (plugin->guarded == NULL) {
         return NULL;
     }
-    n_owns++;
-    return own;
+    n_plugins++;
+    return plugin;
 }
 
 const char *plugin_policy_file(const struct policy_type *type)
 {
-    for (size_t i = 0; i < n_owns; i++) {
-        if (owns[i].guarded == type) {
-            return owns[i].library.path;
+    for (size_t i = 0; i < n_plugins; i++) {
+        if (plugins[i].guarded == type) {
+            return plugins[i].library.path;
         }
     }
     return NULL;
@@ -220,8 +220,9 @@ static const char *parameters_of(const char *word)
 static const struct policy_type *base_find(const char *name)
 {
     if (plugin_is_path(name)) {
-        const struct own *own = library_load(&owns[n_owns].library, name, own_examine);
-        return own != NULL ? own->guarded : NULL;
+        const struct plugin *plugin =
+            library_load(&plugins[n_plugins].library, name, examine_library);
+        return plugin != NULL ? plugin->guarded : NULL;
     }
     const struct policy_type *type = policy_find(name);
     if (type == NULL) {
@@ -236,11 +237,11 @@ static const struct policy_type *base_find(const char *name)
 static const struct policy_type *variant_find(const char *word, const struct policy_type *base,
                                               const char *parameters)
 {
-    const struct own *own = NULL;
+    const struct plugin *plugin = NULL;
     char name[PLUGIN_NAME_BYTES_MAX];
 
-    for (size_t i = 0; i < n_owns; i++) {
-        own = owns[i].guarded == base ? &owns[i] : own;
+    for (size_t i = 0; i < n_plugins; i++) {
+        plugin = plugins[i].guarded == base ? &plugins[i] : plugin;
     }
     if (snprintf(name, sizeof(name), "%s%s", base->name, parameters) >= (int)sizeof(name)) {
         library_refuse(word, "the name with its parameters is longer than %zu bytes",
@@ -251,18 +252,18 @@ static const struct policy_type *variant_find(const char *word, const struct pol
     if (type != NULL || !has_room(word)) {
         return type;
     }
-    if (own != NULL) {
-        type = variant_new(own->exported, own->tuning, name);
+    if (plugin != NULL) {
+        type = variant_new(plugin->exported, plugin->tuning, name);
     } else {
         type = variant_new(base, tiers_policy_tuning_of(base), name);
     }
     if (type == NULL) {
         return NULL;
     }
-    if (own != NULL) {
-        type = guard_new(type, own->library.path);
+    if (plugin != NULL) {
+        type = guard_new(type, plugin->library.path);
     }
-    return make_known(word, type);
+    return register_policy(word, type);
 }
 
 const char *plugin_unknown(const char *word)

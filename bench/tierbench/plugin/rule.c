@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-struct own {
+struct plugin {
     struct library library;
     struct tiers_rule exported;
     struct tiers_rule guarded;
@@ -24,30 +24,30 @@ struct own {
 
 /* The user's loaded libraries. The entry after the last loaded library is used while a library is
  * being loaded. */
-static struct own owns[GUARDS_MAX + 1];
-static size_t n_owns;
+static struct plugin plugins[GUARDS_MAX + 1];
+static size_t n_plugins;
 
 /* Returns the rank from the user's rule, and ends the process if the rule breaks its contract.
  * Calls the rule twice to detect a rank that depends on more than `use`, which would silently
  * distort the results. */
-static unsigned guard_rank(const struct own *own, const struct tiers_key_use *use)
+static unsigned guard_rank(const struct plugin *plugin, const struct tiers_key_use *use)
 {
     struct tiers_key_use copy = *use;
 
-    watch_suspect(own->subject);
-    watch_enter(&own->site);
-    unsigned rank = own->exported.rank(&copy), again = own->exported.rank(&copy);
+    watch_suspect(plugin->subject);
+    watch_enter(&plugin->site);
+    unsigned rank = plugin->exported.rank(&copy), again = plugin->exported.rank(&copy);
     watch_leave();
     if (memcmp(&copy, use, sizeof(copy)) != 0) {
-        watch_fail(&own->site, "changed the history; a rule must only read it");
+        watch_fail(&plugin->site, "changed the history; a rule must only read it");
     }
     if (rank != again) {
-        watch_fail(&own->site,
+        watch_fail(&plugin->site,
                    "returned %u and then %u for the same history; a rule must keep no state", rank,
                    again);
     }
     if (rank > INT_MAX) {
-        watch_fail(&own->site,
+        watch_fail(&plugin->site,
                    "returned %d for count %u and recency %u; a rank must not be below 0", (int)rank,
                    use->count, use->recency);
     }
@@ -57,7 +57,7 @@ static unsigned guard_rank(const struct own *own, const struct tiers_key_use *us
 #define X(i)                                                                                       \
     static unsigned guard_rank_##i(const struct tiers_key_use *use)                                \
     {                                                                                              \
-        return guard_rank(&owns[i], use);                                                          \
+        return guard_rank(&plugins[i], use);                                                       \
     }
 GUARD_NUMBERS(X)
 #undef X
@@ -76,8 +76,8 @@ static bool name_is_free(const struct library *library, const char *name)
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         holder = strcmp(rows[i], name) == 0 ? "tierbench" : holder;
     }
-    for (size_t i = 0; i < n_owns; i++) {
-        holder = strcmp(owns[i].guarded.name, name) == 0 ? owns[i].library.path : holder;
+    for (size_t i = 0; i < n_plugins; i++) {
+        holder = strcmp(plugins[i].guarded.name, name) == 0 ? plugins[i].library.path : holder;
     }
     if (holder != NULL) {
         library_refuse(library->path, "rule %s: the name is taken by %s; change .name", name,
@@ -101,28 +101,28 @@ static const struct tiers_rule *rule_of(const struct library *library)
 
 /* Callback of library_load(): wraps the library's rule in a guard, unless the library was loaded
  * before. Returns the guarded rule, or NULL after printing an error. */
-static const void *own_examine(const struct library *library)
+static const void *examine_library(const struct library *library)
 {
-    struct own *own = &owns[n_owns];
+    struct plugin *plugin = &plugins[n_plugins];
 
-    for (size_t i = 0; i < n_owns; i++) {
-        if (owns[i].library.handle == library->handle) {
-            return &owns[i].guarded;
+    for (size_t i = 0; i < n_plugins; i++) {
+        if (plugins[i].library.handle == library->handle) {
+            return &plugins[i].guarded;
         }
     }
     const struct tiers_rule *rule = rule_of(library);
     if (rule == NULL) {
         return NULL;
     }
-    if (n_owns == GUARDS_MAX) {
+    if (n_plugins == GUARDS_MAX) {
         library_refuse(library->path, "at most %d libraries of rules can be loaded", GUARDS_MAX);
         return NULL;
     }
-    snprintf(own->subject, sizeof(own->subject), "%s: rule %.32s", library->path, rule->name);
-    own->site = (struct watch_site){own->subject, "rank"};
-    own->exported = own->guarded = *rule;
-    own->guarded.rank = ranks[n_owns++];
-    return &own->guarded;
+    snprintf(plugin->subject, sizeof(plugin->subject), "%s: rule %.32s", library->path, rule->name);
+    plugin->site = (struct watch_site){plugin->subject, "rank"};
+    plugin->exported = plugin->guarded = *rule;
+    plugin->guarded.rank = ranks[n_plugins++];
+    return &plugin->guarded;
 }
 
 const struct tiers_rule *plugin_rule(const char *word)
@@ -136,11 +136,11 @@ const struct tiers_rule *plugin_rule(const char *word)
         return NULL;
     }
     if (plugin_is_path(word)) {
-        if (realpath(word, owns[n_owns].absolute_path) == NULL) {
+        if (realpath(word, plugins[n_plugins].absolute_path) == NULL) {
             library_refuse(word, "%s", strerror(errno));
             return NULL;
         }
-        return library_load(&owns[n_owns].library, word, own_examine);
+        return library_load(&plugins[n_plugins].library, word, examine_library);
     }
     if (rule == NULL) {
         for (size_t i = 0; tiers_placement_rule_at(i) != NULL; i++) {
@@ -154,9 +154,9 @@ const struct tiers_rule *plugin_rule(const char *word)
 
 const char *plugin_rule_path(const struct tiers_rule *rule)
 {
-    for (size_t i = 0; i < n_owns; i++) {
-        if (&owns[i].guarded == rule) {
-            return owns[i].absolute_path;
+    for (size_t i = 0; i < n_plugins; i++) {
+        if (&plugins[i].guarded == rule) {
+            return plugins[i].absolute_path;
         }
     }
     return NULL;

@@ -77,7 +77,7 @@ static double clock_seconds(clockid_t clock)
 }
 
 /* Ends the process if the thread's current call has computed or slept for too long. */
-static void look_at(struct watchdog_thread *thread)
+static void check_for_hang(struct watchdog_thread *thread)
 {
     uint64_t call = atomic_load(&thread->calls->n);
     double seconds = clock_seconds(thread->clock);
@@ -127,7 +127,7 @@ static void *watchdog_run(void *argument)
     pthread_mutex_lock(&watchdog.lock);
     while (tick()) {
         for (struct watchdog_thread *each = watchdog.threads; each != NULL; each = each->next) {
-            look_at(each);
+            check_for_hang(each);
         }
     }
     pthread_mutex_unlock(&watchdog.lock);

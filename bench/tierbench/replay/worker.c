@@ -390,7 +390,7 @@ static void begin_calls(struct replay_worker *worker)
 }
 
 /* Closes a connection whose calls have waited too long. */
-static void check_silence(struct replay_worker *worker, struct target *target)
+static void check_timeout(struct replay_worker *worker, struct target *target)
 {
     double timeout_ns = worker->replay->options->timeout * NS_PER_SECOND;
 
@@ -412,7 +412,7 @@ static void work_once(struct replay_worker *worker)
         if (target->client != NULL && !h2_client_work(target->client)) {
             disconnect(target);
         }
-        check_silence(worker, target);
+        check_timeout(worker, target);
     }
     begin_calls(worker);
     for (size_t i = 0; i < worker->n_targets; i++) {

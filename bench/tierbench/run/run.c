@@ -54,7 +54,7 @@ static void signals_waited_for(sigset_t *ret_set)
 }
 
 /* Returns a pending termination signal, or 0. */
-static int end_asked(const sigset_t *signals)
+static int pending_termination(const sigset_t *signals)
 {
     sigset_t pending;
 
@@ -85,7 +85,7 @@ static void wait_for(pid_t child, const char *policy, const sigset_t *signals)
         raise(number);
         return;
     }
-    if (WIFSIGNALED(status) && end_asked(signals) == 0) {
+    if (WIFSIGNALED(status) && pending_termination(signals) == 0) {
         fprintf(stderr, "tierbench: the process of %s was ended by signal %d (%s)%s\n", policy,
                 WTERMSIG(status), strsignal(WTERMSIG(status)),
                 WTERMSIG(status) == SIGKILL ? "; the machine may be out of memory" : "");
@@ -159,7 +159,7 @@ static bool run_round(const struct rounds *rounds, uint64_t round, struct run_ou
             continue;
         }
         run_policy(rounds, options->policies[i], round);
-        if (!rounds->result->complete && end_asked(&rounds->signals) != 0) {
+        if (!rounds->result->complete && pending_termination(&rounds->signals) != 0) {
             return false;
         }
         if (rounds->result->complete) {
@@ -183,7 +183,7 @@ static uint64_t run_whole_rounds(const struct rounds *rounds, struct run_outcome
     const struct run_options *options = rounds->options;
     uint64_t round = 0;
 
-    for (; round < options->rounds && end_asked(&rounds->signals) == 0; round++) {
+    for (; round < options->rounds && pending_termination(&rounds->signals) == 0; round++) {
         if (options->rounds > 1 && isatty(STDERR_FILENO) != 0) {
             fprintf(stderr, "round %" PRIu64 " of %" PRIu64 "\n", round + 1, options->rounds);
         }
@@ -201,7 +201,7 @@ static uint64_t run_whole_rounds(const struct rounds *rounds, struct run_outcome
  * pending termination signal, or returns 0. */
 static int release_signals(const struct rounds *rounds)
 {
-    int number = end_asked(&rounds->signals);
+    int number = pending_termination(&rounds->signals);
 
     if (number != 0) {
         while (sigtimedwait(&rounds->signals, NULL, &(struct timespec){0}) > 0) {

@@ -230,7 +230,8 @@ static bool fit(struct model *model, const struct run_options *options,
 
 /* Converts a split from bytes of values to the tier sizes that a user must provide: with overhead,
  * and scaled to all keys. */
-static struct tiers_cost_split to_provide(const struct model *model, struct tiers_cost_split split)
+static struct tiers_cost_split to_tier_sizes(const struct model *model,
+                                             struct tiers_cost_split split)
 {
     if (!model->cold) {
         split.warm_bytes += split.cold_bytes;
@@ -267,7 +268,7 @@ static struct tiers_cost_split cheapest_for(const struct model *model, double ta
             best = cost.cheapest;
         }
     }
-    return to_provide(model, best);
+    return to_tier_sizes(model, best);
 }
 
 bool run_split_better(const struct tiers_cost_split *split, const struct tiers_cost_split *than)

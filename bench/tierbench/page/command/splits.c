@@ -105,7 +105,7 @@ static struct number amount_of(const json_t *split, const char *member)
     return amount;
 }
 
-static void spell_out_split(struct page *page, const char *opening, const json_t *split)
+static void describe_split(struct page *page, const char *opening, const json_t *split)
 {
     fprintf(page->out,
             "%s <b>%s memory, %s SSD and %s disk</b>. It costs %s a month, and a mean "
@@ -117,7 +117,7 @@ static void spell_out_split(struct page *page, const char *opening, const json_t
 }
 
 /* Writes a paragraph with the target latency, the recommended split, and the caveats. */
-static void spell_out(struct page *page, const json_t *splits)
+static void write_recommendation(struct page *page, const json_t *splits)
 {
     const json_t *cheapest = json_object_get(splits, "cheapest");
     bool feasible = is_feasible(splits);
@@ -128,8 +128,8 @@ static void spell_out(struct page *page, const json_t *splits)
     fprintf(page->out, feasible ? "The target is %s. " : "No split meets the target of %s. ",
             target.text);
     if (is_known(cheapest)) {
-        spell_out_split(page, feasible ? "The cheapest split that meets it has" : "The nearest has",
-                        cheapest);
+        describe_split(page, feasible ? "The cheapest split that meets it has" : "The nearest has",
+                       cheapest);
     }
     if (!isnan(in_memory)) {
         fprintf(page->out, "All data in memory would cost %s.",
@@ -193,7 +193,7 @@ static void draw(struct page *page, struct lines *chart, const json_t *const *po
         "estimate includes the newest segment, but its cost does not.");
     if (n == 1) {
         lines_draw(page, chart, false);
-        spell_out(page, splits_of(policies[0]));
+        write_recommendation(page, splits_of(policies[0]));
     } else {
         html_panels_begin(page);
         for (size_t p = 0; p < n; p++) {
@@ -201,7 +201,7 @@ static void draw(struct page *page, struct lines *chart, const json_t *const *po
                 fill(chart, splits_of(policies[p]));
                 html_panel_begin(page, member_text(policies[p], "policy"));
                 lines_draw(page, chart, true);
-                spell_out(page, splits_of(policies[p]));
+                write_recommendation(page, splits_of(policies[p]));
                 html_panel_end(page);
             }
         }

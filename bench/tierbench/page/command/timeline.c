@@ -136,8 +136,8 @@ static void draw_unknown(struct page *page, const struct series *series, const s
 }
 
 /* Adds a tooltip with the values of each step. */
-static void draw_spots(struct page *page, const struct series *series, const struct axis *x,
-                       const struct axis *y)
+static void draw_tooltips(struct page *page, const struct series *series, const struct axis *x,
+                          const struct axis *y)
 {
     double left = x->from;
 
@@ -231,7 +231,7 @@ static void draw(struct page *page, const struct series *series, struct axis y, 
     draw_unknown(page, series, &x, &y);
     draw_names(page, series, &x, &y);
     if (size != SVG_SIZE_NARROW) {
-        draw_spots(page, series, &x, &y);
+        draw_tooltips(page, series, &x, &y);
     }
     svg_end(page);
 }
