@@ -1,4 +1,5 @@
-/* The state of the cluster as a stream, and its history in pieces. */
+/* Downloads a backup: the cluster's state as one stream, and its history in pieces, with one
+ * request for each piece. */
 #include "client/library/call.h"
 
 #include "base/bytes.h"
@@ -8,24 +9,28 @@
 #include <stdio.h>
 #include <string.h>
 
-/* The server may have to read much before it goes on with an interrupted backup. */
+/* Idle timeout of the download. It is long because the server may have to read much data before it
+ * resumes an interrupted backup. */
 #define SILENCE_MS_MAX   600000
 #define CURSOR_BYTES_MAX 200
-/* A cursor begins with its node, and any other node starts the history again. Behind a load balancer that would
- * never end. So another node's piece is taken only after so many in a row. */
+/* The first CURSOR_NODE_BYTES of a history cursor identify the node that issued it. Any other node
+ * restarts the history from the beginning, so behind a load balancer the download might never end.
+ * The client therefore drops a piece from another node and reconnects, until that has happened
+ * STRAYS_MAX times in a row. */
 #define CURSOR_NODE_BYTES 16
 #define STRAYS_MAX        64
 
-/* The framing of state/backup/format.h. */
+/* Sizes and offsets of the backup format, as defined in state/backup/format.h. */
 #define HEAD_BYTES      256
 #define PART_HEAD_BYTES 24
 #define PART_LENGTH_AT  8
 
-/* Follows the parts up to the empty one that ends a backup. A proxy that speaks HTTP/1.0 to the node takes a broken
- * connection for the end, and passes on a response that looks whole. */
+/* Tracks the parts of a backup stream, to verify that it ends with the final, empty part. HTTP
+ * cannot guarantee that: a proxy that speaks HTTP/1.0 to the node treats a broken connection as the
+ * end, and passes on a response that looks complete. */
 struct download {
     const struct tierkv_backup_options *backup;
-    uint64_t left; /* Bytes before the next part */
+    uint64_t left; /* Bytes to skip before the header of the next part */
     unsigned char part_head[PART_HEAD_BYTES];
     size_t part_head_len;
     bool ended;

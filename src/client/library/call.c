@@ -1,25 +1,28 @@
-/* Redirects, retries and the deadline of one call.
+/* Runs one call of the client library, with its redirects, retries and deadline. Runs on the
+ * caller's thread.
  *
- * The request goes to the leader if the client remembers one, else to the endpoints in turn. A
- * redirect names the leader. After "unavailable" or a broken connection the client tries the next
- * endpoint. It pauses after each round, half as long again each time: the first pauses fit a failover
- * of milliseconds, and the later ones spare a cluster that is down. If all endpoints refuse
- * connections, the call goes on only if a server answered recently.
+ * The request goes to the leader if the client remembers one, and otherwise to the endpoints in
+ * turn. A redirect names the leader. After "unavailable" or a broken connection, the client tries
+ * the next endpoint. It pauses after each round through the endpoints, 50 % longer each time. The
+ * short first pauses suit a failover of milliseconds, and the later ones avoid load on a cluster
+ * that is down. If all endpoints refuse connections, the call continues only if a server responded
+ * recently.
  *
- * If the named leader is out of reach, the endpoints forward requests until the next election. They do so for good
- * once a proxy has answered, or a node with the setting `forward`. A proxy's own answer means "unavailable".
+ * If the named leader is unreachable, the client asks the endpoints to forward its requests until
+ * the next election. Forwarding becomes permanent after a response from a proxy, or a redirect from
+ * a node with the setting `forward`. A response that a proxy has generated itself counts as
+ * "unavailable".
  *
- * Writes of keys carry an id, so that a retry does no harm. If one try of a write may have been
- * carried out, the call ends as "outcome unknown". There are two exceptions: a later try succeeds,
- * or a server refuses the request for its content. In the second case every server has refused it.
+ * Writes of keys carry an idempotency key (the "id"), so that a retry does no harm. If an attempt
+ * of a write may have been applied, the call ends with TIERKV_OUTCOME_UNKNOWN. There are two
+ * exceptions: a later attempt succeeds, or a server refuses the request because of its content. In
+ * the second case, the earlier attempts were refused too.
  *
- * If the answer to a write is late, the client does not send the write again. The first one may
- * still wait in the socket of a stopped server. That try gets all the remaining time.
+ * The client does not resend a write only because the response is late: the first copy may still
+ * wait in the socket of a paused server. So each attempt of a write gets all the remaining time.
  *
- * Waiting does not fix a failure of TLS. So the call ends once TLS has failed with all endpoints, or with the
- * leader that one of them has just named and will not forward to.
- *
- * Runs on the caller's thread.
+ * Waiting does not fix a TLS error. So the call ends once TLS has failed with all endpoints, or
+ * with a leader that an endpoint has just named but will not forward to.
  */
 #include "client/library/call.h"
 
@@ -36,60 +39,68 @@
 
 #define PAUSE_MS_MIN 5
 #define PAUSE_MS_MAX 1000
-/* Retry-After counts whole seconds, so this is the least that a server can ask for. */
+/* The shortest wait that a server can ask for, because Retry-After counts whole seconds. */
 #define RETRY_AFTER_MS_MIN 1000
-/* How quickly a pause ends after the call was cancelled. */
+/* How often call_sleep() checks whether the client was cancelled. */
 #define SLEEP_SLICE_MS 5
-/* Nodes may briefly disagree on who leads. After this number of redirects in a row comes a
- * pause. */
+/* The client pauses after this many redirects in a row, since nodes may briefly disagree on who
+ * leads. */
 #define REDIRECTS_MAX 3
-/* The server may break the connection because of the request itself. After this number of broken
- * connections the client uses HTTP/1.1, see exchange.c. */
+/* After this many broken connections, the call switches to HTTP/1.1. The server may be resetting
+ * the connection because of the request itself: see exchange.c. */
 #define BROKEN_MAX 2
-/* No try begins later than this after one that may have happened. The cluster knows an id for 5 minutes. */
+/* Retries stop this long after the first attempt that may have been applied, because the cluster
+ * remembers an idempotency key for only 5 minutes. */
 #define ONCE_MS_MAX 240000
-/* A call starts again at most so often with new credentials. Their files may be written in several steps. */
+/* How many times a call may restart with changed credentials. Once is not enough, since their files
+ * may be replaced in several steps. */
 #define ROTATIONS_MAX 8
-/* A firewall may drop what is sent to the leader. Connecting to it may take this long, plus three times as long as
- * the redirect took. */
+/* Connect timeout for a leader that a redirect has named; three times the duration of the redirect
+ * is added. The timeout is short because a firewall may silently drop packets to the leader. */
 #define LEADER_CONNECT_MS 250
-/* No proxy has a shorter idle timeout, or a lower limit for bodies. */
+/* The lowest idle timeout and body size limit that a proxy is assumed to have. Failures below these
+ * values are not blamed on such a limit. */
 #define PROXY_IDLE_MS_MIN    900
 #define PROXY_BODY_BYTES_MIN 1024
-/* A single endpoint may be a load balancer. It is asked so often for what only one node has. */
+/* How many attempts a call makes to find the node that can serve it. Even a single endpoint needs
+ * several, because it may be a load balancer. */
 #define SEARCHES_MAX 8
 
 const char *const call_levels[] = {[TIERKV_LEVEL_DEFAULT] = "default",
                                    [TIERKV_LEVEL_CONSISTENT] = "consistent",
                                    [TIERKV_LEVEL_STALE] = "stale"};
 
+/* What a call does after an attempt. */
 enum verdict {
-    VERDICT_DONE,     /* The caller gets the answer */
-    VERDICT_STOP,     /* A retry would not help */
-    VERDICT_AGAIN,    /* The same node gets the request without its id, or to forward it */
-    VERDICT_WAIT,     /* The same node gets it after Retry-After */
-    VERDICT_FOLLOW,   /* The answer names the leader */
+    VERDICT_DONE, /* Success: return the response to the caller */
+    VERDICT_STOP, /* A retry would not help */
+    /* Resend to the same node at once, either without the idempotency key or with forwarding. */
+    VERDICT_AGAIN,
+    VERDICT_WAIT,     /* Resend to the same node after Retry-After */
+    VERDICT_FOLLOW,   /* Follow the redirect to the leader */
     VERDICT_ELSEWHERE /* Try the next endpoint */
 };
 
+/* The state of one call across its attempts. */
 struct progress {
     uint64_t deadline_ms;
     uint64_t pause_ms;
     uint64_t retry_after_ms; /* Longest Retry-After in this round */
-    uint64_t took_ms;        /* The last try */
-    uint64_t term;           /* Of the last redirect */
-    size_t n_failures;       /* Since the last pause */
-    unsigned n_redirects;    /* Since the last pause */
-    unsigned n_broken;       /* Connections */
-    size_t n_gone;           /* Nodes that lack what is searched, or a good copy */
+    uint64_t took_ms;        /* Duration of the last attempt */
+    uint64_t term;           /* Raft term in the last redirect */
+    size_t n_failures;       /* Endpoints that have failed since the last pause */
+    unsigned n_redirects;    /* Redirects since the last pause */
+    unsigned n_broken;       /* Broken connections during this call */
+    size_t n_gone;           /* Responses from nodes that lack the data, or an undamaged copy */
     uint64_t tls_failed;     /* One bit for each endpoint with which TLS has failed */
-    bool at_leader;          /* This try goes to the leader, not to an endpoint */
+    bool at_leader;          /* This attempt goes to the leader, not to a configured endpoint */
     bool redirected;         /* A node has named the leader during this call */
     bool met;                /* A server has answered or accepted a connection */
-    bool has_id;             /* The tries carry client->once */
-    bool unknown;            /* A try of a write may have been carried out */
-    bool doubted; /* So may a try that libcurl or a proxy has concealed: see doubt_update() */
-    int error;    /* Result of the last try */
+    bool has_id;             /* The attempts carry the idempotency key in client->once */
+    bool unknown;            /* An attempt of a write may have been applied */
+    /* libcurl or a proxy may have made a hidden attempt that was applied: see doubt_update(). */
+    bool doubted;
+    int error; /* TIERKV_ code of the last attempt */
 };
 
 static void once_make(char *header, size_t size)
@@ -145,7 +156,8 @@ void call_sleep(const struct tierkv_client *client, uint64_t ms)
     }
 }
 
-/* Reads the fields of {"error":{…}}. Returns true if the outcome is unknown. */
+/* Parses an error response, {"error":{…}}, into the client's error fields. Returns true if the
+ * server reports the outcome as unknown. */
 static bool read_error(struct tierkv_client *client, const char *endpoint,
                        const struct exchange_answer *answer)
 {
@@ -156,7 +168,8 @@ static bool read_error(struct tierkv_client *client, const char *endpoint,
     if (root == NULL ||
         json_unpack(root, "{s:{s?s,s?s,s?s,s?s,s?s}}", "error", "code", &code, "message", &message,
                     "outcome", &outcome, "reason", &reason, "place", &place) != 0) {
-        message = json_string_value(json_object_get(root, "message")); /* Of etcd's API */
+        /* Errors of etcd's API have their message at the top level. */
+        message = json_string_value(json_object_get(root, "message"));
         message = message != NULL ? message : "no explanation was given";
     }
     snprintf(client->error_text, sizeof(client->error_text), "%s answered %ld%s%s: %s", endpoint,
@@ -164,9 +177,8 @@ static bool read_error(struct tierkv_client *client, const char *endpoint,
     snprintf(client->code, sizeof(client->code), "%s", code);
     snprintf(client->reason, sizeof(client->reason), "%s",
              reason != NULL ? reason : row_older_reason(code, message));
-    place = place != NULL                       ? place
-            : strncmp(message, "then[", 5) == 0 ? message
-                                                : ""; /* Before 0.6 */
+    /* Servers before 0.6 name the failed operation only at the start of the message. */
+    place = place != NULL ? place : strncmp(message, "then[", 5) == 0 ? message : "";
     snprintf(client->place, sizeof(client->place), "%.*s", (int)strcspn(place, ":"), place);
     bool unknown = strcmp(outcome, "unknown") == 0;
     json_decref(root);
@@ -185,14 +197,14 @@ static bool redirect_is_in_doubt(const struct exchange_answer *answer)
     return unknown;
 }
 
-/* Whether every server refuses this request, whatever its state. Then earlier tries were refused,
- * too. */
+/* Whether this HTTP status means that the request itself is invalid, so that every server refuses
+ * it in any state. Earlier attempts were then refused too. */
 static bool refuses_for_good(long status)
 {
     return status == 400 || status == 413 || status == 414 || status == 415 || status == 431;
 }
 
-/* Whether an error with this code can end with the election of a leader. */
+/* Whether an error with this code can go away as soon as a new leader is elected. */
 static bool is_of_failover(const char *code)
 {
     return strcmp(code, "no_leader") == 0 || strcmp(code, "leadership_lost") == 0 ||
@@ -209,6 +221,8 @@ static enum verdict judge_gone(const struct tierkv_client *client, const struct 
     return call->search && ++progress->n_gone < n ? VERDICT_ELSEWHERE : VERDICT_STOP;
 }
 
+/* Decides from a node's HTTP response how the call continues. Sets progress->error, and notes
+ * whether a write may have been applied. */
 static enum verdict judge_status(struct tierkv_client *client, const struct call *call,
                                  const char *endpoint, const struct exchange_answer *answer,
                                  struct progress *progress)
@@ -218,7 +232,8 @@ static enum verdict judge_status(struct tierkv_client *client, const struct call
         return VERDICT_DONE;
     }
     if ((status == 307 || status == 308) && answer->redirect[0] != '\0') {
-        /* The leader's own word about its disk or its load tells the user more. */
+        /* Keep the error text if the leader has reported a disk problem or overload. That text
+         * tells the user more than the redirect. */
         if (strcmp(client->code, "storage") != 0 && strcmp(client->code, "busy") != 0 &&
             strcmp(client->code, "corrupt") != 0) {
             snprintf(client->error_text, sizeof(client->error_text), "%s names %s as the leader",
@@ -230,7 +245,8 @@ static enum verdict judge_status(struct tierkv_client *client, const struct call
                                                 : VERDICT_FOLLOW;
     }
     bool unknown = read_error(client, endpoint, answer);
-    /* This node has no users yet. A node that asks means that very address. */
+    /* 401 with Retry-After means that the node has not yet received the users, so try another node.
+     * Not so if the caller is itself a node (no `may_forward`): it needs this specific address. */
     if (status == 401 && answer->retry_after_ms > 0 && client->may_forward) {
         progress->error = TIERKV_REFUSED;
         return ++progress->n_gone < SEARCHES_MAX ? VERDICT_ELSEWHERE : VERDICT_STOP;
@@ -238,12 +254,14 @@ static enum verdict judge_status(struct tierkv_client *client, const struct call
     if (answer->retry_after_ms > RETRY_AFTER_MS_MIN || !is_of_failover(client->code)) {
         progress->retry_after_ms = number_most(progress->retry_after_ms, answer->retry_after_ms);
     }
-    /* Each further try would cost the server another hash, and prolong the wait. */
+    /* Do not retry a rate-limited login. Each attempt would cost the server another password hash,
+     * and prolong the wait. */
     if (status == 429 && strcmp(client->code, "too_many_logins") == 0) {
         progress->error = TIERKV_REFUSED;
         return VERDICT_STOP;
     }
-    /* All nodes have the same quotas. Only a rate limit names a time, after which it has room again. */
+    /* Do not try other nodes, since all have the same quotas. Waiting helps only with a rate limit,
+     * which comes with Retry-After. */
     if (status == 429 && strcmp(client->code, "quota_exceeded") == 0) {
         progress->error = answer->retry_after_ms > 0 ? TIERKV_UNAVAILABLE : TIERKV_REFUSED;
         return answer->retry_after_ms > 0 ? VERDICT_WAIT : VERDICT_STOP;
@@ -259,7 +277,8 @@ static enum verdict judge_status(struct tierkv_client *client, const struct call
         progress->error = TIERKV_UNAVAILABLE;
         return VERDICT_AGAIN;
     }
-    /* Another node may have a good copy. Asking all of them again would only prolong the wait. */
+    /* After damaged data, try each endpoint once, since another node may have a good copy. Further
+     * rounds would only prolong the wait. */
     if (!call->write && strcmp(client->code, "corrupt") == 0) {
         progress->error = TIERKV_UNAVAILABLE;
         return ++progress->n_gone < client->endpoints.n ? VERDICT_ELSEWHERE : VERDICT_STOP;
@@ -298,8 +317,13 @@ static enum verdict judge_status(struct tierkv_client *client, const struct call
     }
 }
 
-/* A proxy may show any page when a node fails in the middle of a request, also with 200 or 404. Only its
- * refusals mean that no node got this copy of the request. Its 503 may follow a try at a node that has died. */
+/* Decides how the call continues after a response from a server that is not a node, usually a
+ * proxy.
+ *
+ * If a node fails during a request, a proxy may return any page, even with status 200 or 404. So a
+ * write counts as not applied only if the proxy has explicitly refused it. Even a 503 may follow an
+ * attempt at a node that has died.
+ */
 static enum verdict judge_foreign(struct tierkv_client *client, const struct call *call,
                                   const char *endpoint, const struct exchange_answer *answer,
                                   struct progress *progress)
@@ -312,7 +336,8 @@ static enum verdict judge_foreign(struct tierkv_client *client, const struct cal
                           : "check the address, or the proxy there");
     client->code[0] = client->reason[0] = client->place[0] = '\0';
     client->foreign_status = status;
-    client->status = is_too_large ? status : 0; /* The caller may send smaller parts */
+    /* Expose only a 413 to the caller, who can react by sending smaller requests. */
+    client->status = is_too_large ? status : 0;
     progress->unknown |= call->write && !refuses_for_good(status) && status != 401 &&
                          status != 403 && status != 408 && status != 429 && status != 503;
     progress->doubted |= call->write && !is_too_large && (status == 503 || answer->resent);
@@ -321,25 +346,31 @@ static enum verdict judge_foreign(struct tierkv_client *client, const struct cal
     return is_too_large ? VERDICT_STOP : VERDICT_ELSEWHERE;
 }
 
-/* Proxies repeat PUT and DELETE by themselves, on another node if the first one fails. */
+/* Whether a proxy may retry this write by itself. Proxies resend PUT and DELETE to another node if
+ * the first one fails. */
 static bool proxy_may_repeat(const struct call *call)
 {
     return call->write && strcmp(call->method, "POST") != 0;
 }
 
-/* Whether libcurl or a proxy may have sent the write to a node before the try that this node has answered. */
+/* Whether libcurl or a proxy may already have sent the write to a node, before the attempt that
+ * produced this response. */
 static bool may_conceal_try(const struct call *call, const struct exchange_answer *answer,
                             const struct progress *progress)
 {
-    /* Proxies that are written in Go also repeat a POST, if it has an id. */
+    /* Proxies written in Go also retry a POST if it has an idempotency key. */
     const bool is_repeatable =
         proxy_may_repeat(call) || (progress->has_id && answer->status == 503);
     return answer->resent || (answer->is_relayed && is_repeatable);
 }
 
-/* A node's "not applied" or redirect speaks only for the try that it got. The cluster's judgement of a request
- * with an id ends the doubt, since it repeats the first result. Without an id, the write itself may be why its
- * condition fails. */
+/* Updates progress->doubted after a node's response to a write. A redirect or "not applied" covers
+ * only the attempt that this node received, not a hidden earlier one.
+ *
+ * A final refusal clears the flag if the request has an idempotency key, because the cluster would
+ * have repeated an earlier result. Without a key, 404, 409 and 412 prove nothing: an earlier
+ * attempt of the same write may have caused them.
+ */
 static void doubt_update(const struct call *call, const struct exchange_answer *answer,
                          enum verdict verdict, struct progress *progress)
 {
@@ -369,6 +400,8 @@ static enum verdict judge_tls(const struct tierkv_client *client, struct progres
     return ends ? VERDICT_STOP : VERDICT_ELSEWHERE;
 }
 
+/* Decides how the call continues after an attempt, whether or not it got a response. Updates
+ * `progress` and the client's error text. */
 static enum verdict call_judge(struct tierkv_client *client, const struct call *call,
                                const char *endpoint, const struct exchange_answer *answer,
                                struct progress *progress)
@@ -391,7 +424,7 @@ static enum verdict call_judge(struct tierkv_client *client, const struct call *
         return judge_foreign(client, call, endpoint, answer, progress);
     }
     progress->unknown |= call->write && answer->sent;
-    /* A failure of TLS tells the user more than a node that is down. */
+    /* Do not overwrite the text of a TLS error with "unreachable", which tells the user less. */
     if (answer->failure != EXCHANGE_UNREACHABLE || progress->tls_failed == 0) {
         snprintf(client->error_text, sizeof(client->error_text), "%s: %s", endpoint, answer->cause);
     }
@@ -439,7 +472,7 @@ void call_wait_tell(struct tierkv_client *client)
  * left. */
 static bool pause_between_rounds(struct tierkv_client *client, struct progress *progress)
 {
-    /* No server has answered, now or recently: a short wait will not change that. */
+    /* Give up if no server has responded, now or recently: a short wait will not change that. */
     if (!client->met && !progress->met) {
         return false;
     }
@@ -456,7 +489,8 @@ static bool pause_between_rounds(struct tierkv_client *client, struct progress *
     return true;
 }
 
-/* Whether a second try could be carried out again. Only with `once` does every release heed the id. */
+/* Whether a retry is unsafe, because the request could be applied twice with different results. The
+ * idempotency key protects only calls with `once`; some releases ignore it for the others. */
 static bool is_unguarded(const struct call *call, const struct progress *progress)
 {
     return call->fragile && !(call->once && progress->has_id);
@@ -468,7 +502,8 @@ static void call_attempt(struct tierkv_client *client, const struct call *call,
                          struct exchange_answer *ret_answer)
 {
     bool cautious = progress->n_broken >= BROKEN_MAX;
-    /* If there are other nodes to ask, a node that hangs gets only a part of the time. */
+    /* If there are other nodes to ask, limit this attempt to a third of the remaining time, in case
+     * the node hangs. */
     bool alone = client->endpoints.n == 1 && client->leader[0] == '\0' && !client->forwards;
     uint64_t share_ms = alone || left_ms < 100 ? left_ms : (left_ms + 2) / 3;
     struct exchange_request request = {
@@ -521,7 +556,8 @@ static void call_attempt(struct tierkv_client *client, const struct call *call,
     exchange_run(client->exchange, &request, ret_answer);
 }
 
-/* Begins or ends forwarding after a try. Returns the verdict that holds then. */
+/* Decides after an attempt whether the endpoints shall forward requests to the leader, instead of
+ * redirecting. Returns `verdict`, or a new verdict if forwarding has just begun. */
 static enum verdict forwarding_choose(struct tierkv_client *client,
                                       const struct exchange_answer *answer, enum verdict verdict,
                                       struct progress *progress)
@@ -535,7 +571,8 @@ static enum verdict forwarding_choose(struct tierkv_client *client,
     if (verdict == VERDICT_FOLLOW) {
         progress->term = answer->term;
         client->forward_term = answer->offers_forward ? 0 : answer->term;
-        /* Redirects go in a circle if they name the load balancer. */
+        /* Also switch to forwarding after too many redirects: they loop if they point to the load
+         * balancer. */
         client->forwards = answer->offers_forward || progress->n_redirects == REDIRECTS_MAX;
         return answer->offers_forward ? VERDICT_AGAIN : verdict;
     }
@@ -549,7 +586,8 @@ static enum verdict forwarding_choose(struct tierkv_client *client,
     return verdict;
 }
 
-/* Prepares the next try. Returns false if the call ends here. */
+/* Chooses the node for the next attempt, and pauses if needed. Returns false if the call must end.
+ */
 static bool move_on(struct tierkv_client *client, const char *endpoint, enum verdict verdict,
                     const char *redirect, struct progress *progress)
 {
@@ -560,21 +598,24 @@ static bool move_on(struct tierkv_client *client, const char *endpoint, enum ver
         return pause_between_rounds(client, progress);
     }
     if (verdict == VERDICT_FOLLOW) {
-        /* Whatever the redirect says, nothing that went by TLS goes on without it. */
+        /* Never downgrade from TLS to plain HTTP, whatever the redirect says. */
         const bool is_tls =
             endpoint_is_tls(endpoint) || (endpoint_is_tls(redirect) && !client->prefers_tls);
         endpoint_with(redirect, is_tls, client->leader);
         progress->redirected = true;
         return ++progress->n_redirects <= REDIRECTS_MAX || pause_between_rounds(client, progress);
     }
-    /* A load balancer may choose a node for each connection. Under overload, new ones would only add to it.
-     * One that reports a failed node itself chooses for each request. */
+    /* A single endpoint may be a load balancer that picks a node for each connection, so reconnect
+     * to reach another node. Skip that under overload, which new connections would worsen. Also
+     * skip it after a 5xx from the load balancer itself, which then picks a node for each request.
+     */
     if (client->endpoints.n == 1 && client->foreign_status < 500 && client->status != 429 &&
         strcmp(client->code, "busy") != 0) {
         (void)exchange_disconnect(client->exchange);
     }
     if (progress->at_leader) {
-        /* The leader is not one of the round's endpoints, so it does not count as one of them. */
+        /* Fall back to the endpoints. The failed attempt at the leader does not count towards the
+         * round. */
         client->leader[0] = '\0';
         return true;
     }
@@ -582,6 +623,8 @@ static bool move_on(struct tierkv_client *client, const char *endpoint, enum ver
     return ++progress->n_failures < client->endpoints.n || pause_between_rounds(client, progress);
 }
 
+/* Sends the request until it succeeds, a retry is useless or unsafe, or the deadline passes.
+ * Returns like call_run(). */
 static int tries_run(struct tierkv_client *client, const struct call *call,
                      struct exchange_answer *ret_answer)
 {
@@ -601,7 +644,7 @@ static int tries_run(struct tierkv_client *client, const struct call *call,
         once_make(client->once, sizeof(client->once));
     }
     client->repeat = false;
-    uint64_t doubted_ms = 0; /* When the first try began that may have happened */
+    uint64_t doubted_ms = 0; /* Start of the first attempt that may have been applied */
     for (;;) {
         uint64_t now = exchange_now_ms();
         const bool may_be_done = progress.unknown || progress.doubted;
@@ -626,7 +669,8 @@ static int tries_run(struct tierkv_client *client, const struct call *call,
             return 0;
         }
         exchange_answer_free(&answer);
-        /* After a cut in a queue, the caller asks again for the rest of its wait. */
+        /* Stop if a retry is useless or unsafe. Also stop if a proxy has cut off a queued request:
+         * the caller then sends a new one for the rest of its wait. */
         if (verdict == VERDICT_STOP || (is_unguarded(call, &progress) && progress.unknown) ||
             (call->fragile && !progress.has_id && progress.doubted &&
              verdict == VERDICT_ELSEWHERE) ||

@@ -1,4 +1,5 @@
-/* One call of the client: sends requests until one succeeds or the deadline has passed. */
+/* The client's internal state, and the functions that run a call. A call sends one HTTP request,
+ * with retries and redirects, until it succeeds or its deadline passes. */
 #ifndef TIERKV_CLIENT_LIBRARY_CALL_H
 #define TIERKV_CLIENT_LIBRARY_CALL_H
 
@@ -8,10 +9,10 @@
 
 #include <jansson.h>
 
-/* Of a client without `long_keys`. */
+/* The longest key for a client without `long_keys`. */
 #define CALL_SHORT_KEY_BYTES_MAX 511
 
-/* The server's limits, which count before the percent-encoding. */
+/* The server's limits for the author and the note of a write, in bytes before percent-encoding. */
 #define CALL_BY_BYTES_MAX   ((size_t)64)
 #define CALL_NOTE_BYTES_MAX ((size_t)200)
 
@@ -20,111 +21,129 @@ struct tierkv_client {
     struct endpoints endpoints;
     struct credentials credentials;
     struct rotation rotation;
-    /* For nodes of a cluster that moves to TLS: plain endpoints are first asked with TLS. */
+    /* Try TLS first, even on plain endpoints. Nodes use this while their cluster migrates to TLS.
+     */
     bool prefers_tls;
-    enum exchange_failure tls_failure; /* The last of that kind */
-    size_t cursor;                     /* The next one to try */
-    char leader[ENDPOINT_BYTES_MAX];   /* From the last redirect; empty if not known */
-    bool met;         /* A server answered recently. If none does now, it may be starting again */
-    bool may_forward; /* False for a node, which must reach the leader itself */
-    bool forwards;    /* The endpoints are to forward requests to the leader */
-    bool was_cut;     /* A try of the last call has ended as by a proxy's idle timeout */
-    bool has_written; /* A write of this client has happened, or may have */
-    uint64_t forward_term; /* Forwarding ends with this term; 0: never */
+    enum exchange_failure tls_failure; /* The most recent TLS-related failure */
+    size_t cursor;                     /* Index of the endpoint to try next */
+    /* The leader's endpoint from the last redirect; empty if unknown. */
+    char leader[ENDPOINT_BYTES_MAX];
+    /* A server responded recently. If none does now, it may be restarting, so retries are
+     * worthwhile. */
+    bool met;
+    /* Requests may be forwarded. False if this client belongs to a node, which must reach the
+     * leader directly. */
+    bool may_forward;
+    bool forwards;    /* Ask the endpoints to forward requests to the leader */
+    bool was_cut;     /* An attempt of the last call seems to have hit a proxy's idle timeout */
+    bool has_written; /* A write of this client was applied, or may have been */
+    uint64_t forward_term; /* Forwarding stops after this Raft term; 0 if it is permanent */
     uint32_t timeout_ms;
     bool long_keys;
-    long status;         /* HTTP status of the last answer */
-    long foreign_status; /* Of the last answer that was not from a node; 0: none in this call */
-    char code[32];       /* Of the last error that a server answered */
-    char reason[24], place[24]; /* Its fields of these names; empty: it has none */
-    char *change;               /* Answer to the last membership change; NULL if none */
-    /* The header that made all tries of the last call one request. `repeat`: the next call is that request
-     * once more, and the server carries it out once. */
+    long status; /* HTTP status of the last response */
+    /* HTTP status of the last response in this call that came from a proxy or other non-node; 0 if
+     * none. */
+    long foreign_status;
+    char code[32]; /* The "code" field of the last error response */
+    /* The fields of these names in the last error response; empty if absent. */
+    char reason[24], place[24];
+    char *change; /* Response body of the last membership change; NULL if none */
+    /* The Idempotency-Key header of the last call. If `repeat` is set, the next call reuses it, so
+     * that the server applies the request only once. */
     char once[64];
     bool repeat;
-    /* The headers that give all writes an author and a reason in the history; empty: none */
+    /* Header lines that record the author and the reason of each write in the history; empty if not
+     * set. */
     char by[sizeof("tierkv-by: ") + 3 * CALL_BY_BYTES_MAX];
     char note[sizeof("tierkv-note: ") + 3 * CALL_NOTE_BYTES_MAX];
-    bool writes_files; /* Tells the rules that each value is a whole file */
+    bool writes_files; /* Tell the server to check each value as a whole file, not as a field */
     char error_text[1536];
-    /* Is told the reason of the first wait at a rate limit. May be NULL */
+    /* Callback that gets the error text when the client first waits at a rate limit. May be NULL.
+     */
     void (*wait_tell)(const char *reason);
 };
 
-/* Before a wait that follows a failed try. */
+/* Calls client->wait_tell, at most once, if the last attempt has hit a rate limit. Call it before
+ * pausing for a retry. */
 void call_wait_tell(struct tierkv_client *client);
 
-/* Whether the program may see a key or a prefix of this length. */
+/* Whether the application may see a key or prefix of this length. Long keys need `long_keys`. */
 static inline bool call_shows(const struct tierkv_client *client, size_t key_len)
 {
     return client->long_keys || key_len <= CALL_SHORT_KEY_BYTES_MAX;
 }
 
-/* 0, or TIERKV_INVALID and its text, if the client has no key of this length. */
+/* Returns 0 if the key length is valid for this client. Otherwise sets the error text, and returns
+ * TIERKV_INVALID. */
 int call_key_check(struct tierkv_client *client, size_t key_len);
 
 struct call {
     const char *method;
     const char *target;
-    const void *body; /* NULL if none */
+    const void *body; /* The request body; NULL if there is none */
     size_t body_len;
     const char *content_type;
-    const char *header; /* One more line; may be NULL */
-    bool once;          /* The server shall carry it out once, even if the client sends it again */
-    /* A second time may end differently: not sent again if it may have happened. With `once`, this holds only if
-     * the cluster cannot take an id; the request then goes without one */
+    const char *header; /* An extra header line, or NULL */
+    bool once;          /* Send an idempotency key, so that a retry is not applied twice */
+    /* Repeating the request could change its result, so it is not resent if it may have been
+     * applied. With `once`, this matters only if the cluster cannot accept an idempotency key; the
+     * request is then sent without one. */
     bool fragile;
-    bool write;        /* Changes something, so that a lost answer leaves the outcome unknown */
-    bool anywhere;     /* Any node may answer: ask the endpoints, not the leader */
-    uint64_t wait_ms;  /* The server may take so long beyond the client's time limit */
-    uint64_t until_ms; /* The call ends by then, even during that wait; 0: no such limit */
-    /* Not 0: the request waits in a queue of the leader, since this time of exchange_now_ms(). A try ends when its
-     * node hangs or does not lead. It takes the place of `header` */
+    bool write;       /* The request changes state, so a lost response leaves the outcome unknown */
+    bool anywhere;    /* Any node may answer: ask the endpoints, not the leader */
+    uint64_t wait_ms; /* Extra time beyond the client's timeout, as for a long poll */
+    uint64_t until_ms; /* Deadline by exchange_now_ms(), which also limits `wait_ms`; 0 for none */
+    /* For a request that waits in a queue on the leader: when the wait began, by exchange_now_ms().
+     * Otherwise 0. The waiting time is sent in a header that replaces `header`. An attempt ends if
+     * its node hangs or is no longer the leader. */
     uint64_t queued_ms;
-    const char *pulse; /* See exchange_request. May be NULL */
-    bool search;       /* Only one node has it: the others answer 410 */
-    /* Not NULL: gets the body as it arrives, on a connection of its own. Returns 0 to go on. Once it got
-     * something, the call is not repeated. */
+    const char *pulse; /* Path for liveness checks, or NULL: see exchange_request.pulse */
+    bool search;       /* Only one node has the data, so try another node after a 410 */
+    /* Optional callback that receives the response body as it arrives, over a separate connection.
+     * It returns 0 to continue. The call is not retried once the callback has received data. */
     int (*sink)(void *context, const void *bytes, size_t n);
     void *context;
-    uint64_t silence_ms; /* The longest time without a byte for `sink` */
+    uint64_t silence_ms; /* Idle timeout while the body is streamed to `sink` */
 };
 
-/* By enum tierkv_level, as queries have them. */
+/* The values of the query parameter `level`, indexed by enum tierkv_level. */
 extern const char *const call_levels[TIERKV_LEVEL_STALE + 1];
 
-/* Returns 0 if a server answered with a 2xx status: then call exchange_answer_free() on
- * *ret_answer. Else returns a TIERKV_ code, and error_text of the client explains it. */
+/* Runs a call. Returns 0 if a node responded with a 2xx status; the caller then frees *ret_answer
+ * with exchange_answer_free(). Otherwise returns a TIERKV_ code, which client->error_text explains.
+ */
 int call_run(struct tierkv_client *client, const struct call *call,
              struct exchange_answer *ret_answer);
 
-/* The same for a call whose answer is JSON. Call json_decref() on *ret_root. */
+/* Runs a read or write like call_run(), and parses the response as JSON. Call json_decref() on
+ * *ret_root. */
 int call_write(struct tierkv_client *client, const struct call *call, json_t **ret_root);
-/* The same for an answer that stays a text. Call free() on *ret_text. */
+/* Like call_run(), but returns the response body as a string. Call free() on *ret_text. */
 int call_text(struct tierkv_client *client, const struct call *call, char **ret_text);
 
 enum {
-    CALL_KEEPS = 1, /* A key keeps its lease and its expiry, unless its put names another */
-    CALL_DRY = 2,   /* Only a dry run. Releases before 0.3 refuse it */
+    CALL_KEEPS = 1, /* A put keeps the key's lease and expiry, unless it specifies new ones */
+    CALL_DRY = 2,   /* Check the transaction without applying it. Needs release 0.3 or later */
 };
-/* The ttl_ms of a put that leaves no lease and no expiry, in spite of CALL_KEEPS. */
+/* Special ttl_ms for a put that removes the key's lease and expiry, even with CALL_KEEPS. */
 #define CALL_PERMANENT UINT64_MAX
-/* As tierkv_txn(), with CALL_ options. */
+/* Runs a transaction like tierkv_txn(). `options` is a bit mask of CALL_KEEPS and CALL_DRY. */
 int call_txn(struct tierkv_client *client, const struct tierkv_condition *conditions,
              size_t n_conditions, const struct tierkv_operation *operations, size_t n_operations,
              unsigned options, uint64_t *ret_revision);
 
-/* As tierkv_get_row(), but the read counts as no access. */
+/* Like tierkv_get_row(), but the read does not influence in which tier the value is kept. */
 int call_peek_row(struct tierkv_client *client, const void *key, size_t key_len,
                   enum tierkv_level level, uint64_t revision, struct tierkv_row **ret_row);
 
-/* Returns early if the client is cancelled. */
+/* Sleeps for `ms` milliseconds, or until the client is cancelled. */
 void call_sleep(const struct tierkv_client *client, uint64_t ms);
 
-/* Notes a failure that was found before anything was sent, or in an answer. Returns `error`. */
+/* Sets the client's error text, and returns `error`. Use it for errors that the client detects
+ * itself, such as an invalid argument or a malformed response. */
 int call_fail(struct tierkv_client *client, int error, const char *text);
-/* Makes the target of a call: see endpoint_key_target(). The caller must free() it. Returns 0,
- * TIERKV_INVALID if it is no key, or TIERKV_NO_MEMORY. */
+/* Builds the path and query of a request for a key, with endpoint_key_target(). The caller frees
+ * *ret_target. Returns 0, TIERKV_INVALID for an invalid key length, or TIERKV_NO_MEMORY. */
 int call_target(struct tierkv_client *client, const char *prefix, const void *key, size_t key_len,
                 const char *query, char **ret_target);
 

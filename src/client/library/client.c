@@ -1,4 +1,5 @@
-/* The functions of libtierkv. Each checks its arguments, makes one call and reads the answer. */
+/* The basic functions of libtierkv: opening a client, get, put and delete, and membership changes.
+ * Each request function checks its arguments, runs one call (call.h), and parses the response. */
 #include "tierkv/client.h"
 
 #include "client/library/call.h"
@@ -227,7 +228,7 @@ int tierkv_delete(struct tierkv_client *client, const void *key, size_t key_len,
     return status;
 }
 
-/* Gets a page and returns its body unchanged. */
+/* Sends a GET request to any node, and returns the response body unchanged. */
 static int get_text(struct tierkv_client *client, const char *target, char **ret_text)
 {
     return call_text(client, &(struct call){.method = "GET", .target = target, .anywhere = true},
@@ -244,7 +245,8 @@ int tierkv_members(struct tierkv_client *client, char **ret_json)
     return get_text(client, "/members", ret_json);
 }
 
-/* NULL if a text is missing or not UTF-8. */
+/* Returns the JSON request body that describes a node; the caller frees it. Returns NULL if the
+ * name or an address is missing or not UTF-8. */
 static char *node_body(const struct tierkv_node *node, struct client_join join)
 {
     json_t *root = json_pack("{s:s,s:s,s:s}", "id", node->name, "httpAddr", node->http_address,
@@ -270,7 +272,7 @@ static char *node_body(const struct tierkv_node *node, struct client_join join)
     return body;
 }
 
-/* Runs before each membership change: forgets the answer to the last one. */
+/* Discards the response to the previous membership change. Called before each new one. */
 static void change_begin(struct tierkv_client *client)
 {
     client->status = 0;
@@ -278,12 +280,13 @@ static void change_begin(struct tierkv_client *client)
     client->change = NULL;
 }
 
-/* Sends a membership change and keeps the answer. */
+/* Sends a membership change, and keeps the response body for tierkv_client_change(). */
 static int change_run(struct tierkv_client *client, const char *method, const char *target,
                       const char *body)
 {
     struct exchange_answer answer;
-    /* A change that names no member would move the leadership again. */
+    /* A leadership transfer without a target has the body "{}". It must not be retried, because
+     * that would move the leadership again. */
     const bool fragile = body != NULL && strcmp(body, "{}") == 0;
     int status = call_run(client,
                           &(struct call){.method = method,
@@ -340,7 +343,8 @@ int tierkv_observe(struct tierkv_client *client, const struct tierkv_node *node)
     return client_join(client, node, (struct client_join){.observer = true});
 }
 
-/* Names need no escaping: the server takes letters, digits, dots, dashes and underscores only. */
+/* Whether `name` is a valid member name. The server allows only letters, digits, dots, dashes and
+ * underscores, so a valid name needs no escaping. */
 static bool name_valid(const char *name)
 {
     size_t length = strlen(name);
@@ -349,7 +353,8 @@ static bool name_valid(const char *name)
                length;
 }
 
-/* Returns 0 or TIERKV_INVALID. */
+/* Begins a membership change, and builds its path: /members/NAME followed by `suffix`. Returns 0,
+ * or TIERKV_INVALID for an invalid name. */
 static int member_target(struct tierkv_client *client, const char *name, const char *suffix,
                          int force, char target[static 128])
 {

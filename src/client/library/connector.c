@@ -1,4 +1,6 @@
-/* See connector.h. */
+/* Opens the TCP connection to a host name instead of libcurl, so that one unresponsive address does
+ * not block the others. libcurl's socket callback first collects the addresses, and later hands
+ * over the connected socket. connector.h has the steps. */
 #include "client/library/connector.h"
 
 #include <errno.h>
@@ -53,7 +55,7 @@ void connector_begin(struct connector *connector, CURL *curl, const char *addres
     curl_easy_setopt(curl, CURLOPT_OPENSOCKETFUNCTION, on_socket_wanted);
     curl_easy_setopt(curl, CURLOPT_OPENSOCKETDATA, connector);
     curl_easy_setopt(curl, CURLOPT_SOCKOPTFUNCTION, on_socket_taken);
-    /* libcurl then offers IPv6 and IPv4 in turn. */
+    /* Make libcurl offer IPv6 and IPv4 addresses alternately. */
     curl_easy_setopt(curl, CURLOPT_HAPPY_EYEBALLS_TIMEOUT_MS, 0L);
 }
 

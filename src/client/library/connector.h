@@ -1,7 +1,13 @@
-/* Connects to a host name in libcurl's place. After a silent address, libcurl 7.88 gives the next ones no time.
+/* Connects to a host name instead of libcurl. This works around libcurl 7.88, which leaves no time
+ * for the other addresses of a name if one address does not respond.
  *
- * A transfer that needs a connection runs twice. The first time, libcurl resolves the name and offers each address.
- * All are noted and declined, so the transfer fails. After connector_dial(), it runs again and gets that socket. */
+ * A transfer that needs a new connection runs twice:
+ *
+ * 1. libcurl resolves the name, and asks for a socket for each address. The connector records the
+ *    addresses and declines, so the transfer fails.
+ * 2. connector_dial() connects to one of the addresses.
+ * 3. The transfer runs again, and libcurl gets that socket.
+ */
 #ifndef TIERKV_CLIENT_LIBRARY_CONNECTOR_H
 #define TIERKV_CLIENT_LIBRARY_CONNECTOR_H
 
@@ -9,19 +15,20 @@
 
 #include <curl/curl.h>
 
-/* Further addresses of a name are ignored. */
+/* The most addresses that are tried for one host name. Further ones are ignored. */
 #define CONNECTOR_ADDRESSES_MAX 64
 
 struct connector {
     struct addrinfo addresses[CONNECTOR_ADDRESSES_MAX];
     struct sockaddr_storage names[CONNECTOR_ADDRESSES_MAX];
     size_t n_addresses;
-    int fd; /* Connected, and not yet taken by libcurl; else negative */
+    int fd; /* The connected socket until libcurl takes it; otherwise negative */
 };
 
-/* Call it before a transfer to "host:port". A numeric host is left to libcurl. */
+/* Installs the socket callbacks before a transfer to `address`, which is "host:port". If the host
+ * is an IP address, libcurl connects by itself. */
 void connector_begin(struct connector *connector, CURL *curl, const char *address);
-/* Connects to one of the noted addresses. CURLE_OK: run the transfer again. */
+/* Connects to one of the recorded addresses. After CURLE_OK, the caller runs the transfer again. */
 CURLcode connector_dial(struct connector *connector, uint64_t timeout_ms,
                         const atomic_bool *cancelled);
 /* Closes a socket that libcurl has not taken. */

@@ -1,4 +1,5 @@
-/* See credentials.h. */
+/* Validates and copies a client's security options, and builds its Authorization header. Secrets
+ * are zeroed before they are freed. */
 #include "client/library/credentials.h"
 
 #include "base/base64.h"
@@ -7,7 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The struct as it was first released. Later members count as zero for programs that lack them. */
+/* Size of struct tierkv_security in its first release. Fields added later count as zero for
+ * programs that were built without them. */
 #define SECURITY_BYTES_MIN (offsetof(struct tierkv_security, password) + sizeof(const char *))
 
 static bool is_set(const char *text)
@@ -23,7 +25,9 @@ static void secret_free(char *text)
     free(text);
 }
 
-/* A newer program may set members that this library does not know. It must not believe that they work. */
+/* Copies the caller's struct, whose size depends on the header that the program was built with.
+ * Returns false if it is too small, or sets fields that this library does not know. Security
+ * options must not be ignored silently. */
 static bool security_copy(const struct tierkv_security *security, struct tierkv_security *ret_copy)
 {
     const unsigned char *bytes = (const unsigned char *)security;
@@ -52,7 +56,8 @@ static bool security_is_valid(const struct tierkv_security *security)
                                   : !is_set(security->password);
 }
 
-/* NULL: out of memory. */
+/* Returns the Authorization header line for the token, or for the user and password. The caller
+ * frees it. Returns NULL if out of memory. */
 static char *authorization_make(const struct tierkv_security *security)
 {
     char *line = NULL, *pair = NULL;

@@ -1,4 +1,5 @@
-/* Whom a client trusts, and what it shows: its own copy of a struct tierkv_security. No I/O. */
+/* A client's own copy of struct tierkv_security: the certificate authorities (CAs) that it trusts,
+ * and the credentials with which it authenticates. No I/O. */
 #ifndef TIERKV_CLIENT_LIBRARY_CREDENTIALS_H
 #define TIERKV_CLIENT_LIBRARY_CREDENTIALS_H
 
@@ -6,22 +7,23 @@
 
 #include <stdbool.h>
 
-/* All texts come from malloc. NULL: there is none. */
+/* The struct owns all its strings. A string is NULL if it is not set. */
 struct credentials {
-    char *authority, *certificate, *key; /* Paths */
-    char *authorization;                 /* The whole line of the field */
-    char *authorities;                   /* PEM text, in place of `authority` */
-    bool trusts_system;                  /* Beside `authorities` */
+    /* Paths of the CA file, the client certificate and its private key. */
+    char *authority, *certificate, *key;
+    char *authorization; /* The complete Authorization header line */
+    char *authorities;   /* CA certificates as PEM text; overrides `authority` */
+    bool trusts_system;  /* Trust the system's CAs in addition to `authorities` */
 };
 
-/* `security` may be NULL. Returns 0, TIERKV_INVALID or TIERKV_NO_MEMORY. Call credentials_close() in any
- * case. */
+/* Validates and copies `security`, which may be NULL. Returns 0, TIERKV_INVALID or
+ * TIERKV_NO_MEMORY. Call credentials_close() even after a failure. */
 int credentials_open(const struct tierkv_security *security, struct credentials *ret_credentials);
-/* Takes a token, or the password of `user` if that is not NULL. False: the old one stays, because the new one is
- * equal or unfit. */
+/* Replaces the Authorization header. `secret` is the password of `user`, or a token if `user` is
+ * NULL. Returns false and keeps the old header if the secret is unchanged or invalid. */
 bool credentials_secret_replace(struct credentials *credentials, const char *user,
                                 const char *secret);
-/* Overwrites the secret. */
+/* Frees the credentials, and zeroes the secret in memory. */
 void credentials_close(struct credentials *credentials);
 
 #endif

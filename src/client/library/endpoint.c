@@ -1,4 +1,5 @@
-/* Addresses and keys as texts. libcurl's URL parser checks hosts and ports. */
+/* Parses server addresses, and percent-encodes keys for URLs. libcurl's URL parser checks hosts and
+ * ports. */
 #include "client/library/endpoint.h"
 
 #include "tierkv/client.h"
@@ -26,7 +27,8 @@ void endpoint_with(const char *endpoint, bool is_tls, char ret_endpoint[ENDPOINT
              ADDRESS_BYTES_MAX - 1, endpoint_address(endpoint));
 }
 
-/* Writes the endpoint of a parsed URL. */
+/* Formats a parsed URL as "host:port" or "https://host:port". Returns false if the scheme is not
+ * http or https, or if the result is too long. */
 static bool url_endpoint(CURLU *url, char ret_endpoint[ENDPOINT_BYTES_MAX])
 {
     bool good = false;
@@ -48,7 +50,7 @@ static bool url_endpoint(CURLU *url, char ret_endpoint[ENDPOINT_BYTES_MAX])
     return good;
 }
 
-/* An endpoint is an address and nothing else: no user, path, query or fragment. */
+/* Whether the URL is only an address, without a user, path, query or fragment. */
 static bool only_address(CURLU *url)
 {
     static const CURLUPart absent[] = {CURLUPART_USER, CURLUPART_PASSWORD, CURLUPART_QUERY,

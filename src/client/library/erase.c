@@ -1,4 +1,5 @@
-/* Erases earlier versions: one call, and how its answer is read. */
+/* Implements tierkv_erase() and tierkv_erase_prefix(), which remove earlier versions of keys from
+ * the history. */
 #include "client/library/call.h"
 #include "client/library/row.h"
 
@@ -17,7 +18,8 @@ void tierkv_erasure_free(struct tierkv_erasure *erasure)
     free(erasure);
 }
 
-/* Returns 0 or a TIERKV_ code. The caller frees the erasure in any case. */
+/* Parses the response into `erasure`. Returns 0 or a TIERKV_ code. The caller frees `erasure` even
+ * after a failure. */
 static int erasure_read(const json_t *root, struct tierkv_erasure *erasure)
 {
     const json_t *lagging = json_object_get(root, "lagging");
@@ -37,7 +39,7 @@ static int erasure_read(const json_t *root, struct tierkv_erasure *erasure)
     return erasure->serial != 0 ? 0 : TIERKV_PROTOCOL;
 }
 
-/* Frees the target. */
+/* Sends the DELETE request for `target`, and parses the response. Frees `target`. */
 static int erase_run(struct tierkv_client *client, char *target,
                      struct tierkv_erasure **ret_erasure)
 {

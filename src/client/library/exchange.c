@@ -1,19 +1,19 @@
-/* One request and its answer. Small requests use HTTP/2 (by ALPN, or without TLS by prior
- * knowledge), requests with a large body HTTP/1.1.
+/* Sends one HTTP request with libcurl, and receives the response. Runs on the client's thread, and
+ * blocks. Small requests use HTTP/2 (by ALPN, or without TLS by prior knowledge). Requests with a
+ * large body use HTTP/1.1.
  *
- * Over HTTP/1.1 the client first asks the server (Expect: 100-continue). The server can then refuse
- * a body that is too large, or name the leader, before the client sends the body. Over HTTP/2 some
- * servers reset the stream if a body is far above their limit. The client could not tell that from
- * a broken connection: it would try again, and would not know the outcome.
+ * Over HTTP/1.1 the client sends "Expect: 100-continue". The server can then refuse a body that is
+ * too large, or name the leader, before the client sends the body. Over HTTP/2 some servers reset
+ * the stream if a body is far above their limit. The client could not tell that from a broken
+ * connection: it would try again, and would not know the outcome.
  *
- * libcurl keeps the connections and chooses an open one. If a kept connection turns out to be dead,
+ * libcurl keeps connections open and reuses them. If a reused connection turns out to be dead,
  * libcurl repeats the request on a new one. Therefore `sent` and `resent` are set by libcurl's
- * "about to send" callback, not by the result of the last try.
+ * "about to send" callback, not by the result of the last attempt.
  *
- * A proxy without TLS may speak only one version of HTTP. If it proves that it could not read a request, it gets
- * that and all later ones in the other version.
- *
- * Runs on the client's thread; blocks.
+ * A proxy without TLS may speak only one version of HTTP. If its response proves that it could not
+ * parse a request, the client resends the request in the other version, and keeps using that
+ * version.
  */
 #include "client/library/exchange.h"
 
@@ -36,38 +36,42 @@
 
 #define HTTP2_BODY_BYTES_MAX ((size_t)1 << 20)
 
-/* libcurl knows when its own time limits are due. This limit is a safeguard. */
+/* The longest wait in curl_multi_poll(). This is only a safeguard, since libcurl wakes up for its
+ * own timeouts. */
 #define POLL_MS_MAX 1000
 
 #define PULSE_EVERY_MS   1000
 #define PULSE_TIMEOUT_MS 2000
 #define PROBE_MS_MAX     2000
 
-/* An endpoint without TLS that lacks one version of HTTP. */
+/* Remembers an endpoint without TLS that speaks only HTTP/1.1, or only HTTP/2. */
 struct dialect {
-    char endpoint[ENDPOINT_BYTES_MAX]; /* Empty: none is known */
+    char endpoint[ENDPOINT_BYTES_MAX]; /* Empty if no such endpoint is known */
     bool is_http1;
 };
 
 struct exchange {
     CURL *curl;
     CURLM *multi; /* Owns the connections */
-    int bell;     /* Rings when another thread cancels */
+    int bell;     /* An eventfd that exchange_cancel() writes, to interrupt the wait */
     _Atomic bool cancelled;
-    struct exchange *_Atomic second; /* For pulses and probes; NULL until the first */
+    /* A second exchange, for liveness checks and probes while a request runs. NULL until first
+     * needed. */
+    struct exchange *_Atomic second;
     bool is_second;
-    bool reuse_broken; /* libcurl before 8.0; see version_and_reuse() */
+    /* libcurl is older than 8.0, and has the bug that version_and_reuse() describes. */
+    bool reuse_broken;
     /* The endpoint whose HTTP/2 connection is known to work; empty if there is none */
     char kept[ENDPOINT_BYTES_MAX];
-    exchange_resolver *resolver; /* May be NULL */
+    exchange_resolver *resolver; /* Custom DNS resolver, or NULL to use libcurl's */
     struct connector connector;
     struct dialect dialect;
     const struct credentials *credentials;
     char detail[CURL_ERROR_SIZE]; /* libcurl's text for the last failure */
-    char cause[700];              /* Ours, if TLS has failed */
+    char cause[700];              /* Explanation of the last TLS failure, for the user */
 };
 
-/* Filled by the callbacks while a request runs. */
+/* The state of a running request, which libcurl's callbacks update. */
 struct reception {
     const struct exchange_request *request;
     struct exchange *exchange;
@@ -75,7 +79,7 @@ struct reception {
     uint64_t end_ms;
     char *body;
     size_t length, capacity;
-    size_t received; /* Also what was passed on */
+    size_t received; /* Total body bytes, including those passed to the request's `sink` */
     bool no_memory, too_long, sent, sent_on_kept, resent, passed_on, stopped, held_back, probed;
 };
 
@@ -159,6 +163,8 @@ bool exchange_cancelled(const struct exchange *exchange)
     return atomic_load(&exchange->cancelled);
 }
 
+/* libcurl calls this before each attempt to send the request. Records the attempt, and prevents a
+ * second one if the request is `fragile`. */
 static int on_sending(void *context, char *to, char *from, int to_port, int from_port)
 {
     struct reception *reception = context;
@@ -193,7 +199,8 @@ static bool header_is(CURL *curl, const char *name, const char *value)
     return found != NULL && strcmp(found, value) == 0;
 }
 
-/* A gateway may pass on only standard headers. */
+/* Whether the response has the headers of a TierKV node. A gateway may strip custom headers, so two
+ * standard headers with a node's values count too. */
 static bool has_node_headers(CURL *curl)
 {
     return header_value(curl, "tierkv-term") != NULL ||
@@ -201,7 +208,8 @@ static bool has_node_headers(CURL *curl)
             header_is(curl, "Cache-Control", "no-store"));
 }
 
-/* Compares bytes, since gateways have similar errors in JSON. */
+/* Whether `body` is an error response of a TierKV node. This matches the exact formatting instead
+ * of parsing, because gateways send similar JSON errors. */
 static bool is_node_error(const char *target, const char *body)
 {
     int n = 0;
@@ -212,7 +220,8 @@ static bool is_node_error(const char *target, const char *body)
     return n > 0 && strstr(body + n, "}\n") != NULL;
 }
 
-/* A GET beside the request that runs. The answer has no body. */
+/* Sends a GET request on a second connection, without disturbing the running request. The response
+ * body is discarded. */
 static struct exchange_answer second_ask(struct exchange *exchange, const char *endpoint,
                                          const char *target, uint64_t timeout_ms)
 {
@@ -240,8 +249,13 @@ static struct exchange_answer second_ask(struct exchange *exchange, const char *
     return answer;
 }
 
-/* A success without a node's headers counts only if an invalid request now gets a node's error without them, too.
- * That is not remembered: the gateway may begin to show a page of its own at any time. `body` may be NULL. */
+/* Whether the response comes from a TierKV node, and not from a proxy or another server. `body` may
+ * be NULL.
+ *
+ * A 2xx response without a node's headers may have passed a gateway that strips them. To test that,
+ * this sends an invalid request, which must return a node's error that lacks the headers too. The
+ * result is not cached, because the gateway may start to serve its own page at any time.
+ */
 static bool is_from_node(struct reception *reception, long status, const char *body)
 {
     const struct exchange_request *request = reception->request;
@@ -296,8 +310,8 @@ static size_t on_body(char *bytes, size_t unit, size_t count, void *context)
     return length;
 }
 
-/* Translates libcurl's result. handshake.c knows the codes of TLS. Unknown codes count as a
- * broken connection, because versions of libcurl name it differently. */
+/* Translates libcurl's result code. Unknown codes count as a broken connection, because versions of
+ * libcurl use different codes for that. handshake.c later picks out the TLS errors among them. */
 static enum exchange_failure curl_code_translate(CURLcode code, const struct reception *reception)
 {
     if (reception->no_memory) {
@@ -327,7 +341,8 @@ static enum exchange_failure curl_code_translate(CURLcode code, const struct rec
     case CURLE_COULDNT_CONNECT:
     case CURLE_INTERFACE_FAILED:
     case CURLE_URL_MALFORMAT:
-        /* If something was sent, a kept connection broke and libcurl could not open a new one. */
+        /* If the request was already sent, a reused connection broke and libcurl could not open a
+         * new one. */
         return reception->sent ? EXCHANGE_BROKEN : EXCHANGE_UNREACHABLE;
     default:
         return EXCHANGE_BROKEN;
@@ -368,17 +383,20 @@ static bool is_cautious(const struct exchange_request *request)
     return request->cautious || request->body_len > HTTP2_BODY_BYTES_MAX;
 }
 
-/* Chooses the version of HTTP, and whether to reuse a connection.
+/* Chooses the version of HTTP, and whether to reuse a connection. A connection is reused only if it
+ * is known to work.
  *
- * libcurl 7.88 fails when it is asked for prior knowledge of HTTP/2 and finds a kept connection.
- * There, CURL_HTTP_VERSION_2_0 finds the kept connection. If that connection has died, the new one
- * begins with the upgrade from HTTP/1.1. A connection is reused only if it is known to work.
+ * libcurl 7.88 fails if it is asked for HTTP/2 with prior knowledge and finds an open connection.
+ * So with that release, reuse asks for CURL_HTTP_VERSION_2_0 instead. If the connection has died,
+ * the new one then begins with an upgrade from HTTP/1.1.
  */
 static bool version_and_reuse(struct exchange *exchange, const struct exchange_request *request)
 {
     const bool has_dialect = strcmp(exchange->dialect.endpoint, request->endpoint) == 0;
     const bool is_http1 = has_dialect ? exchange->dialect.is_http1 : is_cautious(request);
-    /* The kept connections may speak another version. A server without HTTP/1.1 takes no upgrade. */
+    /* A cautious request gets a single-use connection, because the open ones may speak another HTTP
+     * version. With the old libcurl, so does a server that speaks only HTTP/2, because the upgrade
+     * would fail there. */
     const bool is_single =
         is_cautious(request) || (has_dialect && !is_http1 && exchange->reuse_broken);
     const bool kept = !is_single && strcmp(exchange->kept, request->endpoint) == 0;
@@ -391,7 +409,8 @@ static bool version_and_reuse(struct exchange *exchange, const struct exchange_r
            curl_easy_setopt(exchange->curl, CURLOPT_FORBID_REUSE, is_single ? 1L : 0L) == CURLE_OK;
 }
 
-/* A body that is passed on may take any time, as long as something comes. */
+/* Sets the request's timeout. A body that is streamed to `sink` may take any time, so it gets only
+ * an idle timeout. */
 static bool time_limit(CURL *curl, const struct exchange_request *request)
 {
     if (request->sink == NULL) {
@@ -410,7 +429,7 @@ static bool exchange_prepare(struct exchange *exchange, const struct exchange_re
     CURL *curl = exchange->curl;
     bool good = true;
 
-    curl_easy_reset(curl); /* Keeps the connections */
+    curl_easy_reset(curl); /* The reset keeps open connections */
     good &= curl_easy_setopt(curl, CURLOPT_URL, url) == CURLE_OK;
     good &= curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request->method) == CURLE_OK;
     good &= curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers) == CURLE_OK;
@@ -425,7 +444,8 @@ static bool exchange_prepare(struct exchange *exchange, const struct exchange_re
     good &= curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L) == CURLE_OK;
     good &= curl_easy_setopt(curl, CURLOPT_TCP_KEEPALIVE, 1L) == CURLE_OK;
 #if LIBCURL_VERSION_NUM >= 0x075700
-    curl_easy_setopt(curl, CURLOPT_QUICK_EXIT, 1L); /* Else a name's look-up outlasts the limit */
+    /* Without this option, libcurl waits for a pending DNS lookup even after the timeout. */
+    curl_easy_setopt(curl, CURLOPT_QUICK_EXIT, 1L);
 #endif
     good &= time_limit(curl, request);
     good &= curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, (long)request->connect_timeout_ms) ==
@@ -442,7 +462,7 @@ static bool exchange_prepare(struct exchange *exchange, const struct exchange_re
     return good;
 }
 
-/* NULL: out of memory. */
+/* Builds the list of request headers. Returns NULL if out of memory. */
 static struct curl_slist *make_headers(const struct exchange_request *request,
                                        const struct credentials *credentials)
 {
@@ -451,7 +471,8 @@ static struct curl_slist *make_headers(const struct exchange_request *request,
         snprintf(type, sizeof(type), "Content-Type: %s", request->content_type);
     }
     const bool asks = is_cautious(request) && request->body_len > 0;
-    /* A follower would forward a request with credentials, and the client would never learn the leader. */
+    /* A request with credentials needs an explicit "tierkv-forward: false". Otherwise a follower
+     * would forward it, and the client would never learn the leader. */
     const char *const lines[] = {asks ? "Expect: 100-continue" : "Expect:",
                                  request->header,
                                  request->by,
@@ -476,9 +497,14 @@ static struct curl_slist *make_headers(const struct exchange_request *request,
     return headers;
 }
 
-/* Behind a load balancer any node may get the pulse. So one that is ready will do, unless an election has passed.
- * Readiness is asked first, because a load balancer may shun the followers for their 503 to /leader.
- * A proxy's own answer proves nothing. *term is the first one that was seen. */
+/* Checks on a second connection whether the server is still alive. Returns false if the running
+ * request should be given up. *term keeps the Raft term of the first check.
+ *
+ * Behind a load balancer, any node may get the check. So success of /readyz is enough, unless the
+ * term has changed. Only otherwise is request->pulse requested, because a load balancer may eject
+ * followers that answer /leader with 503. A proxy's own response proves nothing, so the request
+ * continues.
+ */
 static bool pulse_is_felt(struct exchange *exchange, const struct exchange_request *request,
                           uint64_t *term)
 {
@@ -492,10 +518,11 @@ static bool pulse_is_felt(struct exchange *exchange, const struct exchange_reque
            answer.failure == EXCHANGE_NO_MEMORY;
 }
 
-/* Like curl_easy_perform(), but exchange_cancel() can end it.
+/* Like curl_easy_perform(), but exchange_cancel() or a failed liveness check can end the transfer.
  *
- * Over HTTP/2, libcurl 7.88 may hold back the end of an answer that it has read, and then wait for the
- * socket. So the first waits after each part are short. */
+ * Over HTTP/2, libcurl 7.88 may hold back the end of a response that it has already read, and then
+ * wait for the socket. So the poll timeout restarts at 1 ms whenever data arrives.
+ */
 static CURLcode perform(struct exchange *exchange, const struct reception *reception)
 {
     CURLcode code = CURLE_ABORTED_BY_CALLBACK;
@@ -513,20 +540,21 @@ static CURLcode perform(struct exchange *exchange, const struct reception *recep
             break;
         }
         if (exchange->connector.n_addresses > n_addresses) {
-            continue; /* libcurl 7.88 sets no timer for the next address */
+            continue; /* Do not poll: libcurl 7.88 sets no timer for trying the next address */
         }
         if (!is_alive) {
-            /* Only a closed connection surely tells the server that nobody waits. */
+            /* Close the connection. Only that reliably tells the server that the client has stopped
+             * waiting. */
             curl_easy_setopt(exchange->curl, CURLOPT_FORBID_REUSE, 1L);
             code = CURLE_OPERATION_TIMEDOUT;
             break;
         }
-        /* No pulse may outlast the request. */
+        /* Run a liveness check when it is due, unless it could outlast the request's timeout. */
         if (reception->request->pulse != NULL && exchange_now_ms() >= pulse_ms &&
             pulse_ms + PULSE_TIMEOUT_MS <= reception->end_ms) {
             is_alive = pulse_is_felt(exchange, reception->request, &term);
             pulse_ms = exchange_now_ms() + PULSE_EVERY_MS;
-            continue; /* The answer may have come meanwhile */
+            continue; /* The response may have arrived during the check */
         }
         wait_ms = reception->received > received ? 1 : 2 * wait_ms;
         wait_ms = wait_ms < POLL_MS_MAX ? wait_ms : POLL_MS_MAX;
@@ -543,14 +571,15 @@ static CURLcode perform(struct exchange *exchange, const struct reception *recep
     return reception->held_back ? CURLE_GOT_NOTHING : code;
 }
 
-/* The time until then, but at least 1 ms, since 0 means no limit to libcurl. */
+/* Returns the time until `end_ms`, but at least 1 ms, because libcurl treats 0 as no timeout. */
 static uint64_t ms_until(uint64_t end_ms)
 {
     const uint64_t now_ms = exchange_now_ms();
     return end_ms > now_ms ? end_ms - now_ms : 1;
 }
 
-/* Runs the transfer, and connects for it if it needs a new connection to a host name: see connector.h. */
+/* Runs the transfer. If libcurl needs a new connection to a host name, opens that connection and
+ * runs the transfer again: see connector.h. */
 static CURLcode connect_and_perform(struct exchange *exchange, const struct reception *reception)
 {
     const struct exchange_request *request = reception->request;
@@ -595,8 +624,12 @@ static CURLcode resolve_and_perform(struct exchange *exchange, const struct rece
     return code;
 }
 
-/* With TLS 1.3 the client sends its request before it learns that its certificate was refused. That try has
- * not reached the server. An earlier one on a kept connection may have. */
+/* Checks whether a broken connection was really a TLS failure, and if so corrects `answer`.
+ *
+ * With TLS 1.3, the client sends its request before it learns that its certificate was refused. The
+ * server has not read that request, so only an earlier attempt on a reused connection counts as
+ * sent.
+ */
 static void handshake_blame(struct exchange *exchange, CURLcode code, struct reception *reception,
                             struct exchange_answer *answer)
 {
@@ -622,7 +655,8 @@ static void tls_refusal_find(struct reception *reception, struct exchange_answer
     }
 }
 
-/* Returns libcurl's result. */
+/* Sends the request in one HTTP version, and fills *ret_answer. Sets *ret_sent_on_kept if the
+ * request went out on a reused connection. Returns libcurl's result. */
 static CURLcode request_send(struct exchange *exchange, const struct exchange_request *request,
                              struct exchange_answer *ret_answer, bool *ret_sent_on_kept)
 {
@@ -684,8 +718,9 @@ out:
     return code;
 }
 
-/* Whether the server answers the preface of HTTP/2 in HTTP/1, as a port that requires TLS does, too. libcurl shows
- * that answer only to a request of HTTP/1, so the preface goes in the place of a method. */
+/* Tests whether the server answers the HTTP/2 connection preface with an HTTP/1 response. A port
+ * that requires TLS does so too. libcurl exposes such a response only for an HTTP/1 request, so the
+ * preface is sent as that request's method. */
 static bool lacks_http2(struct exchange *exchange, const struct exchange_request *request)
 {
     const uint64_t timeout_ms = number_least(request->connect_timeout_ms, PROBE_MS_MAX);
@@ -716,7 +751,8 @@ void exchange_run(struct exchange *exchange, const struct exchange_request *requ
         return;
     }
     if (strcmp(dialect->endpoint, request->endpoint) == 0) {
-        dialect->endpoint[0] = exchange->kept[0] = '\0'; /* The proxy may have new settings */
+        /* Forget the remembered HTTP version, since the proxy may have been reconfigured. */
+        dialect->endpoint[0] = exchange->kept[0] = '\0';
         return;
     }
     if (!lacks_http1 && (was_sent || is_cautious(request) || !lacks_http2(exchange, request))) {
@@ -731,10 +767,11 @@ void exchange_run(struct exchange *exchange, const struct exchange_request *requ
     ret_answer->sent |= was_sent;
     ret_answer->resent |= was_sent;
     if (lacks_http1 && ret_answer->failure == EXCHANGE_BROKEN && !ret_answer->passed_on) {
-        dialect->endpoint[0] = '\0'; /* It speaks neither */
+        dialect->endpoint[0] = '\0'; /* Both HTTP versions have failed */
         *ret_answer = first;
         if (request->body_len > HTTP2_BODY_BYTES_MAX) {
-            /* libcurl 7.88 drops a 413 if the reset of the stream comes with it. */
+            /* The body may be too large: libcurl 7.88 drops a 413 response that arrives together
+             * with a stream reset. */
             ret_answer->cause = "no answer in HTTP: check the address, or raise the proxy's limit "
                                 "for request bodies";
         }

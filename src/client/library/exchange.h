@@ -1,5 +1,5 @@
-/* One HTTP request and its answer. In this folder only exchange.c, connector.c, handshake.c and
- * endpoint.c call libcurl. */
+/* Sends one HTTP request to one endpoint, and receives the response. In this folder only
+ * exchange.c, connector.c, handshake.c and endpoint.c call libcurl. */
 #ifndef TIERKV_CLIENT_LIBRARY_EXCHANGE_H
 #define TIERKV_CLIENT_LIBRARY_EXCHANGE_H
 
@@ -10,88 +10,93 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Longer answers are refused. No TierKV server sends one. */
+/* The largest response body that the client buffers. No TierKV server sends a larger one. */
 #define EXCHANGE_BODY_BYTES_MAX ((size_t)128 << 20)
 
 struct exchange_request {
     const char *method;
-    const char *endpoint;     /* See endpoint.h */
-    const char *target;       /* Path and query, encoded */
-    const void *body;         /* NULL: none is sent */
-    size_t body_len;          /* May be 0 although there is a body */
-    const char *content_type; /* Of the body */
-    const char *header;       /* One more line; NULL: none */
-    const char *by;           /* The line that names the author; NULL: none */
-    const char *values;       /* The line that says what the values are; NULL: none */
-    const char *note;         /* The line that gives the reason; NULL: none */
-    const char *once;         /* The line of Idempotency-Key; NULL: none */
-    uint64_t timeout_ms;      /* For the whole exchange; at least 1 */
+    const char *endpoint;     /* "host:port" or "https://host:port" */
+    const char *target;       /* Path and query, already percent-encoded */
+    const void *body;         /* NULL for a request without a body */
+    size_t body_len;          /* May be 0, for an empty body */
+    const char *content_type; /* Required if there is a body */
+    const char *header;       /* An extra header line, or NULL */
+    const char *by;           /* The tierkv-by header line (author of a write), or NULL */
+    const char *values;       /* The tierkv-values header line (values are files), or NULL */
+    const char *note;         /* The tierkv-note header line (reason for a write), or NULL */
+    const char *once;         /* The Idempotency-Key header line, or NULL */
+    uint64_t timeout_ms;      /* Timeout for request and response together; at least 1 */
     uint64_t connect_timeout_ms;
-    /* Not NULL: while the answer is awaited, a second connection asks each second whether the node is ready, and
-     * else for this target. If that shows a node that hangs, the exchange ends with EXCHANGE_TIMEOUT */
+    /* A path that enables liveness checks, or NULL. While the response is pending, a second
+     * connection requests /readyz every second. If the node is not ready or the Raft term has
+     * changed, it also requests this path. A failed check ends the exchange with EXCHANGE_TIMEOUT.
+     */
     const char *pulse;
-    bool forwards; /* A follower shall ask the leader itself, instead of naming it */
-    bool fragile;  /* libcurl must not send it again */
+    bool forwards; /* A follower shall forward the request to the leader, instead of redirecting */
+    bool fragile;  /* libcurl must not resend the request after a broken connection */
     bool cautious; /* Use HTTP/1.1, as for large bodies; see exchange.c */
-    /* Not NULL: gets the body of a 2xx answer as it arrives, and returns 0 to go on. Then timeout_ms is
-     * the longest silence. */
+    /* Optional callback that receives the body of a 2xx response as it arrives, and returns 0 to
+     * continue. With a sink, `timeout_ms` is an idle timeout. */
     int (*sink)(void *context, const void *bytes, size_t n);
     void *context;
 };
 
 enum exchange_failure {
-    EXCHANGE_ANSWERED,    /* By a node */
-    EXCHANGE_FOREIGN,     /* Another server has answered, such as a proxy. There is no body */
-    EXCHANGE_UNREACHABLE, /* No connection, so that nothing was sent */
-    EXCHANGE_BROKEN,      /* The connection ended before the answer did */
+    EXCHANGE_ANSWERED,    /* No failure: a node has responded, with any HTTP status */
+    EXCHANGE_FOREIGN,     /* A proxy or other non-node has responded; the body is dropped */
+    EXCHANGE_UNREACHABLE, /* Connecting has failed, so nothing was sent */
+    EXCHANGE_BROKEN,      /* The connection closed before the response was complete */
     EXCHANGE_TIMEOUT,
     EXCHANGE_NO_MEMORY,
     EXCHANGE_CANCELLED,
-    EXCHANGE_PROTOCOL, /* The answer is not HTTP, or is too long */
-    EXCHANGE_STOPPED,  /* `sink` ended it */
-    EXCHANGE_TLS,      /* A certificate or a file is wrong; nothing was sent */
+    EXCHANGE_PROTOCOL, /* The response is not HTTP, or is too long */
+    EXCHANGE_STOPPED,  /* The `sink` callback has stopped the transfer */
+    EXCHANGE_TLS,      /* A certificate was rejected or is unusable; nothing was sent */
     EXCHANGE_NOT_TLS,  /* The server speaks only plain HTTP; nothing was sent */
-    EXCHANGE_ONLY_TLS, /* The server takes no plain HTTP; it has not read the request */
+    EXCHANGE_ONLY_TLS, /* The server requires TLS, and has not read the request */
 };
 
 struct exchange_answer {
     enum exchange_failure failure;
-    bool sent;      /* The request may have reached a server */
-    bool resent;    /* The request went out before, on a connection that broke without an answer */
-    bool passed_on; /* `sink` got something */
-    const char *cause; /* Of a failure; valid until the next exchange */
-    long status;       /* 0 unless some server has answered */
-    char *body;        /* Followed by a NUL; NULL if nothing came */
+    bool sent;   /* The request may have reached a server */
+    bool resent; /* libcurl sent the request again, after a connection broke without a response */
+    bool passed_on;    /* The `sink` callback has received data */
+    const char *cause; /* Description of the failure; valid until the next exchange */
+    long status;       /* HTTP status; 0 if no server has responded */
+    char *body;        /* The NUL-terminated response body; NULL if it is empty */
     size_t body_len;
-    uint64_t etag; /* 0 if it is not a revision */
+    uint64_t etag; /* The revision in the ETag header; 0 if there is none */
     uint64_t retry_after_ms;
-    uint64_t term;                     /* Of Raft; 0: not told */
-    bool is_relayed;                   /* A proxy of HTTP has put its name on the answer */
+    uint64_t term;                     /* The node's Raft term; 0 if not reported */
+    bool is_relayed;                   /* The Server or Via header shows a proxy */
     bool offers_forward;               /* The node that redirects has the setting `forward` */
-    char redirect[ENDPOINT_BYTES_MAX]; /* Endpoint of Location; empty: none */
+    char redirect[ENDPOINT_BYTES_MAX]; /* Endpoint in the Location header; empty if none */
 };
 
-struct exchange; /* Keeps connections open between requests */
+struct exchange; /* An HTTP client, which keeps connections open between requests */
 
-/* Borrows the credentials. Returns 0 or TIERKV_NO_MEMORY. */
+/* Creates an exchange. `credentials` must outlive it. Returns 0 or TIERKV_NO_MEMORY. */
 int exchange_open(const struct credentials *credentials, struct exchange **ret_exchange);
 void exchange_close(struct exchange *exchange);
-/* Always fills *ret_answer. Call exchange_answer_free() on it. */
+/* Sends the request, and waits for the response. Fills *ret_answer even on failure; free it with
+ * exchange_answer_free(). */
 void exchange_run(struct exchange *exchange, const struct exchange_request *request,
                   struct exchange_answer *ret_answer);
-/* Finds the addresses of "host:port" within `ms`, or until *cancelled. Returns "host:port:address,address" from malloc,
- * or an empty text to leave it to libcurl. NULL: there are none. */
+/* A callback that resolves "host:port", and gives up after `ms` or when *cancelled is set. It
+ * returns a string from malloc: "host:port:address,address", or "" to leave the lookup to libcurl.
+ * It returns NULL if it finds no address. */
 typedef char *exchange_resolver(const char *address, uint64_t ms, const _Atomic bool *cancelled);
-/* In place of libcurl's resolver, which waits beyond any time limit, and then drops the answer. */
+/* Installs a custom DNS resolver. libcurl's own resolver waits beyond any timeout, and then
+ * discards the late result. */
 void exchange_resolver_set(struct exchange *exchange, exchange_resolver *resolver);
-/* Closes the kept connections. False: out of memory, and they stay. */
+/* Closes all open connections. Returns false if out of memory; they then stay open. */
 bool exchange_disconnect(struct exchange *exchange);
-/* Any thread may call it. The current exchange and all later ones end at once. */
+/* Makes the running request and all later ones end at once. Any thread may call this. */
 void exchange_cancel(struct exchange *exchange);
 bool exchange_cancelled(const struct exchange *exchange);
 void exchange_answer_free(struct exchange_answer *answer);
 
-/* The clock of all time limits. */
+/* Returns the monotonic time in milliseconds. All of the client's deadlines use this clock. */
 uint64_t exchange_now_ms(void);
 
 #endif

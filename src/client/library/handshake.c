@@ -1,5 +1,6 @@
-/* See handshake.h. libcurl has one code for many failures of TLS. So the words of OpenSSL in its text tell
- * them apart. With another library of TLS the user gets that library's text. */
+/* Sets libcurl's TLS options, and turns TLS errors into advice for the user. libcurl has one code
+ * for many TLS errors, so they are told apart by OpenSSL's phrases in the error text. With another
+ * TLS library, the user gets that library's text. */
 #include "client/library/handshake.h"
 
 #include "base/authorities.h"
@@ -13,7 +14,8 @@ bool handshake_trust_system(CURL *curl)
     char *built_in = NULL;
     (void)curl_easy_getinfo(curl, CURLINFO_CAINFO, &built_in);
     const struct authorities authorities = authorities_of_system(built_in);
-    /* Some libraries of TLS know no folder. */
+    /* Only lack of memory counts as a failure, since some TLS libraries do not support
+     * CURLOPT_CAPATH. */
     return curl_easy_setopt(curl, CURLOPT_CAINFO, authorities.file) != CURLE_OUT_OF_MEMORY &&
            (authorities.folder == NULL ||
             curl_easy_setopt(curl, CURLOPT_CAPATH, authorities.folder) != CURLE_OUT_OF_MEMORY);
@@ -31,12 +33,14 @@ static bool trust_prepare(CURL *curl, const struct credentials *credentials)
     } else {
         return handshake_trust_system(curl);
     }
-    /* Else the system's folder of authorities would count, too. Some libraries of TLS know no folder. */
+    /* Clear the default CA directory, or the system's CAs would be trusted too. The result is
+     * ignored, since some TLS libraries do not support this option. */
     if (!credentials->trusts_system) {
         curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
     }
 #if LIBCURL_VERSION_NUM >= 0x075700
-    curl_easy_setopt(curl, CURLOPT_CA_CACHE_TIMEOUT, 0L); /* The file may change */
+    /* Do not cache the CA file, because it may be replaced while the client runs. */
+    curl_easy_setopt(curl, CURLOPT_CA_CACHE_TIMEOUT, 0L);
 #endif
     return good;
 }
@@ -48,9 +52,10 @@ bool handshake_prepare(CURL *curl, const struct credentials *credentials)
     if (credentials->certificate != NULL) {
         good &= curl_easy_setopt(curl, CURLOPT_SSLCERT, credentials->certificate) == CURLE_OK;
         good &= curl_easy_setopt(curl, CURLOPT_SSLKEY, credentials->key) == CURLE_OK;
-        /* Without one, OpenSSL would ask at the terminal. */
+        /* Set an empty passphrase, so that OpenSSL does not prompt for one on the terminal. */
         good &= curl_easy_setopt(curl, CURLOPT_KEYPASSWD, "") == CURLE_OK;
-        /* A resumed session would keep the identity of a certificate that was replaced. */
+        /* Disable session resumption: a resumed session would keep the identity of a certificate
+         * that was replaced. */
         good &= curl_easy_setopt(curl, CURLOPT_SSL_SESSIONID_CACHE, 0L) == CURLE_OK;
     }
     return good;
@@ -63,7 +68,8 @@ bool handshake_prepare(CURL *curl, const struct credentials *credentials)
     "the server's certificate is from an unknown authority; name the cluster's authority, such "   \
     "as its ca.pem"
 
-/* The first row counts whose words are in the text. Alerts come from the server. */
+/* Maps phrases in OpenSSL's error text to advice. The first match wins. An "alert" is an error that
+ * the server has sent. */
 static const struct {
     const char *words, *meaning;
 } meanings[] = {
@@ -91,7 +97,8 @@ static const struct {
     {"certificate signature failure", OTHER_AUTHORITY},
 };
 
-/* False: all are readable. */
+/* If the CA file, certificate or key is unreadable, writes a message into `ret_text` and returns
+ * true. */
 static bool unreadable_explain(const struct credentials *credentials, char *ret_text, size_t size)
 {
     const char *const kinds[] = {"authority", "certificate", "key"};

@@ -1,4 +1,4 @@
-/* TLS for a request of libcurl: its options, and what its failures mean. */
+/* Configures TLS for a libcurl request, and explains its TLS errors. */
 #ifndef TIERKV_CLIENT_LIBRARY_HANDSHAKE_H
 #define TIERKV_CLIENT_LIBRARY_HANDSHAKE_H
 
@@ -7,19 +7,20 @@
 #include <curl/curl.h>
 
 enum handshake_fault {
-    HANDSHAKE_NO_FAULT, /* Such as a broken connection: another try may succeed */
+    HANDSHAKE_NO_FAULT, /* No TLS error; after a broken connection, a retry may succeed */
     HANDSHAKE_PLAIN,    /* The server does not speak TLS */
-    HANDSHAKE_FAILED,   /* A certificate or file is wrong */
+    HANDSHAKE_FAILED,   /* A certificate was rejected, or a TLS file is unusable */
 };
 
-/* Trusts the CAs of the system (base/authorities.h). False: out of memory. */
+/* Makes `curl` trust the system's CAs (base/authorities.h). Returns false if out of memory. */
 bool handshake_trust_system(CURL *curl);
 
-/* `credentials` must outlive the request. False: out of memory. */
+/* Sets the trusted CAs, the minimum TLS version and the client certificate. `credentials` must
+ * outlive the request. Returns false if out of memory. */
 bool handshake_prepare(CURL *curl, const struct credentials *credentials);
 
-/* Judges a request that has failed with this code and this text of libcurl. For a fault it writes the
- * cause and the remedy. The server has then not seen the request. */
+/* Classifies a failed request by libcurl's `code` and error text `detail`. For a TLS error, writes
+ * the cause and the remedy into `ret_text`. The server has not seen the request in that case. */
 enum handshake_fault handshake_judge(CURLcode code, const char *detail,
                                      const struct credentials *credentials, char *ret_text,
                                      size_t size);

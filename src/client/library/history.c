@@ -1,4 +1,4 @@
-/* The versions of a key: one call, and how its answer is read. */
+/* Implements tierkv_history(), which requests the versions of a key and parses the response. */
 #include "client/library/call.h"
 #include "client/library/row.h"
 
@@ -8,7 +8,8 @@
 #include <string.h>
 #include <time.h>
 
-/* Milliseconds of "2026-12-23T01:02:03.004Z", or 0. */
+/* Converts a timestamp such as "2026-12-23T01:02:03.004Z" to Unix time in milliseconds. Returns 0
+ * if it is missing or malformed. */
 static uint64_t time_read(const char *text)
 {
     struct tm utc = {0};
@@ -23,14 +24,15 @@ static uint64_t time_read(const char *text)
     return (uint64_t)timegm(&utc) * 1000 + ms;
 }
 
-/* Leaves *ret_text if there is no such member. False: out of memory. */
+/* Copies the JSON string field `name` to *ret_text, which stays unchanged if the field is absent.
+ * Returns false if out of memory. */
 static bool text_copy(const json_t *object, const char *name, char **ret_text)
 {
     const char *text = json_string_value(json_object_get(object, name));
     return text == NULL || (*ret_text = strdup(text)) != NULL;
 }
 
-/* Returns 0 or a TIERKV_ code. */
+/* Parses one entry of the response's "versions". Returns 0 or a TIERKV_ code. */
 static int version_read(const json_t *object, struct tierkv_key_version *version)
 {
     char *value = NULL;
@@ -59,7 +61,8 @@ static int version_read(const json_t *object, struct tierkv_key_version *version
     return status;
 }
 
-/* Returns 0 or a TIERKV_ code. The caller frees the versions in any case. */
+/* Parses the JSON response into `versions`. Returns 0 or a TIERKV_ code. The caller frees
+ * `versions` even after a failure. */
 static int versions_read(const json_t *root, struct tierkv_versions *versions)
 {
     const json_t *list = json_object_get(root, "versions"), *one;
@@ -95,7 +98,7 @@ void tierkv_versions_free(struct tierkv_versions *versions)
     free(versions);
 }
 
-/* Takes over the answer. */
+/* Builds *ret_versions from the response. Takes ownership of the response body, even on failure. */
 static int answer_read(struct tierkv_client *client, struct exchange_answer *answer,
                        struct tierkv_versions **ret_versions)
 {

@@ -1,4 +1,4 @@
-/* Leases. */
+/* The libtierkv functions that grant, renew, end and inspect leases. */
 #include "client/library/call.h"
 #include "client/library/row.h"
 
@@ -11,8 +11,8 @@ static int lease_call(struct tierkv_client *client, const char *method, uint64_t
 {
     char target[40];
     snprintf(target, sizeof(target), "/lease/%" PRIu64, lease);
-    /* A late renewal does no harm. So a node that hangs gets only a part of the time: the lease would
-     * end otherwise. */
+    /* A renewal is not marked as a write, since a duplicate that arrives late does no harm. So it
+     * moves on to another node if one hangs, before the lease expires. */
     bool ends = strcmp(method, "DELETE") == 0;
     return call_write(client, &(struct call){.method = method, .target = target, .write = ends},
                       ret_root);

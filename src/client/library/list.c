@@ -1,4 +1,4 @@
-/* Lists of keys: one call, and how its answer is read. */
+/* Implements tierkv_list() and tierkv_get_row(), which read keys with their metadata. */
 #include "client/library/call.h"
 #include "client/library/row.h"
 
@@ -15,6 +15,8 @@ void tierkv_row_free(struct tierkv_row *row)
     }
 }
 
+/* Reads one key with its metadata. With `peeks`, the read does not influence in which tier the
+ * value is kept. */
 static int row_ask(struct tierkv_client *client, const void *key, size_t key_len,
                    enum tierkv_level level, uint64_t revision, bool peeks,
                    struct tierkv_row **ret_row)
@@ -65,7 +67,7 @@ int call_peek_row(struct tierkv_client *client, const void *key, size_t key_len,
 {
     const int status = row_ask(client, key, key_len, level, revision, true, ret_row);
 
-    /* Release 0.2 refuses the parameter. */
+    /* Retry without the parameter `peek`, which release 0.2 refuses. */
     return status != 0 && strcmp(client->code, "invalid_query") == 0
                ? tierkv_get_row(client, key, key_len, level, revision, ret_row)
                : status;
@@ -89,7 +91,8 @@ void tierkv_rows_free(struct tierkv_rows *rows)
     free(rows);
 }
 
-/* Returns 0 or a TIERKV_ code. The caller frees the rows in any case. */
+/* Parses the JSON response of a list into `rows`. Returns 0 or a TIERKV_ code. The caller frees
+ * `rows` even after a failure. */
 static int rows_read(const struct tierkv_client *client, const json_t *root,
                      struct tierkv_rows *rows)
 {
@@ -114,7 +117,8 @@ static int rows_read(const struct tierkv_client *client, const json_t *root,
     {
         struct tierkv_row beginning = {0};
         const char *text = json_string_value(one);
-        if (text == NULL && row_read(one, &beginning) != 0) { /* It is not UTF-8 */
+        /* A prefix that is not UTF-8 comes as an object with "key_base64", like a row. */
+        if (text == NULL && row_read(one, &beginning) != 0) {
             row_close(&beginning);
             return TIERKV_PROTOCOL;
         }
@@ -131,7 +135,7 @@ static int rows_read(const struct tierkv_client *client, const json_t *root,
     return status;
 }
 
-/* Takes over the answer. */
+/* Builds *ret_rows from the response. Takes ownership of the response body, even on failure. */
 static int answer_read(struct tierkv_client *client, struct exchange_answer *answer,
                        struct tierkv_rows **ret_rows)
 {
@@ -154,7 +158,7 @@ static int answer_read(struct tierkv_client *client, struct exchange_answer *ans
     return 0;
 }
 
-/* NULL: out of memory. */
+/* Returns the path and query of a list request, or NULL if out of memory. The caller frees it. */
 static char *target_make(const struct tierkv_list_options *options, bool peeks)
 {
     char query[160];
@@ -201,11 +205,13 @@ int tierkv_list(struct tierkv_client *client, const struct tierkv_list_options *
     if ((unsigned)options->level > TIERKV_LEVEL_STALE) {
         return call_fail(client, TIERKV_INVALID, "no such level");
     }
-    /* Keys alone move nothing, and later pages follow the first one. */
+    /* `peek` keeps a list from moving values between tiers. A list without values does not need it,
+     * and later pages inherit it from the first page. */
     const bool peeks = options->peek && !options->keys_only && options->next == NULL;
     const int status = list_ask(client, options, peeks, ret_rows);
 
-    /* Release 0.2 refuses the parameter, and its lists move nothing. */
+    /* Retry without the parameter `peek`, which release 0.2 refuses. That release's lists move no
+     * values anyway. */
     return status != 0 && peeks && strcmp(client->code, "invalid_query") == 0
                ? list_ask(client, options, false, ret_rows)
                : status;

@@ -1,5 +1,8 @@
-/* See lock.h. Each turn gets a new lease, which the server ends if the turn fails or its client is gone. If an
- * answer is lost, such a lease may hold the lock until its time is over. */
+/* Acquires and releases locks. A long wait for a lock is split into "turns" of one request each.
+ *
+ * Each turn gets a new lease, which the server revokes if the turn fails or the client disconnects.
+ * If a response is lost, that lease may hold the lock until it expires.
+ */
 #include "client/library/lock.h"
 
 #include "base/number.h"
@@ -13,11 +16,11 @@
 
 #define TTL_MS_DEFAULT 15000
 #define TURN_MS_MAX    600000
-/* Below the usual idle timeouts of proxies. */
+/* The longest wait of one forwarded request. It is below the usual idle timeouts of proxies. */
 #define FORWARDED_TURN_MS_MAX 25000
-/* From the start of a turn to the start of the next. */
+/* The minimum time between the starts of two turns. */
 #define TURN_MS_MIN 250
-/* For the answer that comes at the end of the wait. */
+/* Extra time for the response to arrive after the wait has ended. */
 #define ANSWER_MS 1000
 
 struct lock_turns lock_turns_begin(uint64_t wait_ms)
@@ -31,7 +34,8 @@ static uint64_t left_ms(const struct lock_turns *turns)
     return turns->wait_ms > waited_ms ? turns->wait_ms - waited_ms : 0;
 }
 
-/* When the last turn is cut off; 0: not yet in sight. A short wait still gets the time of one call. */
+/* Returns the deadline for the last turn, by exchange_now_ms(). Returns 0 if there is no wait, or
+ * if more than one full turn is left. Even a short wait gets the client's normal timeout. */
 static uint64_t end_ms(const struct tierkv_client *client, const struct lock_turns *turns)
 {
     if (turns->wait_ms == 0 || left_ms(turns) > TURN_MS_MAX) {
@@ -56,6 +60,8 @@ static char *body_make(const struct tierkv_lock_options *options, uint64_t wait_
     return body;
 }
 
+/* Sends one lock request, which may wait on the server for `wait_ms`. Returns TIERKV_LOCKED if the
+ * lock is still held then. */
 static int turn_take(struct tierkv_client *client, const char *target,
                      const struct tierkv_lock_options *options, const struct lock_turns *turns,
                      uint64_t wait_ms, struct tierkv_holding *ret_lock)

@@ -1,7 +1,9 @@
-/* Waits for a lock in turns, each of which is one request.
+/* Waits for a lock with a series of requests, called "turns".
  *
- * A turn ends after the longest wait that a server allows, when the leader changes or hangs, or with an outage.
- * Each request tells how long the client has waited. So any leader puts it back in its place. */
+ * A turn ends after the longest wait that a server allows, when the leader changes or hangs, or
+ * with an outage. Each request tells how long the client has already waited, so any leader can
+ * restore the client's position in the queue.
+ */
 #ifndef TIERKV_CLIENT_LIBRARY_LOCK_H
 #define TIERKV_CLIENT_LIBRARY_LOCK_H
 
@@ -11,16 +13,18 @@
 
 struct lock_turns {
     uint64_t began_ms, wait_ms;
-    bool
-        met; /* A server was reached. Until then the endpoints may be wrong, and a failure is final */
+    /* A server has been reached. Before that, a failure is not retried, since the endpoints may be
+     * wrong. */
+    bool met;
 };
 
 struct lock_turns lock_turns_begin(uint64_t wait_ms);
-/* As tierkv_lock(), but options->wait_ms does not count. It takes at least one turn. */
+/* Acquires a lock like tierkv_lock(), but takes the waiting time from `turns`, not from `options`.
+ * Sends at least one request. */
 int lock_turns_run(struct tierkv_client *client, const void *key, size_t key_len,
                    const struct tierkv_lock_options *options, struct lock_turns *turns,
                    struct tierkv_holding *ret_lock);
-/* Whether another turn is of use after this result of the client's last call. */
+/* Whether to send another lock request after the client's last call has returned `status`. */
 bool lock_turns_go_on(const struct tierkv_client *client, const struct lock_turns *turns,
                       int status);
 

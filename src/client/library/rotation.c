@@ -1,4 +1,6 @@
-/* See rotation.h. */
+/* Picks up a new token, password or certificate while a client runs. The file with the token or
+ * password is read again before each call. If a call fails with a TLS error, 401 or 403, all files
+ * are checked for changes, so that the call can be retried. */
 #include "client/library/rotation.h"
 
 #include "client/library/call.h"
@@ -9,7 +11,8 @@
 
 #define LOOK_EVERY_MS 100
 
-/* Changes with any of the files. */
+/* Returns a hash of the metadata of the CA, certificate and key files. The hash changes when any of
+ * them does. */
 static uint64_t tls_stamp_of(const struct credentials *credentials)
 {
     const char *const paths[] = {credentials->authority, credentials->certificate,
@@ -68,7 +71,8 @@ bool rotation_mends(struct tierkv_client *client, int status, uint64_t until_ms)
     if (status != TIERKV_TLS && refusal != 401 && refusal != 403) {
         return false;
     }
-    /* After 403 the credentials are valid, so nobody is about to replace them. */
+    /* Decide whether new credentials are worth waiting for. They are not after a 403: the current
+     * ones are valid, so nobody is about to replace them. */
     const bool may_come = status == TIERKV_TLS
                               ? rotation->tls_stamp != 0
                               : refusal == 401 && (rotation->secret_path != NULL ||

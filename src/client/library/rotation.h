@@ -1,7 +1,10 @@
-/* Credentials whose files are replaced while a client runs: in place, by rename, or behind a symbolic link.
+/* Supports credential files that are replaced while a client runs: in place, by rename, or behind a
+ * symbolic link.
  *
- * The secret is read before each call. libcurl reads the files of TLS for each new connection. A connection that
- * works is kept, because a new certificate may still lack its key. Runs on the client's thread. */
+ * The token or password is read before each call. libcurl reads the TLS files for each new
+ * connection. A working connection is kept, because a new certificate may be written before its
+ * key. Runs on the client's thread.
+ */
 #ifndef TIERKV_CLIENT_LIBRARY_ROTATION_H
 #define TIERKV_CLIENT_LIBRARY_ROTATION_H
 
@@ -9,23 +12,27 @@
 
 #include <stdbool.h>
 
-/* Begins as zeros. The texts are borrowed. */
+/* Options and state for reloading credentials. Unused fields are zero. The strings are borrowed. */
 struct rotation {
-    const char *secret_path; /* Of the token, or of the password of `user`; NULL: none */
+    const char *secret_path; /* File with the token, or with the password of `user`; or NULL */
     const char *user;
-    /* Returns a text from malloc, or NULL if the file is unusable now. */
+    /* Callback that reads the secret. It returns a string from malloc, or NULL if the file is
+     * unusable now. */
     char *(*secret_load)(const char *path, bool is_token);
-    bool is_patient;    /* Credentials that stop working are awaited, for the client's time limit */
-    bool has_worked;    /* Since the last wait in vain */
-    uint64_t tls_stamp; /* Of the files, when no older connection was left */
+    /* If the credentials stop working, wait for new ones up to the client's timeout. */
+    bool is_patient;
+    bool has_worked; /* A call has succeeded since the last failed wait for new credentials */
+    /* Hash of the TLS files' metadata, taken before the current connections were opened. */
+    uint64_t tls_stamp;
 };
 
-/* Call it before the first connection. */
+/* Sets the options, and records the current state of the TLS files. Call it before the first
+ * connection. */
 void rotation_begin(struct tierkv_client *client, struct rotation rotation);
-/* Takes the present secret. True: it is another one. */
+/* Reloads the token or password from its file. Returns true if it has changed. */
 bool rotation_refresh(struct tierkv_client *client);
-/* Takes the result of a call. True: its credentials have failed and were replaced, so the call is worth another
- * try. It may wait for them until that time of exchange_now_ms(). */
+/* Returns true if a call with the result `status` should be retried, because its credentials failed
+ * and new ones are now loaded. May wait for new ones until `until_ms`, by exchange_now_ms(). */
 bool rotation_mends(struct tierkv_client *client, int status, uint64_t until_ms);
 
 #endif

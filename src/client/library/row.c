@@ -1,4 +1,5 @@
-/* See row.h. */
+/* Converts between JSON and keys with their values and metadata. Also handles what jansson cannot
+ * represent: unsigned 64-bit integers, and bytes that are not UTF-8. */
 #include "client/library/row.h"
 
 #include "base/base64.h"
@@ -9,10 +10,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Numbers with fewer digits fit into jansson's. */
+/* An integer with at least this many digits may overflow jansson's signed 64-bit type. */
 #define DIGITS_LARGE 19
 
-/* Puts quotes round each large whole number outside of texts. From malloc. */
+/* Returns a copy of the JSON text in which each large integer is quoted as a string, or NULL if out
+ * of memory. The caller frees it. */
 static char *large_numbers_quote(const char *text, size_t n, size_t *ret_n)
 {
     char *quoted = malloc(n + n / DIGITS_LARGE * 2 + 3);

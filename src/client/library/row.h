@@ -1,4 +1,4 @@
-/* Keys as JSON: how answers have them, and requests. */
+/* JSON helpers for requests and responses. A "row" is a key with its value and metadata. */
 #ifndef TIERKV_CLIENT_LIBRARY_ROW_H
 #define TIERKV_CLIENT_LIBRARY_ROW_H
 
@@ -11,32 +11,37 @@
 #define ROW_TIERS 3
 extern const char *const row_tiers[ROW_TIERS];
 
-/* Reads a JSON text, also with whole numbers that jansson refuses: such a number becomes a text. NULL:
- * it is no JSON, or out of memory. */
+/* Parses JSON. An integer that is too large for jansson becomes a string. Returns NULL if the text
+ * is invalid or memory runs out. */
 json_t *row_json_load(const char *text, size_t n);
-/* A whole number, which may stand as a text. 0: there is none. */
+/* Returns the integer field `name`, which may be encoded as a string, or 0 if it is absent. */
 uint64_t row_number(const json_t *object, const char *name);
-/* A string, borrowed. "": there is none. */
+/* Returns the string field `name`, borrowed from `object`, or "" if it is absent. */
 const char *row_text(const json_t *object, const char *name);
 /* Whether row_text() equals `text`. */
 bool row_says(const json_t *object, const char *name, const char *text);
 
-/* The `reason` of an error from a server before 0.6, which has only put it into words. May be empty. */
+/* Derives an error's `reason` from its code and message, for servers before 0.6, which do not send
+ * that field. Returns "" if the reason is unknown. */
 const char *row_older_reason(const char *code, const char *message);
-/* Reads a row. Its texts are the caller's: row_close(), also after a failure. 0, TIERKV_PROTOCOL or
+/* Parses a row. Call row_close() on it, even after a failure. Returns 0, TIERKV_PROTOCOL or
  * TIERKV_NO_MEMORY. */
 int row_read(const json_t *object, struct tierkv_row *row);
-/* row_read() into rows[*n]. Counts the row, also after a failure, unless the program may not see it. */
+/* Parses a row into rows[*n] and increments *n, even after a failure, so that the caller frees the
+ * row. Skips a row whose key is too long for a client without `long_keys`. */
 int row_add(const struct tierkv_client *client, const json_t *object, struct tierkv_row *rows,
             size_t *n);
 void row_close(struct tierkv_row *row);
 
-/* Finds `name` or NAME_base64. *ret_bytes comes from malloc, with a NUL at the end; it stays as it is if there
- * is neither. 0, TIERKV_PROTOCOL or TIERKV_NO_MEMORY. */
+/* Reads the bytes of the field `name`, or decodes those of NAME_base64. *ret_bytes is
+ * NUL-terminated, and the caller frees it; it stays unchanged if neither field exists. Returns 0,
+ * TIERKV_PROTOCOL or TIERKV_NO_MEMORY. */
 int row_bytes_read(const json_t *object, const char *name, char **ret_bytes, size_t *ret_n);
-/* Adds bytes under `name`, or under NAME_base64 if they are not UTF-8. False: out of memory. */
+/* Stores the bytes in the field `name`, or in NAME_base64 if they are not UTF-8. Returns false if
+ * out of memory. */
 bool row_bytes_set(json_t *object, const char *name, const void *bytes, size_t n);
-/* For a request: also takes Base64 for text with control characters, each of which would take six bytes. */
+/* Like row_bytes_set(), but also uses Base64 for text with control characters. That keeps requests
+ * small, since JSON needs six bytes to escape such a character. */
 bool row_compact_set(json_t *object, const char *name, const void *bytes, size_t n);
 
 #endif

@@ -1,4 +1,5 @@
-/* Transactions, and the return to an earlier value. */
+/* Builds and sends transactions, and rolls a key back to an earlier value. Also has the wrappers of
+ * call_run() that return the response as a string or as JSON. */
 #include "client/library/call.h"
 #include "client/library/row.h"
 
@@ -70,7 +71,8 @@ static bool has_member(const json_t *list, const char *name)
         json_t *value;
         json_object_foreach((json_t *)(uintptr_t)one, key, value)
         {
-            if (strncmp(key, name, n) == 0) { /* Or NAME_base64 */
+            /* Compare only the beginning, to match NAME_base64 too. */
+            if (strncmp(key, name, n) == 0) {
                 return true;
             }
         }
@@ -78,7 +80,9 @@ static bool has_member(const json_t *list, const char *name)
     return false;
 }
 
-/* The server remembers the outcome only of transactions that it need not work out first. */
+/* Whether the server remembers this transaction's result under its idempotency key, so that a retry
+ * is safe. It does not for transactions that it must evaluate first: those with "else", a "get", or
+ * a condition on a value. */
 static bool is_remembered(const char *body)
 {
     json_t *root = row_json_load(body, strlen(body));
@@ -109,9 +113,9 @@ int tierkv_txn_json(struct tierkv_client *client, const char *body, char **ret_j
     return body_send(client, body, false, ret_json);
 }
 
-/* ---- The body ---- */
+/* ---- Building the request body ---- */
 
-/* Numbers go as texts: jansson has none above 2^63. */
+/* Stores a number as a JSON string, because jansson's integers end below 2^63. */
 static bool number_set(json_t *object, const char *name, uint64_t number)
 {
     char text[24];

@@ -1,7 +1,8 @@
-/* Watches: long polls, one after the other. Each asks for the changes after the last answer, so that
- * none is lost or comes twice, whichever node answers.
+/* Implements watches as a series of long polls. Each poll asks for the changes after the revision
+ * of the last response. So no change is lost or delivered twice, whichever node responds.
  *
- * The asynchronous watch has a thread and a client of its own. */
+ * The asynchronous watch has its own thread and client.
+ */
 #include "base/thread.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
@@ -12,8 +13,8 @@
 #include <string.h>
 
 #define WAIT_MS 30000u
-/* From the start of a failed poll to the start of the next. So a poll that loses its node after a long
- * wait is repeated at once. */
+/* The minimum time from the start of a failed poll to the start of the next. So a poll that fails
+ * after a long wait is repeated at once. */
 #define RETRY_MS 200
 
 struct watch {
@@ -22,10 +23,11 @@ struct watch {
     tierkv_changed changed;
     void *context;
     uint64_t after;
-    bool begun; /* `after` is known */
-    /* A proxy may end every poll before its time. So the next one does not wait: `after` must keep up. */
+    bool begun; /* `after` holds the revision from which to continue */
+    /* A proxy has cut off the last poll, so the next one asks for an immediate response. Otherwise
+     * `after` would never advance behind a proxy that cuts off every long poll. */
     bool was_cut;
-    int result; /* Of `changed` */
+    int result; /* The last return value of `changed`; not 0 ends the watch */
 };
 
 static char *poll_target(const struct watch *watch)
@@ -38,13 +40,15 @@ static char *poll_target(const struct watch *watch)
                  : quiet_ms != 0 ? quiet_ms
                                  : WAIT_MS,
                  watch->after);
-    } else { /* Only to learn the present revision */
+    } else { /* The first poll does not wait. It only fetches the current revision. */
         snprintf(query, sizeof(query), "&wait=0ms");
     }
     return endpoint_key_target(watch->options->is_prefix ? "/watch?prefix=" : "/watch?key=",
                                watch->options->key, watch->options->key_len, query);
 }
 
+/* Parses the events of a response, advances the watch to `revision`, and calls the user's callback.
+ */
 static int events_tell(struct watch *watch, const json_t *events, uint64_t revision)
 {
     size_t n = 0, i;
@@ -68,7 +72,7 @@ static int events_tell(struct watch *watch, const json_t *events, uint64_t revis
     return status;
 }
 
-/* Asks once. 0, or a TIERKV_ code. */
+/* Runs one long poll, and passes its events to the callback. Returns 0 or a TIERKV_ code. */
 static int poll_run(struct watch *watch)
 {
     struct exchange_answer answer;
@@ -101,7 +105,7 @@ static int poll_run(struct watch *watch)
                                                              : tierkv_strerror(status));
 }
 
-/* Whether another node, or a later try, may help. */
+/* Whether the error is transient, so that another node or a later retry may succeed. */
 static bool is_passing(int status)
 {
     return status == TIERKV_UNREACHABLE || status == TIERKV_TIMEOUT || status == TIERKV_UNAVAILABLE;
@@ -137,7 +141,7 @@ int tierkv_watch(struct tierkv_client *client, const struct tierkv_watch_options
     return watch.result;
 }
 
-/* ---- On a thread of its own ---- */
+/* ---- The asynchronous watch ---- */
 
 struct tierkv_watcher {
     struct thread thread;

@@ -1,4 +1,9 @@
-/* See ending.h. The console's rollouts/ends.js does the same. */
+/* Finds out from the history how the last rollout of a prefix ended. Every rollout ends with the
+ * deletion of its plan key. If the same revision changed a key under the prefix, the rollout was
+ * promoted. Otherwise it was aborted.
+ *
+ * The console has the same logic in src/api/console/page/rollouts/ends.js.
+ */
 #include "client/cli/rollout/ending.h"
 
 #include "client/cli/rollout/stage.h"
@@ -8,7 +13,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Whether that revision has changed a key of the prefix. False: no answer. */
+/* Asks the history whether `revision` changed a key under `prefix`. Returns false if the request
+ * fails. */
 static bool change_find(struct tierkv_client *client, const char *prefix, uint64_t revision,
                         bool *ret_is_changed)
 {
@@ -26,7 +32,13 @@ static bool change_find(struct tierkv_client *client, const char *prefix, uint64
     return is_known;
 }
 
-/* `end` has deleted the plan, and `last` has written it. An import of 0.5.0 gives both its --note, which is no cause. */
+/* Returns why a rollout was aborted, or "" if the cause is unknown. `end` is the deletion of the
+ * plan key in the history, and `last` is the version before it.
+ *
+ * An explicit abort has its cause in the note of `end`. A note that both versions share is ignored,
+ * because release 0.5.0 put the user's --note on both. A deletion that has a time but no note or
+ * author means that the lease expired.
+ */
 static const char *cause_of(const json_t *end, const json_t *last)
 {
     const char *note = row_text(end, "note"), *value = row_text(last, "value");
@@ -34,7 +46,8 @@ static const char *cause_of(const json_t *end, const json_t *last)
         *row_text(end, "time") == '\0') {
         return row_says(last, "note", note) ? "" : note;
     }
-    json_t *plan = row_json_load(value, strlen(value)); /* It may be secret */
+    /* The history lacks the plan's value if a rule keeps it secret. */
+    json_t *plan = row_json_load(value, strlen(value));
     const char *cause = plan == NULL ? "its lease ran out: the import died, or --hold passed"
                         : json_object_get(plan, "steps") == NULL
                             ? "nobody promoted it within --hold"
@@ -43,6 +56,8 @@ static const char *cause_of(const json_t *end, const json_t *last)
     return cause;
 }
 
+/* Returns the warning to show for a promoted rollout, or "". `last` is the last version of its
+ * plan. */
 static const char *caveat_of(const json_t *last)
 {
     const char *value = row_text(last, "value");

@@ -1,4 +1,6 @@
-/* How the last rollout of a prefix ended. Only the history knows: see "Staged rollouts" in docs/reference/config-files.md. */
+/* Tells whether the last rollout of a prefix was promoted or aborted. A finished rollout leaves no
+ * key behind, so the answer comes from the history. See "Staged rollouts" in
+ * docs/reference/config-files.md. */
 #ifndef TIERKV_CLIENT_CLI_ROLLOUT_ENDING_H
 #define TIERKV_CLIENT_CLI_ROLLOUT_ENDING_H
 
@@ -7,11 +9,13 @@
 struct ending {
     enum { ENDING_UNKNOWN, ENDING_PROMOTED, ENDING_ABORTED } outcome;
     uint64_t revision;
-    /* Each may be empty, and may hold any character. */
+    /* When the rollout ended, who ended it, and why. Each string may be empty, and may hold any
+     * character. */
     char time[32], user[256], cause[CALL_NOTE_BYTES_MAX + 1];
 };
 
-/* Reports nothing. The outcome is unknown without a history, the right to read it, or an answer. */
+/* Reads how the last rollout of `prefix` ended. Prints no errors. The outcome is ENDING_UNKNOWN if
+ * there is no history, the user may not read it, or the cluster does not respond. */
 struct ending ending_read(struct tierkv_client *client, const char *prefix);
 
 #endif

@@ -1,5 +1,11 @@
-/* See fleet.h. After a failover two members may list a host, and with several prefixes one lists it twice. Its newest
- * report counts. */
+/* Builds the list of hosts that follow a key or prefix:
+ *
+ * 1. Ask any node for the names of the cluster's members.
+ * 2. Ask each member for its watchers, in several parts if the list is long. A member that does not
+ *    respond is noted and skipped.
+ * 3. Merge the reports of each host; the newest one counts. After a failover two members may list
+ *    the same host, and a host that follows several prefixes is listed once for each.
+ */
 #include "client/cli/rollout/fleet.h"
 
 #include "base/array.h"
@@ -11,10 +17,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A member that is down must not hold up the look at the others. */
+/* Timeout of a request to one member. A member that is down must not hold up the requests to the
+ * others. */
 #define MEMBER_MS 1500
 #define PARTS_MAX 1024
-/* After a failed check, for a plan that has no bake. */
+/* How long a host must be healthy again after a failed health check, if the plan has no bake time.
+ */
 #define STEADY_MS 60000
 
 static int hosts_compare(const void *a, const void *b)
@@ -36,6 +44,8 @@ static bool host_add(struct fleet *fleet, const struct fleet_host *host)
 #define TEXT_TAKE(member, object, name)                                                            \
     snprintf(member, sizeof(member), "%s", row_text(object, name))
 
+/* Parses one entry of a /watchers response, and adds it to the hosts. A watcher that is not a host
+ * is only counted. Returns false if out of memory. */
 static bool watcher_add(struct fleet *fleet, const json_t *watcher, bool has_left)
 {
     const json_t *delivery = json_object_get(watcher, "delivery"),
@@ -54,7 +64,8 @@ static bool watcher_add(struct fleet *fleet, const json_t *watcher, bool has_lef
                               .has_left = has_left,
                               .is_exec = row_says(delivery, "command", "exec"),
                               .in_rollouts = rollout != NULL};
-    /* Release 0.4 does not tell how far it has read. But it polls only when it has dealt with all earlier changes. */
+    /* A host of release 0.4 does not report up to which revision it has read. Use the revision of
+     * its current poll: the host polls only after it has handled all earlier changes. */
     if (host.read == 0 && json_object_get(watcher, "idle_ms") == NULL) {
         host.read = row_number(watcher, "revision");
     }
@@ -69,7 +80,8 @@ static bool watcher_add(struct fleet *fleet, const json_t *watcher, bool has_lef
     return delivery == NULL || host_add(fleet, &host);
 }
 
-/* `member` NULL: any node. */
+/* Requests part `part` of `n_parts` of a member's list of watchers. If `member` is NULL, any node
+ * may answer. */
 static int part_ask(struct tierkv_client *client, const char *key, bool is_prefix,
                     const char *member, unsigned part, unsigned n_parts, json_t **ret_root)
 {
@@ -98,7 +110,8 @@ static int part_ask(struct tierkv_client *client, const char *key, bool is_prefi
     return status;
 }
 
-/* Begins again with more parts if one is cut. */
+/* Adds all watchers of one member to `fleet`. If the member truncates a part of its list, starts
+ * again with more and thus smaller parts. */
 static int member_look(struct fleet *fleet, const char *key, bool is_prefix, const char *member)
 {
     const size_t n = fleet->n, n_others = fleet->n_others;
@@ -133,7 +146,9 @@ const struct fleet_host *fleet_find(const struct fleet *fleet, const struct flee
                         : NULL;
 }
 
-/* The latest report of each host gets the notes of the earlier look. Its `read` is the least of all its prefixes. */
+/* Sorts `fresh`, and keeps only the latest report of each host. Its `read` and `idle_ms` become the
+ * minimum over all reports of the host, and its `notes` are copied from `old`. Drops the hosts that
+ * have exited, unless the caller wants them listed. */
 static void reports_merge(struct fleet *fresh, const struct fleet *old)
 {
     size_t n = 0;
@@ -186,7 +201,8 @@ int fleet_look(struct fleet *fleet, const char *key, bool is_prefix)
     json_decref(root);
     for (size_t i = 0; i < fleet->n && status == 0; i++) {
         struct fleet_host gone = fleet->hosts[i];
-        gone.idle_ms = gone.read = UINT64_MAX; /* So that those of any report count */
+        /* reports_merge() takes the minimum of these fields, so any new report overrides them. */
+        gone.idle_ms = gone.read = UINT64_MAX;
         status = !gone.notes.is_followed || host_add(&fresh, &gone) ? 0 : TIERKV_NO_MEMORY;
     }
     if (status != 0) {
@@ -195,8 +211,8 @@ int fleet_look(struct fleet *fleet, const char *key, bool is_prefix)
     }
     reports_merge(&fresh, fleet);
     fleet_free(fleet);
-    memcpy(fleet, &fresh,
-           sizeof(fresh)); /* The analyzer of clang 14 loses track of an assignment */
+    /* memcpy() is used because the analyzer of clang 14 loses track of a struct assignment. */
+    memcpy(fleet, &fresh, sizeof(fresh));
     return 0;
 }
 

@@ -1,4 +1,6 @@
-/* The hosts that follow some keys, by what they report to all members (/watchers). A host is one process of sync, render or exec. */
+/* Lists the hosts that follow a key or prefix, with the status that each has reported. A host is
+ * one process of `tierkv sync`, `render` or `exec`. The list is gathered from GET /watchers on all
+ * members of the cluster. */
 #ifndef TIERKV_CLIENT_CLI_ROLLOUT_FLEET_H
 #define TIERKV_CLIENT_CLI_ROLLOUT_FLEET_H
 
@@ -14,36 +16,42 @@ struct fleet_host {
     uint64_t serial, read, applied, failed, idle_ms, failed_checks, healthy_ms, hidden, away_ms;
     char failure[128];
     bool in_rollouts, is_unaffected, is_exec;
-    bool
-        has_left; /* It has signed off. Listed only if the caller follows it, or with `lists_left` */
+    /* The host has announced its exit. It is then listed only with `notes.is_followed` or the
+     * fleet's `lists_left`. */
+    bool has_left;
     char candidate[STAGE_ID_BYTES], rejected[STAGE_ID_BYTES], previewed[STAGE_ID_BYTES], health[16];
 
-    /* The caller's. A host that it follows stays in the list, with its last report, when no member knows it. */
+    /* The caller's own data about the host, which fleet_look() preserves. With `is_followed`, the
+     * host stays in the list with its last report, even when no member lists it any more. */
     struct fleet_notes {
         bool is_followed, has_applied, is_bystander, was_heard, is_named, is_returning;
         struct judge_host judged;
     } notes;
 };
 
-/* Set the first; the others begin as zeros. */
+/* The list of hosts. Initialise `client`, and zero the other fields. */
 struct fleet {
     struct tierkv_client *client;
-    struct fleet_host *hosts; /* By name and run */
+    struct fleet_host *hosts; /* Sorted by `name`, then by `run` */
     size_t n, capacity;
-    size_t n_others; /* Watchers that are no hosts */
-    char silent[80]; /* A member that has not answered; empty: all have */
+    size_t n_others; /* Number of watchers that are not hosts */
+    char silent[80]; /* Name of a member that did not respond; empty if all did */
     unsigned n_parts;
-    bool lists_left; /* The caller's: also the hosts that have signed off within a minute */
+    /* Set by the caller to also list the hosts that exited within the last minute. */
+    bool lists_left;
 };
 
-/* Asks for the watchers of a prefix, or of one key. 0, also if only some members answer; or a TIERKV_ code, which the
- * client explains. The list then stays as it was. */
+/* Refreshes the list with the watchers of a prefix, or of one key. Returns 0, even if only some
+ * members respond. On failure returns a TIERKV_ code and leaves the list unchanged; `client` has
+ * the error text. */
 int fleet_look(struct fleet *fleet, const char *key, bool is_prefix);
-/* The same for the hosts that take part in rollouts of the prefix. */
+/* Like fleet_look(), but lists only the hosts that take part in rollouts of `prefix`. */
 int fleet_look_staged(struct fleet *fleet, const char *prefix);
 void fleet_free(struct fleet *fleet);
 
-/* Returns the length of the longest prefix among the first `n` bytes that a host can follow; 0: there is none. */
+/* Returns the length of the longest prefix that a host can follow within the first `n` bytes of
+ * `key`, or 0 if there is none. Such a prefix ends with a punctuation character, such as a slash.
+ */
 size_t fleet_folder_length(const char *key, size_t n);
 
 static inline bool fleet_host_is_silent(const struct fleet_host *host)
@@ -51,15 +59,18 @@ static inline bool fleet_host_is_silent(const struct fleet_host *host)
     return host->idle_ms >= FLEET_SILENCE_MS;
 }
 
-/* The same process in this list. NULL: it is not there. */
+/* Returns the entry of `fleet` for the same process as `host`, or NULL if there is none. */
 const struct fleet_host *fleet_find(const struct fleet *fleet, const struct fleet_host *host);
-/* Whether the host has this plan's candidate, has polled just now, and passes its --health steadily. */
+/* Whether the host is evidence that the plan's candidate works: the host runs the candidate, has
+ * polled just now, and passes its --health check steadily. */
 bool fleet_host_vouches(const struct fleet_host *host, const json_t *plan);
-/* Whether a changed key would reach some host, but has reached none that vouches for the candidate. */
+/* Whether a changed key is still untested: the key would affect the output of some host, but
+ * affects no host for which fleet_host_vouches() is true. */
 bool fleet_is_untried(const struct fleet *fleet, const json_t *plan);
 /* Whether the host is silent, and another process reports under its name. */
 bool fleet_host_is_replaced(const struct fleet *fleet, const struct fleet_host *host);
-/* Prints "NAME: TEXT" as a line. Both come from the host. */
+/* Prints the line "NAME: TEXT". Both strings may come from the host, so control characters are
+ * escaped. */
 void fleet_host_print(FILE *out, const struct fleet_host *host, const char *text);
 
 #endif

@@ -1,15 +1,35 @@
-/* See judge.h. A look judges each host, fills the step's free places, and counts the witnesses. */
+/* Decides whether a step of a rollout has passed. Each call of judge_look(), a "look", does this:
+ *
+ * 1. Update the state of each host from its latest report, and detect faults.
+ * 2. Compute the step's number of "places": how many hosts should run the candidate.
+ * 3. Fill free places with further hosts, in the order of their ranks.
+ * 4. Count the "witnesses": hosts whose output the candidate has changed, and that stayed healthy
+ *    for the whole bake time.
+ * 5. With enough witnesses, check that each changed key is "proven": it affects the output of a
+ *    witness. Pick further hosts for the keys that are not.
+ *
+ * The step fails if more hosts have a fault than is tolerated (JUDGE_FAILED), or if too few hosts
+ * remain to test the candidate (JUDGE_DESERTED).
+ *
+ * A "preview" is a host's advance report of how the candidate would change its output. Hosts of
+ * release 0.5 send none.
+ */
 #include "client/cli/rollout/judge.h"
 
 #include "base/number.h"
 
-/* A share is one of the affected hosts, so it waits this long for their previews. */
+/* How long to wait for the hosts' previews. A step's percentage refers to the affected hosts, and
+ * the previews tell which hosts these are. */
 #define SURVEY_MS 5000
-/* While its hosts keep leaving, a step may take this many bakes and timeouts. */
+/* If hosts keep exiting, a step gives up after this many times the sum of bake time and step
+ * timeout. */
 #define CHURN_ROUNDS 10
-/* For each place of the step. A candidate that stops its hosts must not go through the whole fleet. */
+/* How many hosts for each place of the step may exit without a passed health check, before the
+ * rollout aborts. A candidate that stops its hosts must not go through the whole fleet. */
 #define UNPROVEN_MAX 3
-/* At a shutdown the service may end first. The host must sign off this soon after a failed check, or after giving up. */
+/* When a machine shuts down, the application may stop before tierkv does, so health checks fail
+ * through no fault of the candidate. To count as a shutdown, the host must exit within SHUTDOWN_MS
+ * after a failed check, or within FAREWELL_MS after rejecting the candidate. */
 #define SHUTDOWN_MS 15000
 #define FAREWELL_MS 3000
 
@@ -39,6 +59,7 @@ void judge_step_begin(struct judge *judge, struct judge_share share,
 
 /* ---- One host ---- */
 
+/* Returns whether the candidate changes the host's output, as far as the reports show so far. */
 static enum judge_effect effect_of(const struct look *look, const struct judge_host *host)
 {
     const struct judge_report *report = &host->report;
@@ -49,7 +70,9 @@ static enum judge_effect effect_of(const struct look *look, const struct judge_h
     if (report->has_previewed || host->is_known) {
         return report->is_unaffected ? JUDGE_EFFECT_NONE : JUDGE_EFFECT_CHANGED;
     }
-    for (size_t i = 0; i < look->n; i++) { /* It may have restarted */
+    /* The host started with the candidate, so it had no old output to compare. If it has
+     * restarted, use the result of its earlier process, which has the same rank. */
+    for (size_t i = 0; i < look->n; i++) {
         const struct judge_host *former = look->hosts[i];
         if (former->report.rank == report->rank && former->effect != JUDGE_EFFECT_UNKNOWN) {
             return former->effect;
@@ -58,8 +81,9 @@ static enum judge_effect effect_of(const struct look *look, const struct judge_h
     return JUDGE_EFFECT_UNSURE;
 }
 
-/* A shutdown looks like a candidate that stops its host. So a host that leaves unhealthy proves nothing, and is replaced:
- * once for each place, and once more. */
+/* Whether a host that exited while unhealthy may simply have been shut down. A shutdown looks the
+ * same as a candidate that stops its host. So the exit is not a fault, and another host takes over.
+ * A step allows this once for each place, and once more. */
 static bool may_have_shut_down(const struct look *look, const struct judge_host *host)
 {
     const struct judge *judge = look->judge;
@@ -72,7 +96,8 @@ static bool may_have_shut_down(const struct look *look, const struct judge_host 
     return has_hope && !was_sick && judge->step.n_fallen <= judge->n_tried_max;
 }
 
-/* Each host that the candidate may have stopped counts towards one limit, whether its last check failed or it had none. */
+/* Judges a chosen host that has exited. If its last health check failed, or it had none, the
+ * candidate may have stopped it. Both cases count towards the same limit, UNPROVEN_MAX. */
 static enum judge_fault departure_judge(const struct look *look, struct judge_host *host)
 {
     struct judge *judge = look->judge;
@@ -91,7 +116,12 @@ static enum judge_fault departure_judge(const struct look *look, struct judge_ho
     return JUDGE_NO_FAULT;
 }
 
-/* A failed check starts the bake again. A missing report only pauses it, since the host counts its failed checks. */
+/* Advances the bake time of a chosen host, and makes the host a witness when the time is complete.
+ * Returns a fault if the host is late or keeps failing its health check.
+ *
+ * A failed check restarts the bake time. A missing report only pauses it, because the host's next
+ * report counts the checks that failed meanwhile.
+ */
 static enum judge_fault bake_judge(const struct look *look, struct judge_host *host)
 {
     const struct judge *judge = look->judge;
@@ -115,7 +145,9 @@ static enum judge_fault bake_judge(const struct look *look, struct judge_host *h
         }
         return judge->now_ms >= host->steady_by_ms ? JUDGE_FLAPPING : JUDGE_NO_FAULT;
     }
-    /* Checks may be rarer than the bake is long, so one must end it. Release 0.5 shows a check only in its serial. */
+    /* The bake must end with a passed health check, because the interval between checks may exceed
+     * the bake time. With a host of release 0.5, only a changed `serial` shows that a check has
+     * run. */
     const bool is_checked = report->health == JUDGE_UNCHECKED || judge->bake_ms == 0 ||
                             (report->has_previewed ? report->healthy_ms >= judge->bake_ms
                                                    : report->serial != host->serial);
@@ -128,6 +160,8 @@ static enum judge_fault bake_judge(const struct look *look, struct judge_host *h
     return is_check_overdue || host->waited_ms >= judge->timeout_ms ? JUDGE_LATE : JUDGE_NO_FAULT;
 }
 
+/* Updates the state of a host from its latest report. Returns the host's fault, or JUDGE_NO_FAULT.
+ */
 static enum judge_fault host_judge(const struct look *look, struct judge_host *host)
 {
     const struct judge_report *report = &host->report;
@@ -138,12 +172,15 @@ static enum judge_fault host_judge(const struct look *look, struct judge_host *h
     host->is_gone = report->has_left;
     host->away_ms = report->away_ms;
     host->has_applied |= report->has_candidate;
-    /* It may have taken the candidate, failed and left between two looks. */
+    /* Failures also mark the host as chosen: it may have taken the candidate, failed and exited
+     * since the last look. */
     host->is_chosen |= report->has_candidate || report->has_rejected || report->failed_checks > 0;
     const uint64_t keys = host->effect == JUDGE_EFFECT_NONE          ? 0
                           : report->has_previewed || host->keys == 0 ? ~report->hidden
                                                                      : host->keys;
-    if ((keys & ~host->keys) != 0) { /* An overlay has gone */
+    if ((keys & ~host->keys) != 0) {
+        /* Restart the bake if further changed keys now affect the host, because a key that overrode
+         * them has gone. */
         host->is_witness = false;
         host->baked_ms = 0;
     }
@@ -162,16 +199,17 @@ static enum judge_fault host_judge(const struct look *look, struct judge_host *h
     if (host->is_gone) {
         return departure_judge(look, host);
     }
-    /* A host does not poll while it applies the candidate. */
+    /* A host does not poll while it applies the candidate. So silence is a fault only afterwards,
+     * or if the process has vanished or restarted. */
     return host->silent_ms >= look->silence_ms &&
                    (host->has_applied || report->idle_ms == UINT64_MAX || report->is_replaced)
                ? JUDGE_SILENT
                : bake_judge(look, host);
 }
 
-/* ---- Selection ---- */
+/* ---- Choosing hosts ---- */
 
-/* Whether it is chosen, or could be. */
+/* Whether the host is chosen to run the candidate, or could be chosen. */
 static bool takes_part(const struct look *look, const struct judge_host *host)
 {
     return host->fault != JUDGE_NO_FAULT ||
@@ -179,19 +217,27 @@ static bool takes_part(const struct look *look, const struct judge_host *host)
                                                    host->report.health != JUDGE_FAILING)));
 }
 
+/* Whether the host could become a witness: the candidate changes its output, or its effect is not
+ * known yet. */
 static bool may_testify(const struct judge_host *host)
 {
     return host->effect == JUDGE_EFFECT_UNKNOWN || host->effect == JUDGE_EFFECT_CHANGED;
 }
 
-/* A failed host keeps its place, so that tolerance exposes no further one. */
+/* Whether the host occupies one of the step's places. A failed host keeps its place, so that a
+ * tolerated failure does not expose another host to the candidate. */
 static bool has_place(const struct judge_host *host)
 {
     return host->fault != JUDGE_NO_FAULT || host->is_witness ||
            (host->is_chosen && !host->is_gone && may_testify(host));
 }
 
-/* Hosts without a preview show their effect only when chosen. They count as a sample: the unaffected ones use up the share. */
+/* Returns how many hosts should run the candidate in this step. A percentage refers to the affected
+ * hosts.
+ *
+ * A host without a preview shows whether it is affected only after it is chosen. Such hosts are
+ * treated as a sample: those that turn out to be unaffected still use up a part of the percentage.
+ */
 static size_t places_count(const struct look *look)
 {
     struct judge *judge = look->judge;
@@ -206,7 +252,9 @@ static size_t places_count(const struct look *look)
         }
     }
     if (!judge->is_surveyed || step->pool_max == 0) {
-        step->pool_max = pool; /* A growing fleet must not prolong the step */
+        /* Cap the number of hosts to which the percentage applies, so that a growing fleet does not
+         * prolong the step. */
+        step->pool_max = pool;
     }
     judge->is_surveyed |= n_unknown == 0 || judge->now_ms >= SURVEY_MS;
     pool = judge->is_surveyed ? number_least(pool, step->pool_max) : pool - n_unknown;
@@ -214,7 +262,8 @@ static size_t places_count(const struct look *look)
     return !step->share.is_percent ? step->share.number : share > n_blank ? share - n_blank : 1;
 }
 
-/* Returns how many places are taken at the threshold. */
+/* Marks the eligible hosts with a rank up to the threshold as chosen. Returns how many places are
+ * then occupied. */
 static size_t hosts_enrol(const struct look *look)
 {
     size_t n = 0;
@@ -228,7 +277,9 @@ static size_t hosts_enrol(const struct look *look)
     return n;
 }
 
-/* False: the choice is not complete. It stops at a host whose report is late, which would take the candidate uncounted. */
+/* Raises the threshold until `n_places` hosts are chosen, or no host is left. Returns false if the
+ * choice is not final yet, because previews are missing or the next host's report is too old. The
+ * threshold must not pass such a host, which would take the candidate without being counted. */
 static bool places_fill(const struct look *look, size_t n_places)
 {
     struct judge *judge = look->judge;
@@ -249,8 +300,9 @@ static bool places_fill(const struct look *look, size_t n_places)
     return is_fresh && (judge->is_surveyed || !share.is_percent);
 }
 
-/* Picks hosts for these keys, each time the one that sees most. A higher threshold would expose all hosts in between.
- * Returns the keys that are left. */
+/* Chooses individual hosts to test the changed keys in the bit mask `keys`. Each round takes the
+ * host that uses most of the remaining keys. Raising the threshold instead would also expose all
+ * hosts with ranks in between. Returns the keys for which no host was found. */
 static uint64_t hosts_pick(const struct look *look, uint64_t keys)
 {
     for (;;) {
@@ -281,10 +333,12 @@ static bool is_present(const struct look *look, const struct judge_host *host)
            (host->report.idle_ms != UINT64_MAX || host->silent_ms < look->silence_ms);
 }
 
-/* The keys that need a witness because they reach this host. One that was chosen may have left because of them. */
+/* Returns the changed keys that affect this host and still need a witness. A chosen host counts
+ * even after it has exited, because these keys may have stopped it. */
 static uint64_t keys_wanted(const struct look *look, const struct judge_host *host)
 {
-    /* Any key may reach a host that another rollout keeps from answering. */
+    /* A host that is busy with another rollout sends no preview, so assume that every key affects
+     * it. */
     if (host->effect == JUDGE_EFFECT_UNKNOWN && host->report.is_busy && is_present(look, host)) {
         return ~look->judge->step.proven;
     }
@@ -293,7 +347,8 @@ static uint64_t keys_wanted(const struct look *look, const struct judge_host *ho
                : 0;
 }
 
-/* Whether a host that may see an unproven key has just left, and may be restarting. */
+/* Whether to wait for a host that may be restarting: it has just exited, and an unproven key may
+ * affect it. */
 static bool is_host_expected(const struct look *look)
 {
     const struct judge *judge = look->judge;
@@ -313,7 +368,8 @@ static bool is_host_expected(const struct look *look)
     return false;
 }
 
-/* For a step that has enough witnesses, which may all hide some key. */
+/* Returns the verdict on a step that has enough witnesses. They may all override or ignore some
+ * changed key. The step then picks further hosts for that key, and waits for them. */
 static enum judge_verdict keys_judge(const struct look *look)
 {
     struct judge *judge = look->judge;
@@ -343,7 +399,8 @@ static enum judge_verdict keys_judge(const struct look *look)
                : JUDGE_PASSED;
 }
 
-/* For a step in which no host tries the candidate. */
+/* Returns the verdict on a step in which no host tests the candidate. Either the candidate affects
+ * no host, or the step waits for a suitable host until a timeout. */
 static enum judge_verdict vacancy_judge(const struct look *look)
 {
     struct judge *judge = look->judge;
@@ -366,7 +423,9 @@ static enum judge_verdict vacancy_judge(const struct look *look)
                : JUDGE_WAIT;
 }
 
-/* A step that has run out of replacements must not pass by the few hosts that the candidate has left running. */
+/* Turns a passing verdict into JUDGE_DESERTED if too many hosts exited while unhealthy. A step that
+ * has run out of replacement hosts must not pass because of the few that the candidate has left
+ * running. */
 static enum judge_verdict survivors_judge(const struct judge_step *step, size_t n_tolerated,
                                           enum judge_verdict verdict)
 {

@@ -1,8 +1,13 @@
-/* Chooses the hosts of a rollout's steps, and decides whether a step has passed. Pure: no clock, no I/O, no allocation.
+/* Chooses the hosts of a rollout's steps, and decides whether a step has passed. The functions use
+ * no clock, no I/O and no allocation.
  *
- * A step has passed when enough hosts whose output the candidate has changed were healthy for a whole bake, without a
- * break. Such a host is a witness. Each changed key that reaches any host needs one.
- * Missing evidence never passes, and every wait has an end. */
+ * A "witness" is a host whose output the candidate has changed, and that then stayed healthy for
+ * the whole bake time without a break. A step passes when it has enough witnesses. Each changed key
+ * that affects any host must also affect a witness. A step never passes on missing reports, and
+ * every wait has a timeout.
+ *
+ * A "preview" is a host's advance report of how the candidate would change its output.
+ */
 #ifndef TIERKV_CLIENT_CLI_ROLLOUT_JUDGE_H
 #define TIERKV_CLIENT_CLI_ROLLOUT_JUDGE_H
 
@@ -10,33 +15,38 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define JUDGE_FRESH_MS   3000  /* An older report is no evidence of health */
-#define JUDGE_SILENCE_MS 10000 /* A host that has not polled for so long is silent */
-#define JUDGE_ABSENCE_MS 30000 /* The same while a member is down */
+#define JUDGE_FRESH_MS   3000  /* A report older than this does not show that a host is healthy */
+#define JUDGE_SILENCE_MS 10000 /* A host that has not polled for this long counts as silent */
+#define JUDGE_ABSENCE_MS 30000 /* Replaces JUDGE_SILENCE_MS while a cluster member is down */
 
 enum judge_health { JUDGE_UNCHECKED, JUDGE_STARTING, JUDGE_PASSING, JUDGE_FAILING };
 
-/* What a host has last said about this rollout. */
+/* The latest status that a host has reported about this rollout. */
 struct judge_report {
-    uint64_t rank;    /* Hosts of one name have the same */
-    uint64_t idle_ms; /* UINT64_MAX: no member lists it */
-    uint64_t away_ms; /* Since it has left */
+    uint64_t rank;    /* Order in which hosts are chosen; equal for hosts of the same name */
+    uint64_t idle_ms; /* Time since the host's last poll; UINT64_MAX if no member lists it */
+    uint64_t away_ms; /* Time since the host exited */
     uint64_t serial;
     enum judge_health health;
     bool has_candidate, has_rejected, has_left;
-    bool is_replaced;   /* Another process reports under its name */
-    bool is_busy;       /* It has the candidate of another rollout, and so gives no preview */
-    bool is_unaffected; /* Valid with a candidate or a preview */
-    bool has_previewed; /* Never with release 0.5, which also lacks the next three */
+    bool is_replaced; /* Another process now reports under the host's name */
+    bool is_busy;     /* The host runs the candidate of another rollout, so it sends no preview */
+    /* The candidate does not change the host's output. Valid only with `has_candidate` or
+     * `has_previewed`. */
+    bool is_unaffected;
+    /* The host has sent a preview. Hosts of release 0.5 never do, and do not report the next three
+     * fields either. */
+    bool has_previewed;
     uint64_t failed_checks, healthy_ms;
-    uint64_t hidden; /* The changed keys that do not reach its output, as bits */
+    uint64_t hidden; /* Bit mask of the changed keys that do not affect the host's output */
 };
 
 enum judge_effect {
     JUDGE_EFFECT_UNKNOWN,
     JUDGE_EFFECT_NONE,
     JUDGE_EFFECT_CHANGED,
-    JUDGE_EFFECT_UNSURE /* Release 0.5 has started with the candidate, and had nothing to compare */
+    /* A host of release 0.5 started with the candidate, so it had no old output to compare. */
+    JUDGE_EFFECT_UNSURE
 };
 
 enum judge_fault {
@@ -48,19 +58,24 @@ enum judge_fault {
     JUDGE_STOPPED_UNHEALTHY
 };
 
-/* Begins as zeros. The caller sets the report before each look, and never drops a host. */
+/* The judge's state of one host, initially zeroed. The caller sets `report` before each
+ * judge_look(), and never drops a host from the list. */
 struct judge_host {
     struct judge_report report;
     enum judge_effect effect;
     enum judge_fault fault;
     bool is_known, is_chosen, is_gone, has_applied, was_healthy, is_healthy, is_witness;
-    bool is_suspect; /* No whole bake has followed a failed check, or it has left unchecked */
-    bool is_awaited; /* It was chosen before the step had enough witnesses */
-    bool is_picked;  /* Chosen by name, for a key that the others hide */
-    uint64_t keys;   /* The changed ones that reach it */
+    /* The host failed a health check and has not completed a bake time since, or it exited without
+     * a last check. */
+    bool is_suspect;
+    bool is_awaited; /* The host was chosen before the step had enough witnesses */
+    /* The host was chosen by name, to test a key that affects no other chosen host. */
+    bool is_picked;
+    uint64_t keys; /* Bit mask of the changed keys that affect the host's output */
     uint64_t silent_ms, waited_ms, baked_ms, away_ms;
-    uint64_t
-        steady_by_ms; /* A check that fails later is a fault; 0: none has failed in this step */
+    /* Deadline after which another failed health check is a fault. 0 if no check has failed in this
+     * step. */
+    uint64_t steady_by_ms;
     uint64_t failed_checks, serial;
 };
 
@@ -69,19 +84,24 @@ struct judge_share {
     bool is_percent;
 };
 
-/* Set the first three; the others begin as zeros. */
+/* The state of one rollout. Set `bake_ms`, `timeout_ms` and `tolerated`, and zero the other fields.
+ */
 struct judge {
     uint64_t bake_ms, timeout_ms;
     struct judge_share tolerated;
-    uint64_t threshold; /* Hosts up to this rank take the candidate. It never falls */
+    uint64_t threshold; /* Hosts up to this rank take the candidate. The value never decreases */
     uint64_t now_ms;
-    size_t n_tried_max, n_unproven; /* The second: hosts that have left without a passed check */
-    uint64_t proven;                /* The keys that have passed a step */
+    /* `n_tried_max` is the largest number of hosts that tested the candidate at once. `n_unproven`
+     * counts the hosts that exited with an untested key and without a passed health check. */
+    size_t n_tried_max, n_unproven;
+    uint64_t proven; /* Bit mask of the changed keys that had a witness in an earlier step */
     bool had_witness, is_surveyed;
     struct judge_step {
         struct judge_share share;
-        size_t pool_max, n_witnesses, n_fallen; /* The last: hosts that have left unhealthy */
-        uint64_t proven;                        /* With the keys of its own witnesses */
+        /* `n_fallen` counts the hosts that exited while unhealthy. */
+        size_t pool_max, n_witnesses, n_fallen;
+        /* Bit mask of the changed keys with a witness in this or an earlier step. */
+        uint64_t proven;
         bool has_departures, had_enough;
         uint64_t vacant_ms, untried_ms, expected_ms, churned_ms;
     } step;
@@ -99,8 +119,12 @@ enum judge_verdict {
 bool judge_may_choose(const struct judge_report *report);
 void judge_step_begin(struct judge *judge, struct judge_share share,
                       struct judge_host *const *hosts, size_t n);
-/* Judges the hosts, which are in the order of their ranks, and raises the threshold or picks hosts if the step needs more.
- * The cluster has served for `ms` since the last look. `is_partial`: a member has not answered. */
+/* Judges the hosts, and returns the verdict on the current step. If the step needs more hosts,
+ * raises the threshold or picks hosts by name.
+ *
+ * `hosts` must be sorted by rank. `ms` is the time since the last call, without outages of the
+ * cluster. `is_partial` means that a member did not respond, so reports may be missing.
+ */
 enum judge_verdict judge_look(struct judge *judge, struct judge_host *const *hosts, size_t n,
                               uint64_t ms, bool is_partial);
 

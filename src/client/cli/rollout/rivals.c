@@ -1,4 +1,14 @@
-/* See rivals.h. */
+/* Finds and aborts the "rivals" of an import or rollback: running rollouts that would undo the
+ * command's change, or break a schema together with it.
+ *
+ * 1. rivals_read() reads all running rollouts, before the command compares its keys.
+ * 2. rivals_judge() tells how each rollout conflicts with the command's change.
+ * 3. rivals_overrule() or rivals_displace() aborts the rivals, once the server has accepted the
+ *    change or a dry run of it.
+ *
+ * If a rival ends by itself meanwhile, it may have changed keys. The result is then RIVALS_AGAIN,
+ * and the command starts again. A rival that the user may not abort stays, with a warning.
+ */
 #include "client/cli/rollout/rivals.h"
 
 #include "base/array.h"
@@ -52,7 +62,7 @@ int scope_digest(struct cli *cli, const struct scope *scope, uint64_t *ret_diges
     return code;
 }
 
-/* ---- Finding them ---- */
+/* ---- Finding rivals ---- */
 
 void rivals_free(struct rivals *rivals)
 {
@@ -77,7 +87,8 @@ static int rival_add(struct rivals *rivals, const char *prefix)
                                  : TIERKV_NO_MEMORY;
 }
 
-/* The key of a plan ends like a folder. */
+/* Lists STAGE_FOLDER, and reads each rollout plan in it. The key of a plan has a lease and, like a
+ * folder, ends with a punctuation character. */
 int rivals_read(struct rivals *rivals)
 {
     const size_t skip = strlen(STAGE_FOLDER);
@@ -113,7 +124,8 @@ static bool rival_is_earlier(const struct rivals *rivals, const struct rival *ri
            row_number(rival->stage.plan, "began_ms") < rivals->began_ms;
 }
 
-/* Judges one key that the rival changes. `is_added`: the key does not exist yet. */
+/* Returns how one key that the rival changes conflicts with the command's `plan`. `is_added` means
+ * that the key does not exist yet. */
 static enum rivalry key_judge(const struct rivals *rivals, const struct rival *rival,
                               const struct plan *plan, const struct tierkv_row *row, bool is_added)
 {
@@ -127,7 +139,8 @@ static enum rivalry key_judge(const struct rivals *rivals, const struct rival *r
     if (into == NULL || !text_begins(row->key, row->key_len, into)) {
         return RIVALRY_NONE;
     }
-    /* The revert of a new key does not name that key. */
+    /* An import that reverts the addition of a key simply lacks that key. So any import into the
+     * same prefix may be such a revert. */
     const bool may_revert = is_added && json_object_get(rival->stage.plan, "into") != NULL &&
                             row_says(rival->stage.plan, "into", into);
     const bool needs_place = rivals->claimed != NULL && strcmp(rivals->claimed, rival->prefix) == 0;
@@ -165,7 +178,9 @@ int rivals_judge(const struct rivals *rivals, const struct rival *rival, const s
     enum whole_verdict verdict = WHOLE_FITS;
     int status = stage_changes(rivals->cli, rival->prefix, &rival->stage, &candidate);
     status = status != 0 ? status : whole_judge(rivals->cli, plan, &candidate, &verdict);
-    /* The verdict holds only if the stored keys were still without the candidate. A plan that has lost candidates is harmless. */
+    /* Check that the rival still runs: the verdict is valid only if the stored keys did not yet
+     * contain its change. A rival that still has its plan but has lost candidate values is
+     * harmless. */
     if (status == 0 || status == TIERKV_CHANGED) {
         status = stage_read(rivals->cli->client, rival->prefix, &present);
     }
@@ -176,9 +191,10 @@ int rivals_judge(const struct rivals *rivals, const struct rival *rival, const s
     return status;
 }
 
-/* ---- Ending them ---- */
+/* ---- Aborting rivals ---- */
 
-#define RIVAL_STAYS 1 /* The TIERKV_ codes are negative */
+/* A result of rival_end(). It is positive, so it differs from all TIERKV_ error codes. */
+#define RIVAL_STAYS 1
 
 static void rival_tell(const char *before, const struct rival *rival, enum rivalry rivalry,
                        const char *after)
@@ -203,7 +219,8 @@ void rivals_mention(const struct rivals *rivals, const struct plan *plan)
     }
 }
 
-/* 0 or a TIERKV_ code. RIVAL_STAYS: rights are missing, and a warning has said so. */
+/* Aborts a rival, and tells the user. Returns 0 or a TIERKV_ code. If the user lacks the right to
+ * abort it, prints a warning and returns RIVAL_STAYS. */
 static int rival_end(struct cli *cli, const struct rival *rival, enum rivalry rivalry)
 {
     const int status = stage_abort(
@@ -220,7 +237,9 @@ static int rival_end(struct cli *cli, const struct rival *rival, enum rivalry ri
     return status;
 }
 
-/* Ends the rivals that the write has overtaken, and those that have started since the first look. The write stands, whatever fails. */
+/* Aborts the rivals that remain after `plan` was written: those that change one of the written
+ * keys, and those that started between revision `known` and the write. A failure is only reported,
+ * since the keys stay written. */
 static void rest_end(struct rivals *rivals, const struct plan *plan, uint64_t known)
 {
     int code = rivals_read(rivals);
@@ -241,7 +260,8 @@ static void rest_end(struct rivals *rivals, const struct plan *plan, uint64_t kn
     }
 }
 
-/* Turns the result of a write or rehearsal into RIVALS_AGAIN, if the promotion of a rival may have made it fail. */
+/* Takes the exit code of a write or dry run. Returns RIVALS_AGAIN if the promotion of a rival may
+ * have made it fail, and otherwise `code`. */
 static int conflict_check(const struct rivals *rivals, const struct plan *plan, int code)
 {
     if (code != CLI_NO && code != CLI_REFUSED) {
@@ -326,7 +346,8 @@ int rivals_overrule(struct rivals *rivals, const struct plan *plan)
         enum rivalry rivalry;
         int status = rivals_judge(rivals, rival, plan, &rivalry);
         known = number_most(known, rival->stage.created);
-        /* With a shared key the write comes first, so that the canaries switch only once. */
+        /* A rival that changes the same key is aborted only after the write. Its hosts then switch
+         * straight to the new value, and not first back to the old one. */
         if (status == 0 && rivalry != RIVALRY_NONE && rivalry != RIVALRY_KEY) {
             const int rehearsed = plan_rehearse(plan);
             if (rehearsed != CLI_OK) {

@@ -1,75 +1,93 @@
-/* The last import wins. A rival of an import or rollback is a rollout that would undo it, or break a schema together with it.
+/* Aborts the running rollouts that conflict with an import or rollback, so that the last import
+ * wins. A "rival" is a rollout that would undo the command's change, or break a schema together
+ * with it.
  *
- * The rollouts are read before the keys are compared. A rival is then aborted on the condition that its plan still exists, and a
- * promotion has the same condition. So either the rival is never promoted, or the import learns that it must compare again.
+ * The command reads the rollouts before it compares the keys. It then aborts a rival on the
+ * condition that the rival's plan still exists. A promotion has the same condition. So either the
+ * rival is never promoted, or the command learns that it must compare again.
  *
- * A rollout that exists at a command's first look is the earlier one. Only if two imports start side by side, so that neither sees the
- * other, do their clocks decide.
+ * A rollout that exists at a command's first rivals_read() counts as earlier than the command.
+ * Clocks decide the order only if two imports start together, so that neither sees the other.
  *
- * Rollouts that the user may not read stay unknown. Functions return an exit code, and report failures. */
+ * Rollouts that the user may not read stay unknown. Functions return an exit code, and print their
+ * errors.
+ */
 #ifndef TIERKV_CLIENT_CLI_ROLLOUT_RIVALS_H
 #define TIERKV_CLIENT_CLI_ROLLOUT_RIVALS_H
 
 #include "client/cli/rollout/stage.h"
 
-/* No exit code: a rival has ended by itself, and nothing was written. Begin again with rivals_read(). */
+/* Returned instead of an exit code if a rival has ended by itself. Nothing was written. The caller
+ * must start again with rivals_read(). */
 #define RIVALS_AGAIN (-1)
 
-/* The keys whose state a command decides, even if it need not change them. */
+/* The keys for which a command specifies the final state, including keys that already have that
+ * state. */
 struct scope {
-    const struct tierkv_row *rows; /* By key */
+    const struct tierkv_row *rows; /* The keys of the scope, sorted */
     size_t n;
-    const char *prefix; /* And all keys that begin so; may be NULL */
-    const char *into;   /* The prefix of an import, also without --delete; may be NULL */
+    const char *prefix; /* If not NULL, all keys with this prefix are in the scope too */
+    const char *into;   /* An import's target prefix, with or without --delete; may be NULL */
 };
 
 struct rival {
     char *prefix;
     struct stage stage;
-    bool is_aborted; /* By rivals_displace() */
+    bool is_aborted; /* rivals_displace() has aborted this rollout */
 };
 
-/* Set the first two; the others begin as zeros. Free it after a failure, too. */
+/* The running rollouts that a command knows. Set `cli` and `scope`, and zero the other fields. Call
+ * rivals_free() even after a failure. */
 struct rivals {
     struct cli *cli;
     struct scope scope;
     struct rival *list; /* All rollouts that may be rivals */
     size_t n, capacity;
     const char *claimed; /* The prefix of the command's own rollout, once it is known; or NULL */
-    bool are_hidden;     /* The user may read none, or the command does not look */
+    bool are_hidden;     /* The user may not read rollouts, or the command does not check them */
 
-    /* These outlast rivals_free(), so that a command keeps its turn when it begins again. */
-    uint64_t began_ms;   /* The time of the first look, since 1970 */
-    uint64_t first_seen; /* The revision that created the newest rollout of that look */
-    bool
-        has_displaced; /* Hosts may still be returning from a rival. In a dry run: a rival would end */
+    /* rivals_free() keeps the fields below, so that a command that starts again keeps its order
+     * relative to other rollouts. */
+    uint64_t began_ms; /* Unix time of the first rivals_read() */
+    /* Creation revision of the newest rollout that the first rivals_read() found. */
+    uint64_t first_seen;
+    /* A rival has ended, and its hosts may still be returning to the old values. In a dry run: a
+     * rival would be aborted. */
+    bool has_displaced;
 };
 
 int rivals_read(struct rivals *rivals);
 void rivals_free(struct rivals *rivals);
 
-/* From the mildest on. */
+/* How a rollout conflicts with the command's change, ordered from the mildest to the most severe.
+ */
 enum rivalry {
     RIVALRY_NONE,
-    RIVALRY_PREFIX, /* The keys differ, but both are for one prefix */
+    RIVALRY_PREFIX, /* The two changes have different keys, but the same prefix */
     RIVALRY_SCHEMA,
     RIVALRY_SCOPE,
-    RIVALRY_KEY /* Both change one key, so the conditions of their transactions let only one pass */
+    /* The two changes share a key, so the conditions of their transactions let only one of them
+     * succeed. */
+    RIVALRY_KEY
 };
-/* 0 or a TIERKV_ code, which is not reported. TIERKV_CHANGED: the rollout has ended. */
+/* Determines how the rollout `rival` conflicts with `plan`. Returns 0 or a TIERKV_ code, and prints
+ * no error. TIERKV_CHANGED means that the rollout has ended. */
 int rivals_judge(const struct rivals *rivals, const struct rival *rival, const struct plan *plan,
                  enum rivalry *ret_rivalry);
-/* Names the rivals on standard error. */
+/* Prints a note on standard error for each rollout that writing `plan` would abort. */
 void rivals_mention(const struct rivals *rivals, const struct plan *plan);
-/* As plan_write(), and ends the rivals. A plan that the server refuses ends none. May return RIVALS_AGAIN. */
+/* Writes `plan` like plan_write(), and aborts its rivals. If the server refuses the plan, no rival
+ * is aborted. May return RIVALS_AGAIN. */
 int rivals_overrule(struct rivals *rivals, const struct plan *plan);
-/* Ends the earlier rivals, for an import that writes no real key now. A plan that the server refuses ends none.
- * May return RIVALS_AGAIN. */
+/* Aborts the rivals that started before the command, without writing `plan`. If the server refuses
+ * a dry run of the plan, no rival is aborted. May return RIVALS_AGAIN. */
 int rivals_displace(struct rivals *rivals, const struct plan *plan);
-/* The same for one rival, without asking the server about the plan. CLI_NO: the rival stays, since it is later or rights are missing. */
+/* Aborts one rival like rivals_displace(), but without the dry run. Returns CLI_NO if the rival
+ * keeps running, because it started after the command or the user lacks the rights. */
 int rivals_displace_one(struct rivals *rivals, const struct rival *rival, enum rivalry rivalry);
 
-/* A number that changes with each write to a permanent key of the scope. */
+/* Computes a hash of the revisions of the scope's permanent keys. Any write to one of these keys
+ * changes the hash. */
 int scope_digest(struct cli *cli, const struct scope *scope, uint64_t *ret_digest);
 
 #endif

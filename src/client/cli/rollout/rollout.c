@@ -1,4 +1,5 @@
-/* See rollout.h. */
+/* Parses the options of a rollout, and chooses how a change is written: at once, at once with
+ * --wait (wait.c), or in stages (start.c). */
 #include "client/cli/rollout/rollout.h"
 
 #include "base/key.h"
@@ -25,7 +26,8 @@ bool rollout_is_asked(const struct cli *cli)
     return is_asked;
 }
 
-/* Returns what follows it. NULL: there is none. */
+/* Parses a number or percentage of hosts, such as "3" or "10%". Returns the rest of `text`, or NULL
+ * if `text` does not begin with a valid one. */
 static const char *share_read(const char *text, struct rollout_share *ret_share)
 {
     text += strspn(text, " ");
@@ -37,7 +39,8 @@ static const char *share_read(const char *text, struct rollout_share *ret_share)
                : NULL;
 }
 
-/* Numbers must grow, and shares too. */
+/* Parses the steps of --rollout, such as "1,10%,100%". The numbers must increase, and so must the
+ * percentages. Returns false if the list is invalid. */
 static bool steps_read(const char *text, struct rollout_options *options)
 {
     uint64_t last[2] = {0};
@@ -190,9 +193,10 @@ int rollout_put(struct cli *cli, struct tierkv_operation operation, const uint64
         code =
             cli_report(cli, call_fail(cli->client, TIERKV_CHANGED, "the key has another revision"));
     }
-    changes.transients.n_kept =
-        !cli->wait && transient_kind(row) != NULL; /* The import refuses that */
-    /* A put always writes its key, and so overtakes a rollout by itself. */
+    /* Note if the key has a TTL, lease or lock, so that start.c refuses the rollout. */
+    changes.transients.n_kept = !cli->wait && transient_kind(row) != NULL;
+    /* A put need not look for conflicting rollouts. It always writes its key, and any rollout of
+     * that key then aborts by itself. */
     struct rollout_outset outset = {.rivals = {.cli = cli, .are_hidden = true}};
     code = code == CLI_OK ? rollout_write(&plan, &outset, NULL) : code;
     rivals_free(&outset.rivals);

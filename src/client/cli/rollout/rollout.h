@@ -1,4 +1,5 @@
-/* Publishing a change to hosts: in stages, or at once with a wait for them. Functions return an exit code, and report failures. */
+/* Publishes a change to hosts: either in stages, or at once followed by a wait until the hosts have
+ * applied it. Functions return an exit code, and print their errors. */
 #ifndef TIERKV_CLIENT_CLI_ROLLOUT_ROLLOUT_H
 #define TIERKV_CLIENT_CLI_ROLLOUT_ROLLOUT_H
 
@@ -6,22 +7,24 @@
 
 #define ROLLOUT_STEPS_MAX 32
 
-/* A number of hosts, or a share of them. */
+/* A number of hosts, or a percentage of them. */
 struct rollout_share {
     uint64_t number;
     bool is_percent;
 };
 
-/* What a command has seen before it compared the keys. */
+/* The state of the cluster that a command read before it compared the keys. It serves to detect
+ * concurrent changes. */
 struct rollout_outset {
     struct rivals rivals;
-    uint64_t digest; /* Of their scope; only for a rollout */
-    bool is_import;  /* A put aborts no rollout */
+    uint64_t digest; /* scope_digest() of `rivals.scope`; set only for a staged rollout */
+    bool is_import;  /* False for `tierkv put`, which aborts no other rollout */
 };
 
 struct rollout_options {
     struct rollout_outset *outset;
-    const char *steps_text, *hosts, *gate; /* Each may be NULL */
+    /* The values of --rollout, --hosts and --gate; NULL if not given. */
+    const char *steps_text, *hosts, *gate;
     struct rollout_share steps[ROLLOUT_STEPS_MAX], tolerated;
     size_t n_steps;
     uint64_t bake_ms, step_timeout_ms, hold_ms;
@@ -30,20 +33,26 @@ struct rollout_options {
 /* Whether the command line has any option of a rollout, or --wait. */
 bool rollout_is_asked(const struct cli *cli);
 int rollout_options_read(const struct cli *cli, struct rollout_options *ret_options);
-/* Refuses a blank command, as from an unset variable: it would always pass. */
+/* Returns CLI_USAGE if the shell command in `option` is blank, as happens with an unset variable. A
+ * blank check would always pass. */
 int rollout_command_check(const struct cli *cli, const char *option);
-/* Set the rivals up first, and free them in any case. */
+/* Reads the running rollouts and, for a staged rollout, the digest. The caller initialises
+ * `outset->rivals` first, and calls rivals_free() even after a failure. */
 int rollout_outset_read(struct rollout_outset *outset);
-/* As rivals_overrule(), by these options. `into`: the folder that the user has named; may be NULL. CLI_NO: the rollout was aborted,
- * or some host has not applied the change. */
+/* Writes `plan` and aborts conflicting rollouts like rivals_overrule(), but obeys the rollout
+ * options and --wait. `into` is the folder that the user has named, or NULL. Returns CLI_NO if the
+ * rollout was aborted, or if some host has not applied the change. */
 int rollout_write(const struct plan *plan, struct rollout_outset *outset, const char *into);
 
-/* The same for put. `present` may be NULL. */
+/* Runs rollout_write() for the one key of `tierkv put`, and prints the result. Unless `present` is
+ * NULL, the key must have that revision. */
 int rollout_put(struct cli *cli, struct tierkv_operation operation, const uint64_t *present);
-/* Prints the result as changes_report() does, unless the change is only held. */
+/* Prints the result as changes_report() does. If the change is only held on the hosts of --hosts,
+ * prints {"held":true} with --json, and otherwise nothing. */
 int rollout_report(const struct changes *changes);
 
-/* For rollout_write(). `common`: the beginning that all changed keys share. */
+/* Parts of rollout_write(): rollout_drive() runs a staged rollout, and rollout_wait() implements
+ * --wait. `common` is the longest common prefix of the changed keys. */
 int rollout_drive(const struct plan *plan, const struct rollout_options *options, const char *into,
                   const char *common);
 int rollout_wait(const struct plan *plan, const struct rollout_options *options,

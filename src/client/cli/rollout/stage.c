@@ -1,4 +1,6 @@
-/* See stage.h. */
+/* Reads and writes the keys that store a rollout below STAGE_FOLDER: its plan and its candidate
+ * values. Start, update, abort and promotion each use one conditional transaction. stage.h
+ * describes the format. */
 #include "client/cli/rollout/stage.h"
 
 #include "client/cli/identity.h"
@@ -22,7 +24,8 @@ static int no_memory(struct tierkv_client *client)
     return call_fail(client, TIERKV_NO_MEMORY, "");
 }
 
-/* A list tells the revision even if there is no plan. The plan comes before its candidates. */
+/* Reads the plan with a list request, which returns the store's revision even if there is no plan.
+ * One row is enough, because the plan's key sorts before its candidates. */
 int stage_read(struct tierkv_client *client, const char *prefix, struct stage *stage)
 {
     char *key = stage_key(prefix);
@@ -57,7 +60,7 @@ bool stage_is_denied(const struct tierkv_client *client)
     return tierkv_client_status(client) == 401 || tierkv_client_status(client) == 403;
 }
 
-/* ---- Selection ---- */
+/* ---- Choosing hosts ---- */
 
 void stage_rank(const char *id, const char *host, char ret_rank[static STAGE_RANK_BYTES])
 {
@@ -86,7 +89,10 @@ bool stage_selects(const json_t *plan, const char *host)
 
 /* ---- The changes ---- */
 
-/* Names and candidates are in the same order. A rollout of a subfolder may have keys among them. */
+/* Converts one entry of the plan's "changes" into an operation on the real key, and adds it to
+ * `changes`. A put takes its value from the cursor `candidates`, which has the same order as the
+ * entries. Other keys are skipped, since a rollout of a subfolder may have keys in between. Returns
+ * TIERKV_CHANGED if the candidate is missing. */
 static int change_add(struct rows *candidates, const struct stage *stage, const json_t *change,
                       struct plan *changes)
 {
@@ -148,7 +154,8 @@ int stage_changes(struct cli *cli, const char *prefix, const struct stage *stage
 
 /* ---- Transactions ---- */
 
-/* The same operation below STAGE_FOLDER, on the condition that its key has this revision. */
+/* Adds `operation` to `txn`, with STAGE_FOLDER prepended to its key, on the condition that this key
+ * has revision `present`. Returns false if the key is too long or memory runs out. */
 static bool staged_add(struct plan *txn, struct tierkv_operation operation, uint64_t present)
 {
     char key[sizeof(STAGE_FOLDER) + TIERKV_LONG_KEY_BYTES_MAX] = STAGE_FOLDER;
@@ -176,7 +183,9 @@ static bool plan_put_add(struct plan *txn, const char *prefix, const struct stag
     return is_added;
 }
 
-/* Sends the first so many conditions and operations, and frees all. */
+/* Sends the first `n_conditions` conditions and `n_operations` operations of `txn`, and frees
+ * `txn`. If `is_complete` is false, building `txn` has failed: nothing is sent, and the result is
+ * TIERKV_NO_MEMORY. */
 static int txn_send(struct tierkv_client *client, struct plan *txn, bool is_complete,
                     size_t n_conditions, size_t n_operations, unsigned options,
                     uint64_t *ret_revision)
@@ -250,7 +259,13 @@ int stage_abort(struct tierkv_client *client, const char *prefix, const struct s
     return ending == TIERKV_NOT_FOUND ? 0 : ending;
 }
 
-/* A put may leave the whole broken, so only a change that has fitted at its start must still fit. Plans of release 0.5 do not tell. */
+/* Refuses a promotion if the change breaks a schema together with the keys written since the
+ * rollout began.
+ *
+ * A put may start a rollout although the fields together violate their schema. So the check is
+ * skipped if the plan has "fits":false. Plans of release 0.5 lack "fits", and are refused only if
+ * the schema holds without the change.
+ */
 static int mix_check(struct cli *cli, const struct stage *stage, const struct plan *changes)
 {
     const json_t *fits = json_object_get(stage->plan, "fits");

@@ -1,5 +1,19 @@
-/* Starts a rollout: see driver.h. A later import can abort only a rollout that has a plan. So a rollout in steps writes
- * its plan before the slow checks, at step 0, which selects no host. */
+/* Starts a rollout:
+ *
+ * 1. Abort the "rivals": earlier rollouts that conflict with this change.
+ * 2. Find the prefix that the hosts follow, check the change, and build the plan.
+ * 3. Store the plan on a lease. A prefix has only one plan at a time, so this may have to wait for
+ *    another rollout.
+ * 4. Check the hosts and --gate, and check again for concurrent changes. A failure here deletes the
+ *    plan.
+ * 5. Run the steps (driver.c).
+ *
+ * The plan is stored before the slow checks, because a later import can abort only a rollout that
+ * has a plan. Until the checks pass, the plan is at step 0, which selects no host.
+ *
+ * With --hosts there are no steps. The hosts are then checked before the plan is stored, and the
+ * command returns while they keep the candidate.
+ */
 #include "base/number.h"
 #include "base/text.h"
 #include "base/utf8.h"
@@ -17,7 +31,8 @@
 #include <string.h>
 #include <sys/random.h>
 
-/* An import tries again if a racing one has taken the plan's key, or if candidates of an aborted rollout are still there. */
+/* Limits for retrying the write of the plan. The write fails if a concurrent import has taken the
+ * plan's key, or if candidates of an aborted rollout still exist. */
 #define START_TRIES_MAX 10
 #define START_PAUSE_MS  200
 
@@ -39,7 +54,8 @@ static int fleet_fail(const struct driver *driver, int status)
     return cli_report(&cli, status);
 }
 
-/* Whether hosts follow the first `n` bytes of the text, which then are the prefix. Sets *ret_status. */
+/* Sets driver->prefix to the first `n` bytes of `text`, and returns whether any host takes part in
+ * rollouts of that prefix. Sets *ret_status to 0 or a TIERKV_ code. */
 static bool prefix_try(struct driver *driver, const char *text, size_t n, int *ret_status)
 {
     char *prefix = strndup(text, n);
@@ -49,15 +65,19 @@ static bool prefix_try(struct driver *driver, const char *text, size_t n, int *r
     return *ret_status == 0 && driver->fleet.n > 0;
 }
 
-/* The length of the deepest folder that has all changed keys. */
+/* Returns the length of the deepest folder that contains all changed keys. */
 static size_t folder_length(const struct driver *driver, const char *common)
 {
     return fleet_folder_length(
         common, number_least(strlen(common), driver->changes->operations[0].key_len - 1));
 }
 
-/* The longest prefix that has all changed keys, and that hosts follow. A manual canary prefers the one that the user has named,
- * and will name again. Without the rights on a prefix, nobody can tell whether hosts follow it. */
+/* Sets driver->prefix to the longest prefix that contains all changed keys, and that hosts follow.
+ * With --hosts, `into` is tried first, because the user will name it again to promote or abort.
+ *
+ * Refuses the rollout if there is no such prefix. The message mentions missing rights, since a user
+ * without rights on a prefix cannot see its hosts.
+ */
 static int prefix_find(struct driver *driver, const char *into, const char *common)
 {
     const size_t longest = folder_length(driver, common);
@@ -118,7 +138,8 @@ static json_t *words_json(const char *text)
     return words;
 }
 
-/* As much of the option as the history keeps. NULL: it is not given. */
+/* Returns the value of --by or --note as a JSON string, cut to the `bytes_max` bytes that the
+ * history keeps. Returns NULL if the option is not given. */
 static json_t *remark_json(const struct cli *cli, const char *option, size_t bytes_max)
 {
     const char *text = cli_item(cli, option);
@@ -127,6 +148,7 @@ static json_t *remark_json(const struct cli *cli, const char *option, size_t byt
                : NULL;
 }
 
+/* Builds the JSON plan in driver->stage.plan, with a random ID. stage.h describes the format. */
 static int plan_make(struct driver *driver)
 {
     const struct rollout_options *options = driver->options;
@@ -168,6 +190,8 @@ static int plan_make(struct driver *driver)
     return is_made ? CLI_OK : cli_no_memory();
 }
 
+/* Refuses a change that exceeds the limits of a rollout, or that the server rejects in a dry run.
+ */
 static int changes_check(const struct driver *driver)
 {
     const struct plan *changes = driver->changes;
@@ -193,7 +217,8 @@ static int changes_check(const struct driver *driver)
                : code;
 }
 
-/* Hosts without --instance may all have one name, and the first step then reaches them all. */
+/* Warns if several hosts have the same name, as may happen without --instance. Hosts of one name
+ * are chosen together, so the first step might reach them all. */
 static void names_warn(const struct driver *driver)
 {
     const char *last = NULL;
@@ -214,6 +239,8 @@ static void names_warn(const struct driver *driver)
     }
 }
 
+/* Refuses the rollout if no host is healthy, or if a host named by --hosts is missing or unhealthy.
+ */
 static int hosts_check(struct driver *driver)
 {
     const json_t *names = json_object_get(driver->stage.plan, "hosts");
@@ -245,7 +272,8 @@ static int hosts_check(struct driver *driver)
     return CLI_OK;
 }
 
-/* Waits for each member that is down. */
+/* Prints how many hosts take part, and which are left out. This queries all members, and so waits
+ * for a timeout on each member that is down. */
 static int hosts_print(const struct driver *driver)
 {
     struct fleet all = {.client = driver->fleet.client};
@@ -274,7 +302,9 @@ static int hosts_print(const struct driver *driver)
     return status == 0 ? CLI_OK : fleet_fail(driver, status);
 }
 
-/* The other rollout may be that of a killed job, and this one its retry. */
+/* Refuses to start because the rollout `stage` is in the way. Also tells when that rollout expires
+ * and how to abort it, because this command may be the retry of a killed job that left it behind.
+ */
 static int rival_refuse(struct cli *cli, const char *prefix, const struct stage *stage,
                         const char *relation)
 {
@@ -300,7 +330,8 @@ static int rival_refuse(struct cli *cli, const char *prefix, const struct stage 
     return code;
 }
 
-/* Writes the plan. CLI_NO, only with `may_retry`: a condition has failed, and nothing is reported. */
+/* Creates the lease, and writes the plan and the candidates. If a condition of the write fails and
+ * `may_retry` is set, returns CLI_NO without printing an error. */
 static int stage_start(struct driver *driver, bool may_retry)
 {
     struct cli *cli = driver->cli;
@@ -312,7 +343,8 @@ static int stage_start(struct driver *driver, bool may_retry)
     status = status != 0 ? status
                          : stage_begin(cli->client, driver->prefix, stage, driver->changes,
                                        cli->dry_run ? CALL_DRY : 0);
-    /* A dry run has left its rivals in place. */
+    /* A dry run neither aborts other rollouts nor waits for them, so a conflict with their keys is
+     * expected. */
     if (status == 0 || (status == TIERKV_CHANGED && cli->dry_run &&
                         (driver->is_queued || driver->options->outset->rivals.has_displaced))) {
         return CLI_OK;
@@ -336,7 +368,9 @@ static int stage_start(struct driver *driver, bool may_retry)
     return code;
 }
 
-/* Whether this rollout may wait for another one with the same plan's key. Only one in steps has a timeout for that. */
+/* Whether this rollout may wait for `rival`, which occupies the plan's key. The rival must change
+ * no key in this rollout's subfolder. A rollout with --hosts never waits, because it has no
+ * --step-timeout. */
 static bool may_queue(const struct driver *driver, const struct rival *rival)
 {
     if (driver->subfolder == NULL || driver->options->hosts != NULL) {
@@ -353,7 +387,9 @@ static bool may_queue(const struct driver *driver, const struct rival *rival)
     return true;
 }
 
-/* Aborts the other rollout or refuses, if it is in the way. One that only shares hosts is not: they serve the older one first. */
+/* Deals with another running rollout. If it conflicts with this one, aborts it, marks this one as
+ * queued, or refuses to start. Sharing hosts is no conflict, since the hosts serve the older
+ * rollout first. */
 static int rival_settle(struct driver *driver, const struct rival *rival)
 {
     static const char *const relations[] = {
@@ -385,7 +421,8 @@ static int rival_settle(struct driver *driver, const struct rival *rival)
     return rival_refuse(driver->cli, rival->prefix, &rival->stage, relations[rivalry]);
 }
 
-/* Refuses if a rollout from before that revision stays in the way, or if the comparison is outdated. */
+/* Calls rival_settle() for each rollout created before `revision`. Refuses to start if one of them
+ * stays in the way, or if keys have changed since the command compared them. */
 static int precedence_check(struct driver *driver, uint64_t revision)
 {
     struct rollout_outset *outset = driver->options->outset;
@@ -399,7 +436,7 @@ static int precedence_check(struct driver *driver, uint64_t revision)
         }
     }
     code = code == CLI_OK ? scope_digest(driver->cli, &rivals->scope, &digest) : code;
-    /* A put has no scope. */
+    /* Check the revisions of the changed keys too, because the digest of a put covers no keys. */
     return code == CLI_OK &&
                    (digest != outset->digest ||
                     call_txn(driver->cli->client, driver->changes->conditions, driver->changes->n,
@@ -408,7 +445,8 @@ static int precedence_check(struct driver *driver, uint64_t revision)
                : code;
 }
 
-/* Checks and counts the hosts. An aborted rival may be why they are unhealthy, so they first get time to return. */
+/* Checks the hosts, and prints their number. After a rival has ended, first gives the hosts time to
+ * drop its candidate, which may have made them unhealthy. */
 static int hosts_prepare(struct driver *driver)
 {
     if (driver->options->outset->rivals.has_displaced && !driver->cli->dry_run) {
@@ -421,7 +459,9 @@ static int hosts_prepare(struct driver *driver)
     return hosts_print(driver);
 }
 
-/* For stage_promote(). An import has checked the whole already, but a put has not. */
+/* Records in the plan whether the changed fields fit their schema, and whether the values are whole
+ * files. stage_promote() needs both. An import has already checked the fields together, but a put
+ * has not. */
 static int fit_note(struct driver *driver)
 {
     enum whole_verdict verdict;
@@ -434,7 +474,9 @@ static int fit_note(struct driver *driver)
     return json_object_update_new(driver->stage.plan, facts) == 0 ? CLI_OK : cli_no_memory();
 }
 
-/* Returns when the plan's key is free, the lease has ended, or a signal has come. An outage only takes time. */
+/* Waits until the plan's key is free, and renews `lease` meanwhile. Also returns CLI_OK if the
+ * lease ends or a signal arrives. Failed requests are retried. Gives up with an error at
+ * `until_ms`. */
 static int vacancy_await(const struct driver *driver, uint64_t lease, uint64_t until_ms)
 {
     struct cli *cli = driver->cli;
@@ -458,8 +500,9 @@ static int vacancy_await(const struct driver *driver, uint64_t lease, uint64_t u
     return CLI_OK;
 }
 
-/* Waits for the rollout of another subfolder. Meanwhile a plan stands in the own subfolder, which no host follows, so that
- * a later import can abort this one. */
+/* Waits until the rollout of another subfolder has ended. Meanwhile stores a placeholder plan under
+ * this rollout's subfolder, which no host follows. The placeholder lets a later import abort this
+ * rollout while it waits. */
 static int turn_await(struct driver *driver, uint64_t until_ms)
 {
     struct cli *cli = driver->cli;
@@ -488,7 +531,7 @@ static int turn_await(struct driver *driver, uint64_t until_ms)
     if (status == TIERKV_CHANGED || supervisor_end() >= 0) {
         return refuse("the rollout was aborted while it waited");
     }
-    /* The hosts may still have the other candidate. */
+    /* Make hosts_prepare() wait, since the hosts may still run the other rollout's candidate. */
     driver->options->outset->rivals.has_displaced = true;
     return status == 0 ? CLI_OK : cli_report(cli, status);
 }
@@ -509,7 +552,8 @@ static int way_clear(struct driver *driver, uint64_t until_ms)
     }
 }
 
-/* Clears the way, and writes the plan. */
+/* Aborts or waits for conflicting rollouts, and then writes the plan. Retries if another client
+ * gets in between. */
 static int stage_claim(struct driver *driver)
 {
     const uint64_t until_ms = cli_now_ms(CLOCK_MONOTONIC) + driver->options->step_timeout_ms;
@@ -528,7 +572,9 @@ static int stage_claim(struct driver *driver)
     }
 }
 
-/* The checks that follow the plan's write. Of two that start at the same moment, the later one sees the other here. */
+/* Runs the checks that follow the write of the plan, and chooses the hosts of the first step. On
+ * failure, aborts the rollout. If two rollouts start at the same moment, the later one detects the
+ * other here. */
 static int start_confirm(struct driver *driver)
 {
     const bool has_steps = driver->options->hosts == NULL;
@@ -554,7 +600,8 @@ static int start_confirm(struct driver *driver)
     return code;
 }
 
-/* Finds the prefix and makes the plan. Rivals end first: a reverted change must stop, even if this rollout cannot start. */
+/* Aborts the rivals, finds the prefix, and builds the plan. The rivals come first: if this change
+ * reverts theirs, they must stop even if this rollout cannot start. */
 static int start_prepare(struct driver *driver, const char *into, const char *common)
 {
     struct rivals *rivals = &driver->options->outset->rivals;
@@ -582,10 +629,12 @@ static int start_prepare(struct driver *driver, const char *into, const char *co
     return fit_note(driver);
 }
 
+/* Starts the rollout, and runs its steps unless --hosts or --dry-run is given. Returns an exit
+ * code. */
 static int driver_run(struct driver *driver, const char *into, const char *common)
 {
     int code = start_prepare(driver, into, common);
-    /* A held plan selects its hosts at once. */
+    /* With --hosts, the plan takes effect as soon as it is written, so check the hosts before. */
     if (code == CLI_OK && driver->options->hosts != NULL) {
         code = hosts_prepare(driver);
     }
@@ -609,7 +658,8 @@ static int driver_run(struct driver *driver, const char *into, const char *commo
     return driver_steps_run(driver);
 }
 
-/* A signal cancels the fleet's client. The command's own must still revoke the lease. */
+/* Runs a staged rollout. The hosts are polled through a second client, which a signal cancels. The
+ * command's own client stays usable, because it must still revoke the lease. */
 int rollout_drive(const struct plan *plan, const struct rollout_options *options, const char *into,
                   const char *common)
 {

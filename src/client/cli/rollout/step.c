@@ -1,4 +1,6 @@
-/* Gives the hosts' reports to the judge, puts its choice into the plan, and words its findings. See driver.h. No requests. */
+/* Connects a running rollout (driver.h) with the decision logic in judge.c. Passes on the hosts'
+ * reports, writes the chosen hosts into the plan in memory, and prints the hosts' faults. Sends no
+ * requests. */
 #include "base/number.h"
 #include "client/cli/rollout/driver.h"
 #include "client/library/row.h"
@@ -9,6 +11,7 @@
 
 #define RANK_DIGITS 16
 
+/* Converts the status of a host into the judge's input for the rollout with this plan. */
 static struct judge_report report_of(const struct fleet_host *host, const json_t *plan)
 {
     char rank[STAGE_RANK_BYTES];
@@ -17,12 +20,14 @@ static struct judge_report report_of(const struct fleet_host *host, const json_t
     const bool has_previewed = row_says(plan, "id", host->previewed),
                has_candidate = row_says(plan, "id", host->candidate);
     uint64_t failed_checks = has_previewed ? host->failed_checks : 0;
-    /* Its return to the base has failed. */
+    /* If a chosen host failed to restore the old values when it exited, count that as a failed
+     * health check. */
     if ((has_candidate || host->notes.judged.is_chosen) && host->has_left &&
         host->failed > host->applied) {
         failed_checks = number_most(failed_checks, host->notes.judged.failed_checks + 1);
     }
-    /* The command of exec ends before its host, so there is no last check. An earlier one does not tell why it was stopped. */
+    /* A host of `tierkv exec` that has exited counts as unchecked. Its child command ends first, so
+     * there is no last health check, and an earlier check does not tell why the host stopped. */
     const bool is_unchecked = *host->health == '\0' || (host->has_left && host->is_exec);
     return (struct judge_report){.rank = strtoull(rank, NULL, 16),
                                  .idle_ms = host->idle_ms,
@@ -80,6 +85,8 @@ static const char *fault_text(const struct driver *driver, const struct fleet_ho
     }
 }
 
+/* Prints each failed host once, up to DRIVER_NAMED_MAX hosts. Keeps the first fault as the cause
+ * for an abort. */
 static void faults_print(struct driver *driver)
 {
     for (size_t i = 0; i < driver->fleet.n; i++) {
@@ -110,7 +117,9 @@ static int ranks_compare(const void *a, const void *b)
            ((*first)->report.rank < (*second)->report.rank);
 }
 
-/* Names the picked hosts. A verdict that changes "untested" waits for a round, in which the import stores the plan. */
+/* Adds the hosts that the judge has picked by name to the plan, and updates the plan's flag
+ * "untested". If the flag changes, the verdict becomes JUDGE_WAIT for one round, so that the plan
+ * is stored before the step ends. Returns false if out of memory. */
 static bool plan_annotate(struct driver *driver)
 {
     json_t *plan = driver->stage.plan;
@@ -133,6 +142,8 @@ static bool plan_annotate(struct driver *driver)
     return is_good;
 }
 
+/* Runs the judge on the latest reports, sets driver->verdict, and updates the plan in memory.
+ * Returns false if out of memory. */
 static bool look_run(struct driver *driver, uint64_t ms, bool begins_step)
 {
     const size_t n = driver->fleet.n;

@@ -1,4 +1,6 @@
-/* --wait: writes at once, and waits for the hosts that followed the keys before. See rollout.h. */
+/* Implements --wait: lists the hosts that follow the changed keys, writes the change at once, and
+ * polls until these hosts have applied it. Nothing is written if no host follows the keys. If a
+ * host fails or the timeout passes, the change stays written, and the result is CLI_NO. */
 #include "base/progress.h"
 #include "client/cli/rollout/fleet.h"
 #include "client/cli/rollout/rollout.h"
@@ -13,7 +15,8 @@
 
 enum progress { PROGRESS_DONE, PROGRESS_FAILED, PROGRESS_PENDING };
 
-/* A host whose own keys have not changed applies nothing, but tells how far it has read. */
+/* Returns how far the host is with applying `revision`. A host whose own keys have not changed
+ * applies nothing, so it is done once it has read that revision. */
 static enum progress progress_of(const struct fleet_host *host, uint64_t revision)
 {
     if (host->notes.is_returning && host->failed <= host->applied) {
@@ -25,14 +28,16 @@ static enum progress progress_of(const struct fleet_host *host, uint64_t revisio
                                                                   : PROGRESS_DONE;
 }
 
-/* A host that has restarted is judged by its new process, and one that has signed off needs no change. */
+/* Whether the change concerns this host. A process that was replaced by a restart is ignored in
+ * favour of the new one. A host that has exited no longer needs the change. */
 static bool is_concerned(const struct fleet *fleet, const struct fleet_host *host)
 {
     return !host->notes.is_bystander && !fleet_host_is_replaced(fleet, host) &&
            (!host->has_left || host->notes.has_applied);
 }
 
-/* A host that was silent from the start may be in a long reload. It counts until no member lists it. */
+/* Whether the host counts in the result. A host that has been silent since the start may be in a
+ * long reload, so it counts until no member lists it. */
 static bool is_counted(const struct fleet_host *host)
 {
     return host->notes.was_heard || host->idle_ms != UINT64_MAX;
@@ -52,7 +57,7 @@ static size_t hosts_count(struct fleet *fleet, uint64_t revision, enum progress 
     return n;
 }
 
-/* NULL: all is well. */
+/* Returns a message that describes the host's problem, or NULL if there is none. */
 static const char *trouble_of(const struct fleet_host *host)
 {
     if (host->notes.has_applied) {
@@ -64,7 +69,8 @@ static const char *trouble_of(const struct fleet_host *host)
                                         : "it has not applied the change yet";
 }
 
-/* Returns how many of them count against the change. */
+/* Prints the problem of each host. Returns the number of hosts that make the command fail; the
+ * others get only a warning. */
 static size_t troubles_print(const struct fleet *fleet)
 {
     size_t n = 0;
@@ -104,7 +110,9 @@ static void returning_mark(struct fleet *fleet, const struct rivals *rivals)
     }
 }
 
-/* If nothing was written, the hosts must have the present state. */
+/* Polls until each host has applied `revision` or failed, or until the timeout, and prints the
+ * result. If `revision` is 0, nothing was written, and the hosts must reach the store's current
+ * revision. */
 static int hosts_await(struct cli *cli, struct fleet *fleet, const char *common, uint64_t revision,
                        const struct rivals *rivals, uint64_t timeout_ms)
 {
@@ -122,14 +130,15 @@ static int hosts_await(struct cli *cli, struct fleet *fleet, const char *common,
                    cli_now_ms(CLOCK_MONOTONIC) < until_ms;) {
         progress_show(fleet->n - n, fleet->n, "waiting for %zu of %zu hosts", n, fleet->n);
         call_sleep(cli->client, LOOK_MS);
-        (void)fleet_look(fleet, common, true); /* An outage only takes time */
+        (void)fleet_look(fleet, common, true); /* Ignore errors: the next round tries again. */
         returning_mark(fleet, rivals);
     }
     return verdict_print(fleet, revision);
 }
 
-/* Marks the hosts that follow none of the changed keys. The members name no keys, so this asks for one key of each folder.
- * With more than FOLDERS_MAX, or without an answer of each member, all hosts count. */
+/* Sets `is_bystander` for the hosts that follow none of the changed keys. The members do not tell
+ * which keys a host follows, so this asks for the watchers of one changed key in each folder. Marks
+ * no host if there are more than FOLDERS_MAX folders, or if a member does not respond. */
 static void bystanders_mark(struct fleet *fleet, const struct plan *plan)
 {
     struct fleet some = {.client = fleet->client};
@@ -176,7 +185,8 @@ int rollout_wait(const struct plan *plan, const struct rollout_options *options,
         (void)troubles_print(&fleet);
         fprintf(stderr, "tierkv: --wait: no sync, render or exec follows %s; nothing was written\n",
                 plan->n > 1 ? "the changed keys" : common);
-        /* A reverted change must stop, even if the import's other changes cannot go out. */
+        /* Abort conflicting rollouts although nothing is written: a rollout that this import
+         * reverts must stop in any case. */
         const int displaced = rivals_displace(&options->outset->rivals, plan);
         code = displaced != CLI_OK ? displaced : CLI_REFUSED;
     }

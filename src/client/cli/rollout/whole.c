@@ -1,4 +1,7 @@
-/* See whole.h. */
+/* Checks whether planned changes break a schema that spans several keys, each of which holds one
+ * field of a file. For each rule with a schema, this reads the stored fields, applies the changes
+ * in memory, builds the file, and validates it. If the file is invalid, a second check without the
+ * changes tells whether they are the cause. */
 #include "client/cli/rollout/whole.h"
 
 #include "base/number.h"
@@ -36,7 +39,8 @@ bool whole_is_shared(struct cli *cli, const struct plan *changes, const char *pr
     return false;
 }
 
-/* Skips a key that is no field, or that one of the `later` plans changes. They end with NULL. */
+/* Adds the key `row` to `settings` as a field of the file. Skips a key that is not a field, or that
+ * a plan in the NULL-terminated array `later` changes. */
 static int setting_add(const struct form_rule *form, const struct tierkv_row *row,
                        const struct plan *const *later, struct settings *settings)
 {
@@ -56,6 +60,8 @@ static int setting_add(const struct form_rule *form, const struct tierkv_row *ro
     return 0;
 }
 
+/* Collects the fields under the rule's prefix as they would be after writing `plans`, a
+ * NULL-terminated array, in order. */
 static int settings_gather(struct cli *cli, const struct form_rule *form,
                            const struct plan *const *plans, struct settings *settings)
 {
@@ -84,7 +90,8 @@ static int settings_gather(struct cli *cli, const struct form_rule *form,
     return status;
 }
 
-/* Checks the file that `render` would write after the plans. Fields that make no file are broken, too. */
+/* Validates the file that `tierkv render` would write after `plans` are applied. Also sets
+ * *ret_is_broken if the fields cannot be combined into a file. */
 static int file_check(struct cli *cli, const struct form_rule *form,
                       const struct plan *const *plans, bool *ret_is_broken)
 {

@@ -1,5 +1,12 @@
-/* See bundle.h. Each further file becomes a member of the definitions, with an $id of its own. So its inner references
- * stay as they are, and only those that name a file change. */
+/* Combines a JSON Schema and the local files that its $refs name into one schema:
+ *
+ * 1. Read the root file, and then each file that a $ref names. Give each referenced file a unique
+ *    $id.
+ * 2. Rewrite each $ref that names a file to use that $id. References within a file need no change.
+ * 3. Add the referenced files to the "definitions" of the root schema.
+ *
+ * This fails if a file is missing or is not valid JSON, or if there are more than FILES_MAX files.
+ */
 #include "client/cli/rules/bundle.h"
 
 #include "base/form/source.h"
@@ -21,7 +28,7 @@
 struct file {
     char *path;
     json_t *schema;
-    json_t *id; /* In the bundle. NULL for the first file, which keeps its own */
+    json_t *id; /* The file's $id in the bundle. NULL for the root file, which keeps its own $id. */
     dev_t device;
     ino_t inode;
 };
@@ -32,7 +39,8 @@ struct bundle {
     int code;
 };
 
-/* Takes over the path, which may be NULL. */
+/* Reads and parses a schema file, and appends it to the bundle. Takes ownership of `path`; NULL
+ * means that its allocation has failed. */
 static int file_add(struct bundle *bundle, char *path, const struct stat *status)
 {
     struct file *file = &bundle->files[bundle->n++];
@@ -56,7 +64,8 @@ static int file_add(struct bundle *bundle, char *path, const struct stat *status
     return bundle->n == 1 || file->id != NULL ? CLI_OK : cli_no_memory();
 }
 
-/* Whether the $id of a schema ends with the same name as the URI. */
+/* Returns false if the last path component of the schema's $id equals that of `uri`, and true
+ * otherwise. As a callback of form_source_visit(), this stops the walk at the first match. */
 static bool lacks_id(void *uri, json_t *schema)
 {
     const char *id = row_text(schema, "$id"), *name = basename(uri);
@@ -73,7 +82,8 @@ static int ref_fail(const struct bundle *bundle, const char *uri, const char *ca
     return CLI_REFUSED;
 }
 
-/* The path that a URI stands for, from malloc. For a URL it is that of a copy beside the file. */
+/* Returns the local path for a URI in a $ref of the file `from`, or NULL if out of memory. The
+ * caller frees it. A URL maps to a file of the same name in the folder of `from`. */
 static char *path_of(const struct file *from, const char *uri, bool is_url)
 {
     const char *slash = strrchr(from->path, '/');
@@ -86,13 +96,15 @@ static char *path_of(const struct file *from, const char *uri, bool is_url)
     path[strlen(path) - strlen(EXTENSION)] = '\0';
     char *end = path + n + uri_unescape(path + n);
     *end = '\0';
-    if (!is_url && access(path, F_OK) != 0) { /* An $id often lacks the extension of its file */
+    if (!is_url && access(path, F_OK) != 0) {
+        /* Try again with ".json" appended, because an $id often omits the extension of its file. */
         memcpy(end, EXTENSION, sizeof(EXTENSION));
     }
     return path;
 }
 
-/* Finds or reads the file that the URI names. *ret_file stays if the reference is right as it is. */
+/* Finds the file that `uri` names in the bundle, or reads and adds it. Leaves *ret_file unchanged
+ * if the reference needs no rewriting. */
 static int file_find(struct bundle *bundle, char *uri, const struct file **ret_file)
 {
     const struct file *from = &bundle->files[bundle->at];
@@ -139,6 +151,8 @@ static int file_find(struct bundle *bundle, char *uri, const struct file **ret_f
     return CLI_OK;
 }
 
+/* Callback of form_source_visit(): if the $ref of `schema` names a file, rewrites it to use that
+ * file's $id in the bundle. On failure, sets bundle->code and returns false. */
 static bool ref_resolve(void *context, json_t *schema)
 {
     struct bundle *bundle = context;
@@ -164,7 +178,9 @@ static bool ref_resolve(void *context, json_t *schema)
     return bundle->code == CLI_OK;
 }
 
-/* Draft-07 would ignore an $id beside a $ref. True and false cannot have one. */
+/* Adds the file's schema, with its new $id, to the "definitions" of `root`. A top-level $ref moves
+ * into "allOf", because JSON Schema draft-07 ignores an $id beside a $ref. The schemas `true` and
+ * `false` are also wrapped in "allOf", because they cannot have an $id. */
 static bool file_embed(json_t *root, const struct file *file)
 {
     const bool is_wrapped = !json_is_object(file->schema);

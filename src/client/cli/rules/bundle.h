@@ -1,12 +1,15 @@
-/* Makes one schema of a file and the local files that its $refs name. Nothing is fetched. */
+/* Combines a JSON Schema file and the local files that its $refs name into one schema. Remote URLs
+ * are never fetched. */
 #ifndef TIERKV_CLIENT_CLI_RULES_BUNDLE_H
 #define TIERKV_CLIENT_CLI_RULES_BUNDLE_H
 
 #include <jansson.h>
 
-/* *ret_schema is a tree of base/json/exact.h. An exit code; failures are reported. */
+/* Reads the schema at `path` with all files that it refers to. The caller owns *ret_schema, whose
+ * numbers are stored as base/json/exact.h describes. Returns an exit code, and prints errors. */
 int bundle_read(const char *path, json_t **ret_schema);
-/* Removes the annotations of a schema that is too large for a rule, and says so. An exit code. */
+/* If the schema is too large for a rule, removes its annotations, such as descriptions, and prints
+ * a note. Returns an exit code. */
 int bundle_shorten(json_t *schema);
 
 #endif

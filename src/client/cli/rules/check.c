@@ -1,4 +1,5 @@
-/* tierkv check: whether the cluster would take a file as the value of a key. */
+/* Implements `tierkv check`, which uses a dry run to test whether the cluster would accept a file
+ * as the value of a key. */
 #include "client/cli/changes.h"
 #include "client/cli/key.h"
 #include "client/cli/rows.h"
@@ -9,7 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Whether the rule has checked the value. Warns about what the format allows, but common parsers do not. */
+/* Returns whether the rule's format or schema applies to this key. Also warns about syntax that the
+ * format allows, but common parsers reject. */
 static bool form_look(const json_t *rule, const struct form_key *key, const char *path)
 {
     struct form_rule form;
@@ -26,7 +28,8 @@ static bool form_look(const json_t *rule, const struct form_key *key, const char
     return is_setting || is_document;
 }
 
-/* A mistyped key passes as well, so the user learns which rules have seen the value. */
+/* Prints the result of a passed check; with --json it names the rules that apply. Adds a note if no
+ * rule demands a format, because any value would pass under a mistyped key. */
 static int verdict_print(struct cli *cli, const struct tierkv_operation *put, const char *path)
 {
     const char *key = put->key;
@@ -66,7 +69,8 @@ int cli_run_check(struct cli *cli, char **arguments, int n)
 
     (void)n;
     int code = cli_file_read(arguments[1], CLI_VALUE_BYTES_MAX, &value, &put.value_len);
-    /* As put does, it keeps the format flags, which make the key a field. */
+    /* Keep the stored key's format flags, as `tierkv put` does. They mark the key as one field of
+     * an imported file. */
     char query[40] = "";
     const struct cli_key_write write = {
         .key = arguments[0], .body = value, .body_len = put.value_len};

@@ -1,4 +1,14 @@
-/* See document.h. */
+/* Checks an import against the rules' schemas before anything is written. An import splits a file
+ * into one key for each field, and the server checks only one key at a time. So for each rule that
+ * applies, this code:
+ *
+ * 1. Collects the imported fields, and the stored fields that the import leaves in place.
+ * 2. Builds from them the file that `tierkv render` would write.
+ * 3. Validates that file against the schema.
+ *
+ * A violation or a lost value stops the import. If the user may not read the stored fields, or they
+ * cannot be combined into a file, there is only a warning.
+ */
 #include "client/cli/rules/document.h"
 
 #include "base/text.h"
@@ -35,7 +45,8 @@ static bool names_any(const struct form_rule *form, const struct input *input)
     return false;
 }
 
-/* Whether the input goes into a folder that is no section of the schema. */
+/* Whether the import goes into a subfolder of the rule's prefix for which the schema has no
+ * property. */
 static bool is_astray(const struct form_rule *form, const struct input *input)
 {
     return input->prefix != NULL &&
@@ -43,6 +54,7 @@ static bool is_astray(const struct form_rule *form, const struct input *input)
            !names_any(form, input);
 }
 
+/* Prints advice on the likely cause of a schema violation, if there is any. */
 static void future_explain(const struct form_rule *form, const struct input *input,
                            const struct form_fault *fault)
 {
@@ -58,14 +70,16 @@ static void future_explain(const struct form_rule *form, const struct input *inp
     }
 }
 
-/* `how` goes before the verb. */
+/* Validates `text` against `form`, and prints a violation. The string `how` is inserted into that
+ * message after the name of the input. */
 static int text_check(const json_t *rule, const struct form_rule *form, const struct input *input,
                       const char *text, size_t n, const char *how)
 {
     struct form_fault fault;
     const enum form_result result = form_check(form->syntax, form->schema, text, n, &fault);
     if (result == FORM_BROKEN) {
-        /* The lines of a text that was written here are not those of the file. */
+        /* If `text` was generated from fields, its line numbers do not match the user's file. So
+         * make the message name the document only by its number. */
         char *line = text != input->document ? strstr(fault.message, " (in the document") : NULL;
         const char *number = line != NULL ? strstr(line, "is document ") : NULL;
         if (number != NULL) {
@@ -91,6 +105,8 @@ struct future {
     size_t n_own;
 };
 
+/* Adds the fields of the input to future->settings. With `takes_all`, every key under the rule's
+ * prefix counts as a field. Returns false if out of memory. */
 static bool own_add(struct future *future, bool takes_all)
 {
     const struct input *input = future->input;
@@ -128,7 +144,8 @@ static bool stays(const struct cli *cli, const struct input *input, const struct
            bsearch(stored, input->rows, input->n, sizeof(*stored), by_key) == NULL;
 }
 
-/* CLI_REFUSED: the user may not read all of them. That is not reported. */
+/* Adds the stored fields that the import leaves in place to future->settings. Returns CLI_REFUSED,
+ * without printing an error, if the user may not read all of the rule's prefix. */
 static int stored_add(struct cli *cli, struct future *future)
 {
     const struct form_rule *form = future->form;
@@ -173,7 +190,8 @@ static int unchecked_tell(const json_t *rule, const char *cause)
     return CLI_OK;
 }
 
-/* Checks the file that `render` would write. `takes_all`: the input is one of the rule's files. */
+/* Validates the file that `tierkv render` would write after the import. `takes_all` means that the
+ * imported file has the rule's suffix, so all its keys count as fields. */
 static int future_check(struct cli *cli, const json_t *rule, const struct form_rule *form,
                         const struct input *input, bool takes_all)
 {
@@ -203,7 +221,9 @@ static int future_check(struct cli *cli, const json_t *rule, const struct form_r
 
 /* ---- One rule ---- */
 
-/* Nothing would check a file in a folder that the schema does not describe. So its fields must fit as at the root. */
+/* Checks a file that is imported into a subfolder which the schema does not describe. Nothing else
+ * would check such a file, so its fields must fit as if it were imported into the rule's prefix
+ * itself. */
 static int astray_check(const json_t *rule, const struct form_rule *form, const struct input *input)
 {
     const json_t *schema = json_object_get(rule, "schema");
@@ -230,7 +250,8 @@ static int astray_check(const json_t *rule, const struct form_rule *form, const 
     return CLI_OK;
 }
 
-/* `key`: the one that the file would have as one value. NULL: it is not split. */
+/* Checks the input against one rule. `key` is the key that the file would have if it were stored as
+ * one value. It is NULL if the input is not a file that gets split into fields. */
 static int rule_check(struct cli *cli, const json_t *rule, const struct form_rule *form,
                       const struct input *input, const char *key)
 {
@@ -267,7 +288,8 @@ static int rule_check(struct cli *cli, const json_t *rule, const struct form_rul
     return code == CLI_OK && is_guarded ? future_check(cli, rule, form, input, true) : code;
 }
 
-/* Returns whether the rule may check any of the input. */
+/* Warns about YAML documents in the input that common parsers would reject. Returns whether the
+ * rule's format may apply to any key of the input. */
 static bool rows_doubt(const json_t *rule, const struct input *input)
 {
     bool is_concerned = false;
@@ -282,11 +304,11 @@ static bool rows_doubt(const json_t *rule, const struct input *input)
     return is_concerned;
 }
 
-/* What the rules find in a folder. */
+/* How the rules classify the keys of an imported folder: as whole files, or as single fields. */
 struct contents {
     bool has_file, has_field;
     bool has_stored_field;
-    bool has_other; /* A key that is neither clearly a file, nor stored as a field */
+    bool has_other; /* Some key is neither clearly a file, nor already stored as a field */
 };
 
 static void contents_add(struct contents *contents, const struct form_rule *form,
@@ -313,7 +335,8 @@ static void contents_add_stored(struct contents *contents, const struct form_rul
     contents->has_other = !is_field;
 }
 
-/* `of_stored`: finds the last two members, which takes a request for each field. */
+/* Classifies the input's keys by all rules. Without `of_stored`, sets `has_file` and `has_field`.
+ * With it, sets `has_stored_field` and `has_other`, which takes one request for each field. */
 static struct contents contents_find(struct cli *cli, const struct input *input, bool of_stored)
 {
     const json_t *rules = rulebook_read(cli);
@@ -359,7 +382,8 @@ bool document_has_files(struct cli *cli, const struct input *input)
 
 int document_check(struct cli *cli, const struct input *input)
 {
-    /* Standard input has no name, but it has a format. */
+    /* Build the key that the file would have as one value. Standard input has no file name, so
+     * ".FORMAT" takes its place. */
     const bool has_name = strcmp(input->path, "-") != 0 || cli->format == NULL;
     char *key = NULL;
     if (input->document != NULL &&

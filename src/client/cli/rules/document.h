@@ -1,17 +1,21 @@
-/* An import splits a JSON, YAML, .properties or .env file into keys. The server checks each of them alone. What only
- * the whole can break, such as a missing name, is checked here. */
+/* Checks an imported file as a whole against the rules. An import splits a JSON, YAML, .properties
+ * or .env file into keys, and the server checks each key alone. So the server cannot detect errors
+ * such as a missing required field. */
 #ifndef TIERKV_CLIENT_CLI_RULES_DOCUMENT_H
 #define TIERKV_CLIENT_CLI_RULES_DOCUMENT_H
 
 #include "client/cli/files/input.h"
 
-/* Whether the input is a folder of whole files. It is not if the rules find fields in it and no document, or if
- * everything beside its documents is already stored as a field. */
+/* Whether the input is a folder whose entries are whole documents, as opposed to single fields.
+ * Returns false if the rules find fields in the folder but no document, or if all entries other
+ * than documents are already stored as fields. */
 bool document_has_files(struct cli *cli, const struct input *input);
-/* Checks the document that each rule's fields would make after the import, and warns about
- * files that some parsers cannot read. CLI_REFUSED: a rule would be broken. Failures are reported. */
+/* For each rule, validates the document that its fields would form after the import. Also warns
+ * about files that some parsers cannot read. Returns CLI_REFUSED if a rule would be violated.
+ * Prints errors. */
 int document_check(struct cli *cli, const struct input *input);
-/* After a rule has refused a value: explains that the values are checked one by one. */
+/* Prints a hint that rules check each key of a split file separately. Call it after a rule has
+ * refused a value. */
 void document_explain(const struct input *input);
 
 #endif

@@ -1,5 +1,12 @@
-/* See quota.h. A change counts with its difference to the stored value. A user who may not list the keys gets a
- * warning in place of the sum. */
+/* Checks that a plan which is written in several transactions, its "steps", stays within the
+ * quotas. For each rule with a quota:
+ *
+ * 1. List the stored keys, and compute how much each change adds to or takes from the usage.
+ * 2. Add these amounts to the current usage, step by step, and check the limits after each step.
+ *
+ * If the plan does not fit, the check is repeated with the deletes first. If the user may not list
+ * the keys, the rule is skipped with a warning.
+ */
 #include "client/cli/rules/quota.h"
 
 #include "base/key.h"
@@ -18,9 +25,10 @@ struct amount {
 struct tally {
     const json_t *rule;
     struct rows rows;
-    const struct tierkv_row *stored; /* The first one that is not before the last change */
+    /* Cursor in `rows`: the first stored key at or after the key of the last counted change. */
+    const struct tierkv_row *stored;
     struct amount used;
-    bool is_quiet; /* Another order is yet to be tried */
+    bool is_quiet; /* Print no error, because another order of the steps will be tried */
 };
 
 static bool is_matched(const json_t *rule, const struct tierkv_operation *operation)
@@ -48,7 +56,8 @@ static int change_count(struct tally *tally, const struct tierkv_operation *oper
     return code;
 }
 
-/* A step that adds nothing passes even above the limit. */
+/* Returns true, and prints an error unless `is_quiet`, if a step raises the usage above the rule's
+ * `limit` ("bytes" or "keys"). A step that adds nothing passes even above the limit. */
 static bool exceeds(const struct tally *tally, const char *limit, int64_t before, int64_t after)
 {
     const json_t *rule = tally->rule;
@@ -66,6 +75,8 @@ static bool exceeds(const struct tally *tally, const char *limit, int64_t before
     return true;
 }
 
+/* Groups the operations for which plan_round() returns `round` into transactions, and adds their
+ * `growths` to the usage. Returns false if a transaction exceeds the quota. */
 static bool round_fits(const struct plan *plan, int round, const struct amount *growths,
                        struct tally *tally)
 {
@@ -110,6 +121,8 @@ static int steps_count(const struct plan *plan, struct tally *tally)
     return code;
 }
 
+/* Checks the plan against the quota of one rule. If the user may not list the keys, prints a
+ * warning, clears *is_summed and returns CLI_OK. */
 static int rule_check(const struct plan *plan, const json_t *rule, bool is_quiet, bool *is_summed)
 {
     struct cli *cli = plan->changes->cli;

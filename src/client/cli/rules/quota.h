@@ -1,11 +1,16 @@
-/* Sums the steps of a plan against the quotas. The server judges each dry run alone, so it cannot. */
+/* Checks a plan that is written in several transactions ("steps") against the rules' quotas. The
+ * server checks the dry run of each step alone, so the client must add them up. */
 #ifndef TIERKV_CLIENT_CLI_RULES_QUOTA_H
 #define TIERKV_CLIENT_CLI_RULES_QUOTA_H
 
 #include "client/cli/plan.h"
 
-/* CLI_REFUSED: a step would end above a quota. Or the sum cannot be made, and a step alone
- * `lacks_room`. Sets `deletes_first` if the order of the keys does not fit. Failures are reported. */
+/* Checks that no step of the plan would exceed a quota. If the plan does not fit in key order, sets
+ * `plan->changes->deletes_first` and checks again. Prints errors.
+ *
+ * Returns CLI_REFUSED if a quota would be exceeded. If the usage cannot be computed, `lacks_room`
+ * decides: it tells whether the dry run of a single step has exceeded a quota.
+ */
 int quota_check(const struct plan *plan, bool lacks_room);
 
 #endif

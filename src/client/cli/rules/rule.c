@@ -1,4 +1,6 @@
-/* tierkv rule. `set` changes the stored rule by If-Match, so that it never undoes the change of somebody else. */
+/* Implements `tierkv rule set`, `list`, `get` and `remove`. `set` reads the stored rule, merges the
+ * options into it, and writes it back with If-Match. So it never overwrites another client's
+ * change. */
 #include "base/decimal.h"
 #include "client/cli/access/access.h"
 #include "client/cli/options.h"
@@ -11,7 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* ---- Showing ---- */
+/* ---- Printing rules ---- */
 
 static struct cli_size amount_text(uint64_t amount, bool is_bytes)
 {
@@ -20,7 +22,8 @@ static struct cli_size amount_text(uint64_t amount, bool is_bytes)
     return is_bytes ? cli_size(amount) : count;
 }
 
-/* Such as "1.5 MiB of 1.0 GiB". */
+/* Formats a limit of the rule with its usage, such as "1.5 MiB of 1.0 GiB". Returns JSON null if
+ * the rule has no such limit. */
 static json_t *limit_cell(const json_t *rule, const char *limit, bool is_bytes)
 {
     const json_t *usage = json_object_get(rule, "usage");
@@ -34,7 +37,7 @@ static json_t *limit_cell(const json_t *rule, const char *limit, bool is_bytes)
                               most.text);
 }
 
-/* NULL: out of memory. */
+/* Returns the table cells of one rule as a JSON object, or NULL if out of memory. */
 static json_t *cells_make(const json_t *rule)
 {
     return json_pack("{ss ss ss ss ss so so so ss}", "name", row_text(rule, "name"), "prefix",
@@ -86,7 +89,8 @@ static int rule_list(struct cli *cli, char **arguments)
 
 /* ---- Options ---- */
 
-/* As in the server's settings, 1GiB, 1GB and 1G are the same. */
+/* Parses a size in bytes, with an optional unit. As in the server's settings, 1GiB, 1GB and 1G all
+ * mean 2^30 bytes. */
 static bool size_read(const char *text, uint64_t *ret_bytes)
 {
     static const char units[] = "KMGT";
@@ -105,7 +109,8 @@ static bool size_read(const char *text, uint64_t *ret_bytes)
            decimal_scale(&decimal, factor, ret_bytes);
 }
 
-/* Sets the member of the rule that an option names. null clears it. */
+/* Parses one command-line option into the JSON field of the same name in `changes`. A JSON null
+ * there means that the field is to be removed from the rule. */
 static int option_take(const struct cli_item *item, json_t *changes)
 {
     const char *member = item->option, *text = item->text;
@@ -139,7 +144,8 @@ static int option_take(const struct cli_item *item, json_t *changes)
     return CLI_OK;
 }
 
-/* Reads PREFIX or PREFIX*SUFFIX, after the options. */
+/* Parses the argument PREFIX or PREFIX*SUFFIX into `changes`. Call it after option_take(), so that
+ * it can detect a conflict with --suffix. */
 static int pattern_take(const char *pattern, json_t *changes)
 {
     const size_t prefix_len = strcspn(pattern, "*");
@@ -159,6 +165,8 @@ static int pattern_take(const char *pattern, json_t *changes)
                : cli_usage_error("the prefix and suffix of a rule must be UTF-8", "");
 }
 
+/* Parses the options and the pattern into `changes`. Without --name, the pattern becomes the rule's
+ * name. */
 static int changes_read(const struct cli *cli, const char *pattern, json_t *changes)
 {
     int code = CLI_OK;
@@ -170,14 +178,15 @@ static int changes_read(const struct cli *cli, const char *pattern, json_t *chan
         return code;
     }
     const char *prefix = row_text(changes, "prefix"), *suffix = row_text(changes, "suffix");
-    if (*prefix == '\0' && *suffix == '\0') { /* It may be a variable that is not set */
+    if (*prefix == '\0' && *suffix == '\0') {
+        /* Refuse an empty pattern without --name: it may come from an unset shell variable. */
         return cli_usage_error("a rule for all keys needs --name", "");
     }
     json_t *name = json_sprintf("%s%s%s", prefix, *suffix != '\0' ? "*" : "", suffix);
     return json_object_set_new(changes, "name", name) == 0 ? CLI_OK : cli_no_memory();
 }
 
-/* ---- Finding ---- */
+/* ---- Finding a rule ---- */
 
 static const json_t *rule_named(const json_t *rules, const char *name)
 {
@@ -199,7 +208,8 @@ static bool has_option(const struct cli *cli, const char *option)
     return false;
 }
 
-/* Names the rules with the wanted prefix and suffix, unless the user gave a name. False: it has named none. */
+/* Prints a hint for each rule that has the wanted prefix and suffix, unless the user gave --name.
+ * Returns whether it printed any. */
 static bool others_tell(const struct cli *cli, const json_t *rules, const json_t *wanted)
 {
     bool has_told = false;
@@ -215,7 +225,8 @@ static bool others_tell(const struct cli *cli, const json_t *rules, const json_t
     return has_told;
 }
 
-/* Sets the name in `wanted`. The argument is a rule's name, or else what `set` takes. */
+/* Determines which rule `argument` means, and stores its name in `wanted`. The argument is either a
+ * rule's name, or PREFIX[*SUFFIX] as for `rule set`. */
 static int name_resolve(const struct cli *cli, const json_t *rules, const char *argument,
                         json_t *wanted)
 {
@@ -239,7 +250,8 @@ static int name_resolve(const struct cli *cli, const json_t *rules, const char *
     return CLI_OK;
 }
 
-/* `argument` may be NULL. */
+/* Calls `run` with the name of the rule that `argument` or --name selects. `argument` may be NULL.
+ */
 static int named_run(struct cli *cli, const char *argument,
                      int (*run)(struct cli *cli, const char *name))
 {
@@ -268,9 +280,10 @@ static int rule_get(struct cli *cli, char **arguments)
     return named_run(cli, arguments[0], named_get);
 }
 
-/* ---- Changes ---- */
+/* ---- Changing a rule ---- */
 
-/* `old` may be NULL. NULL: out of memory. */
+/* Returns a copy of the rule `old` with `changes` applied, or NULL if out of memory. `old` is NULL
+ * for a new rule. */
 static json_t *rule_merge(const json_t *old, json_t *changes)
 {
     json_t *rule = old != NULL ? json_deep_copy(old) : json_object(), *value;
@@ -301,7 +314,9 @@ static bool is_tighter(const json_t *old, const json_t *rule, const char *limit,
     return after != 0 && (has_moved || before == 0 || after < before);
 }
 
-/* Only a new demand is checked: stored values must not keep anybody from adding --secret. */
+/* Checks the stored keys against the changed rule. With --force, a failure is printed but ignored.
+ * Only new or tighter requirements are checked, so that existing violations do not block a change
+ * such as adding --secret. */
 static int stock_judge(struct cli *cli, const json_t *old, const json_t *rule, json_t *report)
 {
     const bool has_moved = differs(old, rule, "prefix") || differs(old, rule, "suffix");
@@ -330,8 +345,9 @@ static bool is_empty(const json_t *rule)
     return true;
 }
 
-/* Warns about what is new in a valid rule, and probably a mistake. A large schema has its misspelt keywords only in
- * `changes`. */
+/* Warns about new parts of a valid rule that are probably mistakes. The schema is taken from
+ * `changes` if possible, because a large schema in `rule` has been stripped of unknown keywords,
+ * including misspelt ones. */
 static void doubts_print(struct cli *cli, const json_t *old, const json_t *rule,
                          const json_t *changes)
 {
@@ -369,6 +385,8 @@ static int change_send(struct cli *cli, struct access_request request, json_t **
     return code;
 }
 
+/* Writes the rule, on the condition that the stored one is still `old`. If `old` is NULL, the rule
+ * must not exist yet. */
 static int rule_put(struct cli *cli, const json_t *old, json_t *rule, bool is_dry)
 {
     char header[48] = "If-None-Match: *";
@@ -390,6 +408,8 @@ static int rule_put(struct cli *cli, const json_t *old, json_t *rule, bool is_dr
     return code;
 }
 
+/* Applies `changes` to the rule `old`, which is NULL for a new rule. Checks the result, stores it
+ * and prints it. */
 static int rule_change(struct cli *cli, const json_t *old, json_t *changes)
 {
     if (old != NULL && !cli->force && !row_says(old, "prefix", row_text(changes, "prefix"))) {
@@ -410,7 +430,8 @@ static int rule_change(struct cli *cli, const json_t *old, json_t *changes)
     json_t *report = json_pack("{sO}", "rule", rule);
     json_t *schema = json_object_get(rule, "schema");
     int code = report == NULL ? cli_no_memory() : schema != NULL ? bundle_shorten(schema) : CLI_OK;
-    /* The server judges the rule and the user's right before any key is read. */
+    /* Start with a dry run, so that the server checks the rule and the user's rights before any key
+     * is read. */
     code = code == CLI_OK ? rule_put(cli, old, rule, true) : code;
     const bool is_valid = code == CLI_OK;
     if (is_valid) {
@@ -431,7 +452,8 @@ static int rule_change(struct cli *cli, const json_t *old, json_t *changes)
     return code;
 }
 
-/* Whether the changes make no rule by themselves. */
+/* Whether `changes` alone is not a complete rule, and so makes sense only as an update of an
+ * existing one. */
 static bool needs_old(json_t *changes)
 {
     json_t *rule = rule_merge(NULL, changes);

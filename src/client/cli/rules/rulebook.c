@@ -1,4 +1,5 @@
-/* See rulebook.h. */
+/* Fetches and caches the cluster's rules, matches keys against them, and converts them for the
+ * format checks of base/form/rule.h. */
 #include "client/cli/rules/rulebook.h"
 
 #include "base/text.h"
@@ -10,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The server counts so much for the index entry of each key. */
+/* Bytes that the server charges against a quota for the index entry of each key. */
 #define INDEX_BYTES 36
 #define DOUBTS_MAX  20
 #define LISTED_MAX  256
@@ -145,7 +146,9 @@ int rulebook_form_read(const json_t *rule, struct form_rule *ret_form)
     return CLI_OK;
 }
 
-/* The kind of the key `start`, or that of the first keys that begin so. */
+/* Reads stored keys to learn whether they are whole files or fields. With `is_own`, classifies the
+ * key `start` itself. Otherwise classifies the first LISTED_MAX keys with that prefix together.
+ * Returns FORM_UNKNOWN if the request fails. */
 static enum form_kind kind_read(const struct form_rule *form, const char *start, size_t n,
                                 bool is_own)
 {
@@ -170,12 +173,15 @@ static enum form_kind kind_read(const struct form_rule *form, const char *start,
     return found;
 }
 
+/* Returns whether the stored keys in the same folder as `key` are files or fields. If that is
+ * unclear, looks at the rule's prefix. Caches the result for the last folder. */
 static enum form_kind neighbours_ask(const struct form_rule *form, const struct form_key *key)
 {
     struct rulebook_store *store = form->store;
     const size_t root = form_rule_folder(form, key->key, key->key_len);
     const char *slash = memrchr(key->key, '/', key->key_len);
-    /* A check of the whole store cannot afford a list for each folder. */
+    /* When all stored keys are checked, list only the rule's prefix. One request for each folder
+     * would cost too much. */
     const size_t n = slash != NULL && !store->checks_stored ? (size_t)(slash + 1 - key->key) : root;
     if (store->has_listed && store->folder_len == n && memcmp(store->folder, key->key, n) == 0) {
         return store->kind;
@@ -199,7 +205,9 @@ static enum form_kind store_ask(const struct form_rule *form, const struct form_
     if (of_neighbours) {
         return neighbours_ask(form, key);
     }
-    if (store->checks_stored) { /* The key may be older than the rule, so a misfit proves nothing */
+    if (store->checks_stored) {
+        /* Do not infer the key's kind from a mismatch with the schema: the stored key may be older
+         * than the rule. */
         return form_rule_shown_kind(form, key);
     }
     return kind_read(form, key->key, key->key_len, true);
@@ -224,7 +232,7 @@ void rulebook_fault_write(FILE *out, const struct form_fault *fault)
     fprintf(out, ": %s\n", fault->message);
 }
 
-/* form_tell has no context. */
+/* State of doubt_print(). It is static because a form_tell callback has no context argument. */
 static const char *doubted;
 static size_t n_doubts;
 

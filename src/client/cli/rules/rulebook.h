@@ -1,5 +1,6 @@
-/* The cluster's rules, as far as the user may see them: objects as in GET /rules. A command reads them once, when it
- * first needs them. A node before 0.4 has none. */
+/* Gives commands access to the cluster's rules, as far as the user may see them. A rule is a JSON
+ * object as in the response of GET /rules. A command fetches the rules once, when it first needs
+ * them. A node older than release 0.4 has no rules. */
 #ifndef TIERKV_CLIENT_CLI_RULES_RULEBOOK_H
 #define TIERKV_CLIENT_CLI_RULES_RULEBOOK_H
 
@@ -8,43 +9,51 @@
 
 #include <jansson.h>
 
-/* The array, borrowed. NULL: the rules cannot be read, and the user was warned. */
+/* Returns the array of rules, which `cli` owns. Returns NULL if they cannot be read; the first call
+ * then prints a warning. */
 const json_t *rulebook_read(struct cli *cli);
-/* Whether the key's values must not be printed. In doubt they must not, unless --show-secrets. */
+/* Whether the key's values must not be printed, because a rule makes them secret or the rules
+ * cannot be read. Always false with --show-secrets. */
 bool rulebook_hides(struct cli *cli, const void *key, size_t key_len);
 #define RULEBOOK_MASK "(secret)"
 
 bool rulebook_matches(const json_t *rule, const void *key, size_t key_len);
-/* What a key counts against a rule's `bytes`. */
+/* Returns how many bytes a key and its value use of a rule's quota. */
 uint64_t rulebook_charge(size_t key_len, uint64_t value_len);
 
-/* Whether the key may be a document or a field of the rule. */
+/* Whether the rule's format may apply to the key, either as a whole document or as one field of a
+ * document. */
 bool rulebook_may_check(const json_t *rule, const void *key, size_t key_len);
-/* The length of a byte-order mark that a rule would refuse, or 0. Tells the user that it is dropped. */
+/* If the value begins with a byte-order mark that a rule would refuse, tells the user that the mark
+ * is dropped, and returns its length for the caller to skip. Otherwise returns 0. */
 size_t rulebook_mark_drop(struct cli *cli, const char *key, size_t key_len, const char *value,
                           size_t n);
-/* A copy of the row that borrows its value, without such a mark. */
+/* Returns a shallow copy of `row` whose value omits a byte-order mark that a rule would refuse. */
 struct tierkv_row rulebook_unmarked(struct cli *cli, const struct tierkv_row *row);
-/* These borrow the texts of their argument. The first leaves out the schema. */
+/* These two functions convert a rule and a row for base/form/rule.h. The results borrow the strings
+ * of the argument. rulebook_form() leaves out the schema. */
 struct form_rule rulebook_form(const json_t *rule);
 struct form_key rulebook_key(const struct tierkv_row *row);
-/* With the schema: call form_schema_free(). An exit code; failures are reported. */
+/* Like rulebook_form(), but also compiles the schema, which the caller frees with
+ * form_schema_free(). Returns an exit code, and prints errors. */
 int rulebook_form_read(const json_t *rule, struct form_rule *ret_form);
 
-/* Answers a rule's questions about the store as the server does. Keys that the user may not read count as absent. */
+/* State of the callback form_rule.store_ask. Like the server's callback, it looks at stored keys to
+ * tell whole files from fields. Keys that the user may not read count as absent. */
 struct rulebook_store {
     struct cli *cli;
-    bool checks_stored; /* The checked values are the stored ones */
+    bool checks_stored; /* The values being checked are already stored, not about to be written */
     bool has_listed;
-    char folder[256]; /* The last one that was listed, unless its name is longer */
+    char folder[256]; /* The folder that was listed last; a longer name is not cached */
     size_t folder_len;
-    enum form_kind kind; /* Of the neighbours there */
+    enum form_kind kind; /* Whether the keys in `folder` are files or fields */
 };
 void rulebook_store_attach(struct rulebook_store *store, struct form_rule *form);
 
-/* Returns a function that prints doubts about the thing of this name, until the next call. It falls silent after a few. */
+/* Returns a callback that prints warnings about the file, key or schema called `name`. The name
+ * applies until the next call. A process prints only a limited number of these warnings. */
 form_tell *rulebook_warner(const char *name);
-/* Writes the place, the message and a newline. */
+/* Ends an error line with the fault's position, its message and a newline. */
 void rulebook_fault_write(FILE *out, const struct form_fault *fault);
 
 #endif

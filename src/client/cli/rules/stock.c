@@ -1,4 +1,5 @@
-/* See stock.h. */
+/* Scans the keys that are already stored under a rule's prefix. Counts their size, and checks their
+ * values against the rule's format and schema, before `tierkv rule set` stores the rule. */
 #include "client/cli/rules/stock.h"
 
 #include "client/cli/rows.h"
@@ -8,18 +9,19 @@
 #include <inttypes.h>
 #include <string.h>
 
-/* More broken values are only counted. */
+/* The most invalid values that are listed. Further ones are only counted. */
 #define LISTED_MAX 1000
-/* Keys that are read in search of a first match. */
+/* The most keys that stock_is_empty() reads while it looks for one that matches the rule. */
 #define SEARCHED_MAX 100000
 
 struct stock {
     struct form_rule form;
     uint64_t keys, bytes, n_settings, n_broken;
-    json_t *broken; /* NULL: they are printed */
+    /* With --json, the array that collects the violations. If NULL, they are printed. */
+    json_t *broken;
 };
 
-/* NULL: out of memory. */
+/* Returns a JSON object that describes one key's violation, or NULL if out of memory. */
 static json_t *finding_make(const struct tierkv_row *row, const struct form_fault *fault)
 {
     json_t *finding =
@@ -34,6 +36,7 @@ static json_t *finding_make(const struct tierkv_row *row, const struct form_faul
     return finding;
 }
 
+/* Adds one stored key to the totals, and checks its value. Prints or collects a violation. */
 static int row_count(struct stock *stock, const json_t *rule, const struct tierkv_row *row)
 {
     const struct form_key key = rulebook_key(row);

@@ -1,4 +1,4 @@
-/* Holds the stored keys against a rule that is about to be set. */
+/* Checks the keys that are already stored against a rule that is about to be set. */
 #ifndef TIERKV_CLIENT_CLI_RULES_STOCK_H
 #define TIERKV_CLIENT_CLI_RULES_STOCK_H
 
@@ -6,12 +6,17 @@
 
 #include <jansson.h>
 
-/* Reads the rule's keys page by page, and moves no data. It reads values only with `checks_form`. Prints the keys
- * that break the form, unless --json, and adds its findings to `report`. It never shows a value.
- * CLI_NO: a value breaks the form, or with `checks_room` the keys exceed the room. Failures are reported. */
+/* Checks the stored keys against the rule: with `checks_form` against its format and schema, and
+ * with `checks_room` against its quota. Reads the keys page by page, and their values only with
+ * `checks_form`. The reads move no data between tiers.
+ *
+ * Prints the keys with invalid values unless --json is given, and adds the results to `report`.
+ * Never shows a value. Returns CLI_NO if a check fails. Prints errors.
+ */
 int stock_check(struct cli *cli, const json_t *rule, bool checks_form, bool checks_room,
                 json_t *report);
-/* Whether no stored key matches the rule. False if that cannot be told cheaply; nothing is reported. */
+/* Whether no stored key matches the rule. Also returns false if a request fails or there are too
+ * many keys to search. Prints nothing. */
 bool stock_is_empty(struct cli *cli, const json_t *rule);
 
 #endif

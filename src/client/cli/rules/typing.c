@@ -1,4 +1,5 @@
-/* See typing.h. */
+/* Reads the schemas that apply to a prefix, and uses them to give each field its type and nesting
+ * in a generated file. */
 #include "client/cli/rules/typing.h"
 
 #include "base/text.h"
@@ -10,7 +11,8 @@
 
 #include <stdlib.h>
 
-/* Variables, templates and folders take only the texts. */
+/* Whether the command's output format has types or nesting. Environment variables, templates and
+ * folders use each value as a plain string. */
 static bool output_has_types(const struct cli *cli)
 {
     const struct format *format = cli->format != NULL ? format_named(cli->format)

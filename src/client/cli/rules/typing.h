@@ -1,4 +1,6 @@
-/* A key has only a text. Under a schema, a file gives it the type and nesting by which the server has accepted it. */
+/* Derives the types of fields from a rule's schema. A stored value is only a string. When it is
+ * written into a file such as JSON or YAML, it gets the type and nesting with which the server
+ * accepted it. For example, the password 123456 gets quotes. */
 #ifndef TIERKV_CLIENT_CLI_RULES_TYPING_H
 #define TIERKV_CLIENT_CLI_RULES_TYPING_H
 
@@ -8,17 +10,20 @@
 
 #include <jansson.h>
 
-/* The rules with a schema that may guard settings of a prefix. Begins as zeros. */
+/* The rules whose schema may apply to keys under one prefix. Zero it before use. */
 struct typing {
     json_t *answer;
     struct form_rule *forms;
     size_t n;
 };
 
-/* Asks anew, because a follower outlives rules; but only if the output has types. 0, also if the node shows no rules, or a TIERKV_ code. Free it in any case. */
+/* Fetches the rules for `prefix`, unless the output format has no types. Each call asks the server,
+ * because rules may change while a command with --follow runs. Returns 0 or a TIERKV_ code; it is
+ * no error if the node shows no rules. Call typing_free() even after a failure. */
 int typing_read(struct cli *cli, const char *prefix, struct typing *typing);
 void typing_free(struct typing *typing);
-/* Corrects the shape of the setting that was made of the row. */
+/* Gives `setting`, which was created from `row`, the type and nesting that the rule's schema
+ * requires. */
 void typing_apply(const struct form_rule *form, const struct tierkv_row *row,
                   struct setting *setting);
 
