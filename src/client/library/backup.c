@@ -94,9 +94,10 @@ int tierkv_backup_with(struct tierkv_client *client, const struct tierkv_backup_
         return status;
     }
     exchange_answer_free(&answer);
-    return download.ended ? 0
-                          : call_fail(client, TIERKV_UNREACHABLE,
-                                      "the connection ended before the backup did");
+    if (!download.ended) {
+        return call_fail(client, TIERKV_UNREACHABLE, "the connection ended before the backup did");
+    }
+    return 0;
 }
 
 int tierkv_backup_history(struct tierkv_client *client, uint64_t revision,

@@ -162,9 +162,10 @@ static bool read_error(struct tierkv_client *client, const char *endpoint,
                        const struct exchange_answer *answer)
 {
     const char *code = "", *message = "", *outcome = "", *reason = NULL, *place = NULL;
-    json_t *root = answer->body == NULL
-                       ? NULL
-                       : json_loadb(answer->body, answer->body_len, JSON_REJECT_DUPLICATES, NULL);
+    json_t *root = NULL;
+    if (answer->body != NULL) {
+        root = json_loadb(answer->body, answer->body_len, JSON_REJECT_DUPLICATES, NULL);
+    }
     if (root == NULL ||
         json_unpack(root, "{s:{s?s,s?s,s?s,s?s,s?s}}", "error", "code", &code, "message", &message,
                     "outcome", &outcome, "reason", &reason, "place", &place) != 0) {
@@ -241,8 +242,10 @@ static enum verdict judge_status(struct tierkv_client *client, const struct call
         }
         progress->doubted |= call->write && redirect_is_in_doubt(answer);
         progress->error = TIERKV_UNAVAILABLE;
-        return call->search && client->forwards ? judge_gone(client, call, progress)
-                                                : VERDICT_FOLLOW;
+        if (call->search && client->forwards) {
+            return judge_gone(client, call, progress);
+        }
+        return VERDICT_FOLLOW;
     }
     bool unknown = read_error(client, endpoint, answer);
     /* 401 with Retry-After means that the node has not yet received the users, so try another node.

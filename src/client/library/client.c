@@ -73,17 +73,23 @@ int client_open_trusting(const struct tierkv_client_options *options,
     client->may_forward = trust == NULL;
     const struct credentials *credentials = &client->credentials;
     int status = credentials_open(security, &client->credentials);
-    if (status == 0) {
-        const bool is_tls = credentials->authority != NULL || credentials->certificate != NULL;
-        status = endpoints_parse(options->endpoints, is_tls && trust == NULL, &client->endpoints);
+    if (status != 0) {
+        goto done;
     }
-    if (status == 0 && trust != NULL) {
+    const bool is_tls = credentials->authority != NULL || credentials->certificate != NULL;
+    status = endpoints_parse(options->endpoints, is_tls && trust == NULL, &client->endpoints);
+    if (status != 0) {
+        goto done;
+    }
+    if (trust != NULL) {
         status = trust_take(client, trust);
+        if (status != 0) {
+            goto done;
+        }
     }
-    if (status == 0) {
-        rotation_begin(client, (struct rotation){0});
-        status = exchange_open(credentials, &client->exchange);
-    }
+    rotation_begin(client, (struct rotation){0});
+    status = exchange_open(credentials, &client->exchange);
+done:
     if (status != 0) {
         tierkv_client_close(client);
     } else {
@@ -176,7 +182,10 @@ static int run_write(struct tierkv_client *client, const struct call *call, uint
     if (status != 0) {
         return status;
     }
-    json_t *root = answer.body == NULL ? NULL : json_loadb(answer.body, answer.body_len, 0, NULL);
+    json_t *root = NULL;
+    if (answer.body != NULL) {
+        root = json_loadb(answer.body, answer.body_len, 0, NULL);
+    }
     if (root == NULL || json_unpack(root, "{s:I}", "revision", &revision) != 0 || revision < 0) {
         status = call_fail(client, TIERKV_PROTOCOL, "the answer names no revision");
     } else if (ret_revision != NULL) {
@@ -254,20 +263,26 @@ static char *node_body(const struct tierkv_node *node, struct client_join join)
     char hex[17];
     int failed = 0;
 
+    if (root == NULL) {
+        return NULL;
+    }
     snprintf(hex, sizeof(hex), "%016" PRIx64, node->incarnation);
-    if (root != NULL && node->incarnation != 0) {
+    if (node->incarnation != 0) {
         failed |= json_object_set_new(root, "incarnation", json_string(hex));
     }
-    if (root != NULL && node->version != NULL) {
+    if (node->version != NULL) {
         failed |= json_object_set_new(root, "version", json_string(node->version));
     }
-    if (root != NULL && join.etcd_address != NULL) {
+    if (join.etcd_address != NULL) {
         failed |= json_object_set_new(root, "etcdAddr", json_string(join.etcd_address));
     }
-    if (root != NULL && join.if_member) {
+    if (join.if_member) {
         failed |= json_object_set_new(root, "ifMember", json_true());
     }
-    char *body = root != NULL && !failed ? json_dumps(root, JSON_COMPACT) : NULL;
+    char *body = NULL;
+    if (!failed) {
+        body = json_dumps(root, JSON_COMPACT);
+    }
     json_decref(root);
     return body;
 }
@@ -370,7 +385,10 @@ int tierkv_member_remove(struct tierkv_client *client, const char *name, int for
 {
     char target[128];
     int status = member_target(client, name, "", force, target);
-    return status != 0 ? status : change_run(client, "DELETE", target, NULL);
+    if (status != 0) {
+        return status;
+    }
+    return change_run(client, "DELETE", target, NULL);
 }
 
 int tierkv_member_replace(struct tierkv_client *client, const char *name,
@@ -378,21 +396,30 @@ int tierkv_member_replace(struct tierkv_client *client, const char *name,
 {
     char target[128];
     int status = member_target(client, name, "/replace", force, target);
-    return status != 0 ? status : node_request(client, target, node, (struct client_join){0});
+    if (status != 0) {
+        return status;
+    }
+    return node_request(client, target, node, (struct client_join){0});
 }
 
 int tierkv_member_promote(struct tierkv_client *client, const char *name)
 {
     char target[128];
     int status = member_target(client, name, "/promote", 0, target);
-    return status != 0 ? status : change_run(client, "POST", target, NULL);
+    if (status != 0) {
+        return status;
+    }
+    return change_run(client, "POST", target, NULL);
 }
 
 int tierkv_member_demote(struct tierkv_client *client, const char *name, int force)
 {
     char target[128];
     int status = member_target(client, name, "/demote", force, target);
-    return status != 0 ? status : change_run(client, "POST", target, NULL);
+    if (status != 0) {
+        return status;
+    }
+    return change_run(client, "POST", target, NULL);
 }
 
 int tierkv_transfer(struct tierkv_client *client, const char *name)

@@ -105,9 +105,11 @@ bool credentials_secret_replace(struct credentials *credentials, const char *use
     const struct tierkv_security security = {.token = user == NULL ? secret : NULL,
                                              .user = user,
                                              .password = user != NULL ? secret : NULL};
+    if (!is_set(secret) || !security_is_valid(&security)) {
+        return false;
+    }
     char *old = credentials->authorization;
-    char *line =
-        is_set(secret) && security_is_valid(&security) ? authorization_make(&security) : NULL;
+    char *line = authorization_make(&security);
     const bool is_new = line != NULL && (old == NULL || strcmp(line, old) != 0);
     credentials->authorization = is_new ? line : old;
     secret_free(is_new ? old : line);

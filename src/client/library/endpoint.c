@@ -105,7 +105,7 @@ int endpoints_parse(const char *list, bool is_tls, struct endpoints *ret_endpoin
     if (endpoints.texts == NULL) {
         return TIERKV_NO_MEMORY;
     }
-    for (const char *next = list; next != NULL && status == 0;) {
+    for (const char *next = list; next != NULL;) {
         const char *comma = strchr(next, ',');
         const char *item = next;
         size_t length = comma != NULL ? (size_t)(comma - next) : strlen(next);
@@ -116,17 +116,21 @@ int endpoints_parse(const char *list, bool is_tls, struct endpoints *ret_endpoin
         while (length > 0 && item[length - 1] == ' ') {
             length--;
         }
-        status = endpoints.n < ENDPOINTS_MAX
-                     ? endpoint_parse(item, length, is_tls, endpoints.texts[endpoints.n])
-                     : TIERKV_INVALID;
-        if (status == 0) {
-            endpoints.n++;
+        if (endpoints.n >= ENDPOINTS_MAX) {
+            status = TIERKV_INVALID;
+            goto done;
         }
+        status = endpoint_parse(item, length, is_tls, endpoints.texts[endpoints.n]);
+        if (status != 0) {
+            goto done;
+        }
+        endpoints.n++;
         next = comma != NULL ? comma + 1 : NULL;
     }
-    if (status == 0 && endpoints.n == 0) {
+    if (endpoints.n == 0) {
         status = TIERKV_INVALID;
     }
+done:
     if (status != 0) {
         endpoints_free(&endpoints);
     } else {

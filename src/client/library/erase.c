@@ -55,14 +55,21 @@ static int erase_run(struct tierkv_client *client, char *target,
         return status;
     }
     struct tierkv_erasure *erasure = calloc(1, sizeof(*erasure));
-    status = erasure != NULL ? erasure_read(root, erasure) : TIERKV_NO_MEMORY;
+    if (erasure == NULL) {
+        status = TIERKV_NO_MEMORY;
+    } else {
+        status = erasure_read(root, erasure);
+    }
     json_decref(root);
     if (status == 0 && ret_erasure != NULL) {
         *ret_erasure = erasure;
         return 0;
     }
     tierkv_erasure_free(erasure);
-    return status == 0 ? 0 : call_fail(client, status, "the answer to the erasure cannot be read");
+    if (status != 0) {
+        return call_fail(client, status, "the answer to the erasure cannot be read");
+    }
+    return 0;
 }
 
 int tierkv_erase(struct tierkv_client *client, const void *key, size_t key_len,
@@ -71,7 +78,10 @@ int tierkv_erase(struct tierkv_client *client, const void *key, size_t key_len,
     char *target = NULL;
     const int status = call_target(client, "/history/", key, key_len, "", &target);
 
-    return status != 0 ? status : erase_run(client, target, ret_erasure);
+    if (status != 0) {
+        return status;
+    }
+    return erase_run(client, target, ret_erasure);
 }
 
 int tierkv_erase_prefix(struct tierkv_client *client, const void *prefix, size_t prefix_len,
@@ -83,6 +93,8 @@ int tierkv_erase_prefix(struct tierkv_client *client, const void *prefix, size_t
     }
     char *target =
         endpoint_parameter_add(strdup("/history?all=false"), "prefix", prefix, prefix_len);
-    return target != NULL ? erase_run(client, target, ret_erasure)
-                          : call_fail(client, TIERKV_NO_MEMORY, "");
+    if (target == NULL) {
+        return call_fail(client, TIERKV_NO_MEMORY, "");
+    }
+    return erase_run(client, target, ret_erasure);
 }

@@ -105,8 +105,10 @@ int exchange_open(const struct credentials *credentials, struct exchange **ret_e
     if (exchange == NULL) {
         return TIERKV_NO_MEMORY;
     }
-    exchange->curl = global_status == CURLE_OK ? curl_easy_init() : NULL;
-    exchange->multi = global_status == CURLE_OK ? curl_multi_init() : NULL;
+    if (global_status == CURLE_OK) {
+        exchange->curl = curl_easy_init();
+        exchange->multi = curl_multi_init();
+    }
     exchange->bell = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (exchange->curl == NULL || exchange->multi == NULL || exchange->bell < 0) {
         exchange_close(exchange);
@@ -349,6 +351,21 @@ static enum exchange_failure curl_code_translate(CURLcode code, const struct rec
     }
 }
 
+static const char *failure_text(enum exchange_failure failure, CURLcode code,
+                                const struct reception *reception)
+{
+    if (failure == EXCHANGE_NO_MEMORY) {
+        return "out of memory";
+    }
+    if (reception->too_long) {
+        return "the answer is too long";
+    }
+    if (code == CURLE_UNSUPPORTED_PROTOCOL) {
+        return "the answer is not HTTP: is this a node's address for clients?";
+    }
+    return curl_easy_strerror(code);
+}
+
 static void read_headers(CURL *curl, struct exchange_answer *answer)
 {
     const char *etag = header_value(curl, "ETag");
@@ -400,10 +417,14 @@ static bool version_and_reuse(struct exchange *exchange, const struct exchange_r
     const bool is_single =
         is_cautious(request) || (has_dialect && !is_http1 && exchange->reuse_broken);
     const bool kept = !is_single && strcmp(exchange->kept, request->endpoint) == 0;
-    const long version = is_http1                             ? CURL_HTTP_VERSION_1_1
-                         : endpoint_is_tls(request->endpoint) ? CURL_HTTP_VERSION_2TLS
-                         : kept && exchange->reuse_broken     ? CURL_HTTP_VERSION_2_0
-                                                              : CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE;
+    long version = CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE;
+    if (is_http1) {
+        version = CURL_HTTP_VERSION_1_1;
+    } else if (endpoint_is_tls(request->endpoint)) {
+        version = CURL_HTTP_VERSION_2TLS;
+    } else if (kept && exchange->reuse_broken) {
+        version = CURL_HTTP_VERSION_2_0;
+    }
     return curl_easy_setopt(exchange->curl, CURLOPT_HTTP_VERSION, version) == CURLE_OK &&
            curl_easy_setopt(exchange->curl, CURLOPT_FRESH_CONNECT, kept ? 0L : 1L) == CURLE_OK &&
            curl_easy_setopt(exchange->curl, CURLOPT_FORBID_REUSE, is_single ? 1L : 0L) == CURLE_OK;
@@ -486,8 +507,10 @@ static struct curl_slist *make_headers(const struct exchange_request *request,
                                                                       : NULL};
     struct curl_slist *headers = NULL;
     for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
-        struct curl_slist *longer =
-            lines[i] != NULL ? curl_slist_append(headers, lines[i]) : headers;
+        if (lines[i] == NULL) {
+            continue;
+        }
+        struct curl_slist *longer = curl_slist_append(headers, lines[i]);
         if (longer == NULL) {
             curl_slist_free_all(headers);
             return NULL;
@@ -682,11 +705,7 @@ static CURLcode request_send(struct exchange *exchange, const struct exchange_re
     exchange->detail[0] = '\0';
     code = resolve_and_perform(exchange, &reception);
     answer.failure = curl_code_translate(code, &reception);
-    answer.cause = answer.failure == EXCHANGE_NO_MEMORY ? "out of memory"
-                   : reception.too_long                 ? "the answer is too long"
-                   : code == CURLE_UNSUPPORTED_PROTOCOL
-                       ? "the answer is not HTTP: is this a node's address for clients?"
-                       : curl_easy_strerror(code);
+    answer.cause = failure_text(answer.failure, code, &reception);
     if (is_tls && answer.failure == EXCHANGE_BROKEN) {
         handshake_blame(exchange, code, &reception, &answer);
     }

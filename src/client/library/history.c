@@ -45,20 +45,21 @@ static int version_read(const json_t *object, struct tierkv_key_version *version
         value == NULL && !version->deleted && json_is_true(json_object_get(object, "secret"));
     version->flags = row_number(object, "flags");
     version->expires_ms = row_number(object, "expires_ms");
-    if (status == 0 &&
-        (version->revision == 0 || (value != NULL) == (version->deleted || version->secret))) {
-        status = TIERKV_PROTOCOL;
-    }
-    if (status == 0 && value == NULL && (value = calloc(1, 1)) == NULL) {
-        status = TIERKV_NO_MEMORY;
-    }
     version->value = value;
-    if (status == 0 &&
-        !(text_copy(object, "user", &version->user) && text_copy(object, "from", &version->from) &&
-          text_copy(object, "note", &version->note))) {
-        status = TIERKV_NO_MEMORY;
+    if (status != 0) {
+        return status;
     }
-    return status;
+    if (version->revision == 0 || (value != NULL) == (version->deleted || version->secret)) {
+        return TIERKV_PROTOCOL;
+    }
+    if (value == NULL && (version->value = calloc(1, 1)) == NULL) {
+        return TIERKV_NO_MEMORY;
+    }
+    if (!text_copy(object, "user", &version->user) || !text_copy(object, "from", &version->from) ||
+        !text_copy(object, "note", &version->note)) {
+        return TIERKV_NO_MEMORY;
+    }
+    return 0;
 }
 
 /* Parses the JSON response into `versions`. Returns 0 or a TIERKV_ code. The caller frees
@@ -77,7 +78,10 @@ static int versions_read(const json_t *root, struct tierkv_versions *versions)
     }
     json_array_foreach(list, i, one)
     {
-        status = status == 0 ? version_read(one, &versions->versions[versions->n++]) : status;
+        status = version_read(one, &versions->versions[versions->n++]);
+        if (status != 0) {
+            return status;
+        }
     }
     return status;
 }
@@ -104,10 +108,15 @@ static int answer_read(struct tierkv_client *client, struct exchange_answer *ans
 {
     struct tierkv_versions *versions = calloc(1, sizeof(*versions));
     json_t *root = row_json_load(answer->body, answer->body_len);
-    int status = versions == NULL ? TIERKV_NO_MEMORY
-                 : root == NULL   ? TIERKV_PROTOCOL
-                                  : versions_read(root, versions);
+    int status;
 
+    if (versions == NULL) {
+        status = TIERKV_NO_MEMORY;
+    } else if (root == NULL) {
+        status = TIERKV_PROTOCOL;
+    } else {
+        status = versions_read(root, versions);
+    }
     json_decref(root);
     if (status != 0) {
         tierkv_versions_free(versions);
@@ -147,5 +156,8 @@ int tierkv_history(struct tierkv_client *client, const void *key, size_t key_len
         &(struct call){.method = "GET", .target = target, .anywhere = level == TIERKV_LEVEL_STALE},
         &answer);
     free(target);
-    return status != 0 ? status : answer_read(client, &answer, ret_versions);
+    if (status != 0) {
+        return status;
+    }
+    return answer_read(client, &answer, ret_versions);
 }

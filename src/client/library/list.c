@@ -24,28 +24,36 @@ static int row_ask(struct tierkv_client *client, const void *key, size_t key_len
     struct tierkv_row *row = calloc(1, sizeof(*row));
     char query[80], *target = NULL;
     json_t *root = NULL;
+    int status;
 
-    if ((unsigned)level > TIERKV_LEVEL_STALE || row == NULL) {
-        free(row);
-        return call_fail(client, row == NULL ? TIERKV_NO_MEMORY : TIERKV_INVALID,
-                         row == NULL ? "out of memory" : "no such level");
+    if (row == NULL) {
+        return call_fail(client, TIERKV_NO_MEMORY, "out of memory");
+    }
+    if ((unsigned)level > TIERKV_LEVEL_STALE) {
+        status = call_fail(client, TIERKV_INVALID, "no such level");
+        goto done;
     }
     int n = snprintf(query, sizeof(query), "?meta&level=%s%s", call_levels[level],
                      peeks ? "&peek" : "");
     if (revision != 0) {
         snprintf(query + n, sizeof(query) - (size_t)n, "&revision=%" PRIu64, revision);
     }
-    int status = call_target(client, "/key/", key, key_len, query, &target);
-    if (status == 0) {
-        status = call_write(client,
-                            &(struct call){.method = "GET",
-                                           .target = target,
-                                           .anywhere = level == TIERKV_LEVEL_STALE},
-                            &root);
+    status = call_target(client, "/key/", key, key_len, query, &target);
+    if (status != 0) {
+        goto done;
     }
-    if (status == 0 && (status = row_read(root, row)) != 0) {
+    status = call_write(
+        client,
+        &(struct call){.method = "GET", .target = target, .anywhere = level == TIERKV_LEVEL_STALE},
+        &root);
+    if (status != 0) {
+        goto done;
+    }
+    status = row_read(root, row);
+    if (status != 0) {
         call_fail(client, status, "the answer is no row");
     }
+done:
     free(target);
     json_decref(root);
     if (status == 0) {
@@ -68,9 +76,10 @@ int call_peek_row(struct tierkv_client *client, const void *key, size_t key_len,
     const int status = row_ask(client, key, key_len, level, revision, true, ret_row);
 
     /* Retry without the parameter `peek`, which release 0.2 refuses. */
-    return status != 0 && strcmp(client->code, "invalid_query") == 0
-               ? tierkv_get_row(client, key, key_len, level, revision, ret_row)
-               : status;
+    if (status != 0 && strcmp(client->code, "invalid_query") == 0) {
+        return tierkv_get_row(client, key, key_len, level, revision, ret_row);
+    }
+    return status;
 }
 
 void tierkv_rows_free(struct tierkv_rows *rows)
@@ -105,13 +114,18 @@ static int rows_read(const struct tierkv_client *client, const json_t *root,
     rows->revision = row_number(root, "revision");
     rows->rows = calloc(json_array_size(keys) + 1, sizeof(*rows->rows));
     rows->prefixes = calloc(json_array_size(prefixes) + 1, sizeof(*rows->prefixes));
-    rows->next = next != NULL ? strdup(next) : NULL;
+    if (next != NULL) {
+        rows->next = strdup(next);
+    }
     if (rows->rows == NULL || rows->prefixes == NULL || (next != NULL && rows->next == NULL)) {
         return TIERKV_NO_MEMORY;
     }
     json_array_foreach(keys, i, one)
     {
-        status = status == 0 ? row_add(client, one, rows->rows, &rows->n) : status;
+        status = row_add(client, one, rows->rows, &rows->n);
+        if (status != 0) {
+            break;
+        }
     }
     json_array_foreach(prefixes, i, one)
     {
@@ -126,7 +140,10 @@ static int rows_read(const struct tierkv_client *client, const json_t *root,
             row_close(&beginning);
             continue;
         }
-        char *copy = text != NULL ? strdup(text) : beginning.key;
+        char *copy = beginning.key;
+        if (text != NULL) {
+            copy = strdup(text);
+        }
         if (copy == NULL) {
             return TIERKV_NO_MEMORY;
         }
@@ -141,10 +158,15 @@ static int answer_read(struct tierkv_client *client, struct exchange_answer *ans
 {
     struct tierkv_rows *rows = calloc(1, sizeof(*rows));
     json_t *root = row_json_load(answer->body, answer->body_len);
-    int status = rows == NULL   ? TIERKV_NO_MEMORY
-                 : root == NULL ? TIERKV_PROTOCOL
-                                : rows_read(client, root, rows);
+    int status;
 
+    if (rows == NULL) {
+        status = TIERKV_NO_MEMORY;
+    } else if (root == NULL) {
+        status = TIERKV_PROTOCOL;
+    } else {
+        status = rows_read(client, root, rows);
+    }
     json_decref(root);
     if (status != 0) {
         tierkv_rows_free(rows);
@@ -175,10 +197,11 @@ static char *target_make(const struct tierkv_list_options *options, bool peeks)
         return endpoint_key_target("/key?next=", options->next, strlen(options->next), query);
     }
     char *target = endpoint_key_target("/key?prefix=", options->prefix, options->prefix_len, query);
-    return options->delimiter != NULL
-               ? endpoint_parameter_add(target, "delimiter", options->delimiter,
-                                        strlen(options->delimiter))
-               : target;
+    if (options->delimiter == NULL) {
+        return target;
+    }
+    return endpoint_parameter_add(target, "delimiter", options->delimiter,
+                                  strlen(options->delimiter));
 }
 
 static int list_ask(struct tierkv_client *client, const struct tierkv_list_options *options,
@@ -196,7 +219,10 @@ static int list_ask(struct tierkv_client *client, const struct tierkv_list_optio
                                          .anywhere = options->level == TIERKV_LEVEL_STALE},
                           &answer);
     free(target);
-    return status != 0 ? status : answer_read(client, &answer, ret_rows);
+    if (status != 0) {
+        return status;
+    }
+    return answer_read(client, &answer, ret_rows);
 }
 
 int tierkv_list(struct tierkv_client *client, const struct tierkv_list_options *options,
@@ -212,7 +238,8 @@ int tierkv_list(struct tierkv_client *client, const struct tierkv_list_options *
 
     /* Retry without the parameter `peek`, which release 0.2 refuses. That release's lists move no
      * values anyway. */
-    return status != 0 && peeks && strcmp(client->code, "invalid_query") == 0
-               ? list_ask(client, options, false, ret_rows)
-               : status;
+    if (status != 0 && peeks && strcmp(client->code, "invalid_query") == 0) {
+        return list_ask(client, options, false, ret_rows);
+    }
+    return status;
 }

@@ -52,10 +52,14 @@ static char *body_make(const struct tierkv_lock_options *options, uint64_t wait_
              options->ttl_ms != 0 ? options->ttl_ms : TTL_MS_DEFAULT);
     snprintf(wait, sizeof(wait), "%" PRIu64 "ms", wait_ms);
     json_t *root = json_pack("{s:s,s:s}", "ttl", ttl, "wait", wait);
-    bool good =
-        root != NULL && (options->value == NULL ||
-                         row_compact_set(root, "value", options->value, options->value_len));
-    char *body = good ? json_dumps(root, JSON_COMPACT) : NULL;
+    if (root == NULL) {
+        return NULL;
+    }
+    char *body = NULL;
+    if (options->value == NULL ||
+        row_compact_set(root, "value", options->value, options->value_len)) {
+        body = json_dumps(root, JSON_COMPACT);
+    }
     json_decref(root);
     return body;
 }

@@ -41,9 +41,10 @@ void rotation_begin(struct tierkv_client *client, struct rotation rotation)
 bool rotation_refresh(struct tierkv_client *client)
 {
     const struct rotation *rotation = &client->rotation;
-    char *secret = rotation->secret_path != NULL
-                       ? rotation->secret_load(rotation->secret_path, rotation->user == NULL)
-                       : NULL;
+    if (rotation->secret_path == NULL) {
+        return false;
+    }
+    char *secret = rotation->secret_load(rotation->secret_path, rotation->user == NULL);
     if (secret == NULL) {
         return false;
     }

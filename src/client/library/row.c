@@ -52,12 +52,18 @@ static char *large_numbers_quote(const char *text, size_t n, size_t *ret_n)
 
 json_t *row_json_load(const char *text, size_t n)
 {
-    json_t *root = text != NULL ? json_loadb(text, n, JSON_ALLOW_NUL, NULL) : NULL;
-    if (root != NULL || text == NULL) {
+    if (text == NULL) {
+        return NULL;
+    }
+    json_t *root = json_loadb(text, n, JSON_ALLOW_NUL, NULL);
+    if (root != NULL) {
         return root;
     }
     char *quoted = large_numbers_quote(text, n, &n);
-    root = quoted != NULL ? json_loadb(quoted, n, JSON_ALLOW_NUL, NULL) : NULL;
+    if (quoted == NULL) {
+        return NULL;
+    }
+    root = json_loadb(quoted, n, JSON_ALLOW_NUL, NULL);
     free(quoted);
     return root;
 }
@@ -142,10 +148,13 @@ int row_read(const json_t *object, struct tierkv_row *row)
                                .heat = (unsigned)row_number(object, "heat"),
                                .deleted = type != NULL && strcmp(type, "delete") == 0};
     int status = row_bytes_read(object, "key", &row->key, &row->key_len);
-    if (status == 0 && row->key == NULL) {
-        status = TIERKV_PROTOCOL;
+    if (status != 0) {
+        return status;
     }
-    return status == 0 ? row_bytes_read(object, "value", &row->value, &row->value_len) : status;
+    if (row->key == NULL) {
+        return TIERKV_PROTOCOL;
+    }
+    return row_bytes_read(object, "value", &row->value, &row->value_len);
 }
 
 int row_add(const struct tierkv_client *client, const json_t *object, struct tierkv_row *rows,
@@ -179,8 +188,10 @@ static bool base64_set(json_t *object, const char *name, const void *bytes, size
 bool row_bytes_set(json_t *object, const char *name, const void *bytes, size_t n)
 {
     json_t *text = json_stringn(n > 0 ? bytes : "", n);
-    return text != NULL ? json_object_set_new(object, name, text) == 0
-                        : base64_set(object, name, bytes, n);
+    if (text == NULL) {
+        return base64_set(object, name, bytes, n);
+    }
+    return json_object_set_new(object, name, text) == 0;
 }
 
 bool row_compact_set(json_t *object, const char *name, const void *bytes, size_t n)

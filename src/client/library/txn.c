@@ -123,80 +123,110 @@ static bool number_set(json_t *object, const char *name, uint64_t number)
     return json_object_set_new(object, name, json_string(text)) == 0;
 }
 
-static json_t *condition_make(const struct tierkv_condition *condition)
+/* Stores the fields of a condition in `object`. Returns false if out of memory. */
+static bool condition_encode(json_t *object, const struct tierkv_condition *condition)
 {
     static const char *const names[] = {[TIERKV_FIELD_REVISION] = "revision",
                                         [TIERKV_FIELD_CREATED] = "created",
                                         [TIERKV_FIELD_VERSION] = "version",
                                         [TIERKV_FIELD_LEASE] = "lease",
                                         [TIERKV_FIELD_TOKEN] = "token"};
-    json_t *object = json_object();
-    bool good =
-        object != NULL && row_compact_set(object, "key", condition->key, condition->key_len);
+    if (!row_compact_set(object, "key", condition->key, condition->key_len)) {
+        return false;
+    }
+    if (condition->field == TIERKV_FIELD_VALUE) {
+        if (!row_compact_set(object, "value", condition->value, condition->value_len)) {
+            return false;
+        }
+    } else if (!number_set(object, names[condition->field], condition->number)) {
+        return false;
+    }
+    if (condition->differs) {
+        return json_object_set_new(object, "not", json_true()) == 0;
+    }
+    return true;
+}
 
-    if (good && condition->field == TIERKV_FIELD_VALUE) {
-        good = row_compact_set(object, "value", condition->value, condition->value_len);
-    } else if (good) {
-        good = number_set(object, names[condition->field], condition->number);
-    }
-    if (good && condition->differs) {
-        good = json_object_set_new(object, "not", json_true()) == 0;
-    }
-    if (!good) {
+static json_t *condition_make(const struct tierkv_condition *condition)
+{
+    json_t *object = json_object();
+    if (object == NULL || !condition_encode(object, condition)) {
         json_decref(object);
+        return NULL;
     }
-    return good ? object : NULL;
+    return object;
+}
+
+/* Stores the fields of a put or delete in `object`. With `keeps`, a put keeps the key's lease and
+ * expiry. Returns false if out of memory. */
+static bool operation_encode(json_t *object, const struct tierkv_operation *operation, bool keeps)
+{
+    const bool is_put = operation->change == TIERKV_CHANGE_PUT;
+    const bool is_permanent = operation->ttl_ms == CALL_PERMANENT;
+
+    if (!row_compact_set(object, is_put ? "put" : "delete", operation->key, operation->key_len)) {
+        return false;
+    }
+    if (operation->change == TIERKV_CHANGE_DELETE_PREFIX) {
+        return json_object_set_new(object, "prefix", json_true()) == 0;
+    }
+    if (!is_put) {
+        return true;
+    }
+    if (!row_compact_set(object, "value", operation->value, operation->value_len)) {
+        return false;
+    }
+    if (keeps && !is_permanent && json_object_set_new(object, "keep", json_true()) != 0) {
+        return false;
+    }
+    if ((operation->flags != 0 || keeps) && !number_set(object, "flags", operation->flags)) {
+        return false;
+    }
+    if (operation->lease != 0 && !number_set(object, "lease", operation->lease)) {
+        return false;
+    }
+    if (operation->ttl_ms != 0 && !is_permanent) {
+        char ttl[32];
+        snprintf(ttl, sizeof(ttl), "%" PRIu64 "ms", operation->ttl_ms);
+        return json_object_set_new(object, "ttl", json_string(ttl)) == 0;
+    }
+    return true;
 }
 
 static json_t *operation_make(const struct tierkv_operation *operation, bool keeps)
 {
-    bool is_put = operation->change == TIERKV_CHANGE_PUT;
-    const bool is_permanent = operation->ttl_ms == CALL_PERMANENT;
     json_t *object = json_object();
-    char ttl[32];
-    bool good = object != NULL && row_compact_set(object, is_put ? "put" : "delete", operation->key,
-                                                  operation->key_len);
-
-    if (good && is_put) {
-        good = row_compact_set(object, "value", operation->value, operation->value_len);
-    }
-    if (good && operation->change == TIERKV_CHANGE_DELETE_PREFIX) {
-        good = json_object_set_new(object, "prefix", json_true()) == 0;
-    }
-    if (good && is_put && keeps && !is_permanent) {
-        good = json_object_set_new(object, "keep", json_true()) == 0;
-    }
-    if (good && is_put && (operation->flags != 0 || keeps)) {
-        good = number_set(object, "flags", operation->flags);
-    }
-    if (good && is_put && operation->lease != 0) {
-        good = number_set(object, "lease", operation->lease);
-    }
-    if (good && is_put && operation->ttl_ms != 0 && !is_permanent) {
-        snprintf(ttl, sizeof(ttl), "%" PRIu64 "ms", operation->ttl_ms);
-        good = json_object_set_new(object, "ttl", json_string(ttl)) == 0;
-    }
-    if (!good) {
+    if (object == NULL || !operation_encode(object, operation, keeps)) {
         json_decref(object);
+        return NULL;
     }
-    return good ? object : NULL;
+    return object;
 }
 
 static char *body_make(const struct tierkv_condition *conditions, size_t n_conditions,
                        const struct tierkv_operation *operations, size_t n_operations, bool keeps)
 {
     json_t *all = json_array(), *then = json_array(), *root = json_object();
-    bool good = all != NULL && then != NULL && root != NULL;
+    char *body = NULL;
 
-    for (size_t i = 0; i < n_conditions && good; i++) {
-        good = json_array_append_new(all, condition_make(&conditions[i])) == 0;
+    if (all == NULL || then == NULL || root == NULL) {
+        goto done;
     }
-    for (size_t i = 0; i < n_operations && good; i++) {
-        good = json_array_append_new(then, operation_make(&operations[i], keeps)) == 0;
+    for (size_t i = 0; i < n_conditions; i++) {
+        if (json_array_append_new(all, condition_make(&conditions[i])) != 0) {
+            goto done;
+        }
     }
-    good =
-        good && json_object_set(root, "if", all) == 0 && json_object_set(root, "then", then) == 0;
-    char *body = good ? json_dumps(root, JSON_COMPACT) : NULL;
+    for (size_t i = 0; i < n_operations; i++) {
+        if (json_array_append_new(then, operation_make(&operations[i], keeps)) != 0) {
+            goto done;
+        }
+    }
+    if (json_object_set(root, "if", all) != 0 || json_object_set(root, "then", then) != 0) {
+        goto done;
+    }
+    body = json_dumps(root, JSON_COMPACT);
+done:
     json_decref(all);
     json_decref(then);
     json_decref(root);
@@ -225,7 +255,10 @@ int call_txn(struct tierkv_client *client, const struct tierkv_condition *condit
     if (status != 0) {
         return status;
     }
-    json_t *root = answer != NULL ? row_json_load(answer, strlen(answer)) : NULL;
+    json_t *root = NULL;
+    if (answer != NULL) {
+        root = row_json_load(answer, strlen(answer));
+    }
     if (!json_is_boolean(json_object_get(root, "succeeded"))) {
         status = call_fail(client, TIERKV_PROTOCOL, "the answer is not that of a transaction");
     } else if (json_is_false(json_object_get(root, "succeeded"))) {

@@ -54,18 +54,23 @@ static int events_tell(struct watch *watch, const json_t *events, uint64_t revis
     size_t n = 0, i;
     struct tierkv_row *rows = calloc(json_array_size(events) + 1, sizeof(*rows));
     const json_t *event;
-    int status = rows != NULL ? 0 : TIERKV_NO_MEMORY;
+    int status = 0;
 
+    if (rows == NULL) {
+        return TIERKV_NO_MEMORY;
+    }
     json_array_foreach(events, i, event)
     {
-        status = status == 0 ? row_add(watch->client, event, rows, &n) : status;
+        status = row_add(watch->client, event, rows, &n);
+        if (status != 0) {
+            goto done;
+        }
     }
-    if (status == 0) {
-        watch->after = revision;
-        watch->begun = true;
-        watch->result = watch->changed(watch->context, rows, n, revision);
-    }
-    for (i = 0; rows != NULL && i < n; i++) {
+    watch->after = revision;
+    watch->begun = true;
+    watch->result = watch->changed(watch->context, rows, n, revision);
+done:
+    for (i = 0; i < n; i++) {
         row_close(&rows[i]);
     }
     free(rows);
@@ -95,14 +100,19 @@ static int poll_run(struct watch *watch)
     json_t *root = row_json_load(answer.body, answer.body_len);
     const json_t *events = json_object_get(root, "events");
     uint64_t revision = row_number(root, "revision");
-    status = json_is_array(events) && revision != 0 ? events_tell(watch, events, revision)
-                                                    : TIERKV_PROTOCOL;
+    if (json_is_array(events) && revision != 0) {
+        status = events_tell(watch, events, revision);
+    } else {
+        status = TIERKV_PROTOCOL;
+    }
     json_decref(root);
     exchange_answer_free(&answer);
-    return status == 0 ? 0
-                       : call_fail(watch->client, status,
-                                   status == TIERKV_PROTOCOL ? "the answer has no list of events"
-                                                             : tierkv_strerror(status));
+    if (status == 0) {
+        return 0;
+    }
+    return call_fail(watch->client, status,
+                     status == TIERKV_PROTOCOL ? "the answer has no list of events"
+                                               : tierkv_strerror(status));
 }
 
 /* Whether the error is transient, so that another node or a later retry may succeed. */

@@ -72,10 +72,11 @@ struct ending ending_read(struct tierkv_client *client, const char *prefix)
     struct ending ending = {0};
     struct tierkv_versions *found = NULL;
     char *key = stage_key(prefix);
-    json_t *root = key != NULL && tierkv_history(client, key, strlen(key), TIERKV_LEVEL_DEFAULT, 0,
-                                                 2, &found) == 0
-                       ? row_json_load(found->json, strlen(found->json))
-                       : NULL;
+    json_t *root = NULL;
+    if (key != NULL &&
+        tierkv_history(client, key, strlen(key), TIERKV_LEVEL_DEFAULT, 0, 2, &found) == 0) {
+        root = row_json_load(found->json, strlen(found->json));
+    }
     const json_t *versions = json_object_get(root, "versions"), *end = json_array_get(versions, 0);
     bool is_promoted = false;
     ending.revision = row_number(end, "revision");

@@ -96,8 +96,12 @@ static int part_ask(struct tierkv_client *client, const char *key, bool is_prefi
                               .target = target,
                               .anywhere = true,
                               .until_ms = member != NULL ? exchange_now_ms() + MEMBER_MS : 0};
-    int status = target != NULL ? call_write(client, &call, ret_root)
-                                : call_fail(client, TIERKV_NO_MEMORY, "");
+    int status;
+    if (target == NULL) {
+        status = call_fail(client, TIERKV_NO_MEMORY, "");
+    } else {
+        status = call_write(client, &call, ret_root);
+    }
     free(target);
     if (status != 0 &&
         (strcmp(client->code, "invalid_query") == 0 || strcmp(client->code, "no_such_path") == 0)) {
@@ -203,7 +207,9 @@ int fleet_look(struct fleet *fleet, const char *key, bool is_prefix)
         struct fleet_host gone = fleet->hosts[i];
         /* reports_merge() takes the minimum of these fields, so any new report overrides them. */
         gone.idle_ms = gone.read = UINT64_MAX;
-        status = !gone.notes.is_followed || host_add(&fresh, &gone) ? 0 : TIERKV_NO_MEMORY;
+        if (gone.notes.is_followed && !host_add(&fresh, &gone)) {
+            status = TIERKV_NO_MEMORY;
+        }
     }
     if (status != 0) {
         free(fresh.hosts);
@@ -219,7 +225,10 @@ int fleet_look(struct fleet *fleet, const char *key, bool is_prefix)
 int fleet_look_staged(struct fleet *fleet, const char *prefix)
 {
     char *key = stage_key(prefix);
-    const int status = key != NULL ? fleet_look(fleet, key, false) : TIERKV_NO_MEMORY;
+    int status = TIERKV_NO_MEMORY;
+    if (key != NULL) {
+        status = fleet_look(fleet, key, false);
+    }
     size_t n = 0;
     for (size_t i = 0; i < fleet->n; i++) {
         if (fleet->hosts[i].in_rollouts) {

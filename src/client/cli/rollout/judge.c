@@ -201,10 +201,11 @@ static enum judge_fault host_judge(const struct look *look, struct judge_host *h
     }
     /* A host does not poll while it applies the candidate. So silence is a fault only afterwards,
      * or if the process has vanished or restarted. */
-    return host->silent_ms >= look->silence_ms &&
-                   (host->has_applied || report->idle_ms == UINT64_MAX || report->is_replaced)
-               ? JUDGE_SILENT
-               : bake_judge(look, host);
+    if (host->silent_ms >= look->silence_ms &&
+        (host->has_applied || report->idle_ms == UINT64_MAX || report->is_replaced)) {
+        return JUDGE_SILENT;
+    }
+    return bake_judge(look, host);
 }
 
 /* ---- Choosing hosts ---- */
@@ -487,10 +488,11 @@ enum judge_verdict judge_look(struct judge *judge, struct judge_host *const *hos
     const bool has_enough = is_filled && step->n_witnesses > 0 &&
                             step->n_witnesses + n_failed >= number_least(n_places, n_tried);
     step->had_enough |= has_enough;
-    const enum judge_verdict verdict =
-        has_enough && n_doubtful == 0 ? keys_judge(&look) : JUDGE_WAIT;
-    if (verdict != JUDGE_WAIT) {
-        return survivors_judge(step, n_tolerated - n_failed, verdict);
+    if (has_enough && n_doubtful == 0) {
+        const enum judge_verdict verdict = keys_judge(&look);
+        if (verdict != JUDGE_WAIT) {
+            return survivors_judge(step, n_tolerated - n_failed, verdict);
+        }
     }
     return step->churned_ms >= CHURN_ROUNDS * (judge->bake_ms + judge->timeout_ms) ? JUDGE_DESERTED
                                                                                    : JUDGE_WAIT;

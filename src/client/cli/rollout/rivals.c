@@ -83,8 +83,10 @@ static int rival_add(struct rivals *rivals, const char *prefix)
     }
     struct rival *rival = &rivals->list[rivals->n++];
     *rival = (struct rival){.prefix = strdup(prefix)};
-    return rival->prefix != NULL ? stage_read(rivals->cli->client, prefix, &rival->stage)
-                                 : TIERKV_NO_MEMORY;
+    if (rival->prefix == NULL) {
+        return TIERKV_NO_MEMORY;
+    }
+    return stage_read(rivals->cli->client, prefix, &rival->stage);
 }
 
 /* Lists STAGE_FOLDER, and reads each rollout plan in it. The key of a plan has a lease and, like a
@@ -109,13 +111,18 @@ int rivals_read(struct rivals *rivals)
             status = rival_add(rivals, row->key + skip);
         }
     }
-    status = status != 0 ? status : rows.status;
+    if (status == 0) {
+        status = rows.status;
+    }
     rows_close(&rows);
     for (size_t i = 0; is_first && i < rivals->n; i++) {
         rivals->first_seen = number_most(rivals->first_seen, rivals->list[i].stage.created);
     }
     rivals->are_hidden = status == TIERKV_REFUSED && stage_is_denied(rivals->cli->client);
-    return status == 0 || rivals->are_hidden ? CLI_OK : cli_report(rivals->cli, status);
+    if (status != 0 && !rivals->are_hidden) {
+        return cli_report(rivals->cli, status);
+    }
+    return CLI_OK;
 }
 
 static bool rival_is_earlier(const struct rivals *rivals, const struct rival *rival)
@@ -177,14 +184,18 @@ int rivals_judge(const struct rivals *rivals, const struct rival *rival, const s
     struct stage present = {0};
     enum whole_verdict verdict = WHOLE_FITS;
     int status = stage_changes(rivals->cli, rival->prefix, &rival->stage, &candidate);
-    status = status != 0 ? status : whole_judge(rivals->cli, plan, &candidate, &verdict);
+    if (status == 0) {
+        status = whole_judge(rivals->cli, plan, &candidate, &verdict);
+    }
     /* Check that the rival still runs: the verdict is valid only if the stored keys did not yet
      * contain its change. A rival that still has its plan but has lost candidate values is
      * harmless. */
     if (status == 0 || status == TIERKV_CHANGED) {
         status = stage_read(rivals->cli->client, rival->prefix, &present);
+        if (status == 0 && present.lease != rival->stage.lease) {
+            status = TIERKV_CHANGED;
+        }
     }
-    status = status == 0 && present.lease != rival->stage.lease ? TIERKV_CHANGED : status;
     *ret_rivalry = verdict == WHOLE_BREAKS ? RIVALRY_SCHEMA : *ret_rivalry;
     stage_free(&present);
     plan_free(&candidate);
@@ -246,14 +257,17 @@ static void rest_end(struct rivals *rivals, const struct plan *plan, uint64_t kn
     for (size_t i = 0; i < rivals->n && code == CLI_OK; i++) {
         const struct rival *rival = &rivals->list[i];
         enum rivalry rivalry = RIVALRY_NONE;
-        int status = rival->stage.created < plan->changes->revision
-                         ? rivals_judge(rivals, rival, plan, &rivalry)
-                         : 0;
+        if (rival->stage.created >= plan->changes->revision) {
+            continue;
+        }
+        int status = rivals_judge(rivals, rival, plan, &rivalry);
         if (status == 0 &&
             (rivalry == RIVALRY_KEY || (rivalry != RIVALRY_NONE && rival->stage.created > known))) {
             status = rival_end(rivals->cli, rival, rivalry);
         }
-        code = status >= 0 || status == TIERKV_CHANGED ? CLI_OK : cli_report(rivals->cli, status);
+        if (status < 0 && status != TIERKV_CHANGED) {
+            code = cli_report(rivals->cli, status);
+        }
     }
     if (code != CLI_OK) {
         fputs("tierkv: warning: the keys are written, but a rollout may still run\n", stderr);
@@ -286,7 +300,10 @@ static int conflict_check(const struct rivals *rivals, const struct plan *plan, 
 
 static int rival_fail(const struct rivals *rivals, int status)
 {
-    return status == TIERKV_CHANGED ? RIVALS_AGAIN : cli_report(rivals->cli, status);
+    if (status == TIERKV_CHANGED) {
+        return RIVALS_AGAIN;
+    }
+    return cli_report(rivals->cli, status);
 }
 
 int rivals_displace_one(struct rivals *rivals, const struct rival *rival, enum rivalry rivalry)
@@ -304,7 +321,10 @@ int rivals_displace_one(struct rivals *rivals, const struct rival *rival, enum r
         return CLI_NO;
     }
     rivals->has_displaced = true;
-    return status == 0 ? CLI_OK : rival_fail(rivals, status);
+    if (status != 0) {
+        return rival_fail(rivals, status);
+    }
+    return CLI_OK;
 }
 
 int rivals_displace(struct rivals *rivals, const struct plan *plan)

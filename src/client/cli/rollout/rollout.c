@@ -92,8 +92,10 @@ int rollout_options_read(const struct cli *cli, struct rollout_options *ret_opti
                                       .bake_ms = BAKE_MS,
                                       .step_timeout_ms = STEP_TIMEOUT_MS,
                                       .hold_ms = HOLD_MS};
-    const char *tolerate = cli_item(cli, "tolerate"),
-               *rest = tolerate != NULL ? share_read(tolerate, &options.tolerated) : "";
+    const char *tolerate = cli_item(cli, "tolerate"), *rest = "";
+    if (tolerate != NULL) {
+        rest = share_read(tolerate, &options.tolerated);
+    }
     const bool has_steps = options.steps_text != NULL, has_hosts = options.hosts != NULL;
     if (has_steps + has_hosts + cli->wait > 1) {
         return cli_usage_error("give only one of --rollout, --hosts and --wait", "");
@@ -139,9 +141,10 @@ int rollout_outset_read(struct rollout_outset *outset)
 {
     struct cli *cli = outset->rivals.cli;
     const int code = rivals_read(&outset->rivals);
-    return code == CLI_OK && rollout_is_asked(cli) && !cli->wait
-               ? scope_digest(cli, &outset->rivals.scope, &outset->digest)
-               : code;
+    if (code != CLI_OK || !rollout_is_asked(cli) || cli->wait) {
+        return code;
+    }
+    return scope_digest(cli, &outset->rivals.scope, &outset->digest);
 }
 
 int rollout_write(const struct plan *plan, struct rollout_outset *outset, const char *into)
@@ -152,6 +155,9 @@ int rollout_write(const struct plan *plan, struct rollout_outset *outset, const 
         return rivals_overrule(&outset->rivals, plan);
     }
     int code = rollout_options_read(cli, &options);
+    if (code != CLI_OK) {
+        return code;
+    }
     options.outset = outset;
     const char *first = plan->n > 0 ? plan->operations[0].key : into != NULL ? into : "";
     size_t n = strlen(first);
@@ -160,20 +166,31 @@ int rollout_write(const struct plan *plan, struct rollout_outset *outset, const 
                        number_least(n, plan->operations[i].key_len));
     }
     char *common = strndup(first, n);
-    code = code != CLI_OK   ? code
-           : common == NULL ? cli_no_memory()
-           : cli->wait      ? rollout_wait(plan, &options, common)
-           : plan->n > 0    ? rollout_drive(plan, &options, into, common)
-                            : rivals_overrule(&outset->rivals, plan);
+    if (common == NULL) {
+        return cli_no_memory();
+    }
+    if (cli->wait) {
+        code = rollout_wait(plan, &options, common);
+    } else if (plan->n > 0) {
+        code = rollout_drive(plan, &options, into, common);
+    } else {
+        code = rivals_overrule(&outset->rivals, plan);
+    }
     free(common);
     return code;
 }
 
 int rollout_report(const struct changes *changes)
 {
-    return changes->total == 0 && changes->revision != 0 && cli_item(changes->cli, "hosts") != NULL
-               ? changes->cli->json ? cli_print_text("{\"held\":true}") : cli_print_finish()
-               : changes_report(changes);
+    const bool is_held =
+        changes->total == 0 && changes->revision != 0 && cli_item(changes->cli, "hosts") != NULL;
+    if (!is_held) {
+        return changes_report(changes);
+    }
+    if (changes->cli->json) {
+        return cli_print_text("{\"held\":true}");
+    }
+    return cli_print_finish();
 }
 
 int rollout_put(struct cli *cli, struct tierkv_operation operation, const uint64_t *present)
@@ -184,25 +201,34 @@ int rollout_put(struct cli *cli, struct tierkv_operation operation, const uint64
     changes.cli = cli;
     const int status = tierkv_get_row(cli->client, operation.key, operation.key_len,
                                       TIERKV_LEVEL_CONSISTENT, 0, &row);
-    int code = status != 0 && status != TIERKV_NOT_FOUND ? cli_report(cli, status)
-                                                         : plan_add(&plan, operation,
-                                                                    present != NULL ? *present
-                                                                    : row != NULL   ? row->revision
-                                                                                    : 0);
-    if (code == CLI_OK && present != NULL && *present != (row != NULL ? row->revision : 0)) {
+    if (status != 0 && status != TIERKV_NOT_FOUND) {
+        return cli_report(cli, status);
+    }
+    const uint64_t stored = row != NULL ? row->revision : 0;
+    int code = plan_add(&plan, operation, present != NULL ? *present : stored);
+    if (code != CLI_OK) {
+        goto done;
+    }
+    if (present != NULL && *present != stored) {
         code =
             cli_report(cli, call_fail(cli->client, TIERKV_CHANGED, "the key has another revision"));
+        goto done;
     }
     /* Note if the key has a TTL, lease or lock, so that start.c refuses the rollout. */
     changes.transients.n_kept = !cli->wait && transient_kind(row) != NULL;
     /* A put need not look for conflicting rollouts. It always writes its key, and any rollout of
      * that key then aborts by itself. */
     struct rollout_outset outset = {.rivals = {.cli = cli, .are_hidden = true}};
-    code = code == CLI_OK ? rollout_write(&plan, &outset, NULL) : code;
+    code = rollout_write(&plan, &outset, NULL);
     rivals_free(&outset.rivals);
+done:
     tierkv_row_free(row);
     plan_free(&plan);
-    return code != CLI_OK       ? code
-           : changes.total == 0 ? rollout_report(&changes)
-                                : cli_print_revision(changes.revision, cli->json);
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (changes.total == 0) {
+        return rollout_report(&changes);
+    }
+    return cli_print_revision(changes.revision, cli->json);
 }

@@ -102,31 +102,41 @@ static int change_add(struct rows *candidates, const struct stage *stage, const 
     char *name = NULL, *key = NULL;
     size_t n = 0;
     int status = row_bytes_read(change, "name", &name, &n);
+    if (status != 0) {
+        return status;
+    }
+    if (name == NULL) {
+        return TIERKV_PROTOCOL;
+    }
     const size_t key_len = candidates->options.prefix_len + n;
-    if (status == 0 && (name == NULL || (key = malloc(key_len)) == NULL)) {
-        status = name == NULL ? TIERKV_PROTOCOL : TIERKV_NO_MEMORY;
-    } else if (status == 0) {
-        memcpy(mempcpy(key, candidates->options.prefix, candidates->options.prefix_len), name, n);
+    key = malloc(key_len);
+    if (key == NULL) {
+        status = TIERKV_NO_MEMORY;
+        goto done;
     }
-    while (status == 0 && !is_deleted &&
-           (row == NULL || row->lease != stage->lease || row->key_len != key_len ||
-            memcmp(row->key, key, key_len) != 0)) {
-        status = rows_next(candidates, &row) != CLI_OK ? candidates->status
-                 : row == NULL                         ? TIERKV_CHANGED
-                                                       : 0;
+    memcpy(mempcpy(key, candidates->options.prefix, candidates->options.prefix_len), name, n);
+    while (!is_deleted && (row == NULL || row->lease != stage->lease || row->key_len != key_len ||
+                           memcmp(row->key, key, key_len) != 0)) {
+        if (rows_next(candidates, &row) != CLI_OK) {
+            status = candidates->status;
+        } else if (row == NULL) {
+            status = TIERKV_CHANGED;
+        }
+        if (status != 0) {
+            goto done;
+        }
     }
-    if (status == 0) {
-        const struct tierkv_operation operation = {.change = is_deleted ? TIERKV_CHANGE_DELETE
-                                                                        : TIERKV_CHANGE_PUT,
-                                                   .key = key + skip,
-                                                   .key_len = key_len - skip,
-                                                   .value = row != NULL ? row->value : NULL,
-                                                   .value_len = row != NULL ? row->value_len : 0,
-                                                   .flags = row != NULL ? row->flags : 0};
-        status = plan_add(changes, operation, row_number(change, "base")) == CLI_OK
-                     ? 0
-                     : TIERKV_NO_MEMORY;
+    const struct tierkv_operation operation = {.change = is_deleted ? TIERKV_CHANGE_DELETE
+                                                                    : TIERKV_CHANGE_PUT,
+                                               .key = key + skip,
+                                               .key_len = key_len - skip,
+                                               .value = row != NULL ? row->value : NULL,
+                                               .value_len = row != NULL ? row->value_len : 0,
+                                               .flags = row != NULL ? row->flags : 0};
+    if (plan_add(changes, operation, row_number(change, "base")) != CLI_OK) {
+        status = TIERKV_NO_MEMORY;
     }
+done:
     free(key);
     free(name);
     return status;
@@ -190,9 +200,13 @@ static int txn_send(struct tierkv_client *client, struct plan *txn, bool is_comp
                     size_t n_conditions, size_t n_operations, unsigned options,
                     uint64_t *ret_revision)
 {
-    const int status = is_complete ? call_txn(client, txn->conditions, n_conditions,
-                                              txn->operations, n_operations, options, ret_revision)
-                                   : no_memory(client);
+    int status;
+    if (is_complete) {
+        status = call_txn(client, txn->conditions, n_conditions, txn->operations, n_operations,
+                          options, ret_revision);
+    } else {
+        status = no_memory(client);
+    }
     plan_free(txn);
     return status;
 }
@@ -229,7 +243,9 @@ int stage_begin(struct tierkv_client *client, const char *prefix, struct stage *
     bool is_complete = plan_put_add(&txn, prefix, stage) &&
                        candidates_add(&txn, changes, TIERKV_CHANGE_PUT, stage->lease);
     const size_t n_staged = txn.n;
-    is_complete = is_complete && real_add(&txn, changes);
+    if (is_complete) {
+        is_complete = real_add(&txn, changes);
+    }
     return txn_send(client, &txn, is_complete, txn.n, n_staged, options, &stage->revision);
 }
 
@@ -252,11 +268,12 @@ int stage_abort(struct tierkv_client *client, const char *prefix, const struct s
     char note[sizeof(client->note)];
     memcpy(note, client->note, sizeof(note));
     identity_remarks_set(client, NULL, cause);
-    const int status = txn_send(client, &txn, is_complete, 1, 1, 0, NULL);
+    int status = txn_send(client, &txn, is_complete, 1, 1, 0, NULL);
     memcpy(client->note, note, sizeof(note));
-    const int ending =
-        status == 0 && stage->lease != 0 ? tierkv_lease_end(client, stage->lease) : status;
-    return ending == TIERKV_NOT_FOUND ? 0 : ending;
+    if (status == 0 && stage->lease != 0) {
+        status = tierkv_lease_end(client, stage->lease);
+    }
+    return status == TIERKV_NOT_FOUND ? 0 : status;
 }
 
 /* Refuses a promotion if the change breaks a schema together with the keys written since the
@@ -270,12 +287,19 @@ static int mix_check(struct cli *cli, const struct stage *stage, const struct pl
 {
     const json_t *fits = json_object_get(stage->plan, "fits");
     enum whole_verdict verdict = WHOLE_FITS;
-    const int status = json_is_false(fits) ? 0 : whole_judge(cli, NULL, changes, &verdict);
-    return status == 0 && verdict >= (fits != NULL ? WHOLE_STAYS_BROKEN : WHOLE_BREAKS)
-               ? call_fail(
-                     cli->client, TIERKV_REFUSED,
-                     "the change breaks a schema together with what was written since its start")
-               : status;
+    if (json_is_false(fits)) {
+        return 0;
+    }
+    const int status = whole_judge(cli, NULL, changes, &verdict);
+    if (status != 0) {
+        return status;
+    }
+    if (verdict >= (fits != NULL ? WHOLE_STAYS_BROKEN : WHOLE_BREAKS)) {
+        return call_fail(
+            cli->client, TIERKV_REFUSED,
+            "the change breaks a schema together with what was written since its start");
+    }
+    return 0;
 }
 
 int stage_promote(struct cli *cli, const char *prefix, const struct stage *stage,

@@ -59,7 +59,11 @@ static int fleet_fail(const struct driver *driver, int status)
 static bool prefix_try(struct driver *driver, const char *text, size_t n, int *ret_status)
 {
     char *prefix = strndup(text, n);
-    *ret_status = prefix != NULL ? fleet_look_staged(&driver->fleet, prefix) : TIERKV_NO_MEMORY;
+    if (prefix == NULL) {
+        *ret_status = TIERKV_NO_MEMORY;
+    } else {
+        *ret_status = fleet_look_staged(&driver->fleet, prefix);
+    }
     free(driver->prefix);
     driver->prefix = prefix;
     return *ret_status == 0 && driver->fleet.n > 0;
@@ -143,9 +147,10 @@ static json_t *words_json(const char *text)
 static json_t *remark_json(const struct cli *cli, const char *option, size_t bytes_max)
 {
     const char *text = cli_item(cli, option);
-    return text != NULL
-               ? json_stringn(text, utf8_prefix(text, number_least(strlen(text), bytes_max)))
-               : NULL;
+    if (text == NULL) {
+        return NULL;
+    }
+    return json_stringn(text, utf8_prefix(text, number_least(strlen(text), bytes_max)));
 }
 
 /* Builds the JSON plan in driver->stage.plan, with a random ID. stage.h describes the format. */
@@ -166,28 +171,35 @@ static int plan_make(struct driver *driver)
                   words_json(options->hosts != NULL ? options->hosts : options->steps_text), "by",
                   remark_json(driver->cli, "by", CALL_BY_BYTES_MAX), "note",
                   remark_json(driver->cli, "note", CALL_NOTE_BYTES_MAX), "changes");
-    bool is_made =
-        plan != NULL &&
-        (options->hosts != NULL ||
-         (json_object_set_new(plan, "bake_ms", json_integer((json_int_t)options->bake_ms)) == 0 &&
-          json_object_set_new(plan, "step", json_integer(0)) == 0 &&
-          json_object_set_new(plan, "threshold", json_string("")) == 0));
-    if (is_made && options->outset->is_import) {
-        const struct rivals *rivals = &options->outset->rivals;
-        is_made = json_object_update_new(plan, json_pack("{sI so*}", "began_ms",
-                                                         (json_int_t)rivals->began_ms, "into",
-                                                         json_string(rivals->scope.into))) == 0;
+    if (plan == NULL) {
+        return cli_no_memory();
     }
-    for (size_t i = 0; i < driver->changes->n && is_made; i++) {
+    if (options->hosts == NULL &&
+        (json_object_set_new(plan, "bake_ms", json_integer((json_int_t)options->bake_ms)) != 0 ||
+         json_object_set_new(plan, "step", json_integer(0)) != 0 ||
+         json_object_set_new(plan, "threshold", json_string("")) != 0)) {
+        return cli_no_memory();
+    }
+    if (options->outset->is_import) {
+        const struct rivals *rivals = &options->outset->rivals;
+        json_t *fields = json_pack("{sI so*}", "began_ms", (json_int_t)rivals->began_ms, "into",
+                                   json_string(rivals->scope.into));
+        if (json_object_update_new(plan, fields) != 0) {
+            return cli_no_memory();
+        }
+    }
+    for (size_t i = 0; i < driver->changes->n; i++) {
         const struct tierkv_operation *operation = &driver->changes->operations[i];
         json_t *change =
             json_pack("{sI so*}", "base", (json_int_t)driver->changes->conditions[i].number,
                       "deleted", operation->change == TIERKV_CHANGE_PUT ? NULL : json_true());
-        is_made = json_array_append_new(json_object_get(plan, "changes"), change) == 0 &&
-                  row_bytes_set(change, "name", (const char *)operation->key + skip,
-                                operation->key_len - skip);
+        if (json_array_append_new(json_object_get(plan, "changes"), change) != 0 ||
+            !row_bytes_set(change, "name", (const char *)operation->key + skip,
+                           operation->key_len - skip)) {
+            return cli_no_memory();
+        }
     }
-    return is_made ? CLI_OK : cli_no_memory();
+    return CLI_OK;
 }
 
 /* Refuses a change that exceeds the limits of a rollout, or that the server rejects in a dry run.
@@ -212,9 +224,10 @@ static int changes_check(const struct driver *driver)
     }
     struct cli *cli = driver->cli;
     const int code = plan_rehearse(changes);
-    return code == CLI_REFUSED && stage_is_denied(cli->client)
-               ? refuse("a rollout needs the right write on %s", driver->prefix)
-               : code;
+    if (code == CLI_REFUSED && stage_is_denied(cli->client)) {
+        return refuse("a rollout needs the right write on %s", driver->prefix);
+    }
+    return code;
 }
 
 /* Warns if several hosts have the same name, as may happen without --instance. Hosts of one name
@@ -299,7 +312,10 @@ static int hosts_print(const struct driver *driver)
         driver_say(driver, "\n");
     }
     fleet_free(&all);
-    return status == 0 ? CLI_OK : fleet_fail(driver, status);
+    if (status != 0) {
+        return fleet_fail(driver, status);
+    }
+    return CLI_OK;
 }
 
 /* Refuses to start because the rollout `stage` is in the way. Also tells when that rollout expires
@@ -309,9 +325,10 @@ static int rival_refuse(struct cli *cli, const char *prefix, const struct stage 
                         const char *relation)
 {
     char *text = NULL;
-    json_t *lease = tierkv_lease_get(cli->client, stage->lease, &text) == 0
-                        ? row_json_load(text, strlen(text))
-                        : NULL;
+    json_t *lease = NULL;
+    if (tierkv_lease_get(cli->client, stage->lease, &text) == 0) {
+        lease = row_json_load(text, strlen(text));
+    }
     const uint64_t left_s = lease != NULL
                                 ? (uint64_t)json_number_value(json_object_get(lease, "left")) + 1
                                 : row_number(stage->plan, "ttl_ms") / 1000;
@@ -337,28 +354,35 @@ static int stage_start(struct driver *driver, bool may_retry)
     struct cli *cli = driver->cli;
     struct stage *stage = &driver->stage, other = {0};
     driver->renewed_ms = cli_now_ms(CLOCK_MONOTONIC);
-    int status = cli->dry_run ? 0
-                              : tierkv_lease_grant(cli->client, row_number(stage->plan, "ttl_ms"),
-                                                   &stage->lease);
-    status = status != 0 ? status
-                         : stage_begin(cli->client, driver->prefix, stage, driver->changes,
-                                       cli->dry_run ? CALL_DRY : 0);
+    int status = 0;
+    if (!cli->dry_run) {
+        status = tierkv_lease_grant(cli->client, row_number(stage->plan, "ttl_ms"), &stage->lease);
+    }
+    if (status == 0) {
+        status = stage_begin(cli->client, driver->prefix, stage, driver->changes,
+                             cli->dry_run ? CALL_DRY : 0);
+    }
     /* A dry run neither aborts other rollouts nor waits for them, so a conflict with their keys is
      * expected. */
     if (status == 0 || (status == TIERKV_CHANGED && cli->dry_run &&
                         (driver->is_queued || driver->options->outset->rivals.has_displaced))) {
         return CLI_OK;
     }
-    int code = tierkv_client_status(cli->client) == 413
-                   ? refuse("the change is too large for a rollout, which takes one transaction")
-               : stage_is_denied(cli->client) ? refuse(STAGE_RIGHTS "%s, too", driver->prefix)
-               : status != TIERKV_CHANGED     ? cli_report(cli, status)
-                                              : CLI_NO;
+    int code = CLI_NO;
+    if (tierkv_client_status(cli->client) == 413) {
+        code = refuse("the change is too large for a rollout, which takes one transaction");
+    } else if (stage_is_denied(cli->client)) {
+        code = refuse(STAGE_RIGHTS "%s, too", driver->prefix);
+    } else if (status != TIERKV_CHANGED) {
+        code = cli_report(cli, status);
+    }
     if (status == TIERKV_CHANGED && !may_retry) {
-        code = stage_read(cli->client, driver->prefix, &other) == 0 && other.plan != NULL
-                   ? rival_refuse(cli, driver->prefix, &other, "")
-                   : refuse("another client has just changed one of the keys, or the rollout of a "
-                            "parent or child prefix has it");
+        if (stage_read(cli->client, driver->prefix, &other) == 0 && other.plan != NULL) {
+            code = rival_refuse(cli, driver->prefix, &other, "");
+        } else {
+            code = refuse("another client has just changed one of the keys, or the rollout of a "
+                          "parent or child prefix has it");
+        }
     }
     if (stage->lease != 0) {
         (void)tierkv_lease_end(cli->client, stage->lease);
@@ -402,8 +426,11 @@ static int rival_settle(struct driver *driver, const struct rival *rival)
     struct rollout_outset *outset = driver->options->outset;
     enum rivalry rivalry;
     const int status = rivals_judge(&outset->rivals, rival, driver->changes, &rivalry);
+    if (status == TIERKV_CHANGED) {
+        return CLI_OK;
+    }
     if (status != 0) {
-        return status == TIERKV_CHANGED ? CLI_OK : cli_report(driver->cli, status);
+        return cli_report(driver->cli, status);
     }
     if (rivalry == RIVALRY_NONE && strcmp(rival->prefix, driver->prefix) != 0) {
         return CLI_OK;
@@ -435,14 +462,20 @@ static int precedence_check(struct driver *driver, uint64_t revision)
             code = rival_settle(driver, rival);
         }
     }
-    code = code == CLI_OK ? scope_digest(driver->cli, &rivals->scope, &digest) : code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = scope_digest(driver->cli, &rivals->scope, &digest);
+    if (code != CLI_OK) {
+        return code;
+    }
     /* Check the revisions of the changed keys too, because the digest of a put covers no keys. */
-    return code == CLI_OK &&
-                   (digest != outset->digest ||
-                    call_txn(driver->cli->client, driver->changes->conditions, driver->changes->n,
-                             NULL, 0, CALL_DRY, NULL) == TIERKV_CHANGED)
-               ? refuse("another client has just changed one of the keys")
-               : code;
+    if (digest != outset->digest ||
+        call_txn(driver->cli->client, driver->changes->conditions, driver->changes->n, NULL, 0,
+                 CALL_DRY, NULL) == TIERKV_CHANGED) {
+        return refuse("another client has just changed one of the keys");
+    }
+    return CLI_OK;
 }
 
 /* Checks the hosts, and prints their number. After a rival has ended, first gives the hosts time to
@@ -471,7 +504,10 @@ static int fit_note(struct driver *driver)
     }
     json_t *facts = json_pack("{sb sb}", "fits", verdict == WHOLE_FITS, "files",
                               driver->cli->client->writes_files);
-    return json_object_update_new(driver->stage.plan, facts) == 0 ? CLI_OK : cli_no_memory();
+    if (json_object_update_new(driver->stage.plan, facts) != 0) {
+        return cli_no_memory();
+    }
+    return CLI_OK;
 }
 
 /* Waits until the plan's key is free, and renews `lease` meanwhile. Also returns CLI_OK if the
@@ -480,24 +516,27 @@ static int fit_note(struct driver *driver)
 static int vacancy_await(const struct driver *driver, uint64_t lease, uint64_t until_ms)
 {
     struct cli *cli = driver->cli;
+    struct stage other = {0}; /* Each stage_read() frees the previous plan */
+    int code = CLI_OK;
     while (supervisor_end() < 0 && tierkv_lease_renew(cli->client, lease) != TIERKV_NOT_FOUND) {
-        struct stage other = {0};
         const int status = stage_read(cli->client, driver->prefix, &other);
         if (status == 0 && other.plan == NULL) {
-            return CLI_OK;
+            break;
         }
         const uint64_t now_ms = cli_now_ms(CLOCK_MONOTONIC);
         if (now_ms >= until_ms) {
-            const int code = status != 0 ? cli_report(cli, status)
-                                         : rival_refuse(cli, driver->prefix, &other,
-                                                        ", which has outlasted --step-timeout");
-            stage_free(&other);
-            return code;
+            if (status != 0) {
+                code = cli_report(cli, status);
+            } else {
+                code = rival_refuse(cli, driver->prefix, &other,
+                                    ", which has outlasted --step-timeout");
+            }
+            break;
         }
-        stage_free(&other);
         supervisor_sleep(now_ms + START_PAUSE_MS);
     }
-    return CLI_OK;
+    stage_free(&other);
+    return code;
 }
 
 /* Waits until the rollout of another subfolder has ended. Meanwhile stores a placeholder plan under
@@ -511,29 +550,35 @@ static int turn_await(struct driver *driver, uint64_t until_ms)
                             .changes = driver->changes,
                             .prefix = driver->subfolder};
     int code = plan_make(&waiter);
-    if (code == CLI_OK) {
-        code = fit_note(&waiter);
-    }
-    if (code == CLI_OK) {
-        code = stage_start(&waiter, false);
-    }
     if (code != CLI_OK) {
-        stage_free(&waiter.stage);
-        return code;
+        goto done;
+    }
+    code = fit_note(&waiter);
+    if (code != CLI_OK) {
+        goto done;
+    }
+    code = stage_start(&waiter, false);
+    if (code != CLI_OK) {
+        goto done;
     }
     driver_say(driver, "waiting for another rollout on the hosts of %s\n", driver->prefix);
     code = vacancy_await(driver, waiter.stage.lease, until_ms);
     const int status = stage_abort(cli->client, waiter.prefix, &waiter.stage, "its wait has ended");
-    stage_free(&waiter.stage);
     if (code != CLI_OK) {
-        return code;
+        goto done;
     }
     if (status == TIERKV_CHANGED || supervisor_end() >= 0) {
-        return refuse("the rollout was aborted while it waited");
+        code = refuse("the rollout was aborted while it waited");
+        goto done;
     }
     /* Make hosts_prepare() wait, since the hosts may still run the other rollout's candidate. */
     driver->options->outset->rivals.has_displaced = true;
-    return status == 0 ? CLI_OK : cli_report(cli, status);
+    if (status != 0) {
+        code = cli_report(cli, status);
+    }
+done:
+    stage_free(&waiter.stage);
+    return code;
 }
 
 /* Aborts the rollouts that are in the way, or waits for them. */
@@ -579,21 +624,32 @@ static int start_confirm(struct driver *driver)
 {
     const bool has_steps = driver->options->hosts == NULL;
     const char *cause = "its start has failed";
-    int code = has_steps ? hosts_prepare(driver) : CLI_OK;
+    int code = CLI_OK;
+    if (has_steps) {
+        code = hosts_prepare(driver);
+    }
     if (driver->cli->dry_run) {
         return code;
     }
-    if (code == CLI_OK && !driver_gate_passes(driver)) {
+    if (code != CLI_OK) {
+        goto done;
+    }
+    if (!driver_gate_passes(driver)) {
         cause = "--gate fails already";
         code = refuse("%s", cause);
+        goto done;
     }
-    if (code == CLI_OK &&
-        (code = precedence_check(driver, driver->stage.revision)) == CLI_REFUSED) {
+    code = precedence_check(driver, driver->stage.revision);
+    if (code == CLI_REFUSED) {
         cause = "another change has come first";
     }
-    if (code == CLI_OK && has_steps && !driver_step_choose(driver)) {
+    if (code != CLI_OK) {
+        goto done;
+    }
+    if (has_steps && !driver_step_choose(driver)) {
         code = cli_no_memory();
     }
+done:
     if (code != CLI_OK) {
         (void)stage_abort(driver->cli->client, driver->prefix, &driver->stage, cause);
     }
@@ -671,10 +727,12 @@ int rollout_drive(const struct plan *plan, const struct rollout_options *options
     if (status != 0) {
         return cli_report(cli, status);
     }
-    int code = supervisor_open(driver.fleet.client, false) ? CLI_OK : cli_report_errno("eventfd");
-    if (code == CLI_OK) {
+    int code;
+    if (supervisor_open(driver.fleet.client, false)) {
         code = driver_run(&driver, into, common);
         supervisor_close();
+    } else {
+        code = cli_report_errno("eventfd");
     }
     fleet_free(&driver.fleet);
     tierkv_client_close(driver.fleet.client);

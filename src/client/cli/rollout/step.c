@@ -11,6 +11,17 @@
 
 #define RANK_DIGITS 16
 
+static enum judge_health health_named(const char *name)
+{
+    if (strcmp(name, "passing") == 0) {
+        return JUDGE_PASSING;
+    }
+    if (strcmp(name, "failing") == 0) {
+        return JUDGE_FAILING;
+    }
+    return JUDGE_STARTING;
+}
+
 /* Converts the status of a host into the judge's input for the rollout with this plan. */
 static struct judge_report report_of(const struct fleet_host *host, const json_t *plan)
 {
@@ -34,10 +45,8 @@ static struct judge_report report_of(const struct fleet_host *host, const json_t
                                  .away_ms = host->away_ms,
                                  .hidden = has_previewed ? host->hidden : 0,
                                  .serial = host->serial,
-                                 .health = is_unchecked                           ? JUDGE_UNCHECKED
-                                           : strcmp(host->health, "passing") == 0 ? JUDGE_PASSING
-                                           : strcmp(host->health, "failing") == 0 ? JUDGE_FAILING
-                                                                                  : JUDGE_STARTING,
+                                 .health =
+                                     is_unchecked ? JUDGE_UNCHECKED : health_named(host->health),
                                  .has_candidate = has_candidate,
                                  .has_rejected = row_says(plan, "id", host->rejected),
                                  .is_busy = !has_candidate && *host->candidate != '\0',
@@ -123,23 +132,26 @@ static int ranks_compare(const void *a, const void *b)
 static bool plan_annotate(struct driver *driver)
 {
     json_t *plan = driver->stage.plan;
-    bool is_good = true;
-    for (size_t i = 0; i < driver->fleet.n && is_good; i++) {
+    for (size_t i = 0; i < driver->fleet.n; i++) {
         const struct fleet_host *host = &driver->fleet.hosts[i];
-        if (host->notes.judged.is_picked && !stage_selects(plan, host->name)) {
-            is_good =
-                (json_object_get(plan, "hosts") != NULL ||
-                 json_object_set_new(plan, "hosts", json_array()) == 0) &&
-                json_array_append_new(json_object_get(plan, "hosts"), json_string(host->name)) == 0;
+        if (!host->notes.judged.is_picked || stage_selects(plan, host->name)) {
+            continue;
+        }
+        if (json_object_get(plan, "hosts") == NULL &&
+            json_object_set_new(plan, "hosts", json_array()) != 0) {
+            return false;
+        }
+        if (json_array_append_new(json_object_get(plan, "hosts"), json_string(host->name)) != 0) {
+            return false;
         }
     }
     const bool is_untested = !driver->judge.had_witness;
-    if (is_good && (driver->verdict == JUDGE_PASSED || driver->verdict == JUDGE_UNAFFECTED) &&
+    if ((driver->verdict == JUDGE_PASSED || driver->verdict == JUDGE_UNAFFECTED) &&
         is_untested != json_is_true(json_object_get(plan, "untested"))) {
         driver->verdict = JUDGE_WAIT;
-        is_good = json_object_set_new(plan, "untested", json_boolean(is_untested)) == 0;
+        return json_object_set_new(plan, "untested", json_boolean(is_untested)) == 0;
     }
-    return is_good;
+    return true;
 }
 
 /* Runs the judge on the latest reports, sets driver->verdict, and updates the plan in memory.

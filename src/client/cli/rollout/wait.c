@@ -22,10 +22,13 @@ static enum progress progress_of(const struct fleet_host *host, uint64_t revisio
     if (host->notes.is_returning && host->failed <= host->applied) {
         return PROGRESS_PENDING;
     }
-    return host->applied >= revision                              ? PROGRESS_DONE
-           : host->read < revision || host->idle_ms == UINT64_MAX ? PROGRESS_PENDING
-           : host->failed > host->applied                         ? PROGRESS_FAILED
-                                                                  : PROGRESS_DONE;
+    if (host->applied >= revision) {
+        return PROGRESS_DONE;
+    }
+    if (host->read < revision || host->idle_ms == UINT64_MAX) {
+        return PROGRESS_PENDING;
+    }
+    return host->failed > host->applied ? PROGRESS_FAILED : PROGRESS_DONE;
 }
 
 /* Whether the change concerns this host. A process that was replaced by a restart is ignored in
@@ -119,13 +122,15 @@ static int hosts_await(struct cli *cli, struct fleet *fleet, const char *common,
     const struct tierkv_list_options options = {
         .prefix = common, .prefix_len = strlen(common), .limit = 1, .keys_only = 1, .peek = 1};
     const uint64_t until_ms = cli_now_ms(CLOCK_MONOTONIC) + timeout_ms;
-    struct tierkv_rows *page = NULL;
-    const int status = revision == 0 ? tierkv_list(cli->client, &options, &page) : 0;
-    if (status != 0) {
-        return cli_report(cli, status);
+    if (revision == 0) {
+        struct tierkv_rows *page = NULL;
+        const int status = tierkv_list(cli->client, &options, &page);
+        if (status != 0) {
+            return cli_report(cli, status);
+        }
+        revision = page->revision;
+        tierkv_rows_free(page);
     }
-    revision = page != NULL ? page->revision : revision;
-    tierkv_rows_free(page);
     for (size_t n; (n = hosts_count(fleet, revision, PROGRESS_PENDING)) > 0 &&
                    cli_now_ms(CLOCK_MONOTONIC) < until_ms;) {
         progress_show(fleet->n - n, fleet->n, "waiting for %zu of %zu hosts", n, fleet->n);
@@ -171,8 +176,10 @@ int rollout_wait(const struct plan *plan, const struct rollout_options *options,
     struct cli *cli = plan->changes->cli;
     struct fleet fleet = {.client = cli->client};
     const int status = fleet_look(&fleet, common, true);
-    int code = status != 0 ? cli_report(cli, status) : CLI_OK;
-    if (code == CLI_OK && *fleet.silent != '\0') {
+    if (status != 0) {
+        return cli_report(cli, status);
+    }
+    if (*fleet.silent != '\0') {
         fprintf(stderr, "tierkv: warning: %s does not answer, so hosts may be missing\n",
                 fleet.silent);
     }
@@ -181,7 +188,8 @@ int rollout_wait(const struct plan *plan, const struct rollout_options *options,
     for (size_t i = 0; i < fleet.n; i++) {
         is_heard |= !fleet.hosts[i].notes.is_bystander && !fleet_host_is_silent(&fleet.hosts[i]);
     }
-    if (code == CLI_OK && !is_heard) {
+    int code;
+    if (!is_heard) {
         (void)troubles_print(&fleet);
         fprintf(stderr, "tierkv: --wait: no sync, render or exec follows %s; nothing was written\n",
                 plan->n > 1 ? "the changed keys" : common);
@@ -189,12 +197,14 @@ int rollout_wait(const struct plan *plan, const struct rollout_options *options,
          * reverts must stop in any case. */
         const int displaced = rivals_displace(&options->outset->rivals, plan);
         code = displaced != CLI_OK ? displaced : CLI_REFUSED;
+        goto done;
     }
-    code = code == CLI_OK ? rivals_overrule(&options->outset->rivals, plan) : code;
+    code = rivals_overrule(&options->outset->rivals, plan);
     if (code == CLI_OK && !cli->dry_run) {
         code = hosts_await(cli, &fleet, common, plan->changes->revision, &options->outset->rivals,
                            options->step_timeout_ms);
     }
+done:
     fleet_free(&fleet);
     return code;
 }

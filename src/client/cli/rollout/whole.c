@@ -73,7 +73,9 @@ static int settings_gather(struct cli *cli, const struct form_rule *form,
     while (status == 0 && rows_next(&rows, &stored) == CLI_OK && stored != NULL) {
         status = setting_add(form, stored, plans, settings);
     }
-    status = status != 0 ? status : rows.status;
+    if (status == 0) {
+        status = rows.status;
+    }
     rows_close(&rows);
     for (; *plans != NULL; plans++) {
         for (size_t i = 0; i < (*plans)->n && status == 0; i++) {

@@ -48,9 +48,10 @@ static int file_add(struct bundle *bundle, char *path, const struct stat *status
     char *text = NULL;
     size_t n = 0;
     *file = (struct file){.path = path, .device = status->st_dev, .inode = status->st_ino};
-    const int code =
-        path != NULL ? cli_file_read(path, FILE_BYTES_MAX, &text, &n) : cli_no_memory();
-    if (code != CLI_OK) {
+    if (path == NULL) {
+        return cli_no_memory();
+    }
+    if (cli_file_read(path, FILE_BYTES_MAX, &text, &n) != CLI_OK) {
         return CLI_FAILED;
     }
     const size_t mark = utf8_mark_bytes(text, n);
@@ -60,8 +61,13 @@ static int file_add(struct bundle *bundle, char *path, const struct stat *status
     if (file->schema == NULL) {
         return cli_file_fail(path, "line %d, column %d: %s", error.line, error.column, error.text);
     }
-    file->id = bundle->n > 1 ? json_sprintf("bundled://file/%zu", bundle->n - 1) : NULL;
-    return bundle->n == 1 || file->id != NULL ? CLI_OK : cli_no_memory();
+    if (bundle->n > 1) {
+        file->id = json_sprintf("bundled://file/%zu", bundle->n - 1);
+        if (file->id == NULL) {
+            return cli_no_memory();
+        }
+    }
+    return CLI_OK;
 }
 
 /* Returns false if the last path component of the schema's $id equals that of `uri`, and true
@@ -135,8 +141,11 @@ static int file_find(struct bundle *bundle, char *uri, const struct file **ret_f
     } else {
         free(path);
     }
-    if (code != CLI_OK || i == FILES_MAX) {
-        return code != CLI_OK ? code : ref_fail(bundle, uri, "would be the 257th file");
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (i == FILES_MAX) {
+        return ref_fail(bundle, uri, "would be the 257th file");
     }
     if (!exists) {
         return ref_fail(bundle, uri,
@@ -163,7 +172,11 @@ static bool ref_resolve(void *context, json_t *schema)
         return true;
     }
     char *uri = strndup(ref, n);
-    bundle->code = uri != NULL ? file_find(bundle, uri, &file) : cli_no_memory();
+    if (uri == NULL) {
+        bundle->code = cli_no_memory();
+        return false;
+    }
+    bundle->code = file_find(bundle, uri, &file);
     if (file == &bundle->files[bundle->at] && schema == file->schema && ref[n] == '\0') {
         bundle->code =
             ref_fail(bundle, uri,
@@ -183,9 +196,12 @@ static bool ref_resolve(void *context, json_t *schema)
  * `false` are also wrapped in "allOf", because they cannot have an $id. */
 static bool file_embed(json_t *root, const struct file *file)
 {
-    const bool is_wrapped = !json_is_object(file->schema);
-    json_t *schema =
-        is_wrapped ? json_pack("{s[O]}", "allOf", file->schema) : json_incref(file->schema);
+    json_t *schema;
+    if (json_is_object(file->schema)) {
+        schema = json_incref(file->schema);
+    } else {
+        schema = json_pack("{s[O]}", "allOf", file->schema);
+    }
     json_t *ref = json_object_get(schema, "$ref");
     json_t *name =
         json_sprintf("%s %s", basename(json_string_value(file->id)), basename(file->path));
@@ -215,10 +231,9 @@ int bundle_read(const char *path, json_t **ret_schema)
         (void)form_source_visit(bundle.files[bundle.at].schema, ref_resolve, &bundle);
     }
     for (size_t i = 1; i < bundle.n && bundle.code == CLI_OK; i++) {
-        bundle.code =
-            file_embed(root, &bundle.files[i])
-                ? CLI_OK
-                : cli_file_fail(bundle.files[i].path, "cannot be added to the definitions");
+        if (!file_embed(root, &bundle.files[i])) {
+            bundle.code = cli_file_fail(bundle.files[i].path, "cannot be added to the definitions");
+        }
     }
     if (bundle.code == CLI_OK) {
         *ret_schema = json_incref(root);
@@ -243,7 +258,10 @@ int bundle_shorten(json_t *schema)
         fputs("tierkv: note: the schema is large, so the rule leaves out its annotations\n",
               stderr);
     }
-    const int code = brief != NULL ? CLI_OK : cli_no_memory();
+    int code = CLI_OK;
+    if (brief == NULL) {
+        code = cli_no_memory();
+    }
     free(whole);
     free(brief);
     return code;

@@ -54,8 +54,16 @@ static int verdict_print(struct cli *cli, const struct tierkv_operation *put, co
     if (rules != NULL && !has_form) {
         fputs("tierkv: note: no rule demands a format for this key\n", stderr);
     }
-    char *text = good ? json_dumps(verdict, JSON_COMPACT) : NULL;
-    const int code = text != NULL ? cli_print_text(cli->json ? text : "ok") : cli_no_memory();
+    char *text = NULL;
+    if (good) {
+        text = json_dumps(verdict, JSON_COMPACT);
+    }
+    int code;
+    if (text == NULL) {
+        code = cli_no_memory();
+    } else {
+        code = cli_print_text(cli->json ? text : "ok");
+    }
     free(text);
     json_decref(verdict);
     return code;
@@ -69,18 +77,27 @@ int cli_run_check(struct cli *cli, char **arguments, int n)
 
     (void)n;
     int code = cli_file_read(arguments[1], CLI_VALUE_BYTES_MAX, &value, &put.value_len);
+    if (code != CLI_OK) {
+        goto done;
+    }
     /* Keep the stored key's format flags, as `tierkv put` does. They mark the key as one field of
      * an imported file. */
     char query[40] = "";
     const struct cli_key_write write = {
         .key = arguments[0], .body = value, .body_len = put.value_len};
-    code = code == CLI_OK ? cli_key_shape_keep(cli, &write, query, sizeof(query)) : code;
-    if (code == CLI_OK) {
-        put.value = value;
-        put.flags = *query != '\0' ? strtoull(query + strlen("?flags="), NULL, 10) : 0;
-        const int status = changes_put_alone(cli->client, &put, NULL, CALL_DRY, &revision);
-        code = status == 0 ? verdict_print(cli, &put, arguments[1]) : cli_report(cli, status);
+    code = cli_key_shape_keep(cli, &write, query, sizeof(query));
+    if (code != CLI_OK) {
+        goto done;
     }
+    put.value = value;
+    put.flags = *query != '\0' ? strtoull(query + strlen("?flags="), NULL, 10) : 0;
+    const int status = changes_put_alone(cli->client, &put, NULL, CALL_DRY, &revision);
+    if (status != 0) {
+        code = cli_report(cli, status);
+        goto done;
+    }
+    code = verdict_print(cli, &put, arguments[1]);
+done:
     free(value);
     return code;
 }

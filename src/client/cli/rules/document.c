@@ -92,8 +92,12 @@ static int text_check(const json_t *rule, const struct form_rule *form, const st
         if (text != input->document) {
             future_explain(form, input, &fault);
         }
+        return CLI_REFUSED;
     }
-    return result == FORM_FITS ? CLI_OK : result == FORM_BROKEN ? CLI_REFUSED : cli_no_memory();
+    if (result != FORM_FITS) {
+        return cli_no_memory();
+    }
+    return CLI_OK;
 }
 
 /* ---- The fields after the import ---- */
@@ -176,8 +180,10 @@ static int stored_add(struct cli *cli, struct future *future)
         }
         typing_apply(form, row, &future->settings.list[future->settings.n - 1]);
     }
-    if (code != CLI_OK && rows.status != 0) {
-        code = rows.status == TIERKV_REFUSED ? CLI_REFUSED : cli_report(cli, rows.status);
+    if (code != CLI_OK && rows.status == TIERKV_REFUSED) {
+        code = CLI_REFUSED;
+    } else if (code != CLI_OK && rows.status != 0) {
+        code = cli_report(cli, rows.status);
     }
     rows_close(&rows);
     return code;
@@ -199,21 +205,31 @@ static int future_check(struct cli *cli, const json_t *rule, const struct form_r
     struct format_error error;
     char *text = NULL;
     size_t n;
-    int code = own_add(&future, takes_all) ? CLI_OK : cli_no_memory();
-    const bool is_checked = code == CLI_OK && future.n_own > 0;
-    code = is_checked ? stored_add(cli, &future) : code;
+    int code = CLI_OK;
+    if (!own_add(&future, takes_all)) {
+        code = cli_no_memory();
+        goto done;
+    }
+    if (future.n_own == 0) {
+        goto done;
+    }
+    code = stored_add(cli, &future);
     settings_sort(&future.settings);
     if (code == CLI_REFUSED) {
         code = unchecked_tell(rule, "that needs the right to read all of its prefix");
-    } else if (is_checked && code == CLI_OK) {
-        code =
-            format_write(format_named(form_syntax_name(form->syntax)), &future.settings, &text, &n,
-                         &error)
-                ? text_check(rule, form, input, text, n,
-                             future.settings.n > future.n_own ? ", with the stored keys that stay,"
-                                                              : "")
-                : unchecked_tell(rule, error.message);
+        goto done;
     }
+    if (code != CLI_OK) {
+        goto done;
+    }
+    if (!format_write(format_named(form_syntax_name(form->syntax)), &future.settings, &text, &n,
+                      &error)) {
+        code = unchecked_tell(rule, error.message);
+        goto done;
+    }
+    code = text_check(rule, form, input, text, n,
+                      future.settings.n > future.n_own ? ", with the stored keys that stay," : "");
+done:
     free(text);
     settings_free(&future.settings);
     return code;
@@ -266,7 +282,10 @@ static int rule_check(struct cli *cli, const json_t *rule, const struct form_rul
     }
     if (!is_its_file) {
         const int code = future_check(cli, rule, form, input, false);
-        return code == CLI_OK && !cli->force ? astray_check(rule, form, input) : code;
+        if (code != CLI_OK || cli->force) {
+            return code;
+        }
+        return astray_check(rule, form, input);
     }
     const bool is_guarded =
         form->schema != NULL && form_rule_folder(form, key, strlen(key)) == input->prefix_len;
@@ -285,7 +304,10 @@ static int rule_check(struct cli *cli, const json_t *rule, const struct form_rul
             "rule does not guard those. " ADVICE,
             name_of(input), row_text(rule, "name"));
     }
-    return code == CLI_OK && is_guarded ? future_check(cli, rule, form, input, true) : code;
+    if (code != CLI_OK || !is_guarded) {
+        return code;
+    }
+    return future_check(cli, rule, form, input, true);
 }
 
 /* Warns about YAML documents in the input that common parsers would reject. Returns whether the
@@ -399,7 +421,9 @@ int document_check(struct cli *cli, const struct input *input)
         if (rows_doubt(rule, input) ||
             (key != NULL && rulebook_may_check(rule, key, strlen(key)))) {
             code = rulebook_form_read(rule, &form);
-            code = code == CLI_OK ? rule_check(cli, rule, &form, input, key) : code;
+            if (code == CLI_OK) {
+                code = rule_check(cli, rule, &form, input, key);
+            }
         }
         form_schema_free(form.schema);
     }

@@ -110,9 +110,9 @@ static int steps_count(const struct plan *plan, struct tally *tally)
     }
     int code = rows_next(&tally->rows, &tally->stored);
     for (size_t i = 0; i < plan->n && code == CLI_OK; i++) {
-        code = is_matched(tally->rule, &plan->operations[i])
-                   ? change_count(tally, &plan->operations[i], &growths[i])
-                   : CLI_OK;
+        if (is_matched(tally->rule, &plan->operations[i])) {
+            code = change_count(tally, &plan->operations[i], &growths[i]);
+        }
     }
     for (int round = 0; round < 2 && code == CLI_OK; round++) {
         code = round_fits(plan, round, growths, tally) ? CLI_OK : CLI_REFUSED;
@@ -154,7 +154,10 @@ static int rule_check(const struct plan *plan, const json_t *rule, bool is_quiet
         *is_summed = false;
         return CLI_OK;
     }
-    return status != 0 ? cli_report(cli, status) : code;
+    if (status != 0) {
+        return cli_report(cli, status);
+    }
+    return code;
 }
 
 static int rules_check(const struct plan *plan, const json_t *rules, bool is_quiet, bool *is_summed)

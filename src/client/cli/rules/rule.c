@@ -31,10 +31,11 @@ static json_t *limit_cell(const json_t *rule, const char *limit, bool is_bytes)
     if (row_number(rule, limit) == 0) {
         return json_null();
     }
-    return json_object_get(usage, limit) == NULL
-               ? json_string(most.text)
-               : json_sprintf("%s of %s", amount_text(row_number(usage, limit), is_bytes).text,
-                              most.text);
+    if (json_object_get(usage, limit) == NULL) {
+        return json_string(most.text);
+    }
+    return json_sprintf("%s of %s", amount_text(row_number(usage, limit), is_bytes).text,
+                        most.text);
 }
 
 /* Returns the table cells of one rule as a JSON object, or NULL if out of memory. */
@@ -53,13 +54,21 @@ static int rule_print(json_t *rule)
 {
     json_t *cells = cells_make(rule);
     const json_t *schema = json_object_get(rule, "schema");
-    char *text = schema != NULL ? cli_json_text(schema) : NULL;
+    char *text = NULL;
+    if (schema != NULL) {
+        text = cli_json_text(schema);
+    }
     if (text != NULL) {
         json_object_set_new(cells, "schema", json_string(text));
     }
     free(text);
     text = json_dumps(cells, JSON_COMPACT);
-    const int code = text != NULL ? cli_print_properties(text) : cli_no_memory();
+    int code;
+    if (text == NULL) {
+        code = cli_no_memory();
+    } else {
+        code = cli_print_properties(text);
+    }
     free(text);
     json_decref(cells);
     return code;
@@ -74,8 +83,16 @@ static int rules_print(json_t *answer)
         good = json_array_append_new(json_object_get(table, "rules"),
                                      cells_make(json_array_get(rules, i))) == 0;
     }
-    char *text = good ? json_dumps(table, JSON_COMPACT) : NULL;
-    const int code = text != NULL ? cli_print_table(text, "rules") : cli_no_memory();
+    char *text = NULL;
+    if (good) {
+        text = json_dumps(table, JSON_COMPACT);
+    }
+    int code;
+    if (text == NULL) {
+        code = cli_no_memory();
+    } else {
+        code = cli_print_table(text, "rules");
+    }
     free(text);
     json_decref(table);
     return code;
@@ -109,6 +126,15 @@ static bool size_read(const char *text, uint64_t *ret_bytes)
            decimal_scale(&decimal, factor, ret_bytes);
 }
 
+/* Parses the value of a quota option: a count for --keys, and otherwise a size in bytes. */
+static bool limit_read(const char *option, const char *text, uint64_t *ret_limit)
+{
+    if (strcmp(option, "keys") == 0) {
+        return cli_number_read(text, ret_limit);
+    }
+    return size_read(text, ret_limit);
+}
+
 /* Parses one command-line option into the JSON field of the same name in `changes`. A JSON null
  * there means that the field is to be removed from the rule. */
 static int option_take(const struct cli_item *item, json_t *changes)
@@ -131,10 +157,11 @@ static int option_take(const struct cli_item *item, json_t *changes)
             return code;
         }
     } else if (strcmp(member, "format") == 0) {
-        value = form_syntax_named(text) != FORM_NONE ? json_string(text) : NULL;
-    } else if (strcmp(member, "keys") == 0 ? cli_number_read(text, &number)
-                                           : size_read(text, &number)) {
-        value = number > 0 && number <= INT64_MAX ? json_integer((json_int_t)number) : NULL;
+        if (form_syntax_named(text) != FORM_NONE) {
+            value = json_string(text);
+        }
+    } else if (limit_read(member, text, &number) && number > 0 && number <= INT64_MAX) {
+        value = json_integer((json_int_t)number);
     }
     if (json_object_set_new(changes, is_rate ? "write_bytes_per_second" : member, value) != 0) {
         fprintf(stderr, "tierkv: --%s cannot be '%s'; see tierkv rule --help\n", item->option,
@@ -158,22 +185,24 @@ static int pattern_take(const char *pattern, json_t *changes)
         !row_says(changes, "suffix", suffix)) {
         return cli_usage_error("--suffix differs from the suffix in ", pattern);
     }
-    return json_object_set_new(changes, "prefix", json_stringn(pattern, prefix_len)) == 0 &&
-                   (*suffix == '\0' ||
-                    json_object_set_new(changes, "suffix", json_string(suffix)) == 0)
-               ? CLI_OK
-               : cli_usage_error("the prefix and suffix of a rule must be UTF-8", "");
+    if (json_object_set_new(changes, "prefix", json_stringn(pattern, prefix_len)) != 0 ||
+        (*suffix != '\0' && json_object_set_new(changes, "suffix", json_string(suffix)) != 0)) {
+        return cli_usage_error("the prefix and suffix of a rule must be UTF-8", "");
+    }
+    return CLI_OK;
 }
 
 /* Parses the options and the pattern into `changes`. Without --name, the pattern becomes the rule's
  * name. */
 static int changes_read(const struct cli *cli, const char *pattern, json_t *changes)
 {
-    int code = CLI_OK;
-    for (size_t i = 0; i < cli->n_items && code == CLI_OK; i++) {
-        code = option_take(&cli->items[i], changes);
+    for (size_t i = 0; i < cli->n_items; i++) {
+        const int code = option_take(&cli->items[i], changes);
+        if (code != CLI_OK) {
+            return code;
+        }
     }
-    code = code == CLI_OK ? pattern_take(pattern, changes) : code;
+    const int code = pattern_take(pattern, changes);
     if (code != CLI_OK || *row_text(changes, "name") != '\0') {
         return code;
     }
@@ -183,7 +212,10 @@ static int changes_read(const struct cli *cli, const char *pattern, json_t *chan
         return cli_usage_error("a rule for all keys needs --name", "");
     }
     json_t *name = json_sprintf("%s%s%s", prefix, *suffix != '\0' ? "*" : "", suffix);
-    return json_object_set_new(changes, "name", name) == 0 ? CLI_OK : cli_no_memory();
+    if (json_object_set_new(changes, "name", name) != 0) {
+        return cli_no_memory();
+    }
+    return CLI_OK;
 }
 
 /* ---- Finding a rule ---- */
@@ -231,8 +263,10 @@ static int name_resolve(const struct cli *cli, const json_t *rules, const char *
                         json_t *wanted)
 {
     if (cli->n_items == 0 && rule_named(rules, argument) != NULL) {
-        return json_object_set_new(wanted, "name", json_string(argument)) == 0 ? CLI_OK
-                                                                               : cli_no_memory();
+        if (json_object_set_new(wanted, "name", json_string(argument)) != 0) {
+            return cli_no_memory();
+        }
+        return CLI_OK;
     }
     const int code = changes_read(cli, argument, wanted);
     if (code != CLI_OK) {
@@ -259,12 +293,20 @@ static int named_run(struct cli *cli, const char *argument,
         return cli_usage_error("name a rule, or its prefix", "");
     }
     json_t *wanted = json_object(), *answer = NULL;
-    int code = wanted != NULL ? access_ask(cli, (struct access_request){.kind = "rules"}, &answer)
-                              : cli_no_memory();
-    code = code == CLI_OK ? name_resolve(cli, json_object_get(answer, "rules"),
-                                         argument != NULL ? argument : "", wanted)
-                          : code;
-    code = code == CLI_OK ? run(cli, row_text(wanted, "name")) : code;
+    if (wanted == NULL) {
+        return cli_no_memory();
+    }
+    int code = access_ask(cli, (struct access_request){.kind = "rules"}, &answer);
+    if (code != CLI_OK) {
+        goto done;
+    }
+    code = name_resolve(cli, json_object_get(answer, "rules"), argument != NULL ? argument : "",
+                        wanted);
+    if (code != CLI_OK) {
+        goto done;
+    }
+    code = run(cli, row_text(wanted, "name"));
+done:
     json_decref(answer);
     json_decref(wanted);
     return code;
@@ -286,8 +328,13 @@ static int rule_get(struct cli *cli, char **arguments)
  * for a new rule. */
 static json_t *rule_merge(const json_t *old, json_t *changes)
 {
-    json_t *rule = old != NULL ? json_deep_copy(old) : json_object(), *value;
+    json_t *rule, *value;
     const char *member;
+    if (old != NULL) {
+        rule = json_deep_copy(old);
+    } else {
+        rule = json_object();
+    }
     json_object_del(rule, "version");
     json_object_del(rule, "usage");
     json_object_foreach(changes, member, value)
@@ -324,7 +371,10 @@ static int stock_judge(struct cli *cli, const json_t *old, const json_t *rule, j
                       (has_moved || differs(old, rule, "format") || differs(old, rule, "schema"));
     const bool room =
         is_tighter(old, rule, "bytes", has_moved) || is_tighter(old, rule, "keys", has_moved);
-    const int code = form || room ? stock_check(cli, rule, form, room, report) : CLI_OK;
+    if (!form && !room) {
+        return CLI_OK;
+    }
+    const int code = stock_check(cli, rule, form, room, report);
     if (code != CLI_OK && !cli->force) {
         fputs("tierkv: the rule is not set. --force sets it, and leaves the stored keys as they "
               "are\n",
@@ -353,9 +403,10 @@ static void doubts_print(struct cli *cli, const json_t *old, const json_t *rule,
 {
     const json_t *given = json_object_get(changes, "schema"),
                  *kept = json_object_get(rule, "schema");
-    char *text = kept != NULL && (differs(old, rule, "schema") || differs(old, rule, "format"))
-                     ? cli_json_text(given != NULL ? given : kept)
-                     : NULL;
+    char *text = NULL;
+    if (kept != NULL && (differs(old, rule, "schema") || differs(old, rule, "format"))) {
+        text = cli_json_text(given != NULL ? given : kept);
+    }
     struct form_schema *schema = NULL;
     if (text != NULL &&
         form_schema_new(text, strlen(text), &schema, &(struct form_fault){0}) == FORM_FITS) {
@@ -375,7 +426,10 @@ static int change_send(struct cli *cli, struct access_request request, json_t **
     request.kind = "rules";
     request.fragile = request.query == NULL;
     const int code = access_ask(cli, request, ret_answer);
-    const json_t *lagging = code == CLI_OK ? json_object_get(*ret_answer, "lagging") : NULL;
+    if (code != CLI_OK) {
+        return code;
+    }
+    const json_t *lagging = json_object_get(*ret_answer, "lagging");
     if (json_array_size(lagging) > 0) {
         fputs("tierkv: the change is made, but these members lag, and may go by the old rules: ",
               stderr);
@@ -419,34 +473,48 @@ static int rule_change(struct cli *cli, const json_t *old, json_t *changes)
                 row_text(old, "name"), row_text(old, "prefix"), row_text(changes, "prefix"));
         return CLI_NO;
     }
-    json_t *rule = rule_merge(old, changes);
+    json_t *rule = rule_merge(old, changes), *report = NULL;
+    int code;
     if (old != NULL && rule != NULL && is_empty(rule)) {
         fprintf(stderr,
                 "tierkv: the rule would demand nothing. To remove it: tierkv rule remove '%s'\n",
                 row_text(old, "name"));
-        json_decref(rule);
-        return CLI_USAGE;
+        code = CLI_USAGE;
+        goto done;
     }
-    json_t *report = json_pack("{sO}", "rule", rule);
+    report = json_pack("{sO}", "rule", rule);
+    if (report == NULL) {
+        code = cli_no_memory();
+        goto done;
+    }
     json_t *schema = json_object_get(rule, "schema");
-    int code = report == NULL ? cli_no_memory() : schema != NULL ? bundle_shorten(schema) : CLI_OK;
+    if (schema != NULL) {
+        code = bundle_shorten(schema);
+        if (code != CLI_OK) {
+            goto done;
+        }
+    }
     /* Start with a dry run, so that the server checks the rule and the user's rights before any key
      * is read. */
-    code = code == CLI_OK ? rule_put(cli, old, rule, true) : code;
-    const bool is_valid = code == CLI_OK;
-    if (is_valid) {
-        doubts_print(cli, old, rule, changes);
+    code = rule_put(cli, old, rule, true);
+    if (code != CLI_OK) {
+        goto done;
     }
-    code = code == CLI_OK ? stock_judge(cli, old, rule, report) : code;
-    const bool has_verdict = is_valid && (code == CLI_OK || code == CLI_NO);
-    code = code == CLI_OK && !cli->dry_run ? rule_put(cli, old, rule, false) : code;
-    if (cli->json && has_verdict && (code == CLI_OK || code == CLI_NO)) {
+    doubts_print(cli, old, rule, changes);
+    code = stock_judge(cli, old, rule, report);
+    if (code == CLI_OK && !cli->dry_run) {
+        code = rule_put(cli, old, rule, false);
+    }
+    if (cli->json && (code == CLI_OK || code == CLI_NO)) {
         json_object_set_new(report, "set", json_boolean(code == CLI_OK && !cli->dry_run));
         const int printed = access_json_print(report);
-        code = code == CLI_OK ? printed : code;
+        if (code == CLI_OK) {
+            code = printed;
+        }
     } else if (code == CLI_OK) {
         code = rule_print(rule);
     }
+done:
     json_decref(report);
     json_decref(rule);
     return code;
@@ -466,15 +534,25 @@ static bool needs_old(json_t *changes)
 static int rule_set(struct cli *cli, char **arguments)
 {
     json_t *changes = json_object(), *answer = NULL;
-    int code = changes != NULL ? changes_read(cli, arguments[0], changes) : cli_no_memory();
-    code =
-        code == CLI_OK ? access_ask(cli, (struct access_request){.kind = "rules"}, &answer) : code;
+    if (changes == NULL) {
+        return cli_no_memory();
+    }
+    int code = changes_read(cli, arguments[0], changes);
+    if (code != CLI_OK) {
+        goto done;
+    }
+    code = access_ask(cli, (struct access_request){.kind = "rules"}, &answer);
+    if (code != CLI_OK) {
+        goto done;
+    }
     const json_t *rules = json_object_get(answer, "rules");
     const json_t *old = rule_named(rules, row_text(changes, "name"));
-    if (code == CLI_OK && old == NULL && needs_old(changes) && others_tell(cli, rules, changes)) {
+    if (old == NULL && needs_old(changes) && others_tell(cli, rules, changes)) {
         code = CLI_NO;
+        goto done;
     }
-    code = code == CLI_OK ? rule_change(cli, old, changes) : code;
+    code = rule_change(cli, old, changes);
+done:
     json_decref(answer);
     json_decref(changes);
     return code;
@@ -484,7 +562,9 @@ static int named_remove(struct cli *cli, const char *name)
 {
     json_t *answer = NULL;
     int code = change_send(cli, (struct access_request){.method = "DELETE", .name = name}, &answer);
-    code = code == CLI_OK && cli->json ? access_json_print(answer) : code;
+    if (code == CLI_OK && cli->json) {
+        code = access_json_print(answer);
+    }
     json_decref(answer);
     return code;
 }

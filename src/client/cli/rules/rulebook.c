@@ -84,7 +84,10 @@ size_t rulebook_mark_drop(struct cli *cli, const char *key, size_t key_len, cons
                           size_t n)
 {
     const size_t mark = value != NULL ? utf8_mark_bytes(value, n) : 0;
-    const json_t *rules = mark > 0 ? rulebook_read(cli) : NULL;
+    if (mark == 0) {
+        return 0;
+    }
+    const json_t *rules = rulebook_read(cli);
     for (size_t i = 0; i < json_array_size(rules); i++) {
         const json_t *rule = json_array_get(rules, i);
         if (rulebook_may_check(rule, key, key_len) && rulebook_matches(rule, key, key_len)) {
@@ -100,9 +103,10 @@ size_t rulebook_mark_drop(struct cli *cli, const char *key, size_t key_len, cons
 struct tierkv_row rulebook_unmarked(struct cli *cli, const struct tierkv_row *row)
 {
     const struct form_key key = rulebook_key(row);
-    const size_t mark = form_key_has_hint(&key) ? 0
-                                                : rulebook_mark_drop(cli, row->key, row->key_len,
-                                                                     row->value, row->value_len);
+    if (form_key_has_hint(&key)) {
+        return *row;
+    }
+    const size_t mark = rulebook_mark_drop(cli, row->key, row->key_len, row->value, row->value_len);
     struct tierkv_row copy = *row;
     if (mark > 0) {
         copy.value += mark;
@@ -130,8 +134,10 @@ int rulebook_form_read(const json_t *rule, struct form_rule *ret_form)
     enum form_result result = FORM_FITS;
     if (schema != NULL) {
         char *text = cli_json_text(schema);
-        result = text != NULL ? form_schema_new(text, strlen(text), &form.schema, &fault)
-                              : FORM_NO_MEMORY;
+        if (text == NULL) {
+            return cli_no_memory();
+        }
+        result = form_schema_new(text, strlen(text), &form.schema, &fault);
         free(text);
     }
     if (result == FORM_BROKEN) {

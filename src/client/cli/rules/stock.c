@@ -50,8 +50,10 @@ static int row_count(struct stock *stock, const json_t *rule, const struct tierk
     } else {
         stock->n_settings += has_form && form_rule_is_setting(&stock->form, &key);
     }
-    const enum form_result result =
-        has_form ? form_rule_check(&stock->form, &key, &fault) : FORM_FITS;
+    if (!has_form) {
+        return CLI_OK;
+    }
+    const enum form_result result = form_rule_check(&stock->form, &key, &fault);
     if (result == FORM_NO_MEMORY) {
         return cli_no_memory();
     }
@@ -59,9 +61,10 @@ static int row_count(struct stock *stock, const json_t *rule, const struct tierk
         return CLI_OK;
     }
     if (stock->broken != NULL) {
-        return json_array_append_new(stock->broken, finding_make(row, &fault)) == 0
-                   ? CLI_OK
-                   : cli_no_memory();
+        if (json_array_append_new(stock->broken, finding_make(row, &fault)) != 0) {
+            return cli_no_memory();
+        }
+        return CLI_OK;
     }
     cli_print_line(row->key, row->key_len, SIZE_MAX);
     rulebook_fault_write(stdout, &fault);
@@ -79,7 +82,10 @@ static int rows_count(struct cli *cli, const json_t *rule, struct stock *stock)
     int code = rows_next(&rows, &row);
     while (code == CLI_OK && row != NULL) {
         code = row_count(stock, rule, row);
-        code = code == CLI_OK ? rows_next(&rows, &row) : code;
+        if (code != CLI_OK) {
+            break;
+        }
+        code = rows_next(&rows, &row);
     }
     rows_close(&rows);
     return code;
@@ -118,15 +124,25 @@ static bool exceeds(const json_t *rule, const char *limit, uint64_t stored)
 int stock_check(struct cli *cli, const json_t *rule, bool checks_form, bool checks_room,
                 json_t *report)
 {
-    struct stock stock = {.broken = cli->json ? json_array() : NULL};
-    if (cli->json && json_object_set_new(report, "broken", stock.broken) != 0) {
-        return cli_no_memory();
+    struct stock stock = {0};
+    if (cli->json) {
+        stock.broken = json_array();
+        if (json_object_set_new(report, "broken", stock.broken) != 0) {
+            return cli_no_memory();
+        }
     }
-    int code = checks_form ? rulebook_form_read(rule, &stock.form) : CLI_OK;
+    if (checks_form) {
+        const int code = rulebook_form_read(rule, &stock.form);
+        if (code != CLI_OK) {
+            return code;
+        }
+    }
     struct rulebook_store store = {.cli = cli, .checks_stored = true};
     rulebook_store_attach(&store, &stock.form);
-    code = code == CLI_OK ? rows_count(cli, rule, &stock) : code;
-    code = code == CLI_OK ? cli_print_finish() : code;
+    int code = rows_count(cli, rule, &stock);
+    if (code == CLI_OK) {
+        code = cli_print_finish();
+    }
     form_schema_free(stock.form.schema);
     if (code != CLI_OK) {
         return code;
