@@ -103,7 +103,7 @@ struct progress {
     int error; /* TIERKV_ code of the last attempt */
 };
 
-static void once_make(char *header, size_t size)
+static void make_idempotency_key(char *header, size_t size)
 {
     uint64_t random[2] = {0};
     if (getrandom(random, sizeof(random), 0) < 0) {
@@ -200,13 +200,13 @@ static bool redirect_is_in_doubt(const struct exchange_answer *answer)
 
 /* Whether this HTTP status means that the request itself is invalid, so that every server refuses
  * it in any state. Earlier attempts were then refused too. */
-static bool refuses_for_good(long status)
+static bool is_invalid_request(long status)
 {
     return status == 400 || status == 413 || status == 414 || status == 415 || status == 431;
 }
 
 /* Whether an error with this code can go away as soon as a new leader is elected. */
-static bool is_of_failover(const char *code)
+static bool is_failover_error(const char *code)
 {
     return strcmp(code, "no_leader") == 0 || strcmp(code, "leadership_lost") == 0 ||
            strcmp(code, "shutting_down") == 0 || strcmp(code, "stopped") == 0;
@@ -254,7 +254,7 @@ static enum verdict judge_status(struct tierkv_client *client, const struct call
         progress->error = TIERKV_REFUSED;
         return ++progress->n_gone < SEARCHES_MAX ? VERDICT_ELSEWHERE : VERDICT_STOP;
     }
-    if (answer->retry_after_ms > RETRY_AFTER_MS_MIN || !is_of_failover(client->code)) {
+    if (answer->retry_after_ms > RETRY_AFTER_MS_MIN || !is_failover_error(client->code)) {
         progress->retry_after_ms = number_most(progress->retry_after_ms, answer->retry_after_ms);
     }
     /* Do not retry a rate-limited login. Each attempt would cost the server another password hash,
@@ -312,7 +312,7 @@ static enum verdict judge_status(struct tierkv_client *client, const struct call
     default:
         progress->unknown |=
             call->write && (unknown || (status >= 500 && strcmp(client->code, "corrupt") != 0));
-        progress->unknown = progress->unknown && !refuses_for_good(status);
+        progress->unknown = progress->unknown && !is_invalid_request(status);
         progress->error = status == 501 || (status >= 400 && status < 500) ? TIERKV_REFUSED
                           : status >= 500                                  ? TIERKV_UNAVAILABLE
                                                                            : TIERKV_PROTOCOL;
@@ -341,7 +341,7 @@ static enum verdict judge_foreign(struct tierkv_client *client, const struct cal
     client->foreign_status = status;
     /* Expose only a 413 to the caller, who can react by sending smaller requests. */
     client->status = is_too_large ? status : 0;
-    progress->unknown |= call->write && !refuses_for_good(status) && status != 401 &&
+    progress->unknown |= call->write && !is_invalid_request(status) && status != 401 &&
                          status != 403 && status != 408 && status != 429 && status != 503;
     progress->doubted |= call->write && !is_too_large && (status == 503 || answer->resent);
     progress->retry_after_ms = number_most(progress->retry_after_ms, answer->retry_after_ms);
@@ -644,7 +644,7 @@ static int tries_run(struct tierkv_client *client, const struct call *call,
     client->foreign_status = 0;
     client->was_cut = false;
     if (!client->repeat) {
-        once_make(client->once, sizeof(client->once));
+        make_idempotency_key(client->once, sizeof(client->once));
     }
     client->repeat = false;
     uint64_t doubted_ms = 0; /* Start of the first attempt that may have been applied */

@@ -528,8 +528,8 @@ static struct curl_slist *make_headers(const struct exchange_request *request,
  * followers that answer /leader with 503. A proxy's own response proves nothing, so the request
  * continues.
  */
-static bool pulse_is_felt(struct exchange *exchange, const struct exchange_request *request,
-                          uint64_t *term)
+static bool check_liveness(struct exchange *exchange, const struct exchange_request *request,
+                           uint64_t *term)
 {
     struct exchange_answer answer =
         second_ask(exchange, request->endpoint, "/readyz", PULSE_TIMEOUT_MS);
@@ -575,7 +575,7 @@ static CURLcode perform(struct exchange *exchange, const struct reception *recep
         /* Run a liveness check when it is due, unless it could outlast the request's timeout. */
         if (reception->request->pulse != NULL && exchange_now_ms() >= pulse_ms &&
             pulse_ms + PULSE_TIMEOUT_MS <= reception->end_ms) {
-            is_alive = pulse_is_felt(exchange, reception->request, &term);
+            is_alive = check_liveness(exchange, reception->request, &term);
             pulse_ms = exchange_now_ms() + PULSE_EVERY_MS;
             continue; /* The response may have arrived during the check */
         }
@@ -653,8 +653,8 @@ static CURLcode resolve_and_perform(struct exchange *exchange, const struct rece
  * server has not read that request, so only an earlier attempt on a reused connection counts as
  * sent.
  */
-static void handshake_blame(struct exchange *exchange, CURLcode code, struct reception *reception,
-                            struct exchange_answer *answer)
+static void detect_tls_failure(struct exchange *exchange, CURLcode code,
+                               struct reception *reception, struct exchange_answer *answer)
 {
     const enum handshake_fault fault = handshake_judge(
         code, exchange->detail, exchange->credentials, exchange->cause, sizeof(exchange->cause));
@@ -707,7 +707,7 @@ static CURLcode request_send(struct exchange *exchange, const struct exchange_re
     answer.failure = curl_code_translate(code, &reception);
     answer.cause = failure_text(answer.failure, code, &reception);
     if (is_tls && answer.failure == EXCHANGE_BROKEN) {
-        handshake_blame(exchange, code, &reception, &answer);
+        detect_tls_failure(exchange, code, &reception, &answer);
     }
     if (!is_cautious(request)) {
         snprintf(exchange->kept, sizeof(exchange->kept), "%s",

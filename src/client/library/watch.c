@@ -116,7 +116,7 @@ static int poll_run(struct watch *watch)
 }
 
 /* Whether the error is transient, so that another node or a later retry may succeed. */
-static bool is_passing(int status)
+static bool is_transient(int status)
 {
     return status == TIERKV_UNREACHABLE || status == TIERKV_TIMEOUT || status == TIERKV_UNAVAILABLE;
 }
@@ -140,7 +140,7 @@ int tierkv_watch(struct tierkv_client *client, const struct tierkv_watch_options
         int status = poll_run(&watch);
         answered = answered || status == 0;
         watch.was_cut = status != 0 && client->was_cut && !watch.was_cut;
-        if (status != 0 && !((answered || watch.was_cut) && is_passing(status))) {
+        if (status != 0 && !((answered || watch.was_cut) && is_transient(status))) {
             return status;
         }
         const uint64_t took_ms = exchange_now_ms() - began_ms;

@@ -220,7 +220,7 @@ static bool takes_part(const struct look *look, const struct judge_host *host)
 
 /* Whether the host could become a witness: the candidate changes its output, or its effect is not
  * known yet. */
-static bool may_testify(const struct judge_host *host)
+static bool may_become_witness(const struct judge_host *host)
 {
     return host->effect == JUDGE_EFFECT_UNKNOWN || host->effect == JUDGE_EFFECT_CHANGED;
 }
@@ -230,7 +230,7 @@ static bool may_testify(const struct judge_host *host)
 static bool has_place(const struct judge_host *host)
 {
     return host->fault != JUDGE_NO_FAULT || host->is_witness ||
-           (host->is_chosen && !host->is_gone && may_testify(host));
+           (host->is_chosen && !host->is_gone && may_become_witness(host));
 }
 
 /* Returns how many hosts should run the candidate in this step. A percentage refers to the affected
@@ -246,10 +246,10 @@ static size_t places_count(const struct look *look)
     size_t pool = 0, n_unknown = 0, n_blank = 0;
     for (size_t i = 0; i < look->n; i++) {
         const struct judge_host *host = look->hosts[i];
-        if (takes_part(look, host) && (may_testify(host) || !host->report.has_previewed)) {
+        if (takes_part(look, host) && (may_become_witness(host) || !host->report.has_previewed)) {
             pool++;
             n_unknown += host->effect == JUDGE_EFFECT_UNKNOWN;
-            n_blank += !may_testify(host);
+            n_blank += !may_become_witness(host);
         }
     }
     if (!judge->is_surveyed || step->pool_max == 0) {
@@ -265,7 +265,7 @@ static size_t places_count(const struct look *look)
 
 /* Marks the eligible hosts with a rank up to the threshold as chosen. Returns how many places are
  * then occupied. */
-static size_t hosts_enrol(const struct look *look)
+static size_t choose_up_to_threshold(const struct look *look)
 {
     size_t n = 0;
     for (size_t i = 0; i < look->n; i++) {
@@ -289,15 +289,16 @@ static bool places_fill(const struct look *look, size_t n_places)
     if (share.is_percent && share.number == 100) {
         judge->threshold = UINT64_MAX;
     }
-    for (size_t i = 0, n = hosts_enrol(look); i < look->n && n < n_places && is_fresh; i++) {
+    for (size_t i = 0, n = choose_up_to_threshold(look); i < look->n && n < n_places && is_fresh;
+         i++) {
         const struct judge_host *host = look->hosts[i];
-        if (!host->is_chosen && takes_part(look, host) && may_testify(host)) {
+        if (!host->is_chosen && takes_part(look, host) && may_become_witness(host)) {
             is_fresh = judge_may_choose(&host->report);
             judge->threshold = is_fresh ? host->report.rank : judge->threshold;
             n++;
         }
     }
-    (void)hosts_enrol(look);
+    (void)choose_up_to_threshold(look);
     return is_fresh && (judge->is_surveyed || !share.is_percent);
 }
 
@@ -402,7 +403,7 @@ static enum judge_verdict keys_judge(const struct look *look)
 
 /* Returns the verdict on a step in which no host tests the candidate. Either the candidate affects
  * no host, or the step waits for a suitable host until a timeout. */
-static enum judge_verdict vacancy_judge(const struct look *look)
+static enum judge_verdict judge_empty_step(const struct look *look)
 {
     struct judge *judge = look->judge;
     size_t n_present = 0, n_untested = 0;
@@ -482,7 +483,7 @@ enum judge_verdict judge_look(struct judge *judge, struct judge_host *const *hos
         return JUDGE_FAILED;
     }
     if (n_tried == 0) {
-        return survivors_judge(step, 0, vacancy_judge(&look));
+        return survivors_judge(step, 0, judge_empty_step(&look));
     }
     step->vacant_ms = 0;
     const bool has_enough = is_filled && step->n_witnesses > 0 &&

@@ -251,7 +251,7 @@ static int rival_end(struct cli *cli, const struct rival *rival, enum rivalry ri
 /* Aborts the rivals that remain after `plan` was written: those that change one of the written
  * keys, and those that started between revision `known` and the write. A failure is only reported,
  * since the keys stay written. */
-static void rest_end(struct rivals *rivals, const struct plan *plan, uint64_t known)
+static void abort_remaining_rivals(struct rivals *rivals, const struct plan *plan, uint64_t known)
 {
     int code = rivals_read(rivals);
     for (size_t i = 0; i < rivals->n && code == CLI_OK; i++) {
@@ -381,7 +381,7 @@ int rivals_overrule(struct rivals *rivals, const struct plan *plan)
     }
     const int code = plan_write(plan);
     if (code == CLI_OK && !rivals->are_hidden) {
-        rest_end(rivals, plan, known);
+        abort_remaining_rivals(rivals, plan, known);
     }
     return conflict_check(rivals, plan, code);
 }

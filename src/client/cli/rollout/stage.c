@@ -211,7 +211,7 @@ static int txn_send(struct tierkv_client *client, struct plan *txn, bool is_comp
     return status;
 }
 
-static bool real_add(struct plan *txn, const struct plan *changes)
+static bool add_real_changes(struct plan *txn, const struct plan *changes)
 {
     bool is_added = true;
     for (size_t i = 0; i < changes->n && is_added; i++) {
@@ -244,7 +244,7 @@ int stage_begin(struct tierkv_client *client, const char *prefix, struct stage *
                        candidates_add(&txn, changes, TIERKV_CHANGE_PUT, stage->lease);
     const size_t n_staged = txn.n;
     if (is_complete) {
-        is_complete = real_add(&txn, changes);
+        is_complete = add_real_changes(&txn, changes);
     }
     return txn_send(client, &txn, is_complete, txn.n, n_staged, options, &stage->revision);
 }
@@ -283,7 +283,7 @@ int stage_abort(struct tierkv_client *client, const char *prefix, const struct s
  * skipped if the plan has "fits":false. Plans of release 0.5 lack "fits", and are refused only if
  * the schema holds without the change.
  */
-static int mix_check(struct cli *cli, const struct stage *stage, const struct plan *changes)
+static int recheck_schema(struct cli *cli, const struct stage *stage, const struct plan *changes)
 {
     const json_t *fits = json_object_get(stage->plan, "fits");
     enum whole_verdict verdict = WHOLE_FITS;
@@ -306,14 +306,15 @@ int stage_promote(struct cli *cli, const char *prefix, const struct stage *stage
                   const struct plan *changes, uint64_t *ret_revision)
 {
     cli->client->writes_files = json_is_true(json_object_get(stage->plan, "files"));
-    const int status = mix_check(cli, stage, changes);
+    const int status = recheck_schema(cli, stage, changes);
     if (status != 0) {
         return status;
     }
     const struct tierkv_operation end = {
         .change = TIERKV_CHANGE_DELETE, .key = prefix, .key_len = strlen(prefix)};
     struct plan txn = {0};
-    const bool is_complete = real_add(&txn, changes) && staged_add(&txn, end, stage->revision) &&
+    const bool is_complete = add_real_changes(&txn, changes) &&
+                             staged_add(&txn, end, stage->revision) &&
                              candidates_add(&txn, changes, TIERKV_CHANGE_DELETE, 0);
     return txn_send(cli->client, &txn, is_complete, changes->n + 1, txn.n, 0, ret_revision);
 }

@@ -495,7 +495,7 @@ static int hosts_prepare(struct driver *driver)
 /* Records in the plan whether the changed fields fit their schema, and whether the values are whole
  * files. stage_promote() needs both. An import has already checked the fields together, but a put
  * has not. */
-static int fit_note(struct driver *driver)
+static int record_schema_fit(struct driver *driver)
 {
     enum whole_verdict verdict;
     const int status = whole_judge(driver->cli, NULL, driver->changes, &verdict);
@@ -513,7 +513,7 @@ static int fit_note(struct driver *driver)
 /* Waits until the plan's key is free, and renews `lease` meanwhile. Also returns CLI_OK if the
  * lease ends or a signal arrives. Failed requests are retried. Gives up with an error at
  * `until_ms`. */
-static int vacancy_await(const struct driver *driver, uint64_t lease, uint64_t until_ms)
+static int await_free_plan_key(const struct driver *driver, uint64_t lease, uint64_t until_ms)
 {
     struct cli *cli = driver->cli;
     struct stage other = {0}; /* Each stage_read() frees the previous plan */
@@ -553,7 +553,7 @@ static int turn_await(struct driver *driver, uint64_t until_ms)
     if (code != CLI_OK) {
         goto done;
     }
-    code = fit_note(&waiter);
+    code = record_schema_fit(&waiter);
     if (code != CLI_OK) {
         goto done;
     }
@@ -562,7 +562,7 @@ static int turn_await(struct driver *driver, uint64_t until_ms)
         goto done;
     }
     driver_say(driver, "waiting for another rollout on the hosts of %s\n", driver->prefix);
-    code = vacancy_await(driver, waiter.stage.lease, until_ms);
+    code = await_free_plan_key(driver, waiter.stage.lease, until_ms);
     const int status = stage_abort(cli->client, waiter.prefix, &waiter.stage, "its wait has ended");
     if (code != CLI_OK) {
         goto done;
@@ -582,7 +582,7 @@ done:
 }
 
 /* Aborts the rollouts that are in the way, or waits for them. */
-static int way_clear(struct driver *driver, uint64_t until_ms)
+static int resolve_conflicts(struct driver *driver, uint64_t until_ms)
 {
     for (;;) {
         driver->is_queued = false;
@@ -604,7 +604,7 @@ static int stage_claim(struct driver *driver)
     const uint64_t until_ms = cli_now_ms(CLOCK_MONOTONIC) + driver->options->step_timeout_ms;
     const bool retries = driver->options->outset->is_import || driver->subfolder != NULL;
     for (unsigned n_tries = 1;; n_tries++) {
-        int code = way_clear(driver, until_ms);
+        int code = resolve_conflicts(driver, until_ms);
         if (code != CLI_OK) {
             return code;
         }
@@ -682,7 +682,7 @@ static int start_prepare(struct driver *driver, const char *into, const char *co
     if (code != CLI_OK) {
         return code;
     }
-    return fit_note(driver);
+    return record_schema_fit(driver);
 }
 
 /* Starts the rollout, and runs its steps unless --hosts or --dry-run is given. Returns an exit

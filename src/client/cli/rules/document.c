@@ -55,8 +55,8 @@ static bool is_astray(const struct form_rule *form, const struct input *input)
 }
 
 /* Prints advice on the likely cause of a schema violation, if there is any. */
-static void future_explain(const struct form_rule *form, const struct input *input,
-                           const struct form_fault *fault)
+static void print_schema_advice(const struct form_rule *form, const struct input *input,
+                                const struct form_fault *fault)
 {
     if (is_astray(form, input)) {
         fprintf(stderr,
@@ -90,7 +90,7 @@ static int text_check(const json_t *rule, const struct form_rule *form, const st
                 row_text(rule, "name"));
         rulebook_fault_write(stderr, &fault);
         if (text != input->document) {
-            future_explain(form, input, &fault);
+            print_schema_advice(form, input, &fault);
         }
         return CLI_REFUSED;
     }
@@ -111,7 +111,7 @@ struct future {
 
 /* Adds the fields of the input to future->settings. With `takes_all`, every key under the rule's
  * prefix counts as a field. Returns false if out of memory. */
-static bool own_add(struct future *future, bool takes_all)
+static bool add_input_fields(struct future *future, bool takes_all)
 {
     const struct input *input = future->input;
     for (size_t i = 0; i < input->n; i++) {
@@ -198,15 +198,15 @@ static int unchecked_tell(const json_t *rule, const char *cause)
 
 /* Validates the file that `tierkv render` would write after the import. `takes_all` means that the
  * imported file has the rule's suffix, so all its keys count as fields. */
-static int future_check(struct cli *cli, const json_t *rule, const struct form_rule *form,
-                        const struct input *input, bool takes_all)
+static int check_rendered_file(struct cli *cli, const json_t *rule, const struct form_rule *form,
+                               const struct input *input, bool takes_all)
 {
     struct future future = {.form = form, .input = input};
     struct format_error error;
     char *text = NULL;
     size_t n;
     int code = CLI_OK;
-    if (!own_add(&future, takes_all)) {
+    if (!add_input_fields(&future, takes_all)) {
         code = cli_no_memory();
         goto done;
     }
@@ -240,7 +240,8 @@ done:
 /* Checks a file that is imported into a subfolder which the schema does not describe. Nothing else
  * would check such a file, so its fields must fit as if it were imported into the rule's prefix
  * itself. */
-static int astray_check(const json_t *rule, const struct form_rule *form, const struct input *input)
+static int check_as_root(const json_t *rule, const struct form_rule *form,
+                         const struct input *input)
 {
     const json_t *schema = json_object_get(rule, "schema");
     if (!input->has_shapes || !is_astray(form, input) ||
@@ -258,7 +259,7 @@ static int astray_check(const json_t *rule, const struct form_rule *form, const 
             fprintf(stderr, "tierkv: %s breaks rule \"%s\"", name_of(input),
                     row_text(rule, "name"));
             rulebook_fault_write(stderr, &fault);
-            future_explain(form, input, &fault);
+            print_schema_advice(form, input, &fault);
             fputs("tierkv: if the schema is not about this file, add --force\n", stderr);
             return CLI_REFUSED;
         }
@@ -281,11 +282,11 @@ static int rule_check(struct cli *cli, const json_t *rule, const struct form_rul
         return CLI_OK;
     }
     if (!is_its_file) {
-        const int code = future_check(cli, rule, form, input, false);
+        const int code = check_rendered_file(cli, rule, form, input, false);
         if (code != CLI_OK || cli->force) {
             return code;
         }
-        return astray_check(rule, form, input);
+        return check_as_root(rule, form, input);
     }
     const bool is_guarded =
         form->schema != NULL && form_rule_folder(form, key, strlen(key)) == input->prefix_len;
@@ -307,12 +308,12 @@ static int rule_check(struct cli *cli, const json_t *rule, const struct form_rul
     if (code != CLI_OK || !is_guarded) {
         return code;
     }
-    return future_check(cli, rule, form, input, true);
+    return check_rendered_file(cli, rule, form, input, true);
 }
 
 /* Warns about YAML documents in the input that common parsers would reject. Returns whether the
  * rule's format may apply to any key of the input. */
-static bool rows_doubt(const json_t *rule, const struct input *input)
+static bool warn_about_yaml(const json_t *rule, const struct input *input)
 {
     bool is_concerned = false;
     for (const struct tierkv_row *row = input->rows; row < input->rows + input->n; row++) {
@@ -418,7 +419,7 @@ int document_check(struct cli *cli, const struct input *input)
     for (size_t i = 0; i < json_array_size(rules) && code == CLI_OK; i++) {
         const json_t *rule = json_array_get(rules, i);
         struct form_rule form = {0};
-        if (rows_doubt(rule, input) ||
+        if (warn_about_yaml(rule, input) ||
             (key != NULL && rulebook_may_check(rule, key, strlen(key)))) {
             code = rulebook_form_read(rule, &form);
             if (code == CLI_OK) {

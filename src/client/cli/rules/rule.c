@@ -242,7 +242,7 @@ static bool has_option(const struct cli *cli, const char *option)
 
 /* Prints a hint for each rule that has the wanted prefix and suffix, unless the user gave --name.
  * Returns whether it printed any. */
-static bool others_tell(const struct cli *cli, const json_t *rules, const json_t *wanted)
+static bool suggest_rule_names(const struct cli *cli, const json_t *rules, const json_t *wanted)
 {
     bool has_told = false;
     for (size_t i = 0; i < json_array_size(rules) && !has_option(cli, "name"); i++) {
@@ -274,7 +274,7 @@ static int name_resolve(const struct cli *cli, const json_t *rules, const char *
     }
     const json_t *rule = rule_named(rules, row_text(wanted, "name"));
     if (rule == NULL) {
-        return others_tell(cli, rules, wanted) ? CLI_NO : CLI_OK;
+        return suggest_rule_names(cli, rules, wanted) ? CLI_NO : CLI_OK;
     }
     if (*argument != '\0' && strcmp(row_text(rule, "prefix"), row_text(wanted, "prefix")) != 0) {
         fprintf(stderr, "tierkv: the rule %s guards the prefix '%s'\n", row_text(rule, "name"),
@@ -398,8 +398,8 @@ static bool is_empty(const json_t *rule)
 /* Warns about new parts of a valid rule that are probably mistakes. The schema is taken from
  * `changes` if possible, because a large schema in `rule` has been stripped of unknown keywords,
  * including misspelt ones. */
-static void doubts_print(struct cli *cli, const json_t *old, const json_t *rule,
-                         const json_t *changes)
+static void warn_about_mistakes(struct cli *cli, const json_t *old, const json_t *rule,
+                                const json_t *changes)
 {
     const json_t *given = json_object_get(changes, "schema"),
                  *kept = json_object_get(rule, "schema");
@@ -500,7 +500,7 @@ static int rule_change(struct cli *cli, const json_t *old, json_t *changes)
     if (code != CLI_OK) {
         goto done;
     }
-    doubts_print(cli, old, rule, changes);
+    warn_about_mistakes(cli, old, rule, changes);
     code = stock_judge(cli, old, rule, report);
     if (code == CLI_OK && !cli->dry_run) {
         code = rule_put(cli, old, rule, false);
@@ -547,7 +547,7 @@ static int rule_set(struct cli *cli, char **arguments)
     }
     const json_t *rules = json_object_get(answer, "rules");
     const json_t *old = rule_named(rules, row_text(changes, "name"));
-    if (old == NULL && needs_old(changes) && others_tell(cli, rules, changes)) {
+    if (old == NULL && needs_old(changes) && suggest_rule_names(cli, rules, changes)) {
         code = CLI_NO;
         goto done;
     }
