@@ -79,7 +79,9 @@ static void address_answer(struct dns_answer *answer, const char *digits)
         sscanf(digits + 2 * i, "%2hhx", &place.address[i]);
     }
     if (dns_place_suits(&place, answer->query.type)) {
+        const struct dns_response before = answer->response;
         dns_add_address(&answer->response, ns_s_an, answer->response.owner, &place);
+        roll_back_on_fault(&answer->response, &before);
     } else {
         refuse(answer, ns_r_noerror);
     }

@@ -91,6 +91,42 @@ static void aliases_in_the_zone_are_followed(void **state)
     assert_non_null(strstr(ask("circle.service.consul", ns_t_a), "CNAME circle.service.consul"));
 }
 
+/* The node "aaa…" is an alias of the node "bbb…", whose name is `context`. That one is an alias of an address. */
+static int chain_find(void *context, const struct dns_question *question, bool is_local,
+                      struct dns_instance *ret_instances)
+{
+    const char *target = question->name[0] == 'a' ? context : "0a000001.addr.consul";
+    ret_instances[0] = (struct dns_instance){.node = "n", .node_address = target, .address = ""};
+    return 1;
+}
+
+static void long_node_name_write(char letter, size_t length, char *ret_name)
+{
+    for (size_t i = 0; i < length; i++) {
+        ret_name[i] = i % 60 == 59 ? '.' : letter;
+    }
+    memcpy(ret_name + length, ".node.consul", sizeof(".node.consul"));
+}
+
+/* With some of these lengths, both aliases fit into a datagram, but the address does not. */
+static void an_address_behind_long_aliases_is_left_out_if_it_does_not_fit(void **state)
+{
+    static uint8_t response[DNS_MESSAGE_BYTES_MAX];
+    uint8_t query[512];
+    char first[256], second[256];
+    const struct dns_names names = {.datacenter = "dc1", .find = chain_find, .context = second};
+    unsigned n_left_out = 0;
+    long_node_name_write('b', 200, second);
+    for (size_t length = 181; length < 240; length++) {
+        long_node_name_write('a', length, first);
+        const size_t n = query_write(first, ns_t_a, 0, query, sizeof(query));
+        const char *text =
+            response_text(response, dns_answer(&names, query, n, true, true, response));
+        n_left_out += strstr(text, "CNAME 0a000001") != NULL && strstr(text, "A 10.0.0.1") == NULL;
+    }
+    assert_true(n_left_out > 0);
+}
+
 static void what_is_not_there_differs_from_what_has_no_such_record(void **state)
 {
     assert_string_equal(ask("none.service.consul", ns_t_a), "NXDOMAIN\n" NO_RECORD);
@@ -313,6 +349,7 @@ int main(void)
         cmocka_unit_test(servers_come_with_their_addresses),
         cmocka_unit_test(metadata_of_nodes_are_texts),
         cmocka_unit_test(an_address_that_is_a_name_is_an_alias),
+        cmocka_unit_test(an_address_behind_long_aliases_is_left_out_if_it_does_not_fit),
         cmocka_unit_test(aliases_in_the_zone_are_followed),
         cmocka_unit_test(what_is_not_there_differs_from_what_has_no_such_record),
         cmocka_unit_test(names_of_addresses_lead_to_them),
