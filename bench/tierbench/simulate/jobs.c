@@ -1,5 +1,6 @@
-/* See jobs.h. Each worker takes the next job number until there is none. The caller's
- * thread is a worker, too, unless it draws the progress bar. The first failure ends all workers. */
+/* Runs simulations on a pool of threads. Each worker takes the next job until none is left. After a
+ * failure no further job begins. The caller's thread draws the progress bar, or runs the jobs
+ * itself if no worker can start. */
 #include "tierbench/simulate/jobs.h"
 
 #include "tierbench/base/progress.h"
@@ -21,7 +22,7 @@ struct pool {
     atomic_int error;
     pthread_mutex_t lock;
     pthread_cond_t changed;
-    size_t running; /* Guarded by the lock */
+    size_t running; /* Workers that have not ended; guarded by `lock` */
 };
 
 static void *run_jobs(void *argument)
@@ -65,7 +66,8 @@ static void watch_jobs(struct pool *pool)
             until.tv_sec++;
             until.tv_nsec -= 1000 * NS_PER_MS;
         }
-        (void)pthread_cond_timedwait(&pool->changed, &pool->lock, &until); /* Then checks again */
+        /* A timeout is no error: the loop checks `running` again. */
+        (void)pthread_cond_timedwait(&pool->changed, &pool->lock, &until);
     }
     pthread_mutex_unlock(&pool->lock);
     progress_clear();
@@ -90,7 +92,8 @@ int simulate_jobs_run(struct simulate_job *jobs, size_t n_jobs, size_t threads)
         started++;
     }
     pthread_mutex_lock(&pool.lock);
-    pool.running -= n - started; /* With fewer threads the work only takes longer */
+    /* Workers that failed to start are no error: the others take their jobs. */
+    pool.running -= n - started;
     pthread_mutex_unlock(&pool.lock);
     if (started == 0 && n > 0) {
         pool.running = 1;

@@ -77,7 +77,7 @@ static int add_policy(struct simulate_options *options, const char *name,
     return 0;
 }
 
-/* The policies that the engine can choose from, and the ensemble of them. */
+/* Adds the policies that the engine can choose from, and their ensemble. */
 static int add_usual_policies(struct simulate_options *options)
 {
     for (size_t i = 0; policy_at(i) != NULL; i++) {
@@ -88,7 +88,8 @@ static int add_usual_policies(struct simulate_options *options)
     return add_policy(options, ENSEMBLE, &policy_auto);
 }
 
-/* Call it when all libraries are loaded: one of them may have taken such a name. */
+/* Adds the built-in policies that a server lacks. Call this after all libraries are loaded, because
+ * a library may have taken the name of such a policy. */
 static int add_extra_policies(struct simulate_options *options)
 {
     for (size_t i = 0; tiers_policy_extra_at(i) != NULL; i++) {
@@ -116,7 +117,8 @@ static int add_policy_named(struct simulate_options *options, const char *name)
         return add_policy(options, ENSEMBLE, &policy_auto);
     }
     if (strcmp(name, policy_auto.name) == 0) {
-        /* An alias from release 0.1.0. Programs look for it in the report. */
+        /* `auto` is the ensemble's name in release 0.1.0. Programs look for that name in the
+         * report. */
         return add_policy(options, policy_auto.name, &policy_auto);
     }
     const char *unknown = plugin_unknown(name);
@@ -279,7 +281,8 @@ static int set_option(struct simulate_options *options, int flag, const char *te
     }
 }
 
-/* Shares and bare numbers count objects, whatever else the list has. */
+/* Chooses the unit if --by is missing: bytes if every capacity has a unit such as MiB, and objects
+ * otherwise. */
 static void derive_unit(struct simulate_options *options)
 {
     size_t n_bytes = 0;
@@ -294,7 +297,8 @@ static void derive_unit(struct simulate_options *options)
     }
 }
 
-/* Programs written for release 0.1.0 look for `auto` among the rows of all policies. */
+/* Renames the ensemble to `auto` in CSV and JSON, unless the user asked for `ensemble`. Programs
+ * written for release 0.1.0 look for the old name. */
 static void derive_ensemble_name(struct simulate_options *options)
 {
     if (options->format == SIMULATE_TABLE || options->ensemble_named) {
@@ -307,6 +311,7 @@ static void derive_ensemble_name(struct simulate_options *options)
     }
 }
 
+/* Checks the arguments after the options, and sets the default policies, unit and capacities. */
 static int derive_fields(struct simulate_options *options, int argc, char **argv)
 {
     int arguments = argc - optind;

@@ -20,15 +20,15 @@
 struct simulate_capacity {
     double share; /* 0: use the absolute number */
     uint64_t absolute;
-    bool names_bytes; /* It has a unit such as MiB */
+    bool names_bytes; /* The number has a unit such as MiB */
 };
 
 struct simulate_policy {
-    const char *name; /* As in the report */
+    const char *name; /* The name that the report shows */
     const struct policy_type *type;
 };
 
-/* The words of --ignore. */
+/* One bit for each word of --ignore. */
 enum { SIMULATE_DELETES = 1, SIMULATE_RESIZES = 2, SIMULATE_TTL = 4 };
 
 struct simulate_options {
@@ -37,29 +37,29 @@ struct simulate_options {
     const char *generate;
     struct simulate_policy policies[SIMULATE_POLICIES_MAX];
     size_t n_policies;
-    bool policies_chosen; /* Else those of policy_at() and the ensemble run */
+    bool policies_chosen; /* If false, the engine's policies and their ensemble run */
     bool all_named;
-    bool ensemble_named; /* By that name, and not only as a part of `all` */
-    bool belady_named;   /* In --policies, although it is not one of `policies` */
+    bool ensemble_named; /* The user wrote `ensemble`, and not only `all` */
+    bool belady_named;   /* The user wrote `belady`, which gets no entry in `policies` */
     struct simulate_capacity capacities[SIMULATE_CAPACITIES_MAX];
     size_t n_capacities;
     bool capacities_given;
-    uint64_t warmup_requests; /* At most one of these two is not 0 */
+    uint64_t warmup_requests; /* Either this field or `warmup_share` is 0 */
     double warmup_share;
     bool by_bytes;
-    bool unit_given;    /* By --by */
-    bool ignores_given; /* Else the format of the trace decides */
+    bool unit_given;    /* The user gave --by */
+    bool ignores_given; /* The user gave --ignore; else the trace's format decides */
     unsigned ignores;
     size_t rounds;
     enum { SIMULATE_TABLE, SIMULATE_CSV, SIMULATE_JSON } format;
     const char *output; /* Empty: standard output */
     const char *plot;   /* NULL: no chart */
-    const char *report; /* NULL: no page */
+    const char *report; /* File for the HTML report, or NULL */
     size_t threads;
 };
 
-/* Returns 0 to go on, 1 after printing the help, or -1 after a message about a mistake on stderr.
- * Texts are borrowed from argv. */
+/* Parses the command line. Returns 0 to go on, 1 after printing the help, or -1 after an error
+ * message on stderr. Strings are borrowed from argv. */
 int simulate_options_parse(struct simulate_options *options, int argc, char **argv);
 
 #endif

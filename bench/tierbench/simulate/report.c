@@ -1,4 +1,5 @@
-/* See report.h. Ratios have 6 digits, as in published papers. One thread. */
+/* Writes the tables and the chart of `tierbench simulate`. Ratios have 6 digits, as in published
+ * papers. Runs on one thread. */
 #include "tierbench/simulate/report.h"
 
 #include "tierbench/base/plot.h"
@@ -10,7 +11,7 @@
 #include <limits.h>
 #include <string.h>
 
-/* The column after the policies is that of the bound. */
+/* Returns the title of a column. Belady's lower bound follows the columns of the policies. */
 static const char *column_name(const struct study *study, size_t column)
 {
     return column < study->options->n_policies ? study->options->policies[column].name
@@ -31,7 +32,8 @@ static int column_width(const struct study *study, size_t column)
     return name > 9 ? name : 9;
 }
 
-/* With several rounds, a second line for each capacity has the half width of the interval. */
+/* Writes one table of miss ratios, with a line for each capacity. With several rounds, a second
+ * line has the half width of each confidence interval. */
 static void write_block(const struct study *study, FILE *out, const char *title,
                         enum study_ratio ratio)
 {

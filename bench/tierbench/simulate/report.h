@@ -6,7 +6,7 @@
 
 #include <stdio.h>
 
-/* An output_writer; its context is a study. */
+/* Writes the results as text tables. This is an output_writer, and `context` is a struct study. */
 int simulate_table(const void *context, FILE *out);
 
 /* Draws the miss ratio by capacity, one curve for each policy. Returns 0, or -1 after a message on

@@ -1,5 +1,6 @@
-/* `tierbench simulate`: checks the files for its reports, runs the study, and writes them. A
- * signal ends it at once during the first round, and later after the reports on whole rounds. */
+/* `tierbench simulate`: checks the report files, runs the simulations, and writes the reports.
+ * During the first round a signal ends the command at once. Later the command first reports the
+ * completed rounds. */
 #include "tierbench/simulate/simulate.h"
 
 #include "tierbench/base/ending.h"

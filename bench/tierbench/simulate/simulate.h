@@ -2,7 +2,7 @@
 #ifndef TIERKV_BENCH_TIERBENCH_SIMULATE_SIMULATE_H
 #define TIERKV_BENCH_TIERBENCH_SIMULATE_SIMULATE_H
 
-/* argv[0] is "simulate". Returns the program's exit code. */
+/* Runs the command, and returns its exit code. argv[0] is "simulate". */
 int simulate_main(int argc, char **argv);
 
 #endif

@@ -1,5 +1,5 @@
-/* See simulator.h. The loop asks for the buckets and nodes of later requests in advance, so that their waits
- * for memory overlap. */
+/* Simulates a cache by the rules in simulator.h. The replay loop prefetches the hash buckets and
+ * nodes of later requests, so that their memory accesses overlap. */
 #include "tierbench/simulate/simulator.h"
 
 #include "tierbench/simulate/entries.h"
@@ -9,7 +9,7 @@
 #include <stdlib.h>
 
 #define LOOK_AHEAD        16
-#define ENTRIES_NEAR      16384 /* As many stay in the caches of one core */
+#define ENTRIES_NEAR      16384 /* This many entries fit into the CPU caches of one core */
 #define PART_REQUESTS_MIN 500
 #define NEVER             UINT64_MAX
 
@@ -58,7 +58,7 @@ static int admit_key(struct cache *cache, uint64_t hash, uint32_t size, uint64_t
     return 0;
 }
 
-/* Returns the end of an entry after request `i`. `before_us` is its end so far. */
+/* Returns an entry's expiry time after request `i`. `before_us` is its expiry time so far. */
 static uint64_t expiry_of(const struct trace_view *view, size_t i, uint64_t before_us)
 {
     if (view->ttls_us == NULL || view->ttls_us[i] == 0) {
@@ -130,7 +130,7 @@ static int replay_view(struct cache *cache, const struct trace_view *view)
     return error;
 }
 
-/* Maps each hash to another one, and no two to the same. */
+/* Mixes the seed into each key hash of the view. Different hashes stay different. */
 static void rehash_view(struct cache *cache, struct trace_view *view)
 {
     for (size_t i = 0; i < view->n; i++) {

@@ -22,14 +22,16 @@ struct simulation {
     const struct trace *trace;
     const struct policy_type *policy;
     uint64_t capacity;
-    bool by_bytes;            /* The capacity counts bytes; else every key has size 1 */
-    uint64_t warmup_requests; /* They fill the cache and are not counted; fewer than all */
+    bool by_bytes; /* The capacity counts bytes; else every key has size 1 */
+    /* Requests that only fill the cache and are not counted. Must be fewer than the trace has. */
+    uint64_t warmup_requests;
     bool ignores_deletes;
     bool ignores_ttls;
     bool counts_only_reads; /* Writes change the cache, but are neither accesses nor misses */
-    uint64_t hash_seed;     /* Other than 0: the policy sees other hashes of the keys */
+    uint64_t hash_seed;     /* If not 0, this seed is mixed into the key hashes */
     _Atomic uint64_t *requests_done; /* Updated from time to time, for a progress bar; or NULL */
-    int (*cancelled)(void);          /* Asked from time to time; or NULL */
+    /* Optional callback that is polled; a result other than 0 stops the simulation. */
+    int (*cancelled)(void);
 };
 
 struct simulation_result {
@@ -45,12 +47,12 @@ struct simulation_result {
     } parts[SIMULATION_PARTS_MAX];
 };
 
-/* The requests after the warm-up are cut into this number of equal parts, and part `i` ends before
- * this request. */
+/* The requests after the warm-up are split into equal parts. simulation_parts() returns the number
+ * of parts. simulation_part_end() returns the number of the first request after part `i`. */
 size_t simulation_parts(const struct trace *trace, uint64_t warmup);
 uint64_t simulation_part_end(const struct trace *trace, uint64_t warmup, size_t i);
 
-/* Returns 0, -ECANCELED, or another negative errno for trace_explain(). */
+/* Runs one simulation. Returns 0, -ECANCELED, or another negative errno for trace_explain(). */
 int simulation_run(const struct simulation *simulation, struct simulation_result *ret_result);
 
 #endif

@@ -1,5 +1,6 @@
-/* See study.h. The first round fixes the capacities. A later round generates its own trace, or
- * replays the file with other hashes. The caller's thread starts the others. */
+/* Simulates each policy at each capacity, in one or more rounds. The first round fixes the
+ * capacities. A later round generates its own trace, or replays the file with other key hashes. The
+ * caller's thread starts the workers. */
 #include "tierbench/simulate/study.h"
 
 #include "tierbench/base/ending.h"
@@ -144,7 +145,8 @@ static int tell_error(const struct study *study, int error)
     return -1;
 }
 
-/* The hashes do not matter to Belady's algorithm, so that all rounds of a file are the same. */
+/* Adds one round's misses of Belady's algorithm at each capacity. The rounds of a file differ only
+ * in hashes, which that algorithm ignores, so they reuse the first result. */
 static int add_bounds(struct study *study, size_t round, const struct trace *trace,
                       uint64_t accesses)
 {
@@ -161,7 +163,8 @@ static int add_bounds(struct study *study, size_t round, const struct trace *tra
     return error;
 }
 
-/* CSV has only the rows that were asked for, and a page needs the bound in any case. */
+/* Whether to compute Belady's lower bound. CSV has the bound only on request, but an HTML report
+ * always needs it. */
 static bool has_bounds(const struct study *study)
 {
     const struct simulate_options *options = study->options;
@@ -170,7 +173,8 @@ static bool has_bounds(const struct study *study)
            (options->format != SIMULATE_CSV || options->belady_named || options->report != NULL);
 }
 
-/* Returns 0, -ECANCELED after a signal, or -1 after a message. */
+/* Runs all simulations of one round, and adds their results to the study. Returns 0, -ECANCELED
+ * after a signal, or -1 after a message. */
 static int simulate_round(struct study *study, size_t round, const struct trace *trace)
 {
     const struct simulate_options *options = study->options;

@@ -7,27 +7,27 @@
 #include "tierbench/simulate/simulator.h"
 
 struct study_capacity {
-    uint64_t whole;     /* In the reports */
-    uint64_t simulated; /* Less, if the trace has only a sample of the keys */
-    double share;       /* Of all distinct keys, or of their bytes */
+    uint64_t whole;     /* The capacity that the reports show */
+    uint64_t simulated; /* Less than `whole` if the trace samples the keys */
+    double share;       /* Fraction of all distinct keys, or of their bytes */
 };
 
 enum study_ratio { STUDY_BY_OBJECTS, STUDY_BY_BYTES, STUDY_RATIOS };
 
-/* One policy at one capacity. */
+/* The results of one policy at one capacity. */
 struct study_cell {
-    struct simulation_result sum; /* Of all rounds */
+    struct simulation_result sum; /* Totals over all rounds */
     double miss_ratios[STUDY_RATIOS][STATISTICS_ROUNDS_MAX];
 };
 
 struct study {
     const struct simulate_options *options;
-    const char *name;   /* Of the file, or the recipe */
-    const char *unit;   /* Of the capacities */
-    struct trace trace; /* Of the first round */
-    unsigned ignores;   /* SIMULATE_DELETES and so on */
-    uint64_t warmup;    /* Requests */
-    size_t rounds;      /* Whole ones: fewer than in `options` if a signal came */
+    const char *name;   /* The trace's path, or the value of --generate */
+    const char *unit;   /* What capacities count: "bytes" or "objects" */
+    struct trace trace; /* The trace of the first round */
+    unsigned ignores;   /* Bits of --ignore, such as SIMULATE_DELETES */
+    uint64_t warmup;    /* Number of requests that only fill the cache */
+    size_t rounds;      /* Completed rounds; a signal may stop them early */
     size_t n_parts;
     uint64_t seeds[STATISTICS_ROUNDS_MAX];
     struct study_capacity capacities[SIMULATE_CAPACITIES_MAX];
@@ -37,9 +37,9 @@ struct study {
     struct study_cell *bounds;
 };
 
-/* Loads the trace and runs the simulations. Names and skips capacities below one object or byte.
- * After the first round it defers signals, and stops at one: call ending_raise() after the reports.
- * Returns 0, or -1 after a message on stderr. Close the study in any case. */
+/* Loads the trace and runs the simulations. Skips capacities below one object or byte, with a
+ * warning. After the first round a signal only stops the simulations, so call ending_raise() after
+ * writing the reports. Returns 0, or -1 after a message on stderr. Close the study in any case. */
 int study_run(struct study *study, const struct simulate_options *options);
 void study_close(struct study *study);
 

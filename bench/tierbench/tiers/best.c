@@ -1,10 +1,12 @@
-/* See best.h. A candidate is one pair of policies with one word of --hot-bytes and one of --warm-bytes.
- * Its figures are the means of all traces. The choice has two steps:
+/* Recommends server settings from the results of `tierbench tiers`. A candidate is a placement
+ * policy and an eviction policy, with one size each from --hot-bytes and --warm-bytes. Its figures
+ * are the means over all traces.
  *
- * 1. For each pair of sizes, the candidates are ranked as in the league.
- * 2. Of these winners, the one with the fewest cold reads counts. Gaps do not compare between sizes.
+ * 1. For each pair of sizes, the candidate with the best score wins (see league.h).
+ * 2. Among these winners, the fewest cold reads decide. Scores are not comparable between sizes.
  *
- * A tie goes to the default placement and to the smaller sizes. */
+ * A tie goes to the default placement and to the smaller sizes.
+ */
 #include "tierbench/tiers/best.h"
 
 #include "tierbench/base/results.h"
@@ -23,14 +25,16 @@
 #define SERVER_BYTES_MAX (UINT64_C(1) << 40)
 
 struct candidate {
-    const struct placement_row *row; /* In the first case. NULL: there is no candidate */
-    size_t hot, warm;                /* Places in the options' lists of sizes */
+    /* The candidate's row in the first case; NULL if there is no candidate. */
+    const struct placement_row *row;
+    size_t hot, warm; /* Indexes into the options' lists of sizes */
     double score, cold_share, read_mean_us;
 };
 
-/* ---- The choice ---- */
+/* ---- Choosing the best candidate ---- */
 
-/* A server has neither parameters nor libraries for its eviction policy, nor fifo, lfu and lirs. */
+/* Whether tierkvd can run the row's policies. A server's eviction policy cannot have parameters,
+ * come from a library, or be fifo, lfu or lirs. */
 static bool server_can_run(const struct placement_row *row)
 {
     if (row->kind != PLACEMENT_ENGINE) {
@@ -44,8 +48,8 @@ static bool server_can_run(const struct placement_row *row)
     return strcmp(row->policy, "auto") == 0;
 }
 
-/* Fills in the candidate's figures. Clears its row if that failed on a trace, or if no trace has reads.
- * Returns 0, or -1 if out of memory. */
+/* Fills in the candidate's figures. Sets `row` to NULL if the row failed on a trace, or if no trace
+ * has reads. Returns 0, or -1 if out of memory. */
 static int candidate_rate(const struct placement_result *result, const json_t *results,
                           struct candidate *candidate)
 {
@@ -128,16 +132,17 @@ static int winner_find(const struct placement_result *result, const json_t *resu
     return 0;
 }
 
-/* ---- The settings ---- */
+/* ---- Writing the server's settings ---- */
 
-/* The size of a tier in the server that the traces stand for. */
+/* The recommended size of one tier of the server. */
 struct server_size {
     const char *option;
     uint64_t bytes;           /* 0 before the first trace */
-    const char *why_left_out; /* NULL: the command has the size */
+    const char *why_left_out; /* Why the command line omits this size, or NULL */
 };
 
-/* Takes in the size that the tier had on one trace. A sample of the keys needs that share of the room. */
+/* Records the size that the tier had on one trace, scaled from the sampled keys to all keys. Sets
+ * `why_left_out` if the size is too large or differs between traces. */
 static void size_include(struct server_size *size, uint64_t bytes, double sample_share)
 {
     double scaled = round((double)bytes / sample_share);

@@ -1,6 +1,6 @@
-/* See classical.h. Each read and write brings its value into memory. The SSD's policy is offered a value
- * only when that leaves memory, so the tiers waste little room on copies. It learns of every use of the
- * values that it has. */
+/* Simulates memory and SSD as two caches, each with an eviction policy. Each read and write brings
+ * its value into memory. A value is offered to the SSD only when it leaves memory, so the tiers
+ * waste little space on copies. The SSD's policy sees every access to the values on the SSD. */
 #include "tierbench/tiers/classical.h"
 
 #include "tierbench/tiers/room.h"
@@ -14,17 +14,19 @@
 struct tier {
     const struct policy_type *type;
     struct policy *policy;
-    struct policy_node *nodes; /* By key */
-    bool *holds; /* By key. The nodes cannot tell, since a user's policy may damage them */
+    struct policy_node *nodes; /* Indexed by key number */
+    /* Whether the tier has each key. This is kept outside `nodes`, which a user's policy may
+     * damage. */
+    bool *holds;
     uint64_t used_bytes, values;
 };
 
 struct store {
     const struct placement_case *of;
     struct tier hot, warm;
-    uint32_t *hot_charges; /* By the size of a value */
-    uint64_t hot_capacity; /* As the memory's policy knows it */
-    bool *exists;          /* By key */
+    uint32_t *hot_charges; /* Memory that a value takes, indexed by its size */
+    uint64_t hot_capacity; /* The capacity that the hot tier's policy was last given */
+    bool *exists;          /* Indexed by key number */
     uint64_t keys;
     bool is_demoting;
 };
@@ -63,7 +65,7 @@ static void tier_remove(struct tier *tier, uint64_t key, bool evicted)
     }
 }
 
-/* Returns the key that has left. */
+/* Evicts the policy's victim, and returns its key. */
 static uint64_t tier_evict(struct tier *tier)
 {
     uint64_t key = (uint64_t)(tier->type->victim(tier->policy) - tier->nodes);
@@ -110,8 +112,9 @@ static void warm_offer(struct store *store, uint64_t key)
     tier_insert(&store->warm, key);
 }
 
-/* Returns the memory's bytes for values, and tells its policy of a change. As in the engine, the policy's
- * lists of evicted keys take room. The ensemble is exempt: it stands in for `auto`, which needs far less. */
+/* Returns how many bytes of memory are available for values, and resizes the policy if that
+ * changed. As in the engine, the policy's lists of evicted keys take memory. They are not charged
+ * for policy_auto, which stands in for the server's far smaller `auto` policy. */
 static uint64_t hot_capacity_update(struct store *store)
 {
     const struct tier *hot = &store->hot;
@@ -158,6 +161,7 @@ static void key_delete(struct store *store, uint64_t key)
     tier_remove(&store->warm, key, false);
 }
 
+/* Writes each key once, and replays the trace. Counts the reads of the second half by tier. */
 static struct placement_figures store_play(struct store *store)
 {
     struct placement_trace *trace = store->of->trace;

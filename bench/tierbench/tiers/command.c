@@ -18,8 +18,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define RATE_DEFAULT        1000
-#define INDEX_BYTES_PER_KEY 48 /* What a size in percent adds: the index, and some reserve */
+#define RATE_DEFAULT 1000
+/* Added for each key to a warm size in percent: the index entry, and some reserve. */
+#define INDEX_BYTES_PER_KEY 48
 
 static int refuse_memory(void)
 {
@@ -68,7 +69,7 @@ static int trace_open(const struct placement_options *options, size_t i,
     trace->options.cuts_trace = true;
     trace->options.trace = i < options->n_files ? trace->name : NULL;
     trace->options.generate = i < options->n_files ? "" : trace->name;
-    if (options->n_files > 1 && i < options->n_files) { /* Warnings do not name their trace */
+    if (options->n_files > 1 && i < options->n_files) { /* Name the file, because warnings do not */
         fprintf(stderr, "tierbench: reading %s\n", trace->name);
     }
     if (source_open(source, &trace->options, text, sizeof(text)) != 0) {
@@ -83,7 +84,7 @@ static int trace_open(const struct placement_options *options, size_t i,
     return 0;
 }
 
-/* Returns the least size in bytes above `below`, or 0. So equal sizes count once. */
+/* Returns the smallest size above `below`, or 0. Iterating with this function skips duplicates. */
 static uint64_t size_above(const uint64_t *bytes, size_t n, uint64_t below)
 {
     uint64_t least = 0;
@@ -96,7 +97,8 @@ static uint64_t size_above(const uint64_t *bytes, size_t n, uint64_t below)
     return least;
 }
 
-/* Turns each size into bytes. A share is one of `value_bytes`, and comes on top of `fixed_bytes`. */
+/* Converts each size to bytes. A percentage refers to `value_bytes`, and `fixed_bytes` is added to
+ * it. */
 static void sizes_resolve(const struct placement_trace *trace, const char *option,
                           const struct placement_sizes *sizes, uint64_t value_bytes,
                           uint64_t fixed_bytes, uint64_t *ret_bytes)
@@ -133,7 +135,8 @@ static void rows_lay_out(const struct placement_options *options, struct placeme
                         row->placement, row->policy);
         }
     }
-    /* If policies compete for memory, the baseline has none of theirs. */
+    /* Append the two reference rows. If several hot-tier policies are compared, the baseline uses
+     * LRU in memory too. */
     row[0] =
         (struct placement_row){.name = "lru",
                                .kind = PLACEMENT_LRU,
@@ -144,6 +147,7 @@ static void rows_lay_out(const struct placement_options *options, struct placeme
         (struct placement_row){.name = "belady", .kind = PLACEMENT_BELADY, .placement = "belady"};
 }
 
+/* Adds a case for each distinct pair of hot and warm sizes on this trace, in ascending order. */
 static void cases_add(struct placement_result *result, struct placement_trace *trace)
 {
     const struct placement_options *options = result->options;
@@ -223,7 +227,7 @@ static int reports_write(const struct placement_result *result)
     return error;
 }
 
-/* Returns the exit status. */
+/* Measures all rows and writes the reports. Returns the exit status. */
 static int measure(const struct placement_options *options)
 {
     struct placement_result result = {.options = options};

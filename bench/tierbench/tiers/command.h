@@ -2,7 +2,7 @@
 #ifndef TIERKV_BENCH_TIERBENCH_TIERS_COMMAND_H
 #define TIERKV_BENCH_TIERBENCH_TIERS_COMMAND_H
 
-/* argv[0] is the name of the command. Returns the exit status. */
+/* Runs the command, and returns its exit status. argv[0] is the name of the command. */
 int placement_main(int argc, char **argv);
 
 #endif

@@ -1,5 +1,6 @@
-/* See export.h. The model of latency is that of tiers/cost.h: each read takes the time of the device
- * that answers it, and does not wait for other work. */
+/* Converts the results of `tierbench tiers` to JSON and CSV. Latency is modelled as in
+ * tiers/cost.h: each read takes the time of the device that answers it, and does not wait for other
+ * work. */
 #include "tierbench/tiers/export.h"
 
 #include "tierbench/base/results.h"
@@ -13,7 +14,9 @@
 
 #define LOAD_BYTES 1024
 #define GB_BYTES   1e9
-#define GAP_MIN    0.001 /* Of the reads. A share of a smaller gap would be mostly luck */
+/* The smallest gap between LRU's and Belady's share of cold reads for which rows are scored. With a
+ * smaller gap the score would be mostly noise. */
+#define GAP_MIN 0.001
 
 static uint64_t reads_of(const struct placement_figures *figures)
 {
@@ -30,7 +33,8 @@ static double cold_share_of(const struct placement_row *row)
     return row->state == PLACEMENT_DONE ? share_of(&row->figures, row->figures.cold_reads) : NAN;
 }
 
-/* The engine can exceed its sizes: a value that waits for promotion answers reads, for example. */
+/* Whether the row has fewer cold reads than Belady's lower bound. This is possible because the
+ * engine can exceed its tier sizes: for example, a value that waits for promotion serves reads. */
 static bool beats_bound(const struct placement_result *result, const struct placement_case *of,
                         const struct placement_row *row)
 {
@@ -191,7 +195,7 @@ static json_t *notes_json(const struct placement_result *result)
     return notes;
 }
 
-/* The members of the first case stand at the top, too. */
+/* Builds the JSON results. The fields of the first case are repeated at the top level. */
 json_t *placement_json(const struct placement_result *result)
 {
     const struct placement_options *options = result->options;
@@ -230,7 +234,7 @@ json_t *placement_json(const struct placement_result *result)
     return results;
 }
 
-/* Quotes as in RFC 4180. A member that is missing or null is an empty field. */
+/* Writes one CSV field, quoted as in RFC 4180. A missing or null value gives an empty field. */
 static void write_field(const json_t *value, FILE *out)
 {
     const char *text = json_string_value(value);
@@ -250,7 +254,7 @@ static void write_field(const json_t *value, FILE *out)
     }
 }
 
-/* The columns are those of the first row with the most members. */
+/* Writes the rows as CSV. The first row with the most JSON fields determines the columns. */
 int placement_csv(const void *results, FILE *out)
 {
     const json_t *rows = json_object_get(results, "rows");
@@ -264,7 +268,8 @@ int placement_csv(const void *results, FILE *out)
         for (void *column = json_object_iter(first); column != NULL;) {
             const char *name = json_object_iter_key(column);
             column = json_object_iter_next(first, column);
-            if (strcmp(name, "trace_title") == 0) { /* Only for charts; never the last */
+            if (strcmp(name, "trace_title") == 0) {
+                /* Only charts need this column. It is never the last, so no newline is lost. */
                 continue;
             }
             if (line == 0) {

@@ -6,10 +6,11 @@
 
 #include <stdio.h>
 
-/* Has the rows that are done. NULL if out of memory. */
+/* Returns the results as JSON, with the completed rows only. Returns NULL if out of memory. */
 json_t *placement_json(const struct placement_result *result);
 
-/* An output_writer for what placement_json() returns: a line for each row. */
+/* Writes the result of placement_json() as CSV, with a line for each row. This is an output_writer.
+ */
 int placement_csv(const void *results, FILE *out);
 
 #endif

@@ -1,9 +1,13 @@
-/* See ideal.h. The cache begins the second half with the best values for it, and fills the SSD to the
- * high watermark. Of two bounds the higher one counts:
+/* Computes a lower bound on the cold reads in the second half of a trace. An ideal cache begins
+ * that half with the best possible content, and fills the SSD to the high watermark. The higher of
+ * two bounds counts:
  *
- * - Belady's algorithm, as if all values were as small as the smallest. For one size that is the optimum.
- * - PFOO-L (Berger, Beckmann and Harchol-Balter, 2018). A hit costs the value's bytes for the time since its
- *   last use. The cache has its bytes for the whole time, and buys the cheapest hits. */
+ * - Belady's algorithm, as if all values were as small as the smallest. This is the optimum if all
+ *   values have one size.
+ * - PFOO-L (Berger, Beckmann and Harchol-Balter, 2018). A hit costs the value's size times the time
+ *   since its last use. The budget is the cache's size times the total time, and is spent on the
+ *   cheapest hits.
+ */
 #include "tierbench/tiers/ideal.h"
 
 #include "tierbench/simulate/belady.h"
@@ -15,20 +19,23 @@
 #include <stdlib.h>
 
 struct key {
-    uint32_t object; /* Each version is one, so that none is kept for a write */
+    /* ID of the current version. Each write makes a new object, so the cache never keeps a value
+     * just for a write. */
+    uint32_t object;
     uint32_t used_at;
     bool is_deleted;
 };
 
-/* The reads and writes of the second half. Their number is the time. */
+/* The reads and writes of the trace's second half. Time is counted in these accesses. */
 struct future {
     const struct placement_trace *trace;
     struct key *keys;
-    uint32_t *objects;     /* First each key once, as a warm-up */
-    double *costs;         /* Of the reads */
-    uint32_t *hot_charges; /* By the size of a value */
+    uint32_t *objects;     /* The object of each access, after a warm-up that has each key once. */
+    double *costs;         /* For each read, the cost of a hit in PFOO-L */
+    uint32_t *hot_charges; /* Memory that a value takes, indexed by its size */
     uint32_t n_uses, n_reads;
-    uint64_t deleted_max; /* Keys at one time. They leave their room in the index to values */
+    /* The peak number of deleted keys. Values can use their space in the index. */
+    uint64_t deleted_max;
 };
 
 static void future_read(struct future *future, struct source *source)
@@ -95,7 +102,7 @@ static int future_bound(struct future *future, const struct placement_case *of,
     const struct source *source = &of->trace->source;
     const uint64_t keys = placement_keys(of->trace);
     double least = INFINITY, sum = 0,
-           worth = 0; /* The most bytes of SSD that one of memory saves */
+           worth = 0; /* The most SSD bytes that one byte of memory replaces */
     uint64_t misses = 0;
 
     for (uint64_t key = 0; key < source->keys; key++) {
@@ -108,7 +115,8 @@ static int future_bound(struct future *future, const struct placement_case *of,
     double bytes =
         worth * (double)of->hot_bytes +
         (double)room_for_values(of->played_warm_bytes, keys - future->deleted_max, false);
-    /* One more place, because that algorithm inserts every value, and a placement policy need not. */
+    /* The cache gets one extra slot, because Belady's algorithm inserts every value, and a
+     * placement policy need not. */
     int error = belady_misses(future->objects, source->keys + future->n_uses, source->keys,
                               (uint64_t)(bytes / least) + 1, &misses);
     if (error != 0) {

@@ -1,12 +1,13 @@
-/* The row `belady`: a lower bound on the cold reads of a case. It holds for all that keep within the bytes
- * of memory and SSD, and that bring a value there only when it is read or written. */
+/* The row `belady`: a lower bound on the cold reads. The bound holds for any policy that keeps
+ * within the sizes of memory and SSD, and that moves a value there only when it is read or written.
+ */
 #ifndef TIERKV_BENCH_TIERBENCH_TIERS_IDEAL_H
 #define TIERKV_BENCH_TIERBENCH_TIERS_IDEAL_H
 
 #include "tierbench/tiers/result.h"
 
-/* Returns 0 or a negative errno. Memory and SSD are one cache, whose reads and values count as warm. Only
- * reads of existing keys count. */
+/* Computes the bound. Memory and SSD are one cache, whose reads and values count as warm. Only
+ * reads of existing keys count. Returns 0 or a negative errno. */
 int placement_belady(const struct placement_case *of, struct placement_figures *ret_figures);
 
 #endif

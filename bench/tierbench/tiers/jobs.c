@@ -1,6 +1,6 @@
-/* See jobs.h. Each row has its own process and folder: the counters of the disks belong to a process,
- * and a user's library must not take other rows with it. The figures come back through shared
- * memory. */
+/* Measures each row of the results in its own child process and directory. The reasons: I/O
+ * counters belong to a process, and a crash in a user's library must not end other rows. The
+ * figures come back through shared memory. */
 #include "tierbench/tiers/jobs.h"
 
 #include "tierbench/base/clock.h"
@@ -24,7 +24,7 @@
 #define BAR_SECONDS  0.1
 #define LINE_SECONDS 10
 
-/* In shared memory. The process of the row writes the first three fields. */
+/* A slot for one child process, in shared memory. The child writes the first three fields. */
 struct job {
     _Atomic uint64_t steps; /* Keys written and requests played */
     struct placement_figures figures;
@@ -44,7 +44,8 @@ struct pool {
     double told_seconds;
 };
 
-/* Rows without the engine take little time. */
+/* Returns the row's weight in the progress bar. Rows without the engine are fast, and count as 1.
+ */
 static uint64_t steps_of(const struct placement_case *of, const struct placement_row *row)
 {
     return row->kind == PLACEMENT_ENGINE
@@ -52,7 +53,8 @@ static uint64_t steps_of(const struct placement_case *of, const struct placement
                : 1;
 }
 
-/* The last two rows of a case are yardsticks. They are left out if all others fail. */
+/* Whether the row may start now. The reference rows, LRU and Belady, wait until another row of
+ * their case has succeeded. So they are skipped if all others fail. */
 static bool row_may_begin(const struct placement_case *of, const struct placement_row *row)
 {
     const struct placement_row *other = of->rows;
@@ -107,7 +109,8 @@ static void job_begin(struct pool *pool, struct job *job, const struct placement
     pool->n_running++;
 }
 
-/* Begins the first row that can begin. Returns false if there is none, or if the machine refuses. */
+/* Starts the first row that is ready. Returns false if there is none, or if its directory or
+ * process cannot be created. */
 static bool job_begin_next(struct pool *pool, struct job *job)
 {
     const struct placement_result *result = pool->result;
@@ -157,7 +160,8 @@ static void job_collect(struct pool *pool, struct job *job)
     }
 }
 
-/* A terminal gets a bar. A log gets a line now and then, if there are several cases. */
+/* Shows the progress: a bar on a terminal, or else an occasional line if there are several cases.
+ */
 static void tell_progress(struct pool *pool)
 {
     const struct placement_result *result = pool->result;
@@ -173,7 +177,7 @@ static void tell_progress(struct pool *pool)
     }
     if (pool->terminal) {
         progress_draw(steps, pool->steps_all);
-        fputc('\r', stderr); /* A message of a row overwrites the bar */
+        fputc('\r', stderr); /* Lets a child's message overwrite the bar */
     } else if (result->n_cases > 1) {
         fprintf(stderr, "tierbench: %.0f %%, %zu of %zu rows\n",
                 100 * (double)steps / (double)pool->steps_all, pool->n_done,
@@ -220,7 +224,7 @@ size_t placement_jobs_run(struct placement_result *result)
     for (size_t i = 0; i < result->n_cases * result->n_rows_each; i++) {
         pool.steps_all += steps_of(&result->cases[i / result->n_rows_each], &result->rows[i]);
     }
-    signal(SIGCHLD, SIG_DFL); /* If it were ignored, the status of a child would be lost */
+    signal(SIGCHLD, SIG_DFL); /* An ignored SIGCHLD would lose the children's status */
     pool_run(&pool);
     if (pool.terminal) {
         progress_clear();

@@ -1,5 +1,6 @@
-/* See league.h. Each case counts alike, however long its trace is. A figure of the league is the mean
- * of the cases that have it. Only the SSD's bytes for a read are those of all cases together. */
+/* Builds the league: the ranking of the policies over all cases (traces and tier sizes). Each case
+ * has the same weight, however long its trace is. Each figure is the mean over the cases that have
+ * it. Only the SSD bytes written per read are a ratio of totals. */
 #include "tierbench/tiers/league.h"
 
 #include "tierbench/base/results.h"
@@ -27,7 +28,7 @@ double placement_league_mean(const json_t *rows, const char *member)
     return n > 0 ? sum / n : NAN;
 }
 
-/* `rows` has the rows of one name. */
+/* Builds one entry of the ranking. `rows` has one policy's row from each case. */
 static json_t *entry_of(const json_t *rows)
 {
     json_t *entry = json_pack("{ss}", "name", placement_row_name(json_array_get(rows, 0)));
@@ -41,7 +42,8 @@ static json_t *entry_of(const json_t *rows)
     for (size_t i = 0; i < json_array_size(rows); i++) {
         least = fmin(least, member_number(json_array_get(rows, i), "gap_closed"));
     }
-    /* In a mean of ratios, one trace with many writes and few reads would outweigh all others. */
+    /* Divide the means. In a mean of ratios, one trace with many writes and few reads would
+     * outweigh all others. */
     const double bytes_per_read =
         placement_league_mean(rows, "warm_written_bytes") / placement_league_mean(rows, "reads");
     error |=
@@ -61,7 +63,8 @@ static double score_of(const json_t *entry)
                                   member_number(entry, "cold_share"));
 }
 
-/* Takes the entry, which may be NULL. */
+/* Inserts the entry in order of descending score, and takes ownership of it. Fails if `entry` is
+ * NULL. */
 static int league_insert(json_t *league, json_t *entry)
 {
     size_t at = json_array_size(league);

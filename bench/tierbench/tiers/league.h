@@ -1,4 +1,5 @@
-/* Ranks the rules and policies of `tierbench tiers` over all cases. */
+/* Ranks the policies of `tierbench tiers` over all cases (traces and tier sizes). The ranking is
+ * called the league. */
 #ifndef TIERKV_BENCH_TIERBENCH_TIERS_LEAGUE_H
 #define TIERKV_BENCH_TIERBENCH_TIERS_LEAGUE_H
 
@@ -9,10 +10,11 @@
  * memory. */
 int placement_league_add(json_t *results);
 
-/* The mean of a member, over the rows that have it. NAN if none has. */
+/* Returns the mean of a JSON field over the rows that have it, or NAN if no row has it. */
 double placement_league_mean(const json_t *rows, const char *member);
 
-/* The league ranks by this score, the highest first. If the gap is NAN, fewer cold reads are better. */
+/* Returns the score for the ranking; higher is better. The score is `gap_closed`: how far a policy
+ * gets from LRU's cold reads towards Belady's. If that is NAN, fewer cold reads score higher. */
 double placement_league_score(double gap_closed, double cold_share);
 
 #endif

@@ -9,8 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define BYTES_MAX    1e15
-#define RULE_DEFAULT "density" /* `all` has it as the row PLACEMENT_DEFAULT */
+#define BYTES_MAX 1e15
+/* `--placement all` skips this name, because the row PLACEMENT_DEFAULT runs the same policy. */
+#define RULE_DEFAULT "density"
 
 #define OPTION(type, name, field, text_default, least, most, help)                                 \
     {                                                                                              \
@@ -71,7 +72,7 @@ static const struct option_table table = {
     .n = sizeof(entries) / sizeof(entries[0]),
 };
 
-/* Returns 0, or -1 after a message. */
+/* Adds one item of a comma-separated list to the options. Returns 0, or -1 after a message. */
 typedef int word_adder(struct placement_options *options, const char *word);
 
 static int add_words(struct placement_options *options, const char *option, const char *list,
@@ -144,7 +145,7 @@ static int keep_rule(struct placement_options *options, const struct tiers_rule 
 
 static int keep_classical(struct placement_options *options, const struct policy_type *type)
 {
-    bool is_kept = type == policy_find("lru"); /* Each case has that row */
+    bool is_kept = type == policy_find("lru"); /* LRU always has a row, as the baseline */
 
     for (size_t i = 0; i < options->n_classicals; i++) {
         is_kept |= options->classicals[i] == type;
@@ -196,7 +197,8 @@ static bool is_name_of_other_row(const struct placement_options *options, const 
            strcmp(name, "belady") == 0;
 }
 
-/* The reports tell rows apart by name, so an eviction library on the SSD needs a name of its own. */
+/* Refuses an eviction library for the SSD that has the name of another row. The reports identify
+ * rows by name. */
 static int check_library_names(const struct placement_options *options)
 {
     for (size_t i = 0; i < options->n_classicals; i++) {
@@ -210,8 +212,8 @@ static int check_library_names(const struct placement_options *options)
     return 0;
 }
 
-/* Of several options the last one counts, so that a script can override its default. Libraries run
- * beside the others, though. */
+/* Parses the --placement options. Only the last one counts, so that a script can override its
+ * default. But if any of them names a library, all count. */
 static int derive_rules(struct placement_options *options)
 {
     const struct option_list *lists = &options->placement;
@@ -264,7 +266,8 @@ static int add_warm(struct placement_options *options, const char *word)
     return add_size(&options->warm, "warm-bytes", word);
 }
 
-/* In "zipf:keys=9,seed=2,scan" the first comma is followed by a parameter. Returns the second. */
+/* Returns the comma that ends the first generator of a list, or NULL. In "zipf:keys=9,seed=2,scan"
+ * that is the second comma, because a parameter follows the first. */
 static char *generator_end(char *text)
 {
     char *comma = strchr(text, ',');

@@ -7,8 +7,8 @@
 #include "tiers/placement.h"
 #include "tiers/policy.h"
 
-#define PLACEMENT_LIST_MAX  64 /* Traces, eviction policies, placement policies or sizes of a tier */
-#define PLACEMENT_ROWS_MAX  4096 /* Of all cases together */
+#define PLACEMENT_LIST_MAX  64 /* The longest list of traces, of policies, or of sizes of a tier. */
+#define PLACEMENT_ROWS_MAX  4096 /* Limit on the result rows of one run */
 #define PLACEMENT_BYTES_MIN (UINT64_C(1) << 20)
 #define PLACEMENT_DEFAULT   "default" /* The placement of a node without settings */
 
@@ -17,28 +17,30 @@ enum placement_format { PLACEMENT_TABLE, PLACEMENT_CSV, PLACEMENT_JSON };
 struct placement_sizes {
     struct placement_size {
         uint64_t bytes;
-        double share; /* Of a trace's values, if `bytes` is 0 */
+        double share; /* Fraction of a trace's value bytes; used if `bytes` is 0 */
     } sizes[PLACEMENT_LIST_MAX];
     size_t n;
 };
 
 struct placement_options {
-    struct source_options source; /* Without a trace. `generate` is a list */
-    double rate;                  /* Requests per second; 0: by the trace's times */
+    /* Options for all traces. `trace` is not set, and `generate` may list several generators. */
+    struct source_options source;
+    double rate; /* Requests per second; 0: by the trace's times */
     uint64_t threads;
-    const char *unread_keys; /* Empty: as a recording tells */
+    const char *unread_keys; /* Value of --unread-keys; if empty, the trace decides */
     struct option_list policy, placement;
     const char *hot_bytes, *warm_bytes, *latencies, *prices;
     const char *dir, *format, *output, *report, *plot;
 
     /* Derived from the options above: */
-    uint64_t n_unread_keys;                 /* For each key of a trace */
-    const char *traces[PLACEMENT_LIST_MAX]; /* The files, and then the generated ones */
+    uint64_t n_unread_keys;                 /* Keys that are never requested, per key of a trace */
+    const char *traces[PLACEMENT_LIST_MAX]; /* The trace files, then the generated traces */
     size_t n_files, n_traces;
-    char *generated; /* Holds the texts of those */
+    char *generated; /* Owns the strings of the generated traces */
     const char *policies[PLACEMENT_LIST_MAX];
     size_t n_policies;
-    const struct tiers_rule *rules[PLACEMENT_LIST_MAX]; /* NULL: PLACEMENT_DEFAULT */
+    /* Placement policies; NULL stands for PLACEMENT_DEFAULT. */
+    const struct tiers_rule *rules[PLACEMENT_LIST_MAX];
     size_t n_rules;
     bool has_all_rules;                                       /* --placement has the word `all` */
     const struct policy_type *classicals[PLACEMENT_LIST_MAX]; /* Policies for the SSD */
@@ -48,8 +50,8 @@ struct placement_options {
     enum placement_format format_kind;
 };
 
-/* Loads the libraries that the options name. Returns like options_parse(). Texts are borrowed from
- * argv. Close the options whatever the result is. */
+/* Parses the command line, and loads the libraries that it names. Returns the same as
+ * options_parse(). Strings are borrowed from argv. Close the options whatever the result is. */
 int placement_options_parse(struct placement_options *options, int argc, char **argv);
 void placement_options_close(struct placement_options *options);
 

@@ -1,5 +1,6 @@
-/* See play.h. Requests and moves take no time on the clock, and the mover wakes as often as its
- * thread would. Values are random bytes, and end with zeros as far as they are to compress. */
+/* Replays a trace through the real engine under a virtual clock. Requests and moves between tiers
+ * take no virtual time. The engine's background work runs as often as its thread would wake. Values
+ * are random bytes, followed by enough zeros to reach the wanted compression ratio. */
 #include "tierbench/tiers/play.h"
 
 #include "tierbench/run/process_usage.h"
@@ -12,7 +13,7 @@
 
 #define CLOCK_START_MS 1000
 #define LOAD_GROUP     64  /* Keys in one group while loading */
-#define SIZE_SAMPLES   256 /* Of the sizes of the tiers */
+#define SIZE_SAMPLES   256 /* How often the used sizes of the tiers are sampled */
 #define FRAME_BYTES    12  /* What compression adds to the random part of a value */
 
 struct play {
@@ -26,7 +27,7 @@ struct play {
     unsigned char *value;
     uint64_t now_ms;
     uint64_t index;
-    int error; /* Of the engine's background work */
+    int error; /* Set if the engine's background work fails */
 };
 
 static uint64_t play_clock(void *context)
@@ -40,7 +41,8 @@ static void on_failed(void *context, int error, const char *detail)
     ((struct play *)context)->error = error;
 }
 
-/* A full disk only pauses the engine, but it would falsify the figures. */
+/* Prints the engine's warnings and errors. An error fails the run: a full disk only pauses the
+ * engine, but would falsify the figures. */
 static void on_event(void *context, enum tiers_event_level level, const char *event,
                      const char *detail)
 {
@@ -100,7 +102,8 @@ static int read_key(struct play *play, uint64_t number)
     return error == TIERS_NOT_FOUND ? 0 : error;
 }
 
-/* Lets the mover work. Returns 0 to go on. */
+/* Publishes the progress, and runs the engine's background work. Returns 0, or the error of that
+ * work. */
 static int step(struct play *play, uint64_t steps)
 {
     atomic_store_explicit(play->steps, steps, memory_order_relaxed);
@@ -121,7 +124,7 @@ static int load(struct play *play)
     return error != 0 ? error : tiers_flush(play->tiers);
 }
 
-/* The counters so far. */
+/* Returns the current values of the counters. */
 static struct placement_figures totals(const struct play *play)
 {
     struct tiers_stats stats;
@@ -175,6 +178,7 @@ static void sizes_add(const struct play *play, struct placement_figures *sums)
     sums->cold_used_bytes += stats.cold_bytes;
 }
 
+/* Replays the requests, and computes the figures of their second half. */
 static int measure(struct play *play, struct placement_figures *figures)
 {
     const double rate = play->of->trace->rate;
@@ -214,6 +218,8 @@ static int measure(struct play *play, struct placement_figures *figures)
     return error;
 }
 
+/* Opens an engine in `dir`, writes all keys, and measures the row. Returns 0, or -1 after a
+ * message. */
 static int play_in(struct play *play, const struct placement_row *row, const char *dir,
                    struct placement_figures *figures)
 {
@@ -243,7 +249,7 @@ static int play_in(struct play *play, const struct placement_row *row, const cha
         error = error != 0 ? error : measure(play, figures);
         tiers_reader_close(play->reader);
     }
-    (void)tiers_close(play->tiers); /* The data is not needed again */
+    (void)tiers_close(play->tiers); /* Errors do not matter: the data is discarded */
     if (error != 0) {
         fprintf(stderr, "tierbench: %s: %s\n", row->name, tiers_strerror(error));
     }

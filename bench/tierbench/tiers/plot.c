@@ -1,15 +1,16 @@
-/* See plot.h. The colours are those of the page. */
+/* Writes the gnuplot script for the chart of `tierbench tiers`. The colours match the HTML report.
+ */
 #include "tierbench/tiers/plot.h"
 
 #include "tierbench/base/plot.h"
 #include "tierbench/page/member.h"
 #include "tierbench/tiers/saved.h"
 
-#define LABEL_PERCENT_MIN 5 /* A narrower part has no room for its number */
+#define LABEL_PERCENT_MIN 5 /* A narrower part of a bar has no room for its label */
 #define BARS_MAX          400
 #define PANELS_MAX        16
 #define PANEL_HEIGHT      380
-#define COLOURS           8 /* Of gnuplot's lines */
+#define COLOURS           8 /* Number of line colours in gnuplot */
 #define MIB               1048576.0
 
 static const struct {
@@ -20,8 +21,8 @@ static const struct {
 
 #define TIERS (sizeof(tiers) / sizeof(tiers[0]))
 
-/* A line of data has the name, and the borders between the tiers in percent. Returns the number of
- * lines. */
+/* Writes a data line for each bar: its name, and the borders between the tiers in percent. Returns
+ * the number of lines in the chart, including titles. */
 static size_t write_bars(struct plot *plot, const json_t *results)
 {
     const json_t *rows = json_object_get(results, "rows");
@@ -74,7 +75,7 @@ static void draw_bars(struct plot *plot, const json_t *results)
     fputc('\n', script);
 }
 
-/* A curve for each entry of the league, over the cases [first, end). */
+/* Draws a curve of cold reads for each ranked policy, over the cases [first, end). */
 static void draw_panel(struct plot *plot, const json_t *results, size_t first, size_t end)
 {
     const json_t *league = json_object_get(results, "league");

@@ -5,7 +5,7 @@
 
 #include <jansson.h>
 
-/* `results` is what placement_json() returns. Returns 0, or -1 after a message on stderr. */
+/* Draws the result of placement_json() into `path`. Returns 0, or -1 after a message on stderr. */
 int placement_plot(const json_t *results, const char *path);
 
 #endif

@@ -11,24 +11,26 @@
 
 struct placement_trace {
     const char *name;
-    const char *title; /* Without the folder, unless another trace then has the same */
+    const char *title; /* The file's base name, or its path if two base names are equal */
     struct source_options options;
     struct source source;
-    double rate;          /* Requests per second; 0: by the trace's times */
-    uint64_t unread_keys; /* They lie evenly between the keys of the source */
-    double stored_share;  /* Of a value's bytes, after compression */
-    uint64_t index_bytes; /* Of the store that the trace stands for; see shape.h */
-    /* What each of the options' sizes comes to on this trace */
+    double rate; /* Requests per second; 0: by the trace's times */
+    /* Number of keys that are stored but never requested. They are spread evenly between the
+     * trace's keys. */
+    uint64_t unread_keys;
+    double stored_share;  /* A value's compressed size divided by its full size */
+    uint64_t index_bytes; /* Index size of the modelled store; see shape.h */
+    /* The sizes of --hot-bytes and --warm-bytes, converted to bytes for this trace */
     uint64_t hot_bytes[PLACEMENT_LIST_MAX], warm_bytes[PLACEMENT_LIST_MAX];
 };
 
-/* Of the store. */
+/* Returns the number of stored keys, including those that are never requested. */
 static inline uint64_t placement_keys(const struct placement_trace *trace)
 {
     return trace->source.keys + trace->unread_keys;
 }
 
-/* The store's number for a key of the source. */
+/* Maps a key number of the trace to its number among all stored keys. */
 static inline uint64_t placement_key(const struct placement_trace *trace, uint64_t source_key)
 {
     return (source_key * placement_keys(trace) + trace->source.keys - 1) / trace->source.keys;
@@ -39,7 +41,8 @@ static inline uint32_t placement_value_bytes(const struct placement_trace *trace
     return source_value_bytes(&trace->source, key * trace->source.keys / placement_keys(trace));
 }
 
-/* X(member of a row in JSON): totals that only the engine has, beside the pages of each cause. */
+/* Counters that only rows with the engine have, apart from `warm_pages`. Each name is also a JSON
+ * field of the row. */
 #define PLACEMENT_COUNTERS(X)                                                                      \
     X(seeks)                                                                                       \
     X(promoted_bytes)                                                                              \
@@ -48,10 +51,10 @@ static inline uint32_t placement_value_bytes(const struct placement_trace *trace
     X(cold_written_bytes)                                                                          \
     X(warm_commits)
 
-/* A row without the engine has only the reads and `warm_values`. */
+/* The measurements of one row. A row without the engine has only the reads and `warm_values`. */
 struct placement_figures {
     uint64_t hot_reads, warm_reads, cold_reads;
-    uint64_t warm_values; /* On average, like the next three */
+    uint64_t warm_values; /* This field and the next three are averages over the run */
     uint64_t hot_used_bytes, warm_used_bytes, cold_used_bytes;
     uint64_t duration_ms;
 #define X(name) uint64_t name;
@@ -66,20 +69,23 @@ enum placement_kind { PLACEMENT_ENGINE, PLACEMENT_CLASSICAL, PLACEMENT_LRU, PLAC
 enum placement_state { PLACEMENT_WAITING, PLACEMENT_RUNNING, PLACEMENT_DONE, PLACEMENT_FAILED };
 
 struct placement_row {
-    char name[PLACEMENT_NAME_BYTES]; /* The placement; with the policy, if there are several */
+    /* The placement policy's name, followed by the eviction policy's if several are compared. */
+    char name[PLACEMENT_NAME_BYTES];
     enum placement_kind kind;
     const char *placement;
     const struct tiers_rule *rule;       /* NULL: the engine's default */
-    const struct policy_type *classical; /* Of the SSD, in place of the engine */
-    const char *policy;                  /* Of memory; NULL for Belady */
+    const struct policy_type *classical; /* The SSD's policy in a row without the engine */
+    const char *policy;                  /* The hot tier's policy; NULL for Belady */
     enum placement_state state;
-    struct placement_figures figures; /* Once it is done */
+    struct placement_figures figures; /* Valid in the state PLACEMENT_DONE */
 };
 
 struct placement_case {
     struct placement_trace *trace;
     uint64_t hot_bytes, warm_bytes;
-    uint64_t played_warm_bytes; /* Leaves the played store as much room for values */
+    /* The warm size used in the replay: `warm_bytes`, corrected for the different index size
+     * (shape.h). */
+    uint64_t played_warm_bytes;
     struct placement_row *rows;
 };
 
@@ -87,10 +93,9 @@ struct placement_result {
     const struct placement_options *options;
     struct placement_trace *traces;
     size_t n_traces;
-    struct placement_case
-        *cases; /* By trace, then by rising hot_bytes, then by rising warm_bytes */
+    struct placement_case *cases; /* Sorted by trace, then hot_bytes, then warm_bytes */
     size_t n_cases;
-    struct placement_row *rows; /* Of all cases */
+    struct placement_row *rows; /* The rows of all cases, `n_rows_each` per case */
     size_t n_rows_each;
 };
 

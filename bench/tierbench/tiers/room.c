@@ -1,4 +1,5 @@
-/* See room.h. tierbench_tiers_test compares these figures with the engine's. */
+/* Estimates the space that keys and values take in memory and on the SSD. tierbench_tiers_test
+ * compares these estimates with the engine. */
 #include "tierbench/tiers/room.h"
 
 #include "tierbench/load/workload.h"
@@ -6,17 +7,16 @@
 
 #include <stdlib.h>
 
-#define BUCKET_BYTES 18 /* A key's part of the hash table, which varies from 16 to 20 */
-#define SHARD_BYTES                                                                                \
-    3072 /* The hot tier's own state. Further shards take too small a share to count */
-#define POINTER_BYTES   8 /* Of a cold key; a value takes their place */
+#define BUCKET_BYTES    18   /* A key's part of the hash table, which varies from 16 to 20 */
+#define SHARD_BYTES     3072 /* Fixed overhead of one hot shard. Further shards are negligible */
+#define POINTER_BYTES   8    /* A cold key's pointer, which a warm value replaces */
 #define PAGE_BYTES      4096
-#define BLOCK_BYTES     4066 /* Of a page, for entries */
-#define ROW_BYTES       64   /* Beside a value with pages of its own */
-#define BLOCK_BYTES_MAX 1976 /* Of a value in a block of one page */
-#define WIDE_BYTES_MAX  8376 /* Of a value in a wide block */
+#define BLOCK_BYTES     4066 /* Bytes of a page that can hold entries */
+#define ROW_BYTES       64   /* Overhead of a value that has its own pages */
+#define BLOCK_BYTES_MAX 1976 /* Largest value in a block of one page */
+#define WIDE_BYTES_MAX  8376 /* Largest value in a block of several pages */
 
-/* Returns 0 if out of memory. */
+/* Returns the memory that one key and value take in the hot tier, or 0 if out of memory. */
 static uint32_t hot_charge(const void *value, uint32_t value_bytes)
 {
     const char key[WORKLOAD_KEY_BYTES] = {0};
@@ -70,7 +70,7 @@ uint32_t room_warm_bytes(uint32_t value_bytes)
         uint32_t in_page = BLOCK_BYTES / (value_bytes + ROOM_INDEX_BYTES - POINTER_BYTES);
         uint32_t packed = PAGE_BYTES / in_page - ROOM_INDEX_BYTES;
         uint32_t bytes = loose < packed ? loose : packed;
-        return bytes + bytes / 20; /* Garbage, and LMDB's tree */
+        return bytes + bytes / 20; /* Adds 5 % for garbage and LMDB's tree */
     }
     uint32_t row = ((value_bytes + ROW_BYTES) / PAGE_BYTES + 1) * PAGE_BYTES;
 

@@ -1,4 +1,5 @@
-/* See saved.h. Results of releases 0.3 and 0.4 have one case, whose members stand at the top. */
+/* Accessors for the JSON results of `tierbench tiers`. Results of releases 0.3 and 0.4 have one
+ * case, whose fields are at the top level. */
 #include "tierbench/tiers/saved.h"
 
 #include "tierbench/base/text.h"

@@ -7,7 +7,8 @@
 
 #include <jansson.h>
 
-/* X(cause, short title, title). The engine's counter and a row's member are warm_pages_CAUSE. */
+/* The causes of page writes to the SSD, as X(cause, short title, title). The engine's counter and
+ * the JSON field are both named warm_pages_CAUSE. */
 #define PLACEMENT_CAUSES(X)                                                                        \
     X(flush, "flush", "Flushes")                                                                   \
     X(promotion, "up", "Promotion")                                                                \
@@ -31,27 +32,29 @@ struct placement_cause {
 
 extern const struct placement_cause placement_causes[PLACEMENT_CAUSES_N];
 
-/* At least 1. */
+/* Returns the number of cases, at least 1. A case is one trace with one size of each tier. */
 size_t placement_n_cases(const json_t *results);
 
-/* Has the members load, keys, requests, rate, hot_bytes and warm_bytes. */
+/* Returns case `i`, which has the fields load, keys, requests, rate, hot_bytes and warm_bytes. */
 const json_t *placement_case_at(const json_t *results, size_t i);
 
-/* Returns a new array; NULL if out of memory. */
+/* Returns a new array with the rows of case `i`, or NULL if out of memory. */
 json_t *placement_case_rows(const json_t *results, size_t i);
 
-/* The file's name without its folders. Borrowed from a case or a row. */
+/* Returns the trace's title, usually the file's base name. The string is borrowed from `owner`, a
+ * case or a row. */
 const char *placement_trace_name(const json_t *owner);
 
-/* "web.txt, memory 1.00 MiB", and with `warm` also ", SSD 8.00 MiB". */
+/* Returns a title such as "web.txt, memory 1.00 MiB". With `warm`, ", SSD 8.00 MiB" follows. */
 struct number placement_case_title(const json_t *one, bool warm);
 
-/* The cases from `first` up to the result differ only in the size of the SSD. */
+/* Returns the end of the range of cases [first, end) that differ only in the size of the SSD. */
 size_t placement_curve_end(const json_t *results, size_t first);
 
 const char *placement_row_name(const json_t *row);
 
-/* False for eviction policies on the SSD, and for Belady. */
+/* Whether the real engine produced the row. False for eviction policies on the SSD, and for Belady.
+ */
 bool placement_row_of_engine(const json_t *row);
 
 /* The row of this name in case `i`, or NULL. */

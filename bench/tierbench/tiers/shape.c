@@ -1,4 +1,5 @@
-/* See shape.h. */
+/* Derives the key count, index size and compression ratio of a replay from the node that recorded
+ * the trace. */
 #include "tierbench/tiers/shape.h"
 
 #include "tierbench/base/results.h"
@@ -9,7 +10,8 @@
 #include <inttypes.h>
 #include <math.h>
 
-/* For each traced key. So the work depends on the recording, and not on the size of the store. */
+/* The most unread keys that are stored for each key of the trace. With this limit the run time
+ * depends on the trace, and not on the size of the recorded store. */
 #define UNREAD_KEYS_MAX 4
 
 void shape_choose(const struct placement_options *options, struct placement_trace *trace)

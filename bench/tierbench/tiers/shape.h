@@ -1,7 +1,9 @@
-/* Makes the played store stand for the store of the node that recorded a trace.
+/* Makes the store of a replay resemble the store of the node that recorded the trace.
  *
- * Its values compress as well as the node's. It has short keys, and only a few unread keys for each key
- * of the trace. The rest of the node's index is not written, but taken off the warm tier's size. */
+ * Values compress as well as the node's. But keys are short, and only a few unread keys are stored
+ * for each key of the trace. The rest of the node's index is not written; its size is subtracted
+ * from the warm tier.
+ */
 #ifndef TIERKV_BENCH_TIERBENCH_TIERS_SHAPE_H
 #define TIERKV_BENCH_TIERBENCH_TIERS_SHAPE_H
 
@@ -13,10 +15,12 @@ void shape_choose(const struct placement_options *options, struct placement_trac
 /* The size of a value after compression. */
 uint32_t shape_stored_bytes(const struct placement_trace *trace, uint32_t value_bytes);
 
-/* The size of the played warm tier that has as much room for values as `warm_bytes` in the node. */
+/* Returns the warm size that gives the replay as much space for values as `warm_bytes` gives the
+ * node. */
 uint64_t shape_warm_bytes(const struct placement_trace *trace, uint64_t warm_bytes);
 
-/* Appends a sentence if the trace tells the shape of its store. */
+/* Appends a sentence about the recorded store's keys, index and compression, if the trace has these
+ * figures. */
 void shape_tell(const struct placement_trace *trace, json_t *sentences);
 
 #endif

@@ -1,6 +1,7 @@
-/* See table.h. Each case has a table of what was measured and one of what follows from it. Several
- * cases have a league. The last line is the command for a server. Scripts find a row of the first
- * table by its first word, so no other line begins with that word. */
+/* Prints the results of `tierbench tiers` as text. Each case (a trace with its tier sizes) has a
+ * table of measured figures and one of modelled figures. A ranking follows if there are several
+ * cases. The last line is the command for a server. Scripts find a row of the first table by its
+ * first word, so no other line may begin with that word. */
 #include "tierbench/tiers/table.h"
 
 #include "tierbench/base/results.h"

@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-/* An output_writer for what placement_json() returns. */
+/* Writes the result of placement_json() as text tables. This is an output_writer. */
 int placement_table(const void *results, FILE *out);
 
 #endif

@@ -1,6 +1,7 @@
-/* See builder.h. Requests gather in a block, which goes to the columns and to the census. A second
- * pass over the columns follows only if requests need the number or the size of their key. After a
- * failure the builder can only be freed. */
+/* Builds a trace. Requests are collected in a block. Each full block is appended to the trace's
+ * columns, and its keys are counted (census.h). A second pass over the columns follows only if
+ * requests need the number or the size of their key. After a failure the builder can only be freed.
+ */
 #include "tierbench/trace/builder.h"
 
 #include "tierbench/trace/census.h"
@@ -14,19 +15,20 @@
 #include <unistd.h>
 #include <xxhash.h>
 
-#define READ_RECORDS 512 /* They stay in the processor's first cache */
-/* The clock was set back if so many requests in a row are so late. Others only came out of order. */
+#define READ_RECORDS 512 /* Records per read; few enough to fit into the L1 cache */
+/* The trace's clock counts as set back if RESET_REQUESTS consecutive requests are at least
+ * RESET_LATE_US late. Other late requests only count as out of order. */
 #define RESET_REQUESTS    100
 #define RESET_LATE_US     2000000
 #define DURATION_US_MAX   (UINT64_C(1) << 62)
 #define PROGRESS_REQUESTS ((uint64_t)1 << 22)
 
 struct trace_builder {
-    struct trace trace; /* Has the requests before the block */
+    struct trace trace; /* The requests so far, except those still in `block` */
     struct trace_options options;
     struct census *census;
-    uint64_t latest_us; /* On the trace's own clock */
-    uint32_t n_late;    /* Requests in a row */
+    uint64_t latest_us; /* The latest timestamp, on the trace's own clock */
+    uint32_t n_late;    /* Consecutive requests at least RESET_LATE_US late */
     uint64_t last_hash;
     bool has_ttl;
     size_t n;
@@ -89,8 +91,8 @@ struct trace_builder *trace_builder_new(const struct trace_options *options)
     return builder_new(options, &traits);
 }
 
-/* Notes the times of the block's requests that are marks. If there are too many marks, every second
- * one goes. */
+/* Stores the time of every mark_stride-th request of the block in `marks_us`. If that array would
+ * overflow, drops every second mark and doubles the stride. */
 static void mark_times(struct trace_builder *builder)
 {
     struct trace *trace = &builder->trace;
@@ -139,7 +141,7 @@ static int store_block(struct trace_builder *builder)
     return error;
 }
 
-/* Lets the time pass until a request. It never goes back. */
+/* Advances the trace's duration to a request's timestamp. The duration never decreases. */
 static inline void advance_clock(struct trace_builder *builder, uint64_t time_us)
 {
     struct trace *trace = &builder->trace;
@@ -160,7 +162,7 @@ static inline void advance_clock(struct trace_builder *builder, uint64_t time_us
     }
 }
 
-/* The block must have room for the records. */
+/* Appends records to the block, which must have room for them. Stores the block when it is full. */
 static int add_records(struct trace_builder *builder, const struct trace_record *records, size_t n)
 {
     struct trace_block *block = &builder->block;
@@ -197,7 +199,8 @@ int trace_builder_add(struct trace_builder *builder, uint64_t key, uint32_t size
     return add_records(builder, &record, 1);
 }
 
-/* Gives the requests from `from` on, a block of them, what the census knows about their keys. */
+/* Does the second pass for the block of requests that begins at `from`: fills in the sizes and
+ * numbers of their keys. */
 static int complete_block(struct trace_builder *builder, uint64_t from, bool sizes_by_key)
 {
     struct trace *trace = &builder->trace;
@@ -265,7 +268,7 @@ static bool is_regular_file(const char *path)
 }
 
 /* Reads a file up to the builder's limit. Reads a pipe to its end, or else its writer would fail.
- * Returns 0, a negative errno, or 1 if the reader has written a sentence. */
+ * Returns 0, a negative errno, or 1 if the reader failed and has set the error text. */
 static int read_all(struct trace_reader *reader, bool is_file, struct trace_builder *builder)
 {
     struct trace_record records[READ_RECORDS];

@@ -14,10 +14,11 @@ struct trace_builder;
 /* Begins a trace of requests with sizes and operations. Returns NULL if out of memory. */
 struct trace_builder *trace_builder_new(const struct trace_options *options);
 
-/* Returns 0 or a negative errno, for trace_explain(). */
+/* Appends one request. Returns 0, or a negative errno for trace_explain(). */
 int trace_builder_add(struct trace_builder *builder, uint64_t key, uint32_t size, char op);
 
-/* Hands over the trace, which the caller closes. Frees the builder in any case. Errors as above. */
+/* Completes the trace, which the caller must close. Always frees the builder. Returns 0 or a
+ * negative errno. */
 int trace_builder_finish(struct trace_builder *builder, struct trace *ret_trace);
 
 /* Frees the builder without a trace. `builder` may be NULL. */

@@ -1,18 +1,20 @@
-/* See caveats.h. */
+/* Writes warnings about a trace that may be misread or incomplete. */
 #include "tierbench/trace/caveats.h"
 
 #include "tierbench/base/results.h"
 
 #include <inttypes.h>
 
-#define REQUESTS_JUDGED 32 /* Fewer are rather written by hand */
-/* So few keys in so many requests are rather operations, hosts or disks. */
+/* A shorter trace is probably written by hand, so its keys are not checked. */
+#define REQUESTS_JUDGED 32
+/* If FEW_KEYS_REQUESTS or more requests have at most FEW_KEYS keys, the key column probably holds
+ * operations, hosts or disks. */
 #define FEW_KEYS          8
 #define FEW_KEYS_REQUESTS 1000
 #define KEY_ADVICE        "--columns names the column of the key, as in --columns key=2."
 
-/* Judges the whole trace by what its keys do. Its first lines prove nothing: a
- * true trace may begin with a scan. */
+/* Warns if the key statistics suggest that the wrong column was read as the key. Uses the whole
+ * trace, because a valid trace may begin with a scan. */
 static void tell_misread(const struct trace *trace, json_t *sentences)
 {
     uint64_t n_repeats = trace->n_requests - trace->n_keys_all;

@@ -6,8 +6,8 @@
 
 #include <jansson.h>
 
-/* Appends a sentence each for a doubt, keys that look misread, gaps, a clock that steps back, and
- * unused columns. */
+/* Appends a warning for each problem: an uncertain format, keys that look misread, missing
+ * requests, a clock that steps back, or unused columns. */
 void trace_tell_caveats(const struct trace *trace, json_t *sentences);
 
 #endif

@@ -1,10 +1,12 @@
-/* See census.h. The first keys get a place in a hash table. When it is full, requests for other
- * keys go to one of PILES piles in a file, by their hash. So all requests for a key are on one
- * pile, in their order.
+/* Counts the distinct keys of a trace in bounded memory.
  *
- * At the end each pile is counted with a table of its own, which has about 1/PILES of the keys.
- * Each entry of the pile is then overwritten with its key's number and size. census_look_up()
- * finds a key in the table, or else takes the next entry of the key's pile.
+ * 1. The first keys go into a hash table.
+ * 2. When the table is full, requests for other keys are partitioned by hash into PILES lists in a
+ *    temporary file, the piles. So one pile has all requests for a key, in order.
+ * 3. At the end each pile is counted with its own table, which has about 1/PILES of the keys. Each
+ *    entry of the pile is then overwritten with its key's number and size.
+ * 4. census_look_up() finds a key in the first table, or else takes the next entry of the key's
+ *    pile.
  */
 #include "tierbench/trace/census.h"
 
@@ -26,13 +28,13 @@
 struct key {
     uint64_t hash;
     uint32_t size;
-    uint32_t number : NUMBER_BITS; /* Within the table */
+    uint32_t number : NUMBER_BITS; /* Numbers this table's keys from 0 */
     uint32_t present : 1;
-    uint32_t accessed : 1; /* By a read or a write */
-    uint32_t sized : 1;    /* The same */
+    uint32_t accessed : 1; /* The key was read or written */
+    uint32_t sized : 1;    /* A read or write gave the key's size */
 };
 
-/* Open addressing, at most five eighths full. */
+/* A hash table with open addressing, at most five eighths full. */
 struct table {
     struct key *slots;
     size_t n_slots; /* A power of two */
@@ -44,10 +46,10 @@ struct table {
 struct entry {
     uint64_t hash;
     uint32_t size;
-    uint32_t op_or_number; /* The operation until the pile is counted */
+    uint32_t op_or_number; /* The operation; once the pile is counted, the key's number */
 };
 
-/* A pile is a list of chunks in the file. Its first chunk has the pile's own number. */
+/* A pile is a linked list of chunks in the file. Pile i begins with chunk i. */
 struct chunk {
     uint64_t next; /* Number of the next chunk, if this one is full */
     uint64_t n;
@@ -55,9 +57,9 @@ struct chunk {
 };
 
 struct pile {
-    struct chunk chunk; /* The one that is being written or read */
-    uint64_t number;    /* Its place in the file */
-    size_t taken;       /* Its entries that census_look_up() has used */
+    struct chunk chunk; /* The chunk that is being written or read */
+    uint64_t number;    /* Position of `chunk` in the file, in chunks */
+    size_t taken;       /* Entries of `chunk` that census_look_up() has used */
 };
 
 struct census {
@@ -107,7 +109,7 @@ static int table_resize(struct table *table, size_t n_slots)
     return 0;
 }
 
-/* Makes room for `n` more keys, as far as the table may have them. */
+/* Grows the table for `n` more keys, but not beyond `keys_max`. */
 static int table_reserve(struct table *table, size_t n)
 {
     size_t keys = table->n_keys + n < table->keys_max ? table->n_keys + n : table->keys_max;
@@ -266,6 +268,7 @@ static int count_chunk(struct census *census, struct pile *pile, struct table *t
     return error;
 }
 
+/* Overwrites each entry of the pile's current chunk with its key's size and number. */
 static int answer_chunk(struct census *census, struct pile *pile, struct table *table)
 {
     uint64_t number_first = census->totals.keys_all - table->n_keys;

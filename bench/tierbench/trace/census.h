@@ -18,26 +18,27 @@
 
 struct census_totals {
     uint64_t keys_all;
-    uint64_t keys;      /* Without those that are only deleted */
-    uint64_t bytes;     /* Of these */
+    uint64_t keys;      /* Distinct keys that are read or written, not only deleted */
+    uint64_t bytes;     /* Total size of the keys counted in `keys` */
     uint64_t n_resized; /* Requests that name another size than an earlier one of their key */
     bool sized;         /* Some request names a size */
-    bool unsized;       /* Some request names none */
+    bool unsized;       /* Some request has no size */
     bool resized;       /* Some request names another size than its key has */
 };
 
 struct census;
 
-/* Keeps `memory_keys` in memory, and the requests for the others in a temporary file. Returns NULL
- * if out of memory. */
+/* Creates a census that keeps `memory_keys` keys in memory. Requests for further keys go to a
+ * temporary file. Returns NULL if out of memory. */
 struct census *census_new(size_t memory_keys);
-/* `census` may be NULL. */
+/* Frees the census, which may be NULL. */
 void census_free(struct census *census);
 
 int census_count(struct census *census, const uint64_t *hashes, const uint32_t *sizes,
                  const char *ops, size_t n);
 
-/* `numbered`: census_look_up() will be asked for numbers. -EOVERFLOW: they need over 32 bits. */
+/* Finishes counting, and stores the totals. Set `numbered` if you need key numbers from
+ * census_look_up(). Returns -EOVERFLOW if these need more than 32 bits. */
 int census_close(struct census *census, bool numbered, struct census_totals *ret_totals);
 
 /* Gives the number of each request's key, below keys_all, and the size of that key. */

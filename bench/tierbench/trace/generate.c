@@ -1,5 +1,5 @@
-/* See generate.h. Each request uses a fixed number of random draws. So a change of one field
- * leaves the other choices as they were. A failure leaves nothing allocated. */
+/* Generates synthetic traces. Each request uses a fixed number of random draws, so changing one
+ * parameter leaves the other random choices as they were. A failure leaves nothing allocated. */
 #include "tierbench/trace/generate.h"
 
 #include "tierbench/base/text.h"
@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* First rank for scans, or the rank after all others if there are more. */
+/* Scans use the key ranks from this number on, or from `keys` on if that is larger. */
 #define SCAN_RANK_LEAST 1000000
 
 #define HELP_BYTES 512
@@ -25,9 +25,13 @@ struct recipe {
     double read_share;
     double theta;     /* zipf, scan: weight of rank j is (j + 1)^-theta */
     double hot_keys;  /* shift: number of consecutive hot ranks */
-    double hot_share; /* shift: share of the requests for them */
-    double period;    /* In requests. shift replaces half of the hot keys, scan begins a scan */
-    double scan;      /* scan: during these requests of a period, every other one scans */
+    double hot_share; /* shift: share of the requests that go to hot keys */
+    /* Requests per period. In each period, shift replaces half of the hot keys, and scan begins a
+     * scan. */
+    double period;
+    /* scan: length of the scan phase, in requests. Every second request of that phase reads a new
+     * key. */
+    double scan;
 };
 
 #define ZIPF  1u
@@ -111,7 +115,7 @@ static uint64_t key_of(uint64_t rank)
     return mix(rank + 0x1000000000000001u);
 }
 
-/* From 64 bytes to 8 KiB, always the same for a key. */
+/* Returns a key's value size, from 64 bytes to about 8 KiB. The size depends only on the key. */
 static uint32_t size_of(uint64_t key)
 {
     uint64_t hash = mix(key ^ 0x5151515151515151u);
@@ -119,7 +123,7 @@ static uint32_t size_of(uint64_t key)
     return (uint32_t)((UINT64_C(64) << (hash % 8)) + (hash >> 8) % 64);
 }
 
-/* Returns cumulative shares, scaled to 1. NULL if out of memory. */
+/* Allocates the cumulative Zipf distribution of `n` ranks. Returns NULL if out of memory. */
 static double *zipf_distribution(size_t n, double theta)
 {
     double *sums = malloc(n * sizeof(*sums));
@@ -246,7 +250,7 @@ static int set_field(const struct generator *generator, struct recipe *recipe, c
                 (int)length, text);
 }
 
-/* Reads the fields in `text`, which begins with their colon if there are any. */
+/* Fills the recipe from the defaults and from `text`, which is empty or ":FIELD=VALUE,...". */
 static int set_fields(const struct generator *generator, const char *text,
                       struct recipe *ret_recipe, char *error_text, size_t error_text_size)
 {

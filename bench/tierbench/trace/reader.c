@@ -70,7 +70,8 @@ static const struct trace_format *format_by_name(struct parser *parser, const ch
     return NULL;
 }
 
-/* Returns NULL if the options contradict each other. */
+/* Chooses the format by the options, or else by the file's content. Returns NULL if the options
+ * contradict each other. */
 static const struct trace_format *format_choose(struct parser *parser,
                                                 const struct trace_format *named)
 {
@@ -97,6 +98,8 @@ static bool is_given(const char *option)
     return option != NULL && *option != '\0';
 }
 
+/* Opens the input, refuses archives and empty files, chooses the format, and starts its parser.
+ * Returns 0 or -1. */
 static int reader_start(struct trace_reader *reader, const struct trace_reader_options *options)
 {
     struct parser *parser = &reader->parser;
@@ -111,7 +114,8 @@ static int reader_start(struct trace_reader *reader, const struct trace_reader_o
     if (input_open(input, parser->path) != 0) {
         return parser_fail(parser, "%s", input->why);
     }
-    /* A binary trace may begin with any bytes, also with those that mark another kind of file. */
+    /* Skip these checks for a binary trace: its first bytes may equal the magic number of another
+     * file type. */
     if (reader->format != &format_oracle_general &&
         !format_oracle_general.recognises(parser_window(parser))) {
         input->at +=
@@ -132,7 +136,8 @@ static int reader_start(struct trace_reader *reader, const struct trace_reader_o
     parser->traits.format = reader->format->name;
     parser->traits.free_columns = reader->format == &format_plain || reader->format == &format_csv;
     parser->traits.sample_share = 1;
-    parser->state = calloc(1, reader->format->state_bytes + 1); /* Never 0 bytes */
+    /* The extra byte avoids an allocation of 0 bytes. */
+    parser->state = calloc(1, reader->format->state_bytes + 1);
     if (parser->state == NULL) {
         return parser_fail(parser, "out of memory");
     }

@@ -1,5 +1,5 @@
-/* See spool.h. The file is made by the first write beyond the memory, and loses its name at once.
- * So it disappears with the process, however that ends. */
+/* A byte array that spills from memory into a temporary file. The first write beyond the memory
+ * creates the file and unlinks it at once. So the file disappears however the process ends. */
 #include "tierbench/trace/spool.h"
 
 #include <errno.h>
@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 struct spool {
-    int fd; /* -1 until it is needed */
+    int fd; /* The temporary file; -1 until it is needed */
     size_t memory_bytes;
     _Alignas(uint64_t) char memory[];
 };
@@ -57,7 +57,7 @@ static int open_file(struct spool *spool)
     return spool->fd >= 0 && unlink(path) == 0 ? 0 : -errno;
 }
 
-/* How many of these bytes lie in memory. */
+/* Returns how many bytes of the given range are in memory. */
 static size_t bytes_in_memory(const struct spool *spool, uint64_t offset, size_t bytes)
 {
     size_t left = offset < spool->memory_bytes ? spool->memory_bytes - (size_t)offset : 0;

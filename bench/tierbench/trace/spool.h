@@ -8,9 +8,9 @@
 
 struct spool;
 
-/* Keeps the first `memory_bytes` in memory. Returns NULL if out of memory. */
+/* Creates a spool that keeps its first `memory_bytes` in memory. Returns NULL if out of memory. */
 struct spool *spool_new(size_t memory_bytes);
-/* `spool` may be NULL. */
+/* Frees the spool, which may be NULL. */
 void spool_free(struct spool *spool);
 
 /* Writes at any offset. Returns 0 or a negative errno. */

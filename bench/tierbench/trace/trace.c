@@ -1,4 +1,5 @@
-/* See trace.h. Each column is a spool; builder.c fills them. */
+/* Reads and writes the columns of a trace. Each column is an array that spills to a file (spool.h).
+ * builder.c fills the columns. */
 #include "tierbench/trace/trace.h"
 
 #include "tierbench/trace/spool.h"

@@ -23,9 +23,10 @@ enum trace_column {
     TRACE_COLUMNS
 };
 
-/* Which size a request has. One that names none always has that of its key; see census.h. */
+/* Whether a request has its own size or its key's size (see census.h). A request without a size
+ * always gets its key's size. */
 enum trace_sizing {
-    TRACE_SIZING_BY_FORMAT, /* Plain traces as TRACE_SIZING_BY_KEY, the others as the next */
+    TRACE_SIZING_BY_FORMAT, /* By key for plain traces, by request for all others */
     TRACE_SIZING_BY_REQUEST,
     TRACE_SIZING_BY_KEY,
 };
@@ -36,27 +37,29 @@ struct trace_options {
     bool numbered;         /* Keep the number of each key */
     bool timed;            /* Keep the times even if no TTL needs them */
     uint64_t requests_max; /* Later requests are left out, with their keys. 0: no limit */
-    /* For tests; 0: TRACE_MEMORY_REQUESTS and TRACE_MEMORY_KEYS */
+    /* Limits that tests lower. 0 selects TRACE_MEMORY_REQUESTS and TRACE_MEMORY_KEYS. */
     size_t memory_requests, memory_keys;
 };
 
 struct trace {
-    struct trace_traits traits; /* `sizes`, `times` and `ttls` only if some request has one */
+    /* The flags `sizes`, `times` and `ttls` are set only if some request has such a value. */
+    struct trace_traits traits;
     uint64_t n_requests;
-    bool is_cut; /* More requests followed the options' requests_max */
+    bool is_cut; /* Requests beyond `requests_max` were left out */
     uint64_t n_keys_all;
     uint64_t n_writes;
     uint64_t n_key_changes; /* Requests for another key than the one before */
     uint64_t n_resized;     /* Requests that name another size than the first of their key */
-    /* Without deletes: */
+    /* The next three fields count reads and writes, but no deletes. */
     uint64_t n_accesses;
     uint64_t n_keys;
     uint64_t unique_bytes;
 
-    uint64_t seed; /* Of a generated trace */
+    uint64_t seed; /* The random seed, if the trace is generated */
     uint64_t duration_us;
-    uint64_t n_out_of_order; /* Requests that got the time of the one before */
-    uint64_t n_clock_resets; /* Its clock stepped back for good; the times go on from there */
+    uint64_t n_out_of_order; /* Late requests, which got the previous request's time */
+    /* How often the trace's clock was set back. The stored times continue without a jump. */
+    uint64_t n_clock_resets;
     uint64_t marks_us[TRACE_MARKS]; /* Time of every mark_stride-th request */
     uint64_t mark_stride;
     struct spool *columns[TRACE_COLUMNS]; /* NULL if not kept */
@@ -68,9 +71,9 @@ struct trace_view {
     const uint64_t *hashes;
     const uint32_t *sizes;
     const char *ops;          /* r, w or d */
-    const uint32_t *numbers;  /* Of the keys, below n_keys_all */
-    const uint64_t *times_us; /* Since the first request; they never fall */
-    const uint64_t *ttls_us;  /* As in struct trace_record */
+    const uint32_t *numbers;  /* Key numbers, below n_keys_all */
+    const uint64_t *times_us; /* Time since the first request; never decreases */
+    const uint64_t *ttls_us;  /* Time to live, TRACE_TTL_KEPT, or 0 for none */
 };
 
 /* Room for the requests of a view. */
@@ -93,7 +96,8 @@ int trace_view(const struct trace *trace, uint64_t from, uint64_t to, unsigned c
 int trace_get(const struct trace *trace, enum trace_column column, uint64_t from, size_t n,
               void *ret_values);
 
-/* Stores `n` values of a column that is kept. No other thread may use the trace. Errors as above. */
+/* Stores `n` values of a column that is kept. No other thread may use the trace. Returns 0 or a
+ * negative errno. */
 int trace_set(struct trace *trace, enum trace_column column, uint64_t from, size_t n,
               const void *values);
 

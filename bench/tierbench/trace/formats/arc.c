@@ -19,8 +19,9 @@ ALWAYS_INLINE bool arc_split(struct text line, uint64_t ret_numbers[N_COLUMNS])
     return true;
 }
 
-/* Other files have four numbers on a line, too. So the last two must begin at 0 as in the published
- * traces, or the last must count up, as in a part of one. */
+/* Whether the file looks like an ARC trace. Other files have four numbers per line too. So IGNORED
+ * and NUMBER must begin at 0, as in the published traces, or NUMBER must count up, as in an
+ * excerpt. */
 static bool arc_recognises(struct text head)
 {
     struct sample sample;

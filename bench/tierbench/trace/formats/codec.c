@@ -17,7 +17,8 @@ static void *zstd_open(void)
     ZSTD_DCtx *stream = ZSTD_createDCtx();
 
     if (stream != NULL) {
-        /* For `zstd --long`. If the library refuses, its own limit stays. */
+        /* Allow the large windows of `zstd --long`. If the library refuses, its default limit
+         * stays. */
         (void)ZSTD_DCtx_setParameter(stream, ZSTD_d_windowLogMax, WINDOW_BITS_MAX);
     }
     return stream;
@@ -145,7 +146,7 @@ const struct codec *codec_of(const char *bytes, size_t n)
     if (n >= 4 && memcmp(bytes, "\x28\xb5\x2f\xfd", 4) == 0) {
         return &zstd;
     }
-    /* A skippable frame, with which pzstd begins. */
+    /* Files from pzstd begin with a skippable frame. */
     if (n >= 4 && (bytes[0] & 0xf0) == 0x50 && memcmp(bytes + 1, "\x2a\x4d\x18", 3) == 0) {
         return &zstd;
     }

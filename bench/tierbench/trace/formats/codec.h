@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* A step advances both `at`. */
+/* The input and output of a codec. Each step() advances `in_at` and `out_at`. */
 struct codec_buffers {
     char *in_at, *in_end;
     char *out_at, *out_end;
@@ -13,15 +13,15 @@ struct codec_buffers {
 };
 
 enum codec_result {
-    CODEC_INSIDE,   /* The data must not end here */
-    CODEC_COMPLETE, /* It may end here, or another frame may follow */
+    CODEC_INSIDE,   /* Inside a frame: more data must follow */
+    CODEC_COMPLETE, /* The data may end here, or another frame may follow */
     CODEC_DAMAGED,
     CODEC_NO_MEMORY,
 };
 
 struct codec {
     const char *name;
-    void *(*open)(void); /* Returns NULL if out of memory */
+    void *(*open)(void); /* Creates a stream; returns NULL if out of memory */
     enum codec_result (*step)(void *stream, struct codec_buffers *buffers);
     void (*close)(void *stream);
 };

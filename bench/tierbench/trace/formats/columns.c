@@ -13,10 +13,10 @@
 static const char *const column_names[COLUMNS] = {"key",  "key", "key",  "key",
                                                   "size", "op",  "time", "ttl"};
 
-/* What --columns says, beyond that which it stores in `struct columns`. */
+/* The parts of the parsed --columns option that `struct columns` does not hold. */
 struct wish {
     char text[OPTION_BYTES_MAX + INPUT_PADDING_BYTES];
-    struct text names[COLUMNS]; /* Empty for a column that is absent or has a number */
+    struct text names[COLUMNS]; /* Empty if the column is absent or given by number */
     bool has_names;
     enum { HEADER_GUESS, HEADER_YES, HEADER_NO } header;
     size_t n_fields_min;
@@ -40,7 +40,7 @@ static void columns_clear(struct columns *columns)
     }
 }
 
-/* Of a name such as time_ms. */
+/* Returns the unit in the suffix of a column name such as time_ms. */
 static enum time_unit unit_of_name(struct text name)
 {
     const char *bar = memrchr(name.bytes, '_', name.length);
@@ -70,7 +70,7 @@ static void settle_units(struct columns *columns, struct text first_row)
     columns->ttl_unit = columns->ttl_unit == UNIT_UNKNOWN ? UNIT_S : columns->ttl_unit;
 }
 
-/* The rule of release 0.1.0 for a header. */
+/* Whether the line has an unquoted field `key`. This is how release 0.1.0 recognises a header. */
 static bool has_bare_key(struct text line)
 {
     struct fields fields;
@@ -84,6 +84,8 @@ static bool has_bare_key(struct text line)
     return false;
 }
 
+/* Looks for the plain format's column names in a line, and stores their positions. Returns whether
+ * the line is a header. */
 static bool find_plain_names(struct text line, char separator, struct columns *columns)
 {
     static const char *const names[COLUMNS] = {
@@ -102,7 +104,7 @@ static bool find_plain_names(struct text line, char separator, struct columns *c
     }
     columns_clear(columns);
     for (size_t i = 0; i < fields.n; i++) {
-        /* Several tabs in a row align words. */
+        /* Consecutive tabs only align words, so the tab is not the separator. */
         if (separator == '\t' && i > 0 && fields.at[i].length == 0) {
             return false;
         }
@@ -123,7 +125,7 @@ static bool find_plain_names(struct text line, char separator, struct columns *c
            (columns->bare || (!has_number && (has_other_name || !may_be_key)));
 }
 
-/* The plain format skips the columns that it cannot use. */
+/* Drops the time or TTL column of a plain trace if its value in the first row cannot be parsed. */
 static void drop_unusable(struct columns *columns, struct text first_row)
 {
     size_t time = columns->at[COLUMN_TIME], ttl = columns->at[COLUMN_TTL];
@@ -150,7 +152,8 @@ bool line_is_phrase(struct text line)
     return second.length > 0 && !text_is_number(second) && !text_begins(second, "#");
 }
 
-/* Release 0.1.0 reads KEY SIZE OP below the header `key`. That stays until a line is a phrase. */
+/* Whether each whole line is one key. Release 0.1.0 reads KEY SIZE OP below the lone header `key`.
+ * That reading is kept unless a line looks like a key of several words. */
 static bool has_one_column(const struct columns *columns, const struct sample *sample)
 {
     bool one = !columns->bare;
@@ -185,7 +188,8 @@ bool columns_of_header(struct text head, struct columns *ret_columns)
     return false;
 }
 
-/* These return NULL, or what is wrong with one item of --columns. */
+/* The take_*() functions below parse one item of --columns. They return NULL, or an error message.
+ */
 
 static const char *take_separator(struct text value, struct columns *columns)
 {
@@ -305,7 +309,8 @@ static int wish_parse(struct parser *parser, struct wish *wish, struct columns *
     return is_wished(wish, columns, COLUMN_KEY) ? 0 : parser_fail(parser, "--columns names no key");
 }
 
-/* Looks for the wished names in a line. Returns how many it lacks, and the first of them. */
+/* Looks for the names from --columns in a line. Returns how many are missing, and stores the first
+ * missing name in *ret_lacking. */
 static size_t match_names(struct text line, const struct wish *wish, struct columns *columns,
                           struct text *ret_lacking)
 {
@@ -317,7 +322,7 @@ static size_t match_names(struct text line, const struct wish *wish, struct colu
     for (size_t column = 0; column < COLUMNS; column++) {
         struct text name = wish->names[column];
         size_t found = COLUMN_ABSENT;
-        /* The first name in the same case wins, or else the first in another. */
+        /* Search twice: first for an exact match, then ignoring case. */
         for (size_t i = 0; i < 2 * fields.n && found == COLUMN_ABSENT && name.length > 0; i++) {
             struct text field = text_trim(fields.at[i % fields.n]);
             if (field.length == name.length &&
@@ -333,7 +338,8 @@ static size_t match_names(struct text line, const struct wish *wish, struct colu
     return n_lacking;
 }
 
-/* The header is the first line with all names. It may be a comment. Returns 0 or -1. */
+/* Finds the header: the first line with all names from --columns, even if it is a comment. Returns
+ * 0 or -1. */
 static int find_named_header(struct parser *parser, const struct wish *wish,
                              const struct sample *sample, struct columns *columns)
 {
@@ -367,8 +373,9 @@ static bool is_usual_name_of_keys(struct text field)
                                 "offset address page item ");
 }
 
-/* A header has no numbers and no operation. It has a word where a number or an operation belongs,
- * or where the next line has a number, or it calls the key by a usual name. */
+/* Whether the line `first` looks like a header. A header has no numbers and no operation. It also
+ * has a word where a number or an operation belongs, or a word above a number of the next line, or
+ * a usual name for the key. */
 static bool looks_like_header(const struct columns *columns, const struct fields *first,
                               const struct fields *second)
 {
@@ -403,7 +410,7 @@ static size_t count_filled(const struct fields *fields)
     return n;
 }
 
-/* For columns that have numbers. */
+/* Finds the header, if there is one, when --columns gives all columns by number. */
 static void guess_header(const struct wish *wish, const struct sample *sample,
                          struct columns *columns)
 {
@@ -453,7 +460,8 @@ static bool header_has_one_column(const struct wish *wish, const struct columns 
     if (is_usual_name_of_keys(field)) {
         return true;
     }
-    /* Above rows with another separator, a single word is rather a title. */
+    /* If the rows have another separator than blanks, a single word above them is probably a title.
+     */
     (void)table_split(line, ' ', &fields);
     return wish->header == HEADER_YES && guess == ' ' && fields.n == 1;
 }

@@ -4,7 +4,7 @@
 
 #include "tierbench/trace/formats/times.h"
 
-/* A key may be joined from several columns. */
+/* The meanings that a column can have. A key may be joined from up to four columns. */
 enum column {
     COLUMN_KEY,
     COLUMN_KEY_2,
@@ -27,29 +27,30 @@ struct op_word {
 };
 
 struct columns {
-    char separator;     /* As for table_split() */
-    size_t at[COLUMNS]; /* From 0, or COLUMN_ABSENT */
+    char separator;     /* Field separator; ' ' means runs of blanks and tabs */
+    size_t at[COLUMNS]; /* Each column's field index from 0, or COLUMN_ABSENT */
     enum time_unit time_unit, ttl_unit;
-    size_t n_fields;       /* Of the header, or else of the first row */
-    struct text header;    /* In the window; empty if there is none */
-    struct text first_row; /* In the window; the header if no row follows */
+    size_t n_fields;       /* Fields in the header, or else in the first row */
+    struct text header;    /* Points into the input buffer; empty without a header */
+    struct text first_row; /* Points into the input buffer; the header if no row follows */
     const char *skip;      /* A byte of the last line before the rows, or NULL */
     bool bare; /* A plain header without quotes, semicolons or bars; keys keep their quotes */
     struct op_word words[COLUMNS_WORDS_MAX];
     size_t n_words;
 };
 
-/* By the header of the plain format: the first line has a field `key`. Returns false without. */
+/* Finds the columns from a plain trace's header, a first line with a field `key`. Returns false if
+ * there is no such header. */
 bool columns_of_header(struct text head, struct columns *ret_columns);
 
-/* By the text of --columns. Returns 0 or -1. */
+/* Finds the columns from the --columns option. Returns 0 or -1. */
 int columns_of_option(struct parser *parser, struct columns *ret_columns);
 
 /* Returns r, w or d if the field is one of the user's words, or else 0. */
 char columns_op_of(const struct columns *columns, struct text field);
 
-/* Below a header of one column: is the line one key of several words? Otherwise it is one word, or
- * it may be a request of the plain format. */
+/* Whether the line looks like one key of several words, rather than one word or KEY SIZE OP. Used
+ * for files whose header has one column. */
 bool line_is_phrase(struct text line);
 
 #endif

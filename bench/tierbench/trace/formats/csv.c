@@ -1,10 +1,13 @@
-/* A CSV file whose columns the user has named, or whose header has a field `key`.
+/* Reads CSV traces in two modes: with --columns, or as the plain format with a header that has a
+ * field `key`.
  *
- * The second is the plain format with a header, and is lenient: a row may lack fields at its end,
- * each row may have commas or blanks, a quote need not be closed, and a time or TTL that cannot be
- * read is skipped. With --columns these are errors. Below a header that release 0.1.0 knows, a row
- * that it reads rightly gives the same request. So a row that begins with # is a comment there, and
- * is only counted; with --columns it is a request. */
+ * The plain mode is lenient: a row may lack fields at its end, each row may have commas or blanks,
+ * a quote need not be closed, and an unreadable time or TTL is skipped. With --columns these are
+ * errors.
+ *
+ * Each row that release 0.1.0 reads correctly must still give the same request. So in plain mode a
+ * row that begins with # is a comment, and is only counted. With --columns it is a request.
+ */
 #include "tierbench/trace/formats/columns.h"
 #include "tierbench/trace/formats/foreign.h"
 #include "tierbench/trace/formats/table.h"
@@ -18,18 +21,18 @@ struct csv {
     struct columns columns;
     bool lenient;
     size_t n_fields_needed;
-    size_t n_fields_max; /* A row with more gets a warning */
+    size_t n_fields_max; /* A row with more fields causes a warning */
     struct row_shape shape;
-    char header[HEADER_BYTES_MAX]; /* Files that were joined repeat it */
-    size_t header_length;          /* 0 if there is none, or it is too long */
+    char header[HEADER_BYTES_MAX]; /* Kept because concatenated files repeat the header */
+    size_t header_length;          /* 0 if the header is missing or too long */
 
     uint64_t n_requests;
-    size_t n_fields_min; /* Of these requests */
-    uint64_t time_us;    /* Of the last one */
+    size_t n_fields_min; /* The fewest fields of any request so far */
+    uint64_t time_us;    /* Time of the last request */
     struct op_memo ops;
     struct fields fields;
-    char key[INPUT_KEPT_BYTES_MAX + INPUT_PIECE_BYTES +
-             TABLE_ROW_MORE_BYTES]; /* For one with quotes inside */
+    /* Buffer for a key after unescaping its quotes. */
+    char key[INPUT_KEPT_BYTES_MAX + INPUT_PIECE_BYTES + TABLE_ROW_MORE_BYTES];
 };
 
 static bool csv_recognises(struct text head)
@@ -49,7 +52,7 @@ ALWAYS_INLINE struct text field(const struct csv *csv, enum column column)
     return text_trim(csv->fields.at[csv->columns.at[column]]);
 }
 
-/* Makes single quotes of the doubled ones in a quoted key. */
+/* Replaces each "" in a quoted key by one quote character. */
 static void unescape_key(struct csv *csv, struct text line)
 {
     if (!has(csv, COLUMN_KEY)) {
@@ -79,7 +82,8 @@ static void requote_key(struct csv *csv, struct text line)
     }
 }
 
-/* Is a quote that the line leaves open a part of its key? Then the row has no further lines. */
+/* Whether the line has an unclosed quote that belongs to its key. Such a row does not continue on
+ * the next line. */
 static bool key_opens_quote(struct csv *csv, struct text line)
 {
     if (table_split(line, csv->columns.separator, &csv->fields) != NULL) {
@@ -89,7 +93,7 @@ static bool key_opens_quote(struct csv *csv, struct text line)
     return has(csv, COLUMN_KEY) && text_begins(field(csv, COLUMN_KEY), "\"");
 }
 
-/* Do two tabs only align the size, so that it stands where the operation belongs? */
+/* Whether two tabs were used for alignment, which shifts the size into the operation's field. */
 ALWAYS_INLINE bool tabs_align(const struct csv *csv)
 {
     return csv->columns.separator == '\t' && csv->columns.bare && has(csv, COLUMN_SIZE) &&
@@ -151,13 +155,13 @@ ALWAYS_INLINE int csv_split(struct parser *parser)
                : split_unusual(parser);
 }
 
-/* Programs that compute with fractions write 512.0 and 1e+05. */
+/* Parses a whole size written as a floating-point number, such as 512.0 or 1e+05. */
 static bool size_parse_unusual(struct text text, uint32_t *ret_size)
 {
     const char *point = memchr(text.bytes, '.', text.length);
     uint64_t millionths;
 
-    /* Three zeros behind a point may also be thousands, and 12e3 may be hexadecimal. */
+    /* Refuse ambiguous forms: 1.000 may mean a thousand, and 12e3 may be hexadecimal. */
     if (!text_has(text, "e+") &&
         (point == NULL || !text_is_among(text_from(text, point), ".0 .00 "))) {
         return false;
@@ -170,7 +174,7 @@ static bool size_parse_unusual(struct text text, uint32_t *ret_size)
     return true;
 }
 
-/* Reads all but the key. Returns NULL, or why the row is no request. */
+/* Parses all fields except the key into the record. Returns NULL, or an error message. */
 ALWAYS_INLINE const char *csv_convert(struct csv *csv, struct trace_record *record)
 {
     if (has(csv, COLUMN_SIZE)) {
@@ -213,7 +217,8 @@ ALWAYS_INLINE const char *csv_convert(struct csv *csv, struct trace_record *reco
     return NULL;
 }
 
-/* Spreadsheets write empty rows as separators alone. */
+/* Fails with the message `why`. But returns 0 for a row of separators alone, which is how
+ * spreadsheets write an empty row. */
 static int csv_refuse(struct parser *parser, const char *why)
 {
     const struct csv *csv = parser->state;
@@ -261,7 +266,8 @@ static bool csv_comment_is_row(struct parser *parser)
     struct csv *csv = parser->state;
     struct text line = parser->line;
 
-    /* No size, operation, time or TTL begins with #. */
+    /* The line is a comment if the first column is a size, operation, time or TTL: these never
+     * begin with #. */
     for (size_t column = COLUMN_SIZE; column < COLUMNS; column++) {
         if (csv->columns.at[column] == 0) {
             return false;
@@ -280,7 +286,8 @@ ALWAYS_INLINE int csv_parse(struct parser *parser, struct trace_record *record)
 {
     struct csv *csv = parser->state;
 
-    /* In a single column, the header's word may be a key as well. */
+    /* Skip a repeated header. With one column the same word may be a key, so skip it only where a
+     * concatenated file begins. */
     if (is_header(csv, parser->line) &&
         (csv->columns.n_fields > 1 || parser->line_number == parser->joined_line)) {
         return 0;
@@ -338,7 +345,7 @@ static void name_unused_columns(const struct columns *columns, struct trace_trai
     }
 }
 
-/* Notes what the plain format leaves out. */
+/* Drops the TTL column unless it was asked for, and records warnings about unused columns. */
 static void limit_to_plain(struct parser *parser, struct columns *columns)
 {
     name_unused_columns(columns, &parser->traits);

@@ -1,12 +1,12 @@
-/* Knows files that users mistake for traces, by their magic numbers or by their first lines. The
- * second is a guess, which --trace-format plain overrides. Where a true plain trace could have
- * these lines, the guess gives only a warning. */
+/* Detects files that users mistake for traces, by their magic numbers or by their first lines.
+ * Detection by lines is a guess, which --trace-format plain overrides. If a valid plain trace could
+ * have these lines, the guess gives only a warning. */
 #include "tierbench/trace/formats/foreign.h"
 
 #include "tierbench/trace/formats/codec.h"
 #include "tierbench/trace/formats/times.h"
 
-#define EXPORT_LINES_MIN 8 /* Fewer are rather written by hand */
+#define EXPORT_LINES_MIN 8 /* A file with fewer lines is probably written by hand */
 
 #define PIPE_ADVICE  "the file is %s; give - as the trace, and pipe it in: %s | tierbench ..."
 #define PLAIN_ADVICE "if it is a plain trace, add --trace-format plain"
@@ -34,7 +34,7 @@ static bool has_stray_byte(struct text text)
     return false;
 }
 
-/* Returns the first control byte if they are frequent, or NULL. */
+/* Returns the first control byte if the data looks binary, or else NULL. */
 static const char *find_binary(struct text head)
 {
     const char *first = NULL;
@@ -47,7 +47,8 @@ static const char *find_binary(struct text head)
             first = n++ == 0 ? &head.bytes[i] : first;
         }
     }
-    /* Keys may have control bytes as separators. Then the rest is text. */
+    /* Keys may use control bytes as separators. So require different control bytes, and also a NUL
+     * or invalid UTF-8. */
     bool varied = first != NULL && count_byte(head, *first) < n;
     return varied && n > head.length / 32 && has_stray_byte(head) ? first : NULL;
 }
@@ -87,7 +88,8 @@ int foreign_refuse_wrapped(struct parser *parser)
     return 0;
 }
 
-/* Keys such as {user1}:name and [::1] are not JSON. */
+/* Whether the line looks like the start of JSON. Keys such as {user1}:name and [::1] do not count.
+ */
 static bool is_json(struct text line)
 {
     if (line.bytes[0] != '{' && line.bytes[0] != '[') {
@@ -98,7 +100,8 @@ static bool is_json(struct text line)
            (line.bytes[0] == '[' && text_end(line)[-1] == ']' && count_byte(line, ',') > 0);
 }
 
-/* JSON over many lines: a bracket alone, and then members with commas behind them. */
+/* Whether the sample looks like multi-line JSON: an opening bracket alone, then lines that end with
+ * commas. */
 static bool is_json_document(const struct sample *sample)
 {
     size_t n_commas = 0;
@@ -109,7 +112,8 @@ static bool is_json_document(const struct sample *sample)
     return text_is_among(text_trim(sample->lines[0]), "{ [ [{ ") && n_commas > 0;
 }
 
-/* Keys such as <id> have no closing tag. */
+/* Whether the file looks like HTML or XML. A closing tag is required, because a key may look like
+ * <id>. */
 static bool is_markup(struct text line, struct text head)
 {
     return line.bytes[0] == '<' && memmem(head.bytes, head.length, "</", 2) != NULL;
@@ -148,8 +152,8 @@ static bool has_header(const struct sample *sample, char separator)
     return n > 1 && column < n && sample->n > 1;
 }
 
-/* Has each line the same number of separators, at least `n_min`, and the last one a number between
- * them? */
+/* Whether the sample looks like a table with this separator. Each line must have the same number of
+ * separators, at least `n_min`. The last line must have a number or an operation as a field. */
 static bool is_separated_by(const struct sample *sample, char separator, size_t n_min)
 {
     size_t n = count_byte(sample->lines[0], separator);
@@ -175,7 +179,8 @@ static bool is_separated_by(const struct sample *sample, char separator, size_t 
     return false;
 }
 
-/* Keys such as user|12|name come again, and do not begin with a time. */
+/* Whether whole lines look like keys, such as user|12|name. That is so if some line repeats, and
+ * `example` does not begin with a digit as a timestamp would. */
 static bool lines_are_keys(struct text head, struct text example)
 {
     uint64_t hashes[1024];
@@ -196,8 +201,9 @@ static bool lines_are_keys(struct text head, struct text example)
     return false;
 }
 
-/* Is the first of several columns a clock? It never steps back, while the second column varies. It
- * also shows dates of our age, or it stands still where the second column changes. */
+/* Whether the first of several columns looks like timestamps. Its values must never decrease, while
+ * the second column varies. They must also be dates from 2004 to 2039, or often stay equal while
+ * the second column changes. */
 static bool begins_with_clock(struct text head)
 {
     uint64_t previous_us = 0, previous_second = 0;

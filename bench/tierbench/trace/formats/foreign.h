@@ -1,5 +1,6 @@
-/* Knows files that are no traces, and says what they seem to be. The functions look at the window
- * of a parser that has read nothing yet. Those that refuse return 0, or -1 with the sentence. */
+/* Detects files that are not traces, and says what they seem to be. Call the functions before the
+ * parser has consumed any input. The foreign_refuse_*() functions return 0, or -1 after setting the
+ * parser's error text. */
 #ifndef TIERKV_BENCH_TIERBENCH_TRACE_FORMATS_FOREIGN_H
 #define TIERKV_BENCH_TIERBENCH_TRACE_FORMATS_FOREIGN_H
 
@@ -7,14 +8,15 @@
 
 #define COLUMNS_ADVICE "for a CSV, name its columns, as in --columns key=2,size=3,time=1"
 
-/* Archives, compression without a codec, and text that another program has to convert. */
+/* Refuses archives, unsupported compression, and text that another program has to convert. */
 int foreign_refuse_wrapped(struct parser *parser);
 
-/* Files that are surely no plain traces, though their lines would pass: a key is any word. */
+/* Refuses files that are certainly not traces, such as JSON or HTML. The plain format would accept
+ * them, because any word can be a key. */
 int foreign_refuse_lookalike(struct parser *parser);
 
-/* Files that may be plain traces with unusual keys: calls parser_doubt(). Returns the same reason
- * if the file seems to be no table either, or else NULL. */
+/* Warns by parser_doubt() about a file that looks like something else, but may be a plain trace
+ * with unusual keys. Returns the warning if the file looks like JSON, HTML or XML, or else NULL. */
 const char *foreign_doubt_lookalike(struct parser *parser);
 
 #endif

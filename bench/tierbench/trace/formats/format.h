@@ -5,37 +5,37 @@
 #include "tierbench/trace/formats/input.h"
 #include "tierbench/trace/reader.h"
 
-/* Bytes in the window of the input, without a NUL behind them. */
+/* A string in the input buffer (the window), without a terminating NUL. */
 struct text {
     const char *bytes;
     size_t length;
 };
 
-/* The requests of one line that are not yet passed on. */
+/* One line can stand for many requests. This struct holds those that are not yet returned. */
 struct expansion {
     struct trace_record record;
     uint64_t left;
-    bool counts;  /* Their keys are numbers in a row, instead of the key of `record` */
-    uint64_t key; /* The next of these numbers */
+    bool counts;  /* The keys are consecutive numbers, instead of the key of `record` */
+    uint64_t key; /* The next key number, if `counts` is set */
 };
 
-/* A line that stands for more requests is refused. */
+/* The most requests that one line may stand for. */
 #define EXPANSION_MAX 10000000
 
 struct parser {
     struct input input;
     struct trace_traits traits;
-    void *state;         /* The format's own; zeros at first */
+    void *state;         /* The format's private state; initially zeroed */
     bool named;          /* The user has named the format, so that it need not look plausible */
-    const char *columns; /* Of --columns, or NULL; valid only during start() */
-    bool plain_ttls;     /* As in struct trace_reader_options */
+    const char *columns; /* Value of --columns, or NULL; valid only during start() */
+    bool plain_ttls;     /* Use the column `ttl` of a plain trace */
 
-    struct text line; /* The line being parsed, without its end */
+    struct text line; /* The line being parsed, without its newline */
     uint64_t line_number;
-    bool line_is_open; /* The file ends inside it */
+    bool line_is_open; /* The file ends in this line, without a newline */
     struct expansion expansion;
-    char separator;       /* Of a first line such as sep=; or of the table; or 0 */
-    uint64_t joined_line; /* The last line that is known to begin a joined file */
+    char separator;       /* Field separator from a sep= line or from the CSV; or 0 */
+    uint64_t joined_line; /* Number of the last line known to begin a concatenated file */
     /* Is the current line a request, though it begins with #? Optional; start() may set it. */
     bool (*comment_is_row)(struct parser *parser);
 
@@ -47,13 +47,14 @@ struct parser {
 struct trace_format {
     const char *name;
     size_t state_bytes;
-    struct trace_traits traits; /* Only the flags count. start() may change them */
+    /* Initial traits. Only the flags are used, and start() may change them. */
+    struct trace_traits traits;
     /* Does the file look like this format? `head` is its beginning: 128 KiB, if it has so much.
      * Optional. */
     bool (*recognises)(struct text head);
     /* Reads what precedes the requests. Returns 0 or -1. Optional. */
     int (*start)(struct parser *parser);
-    /* As trace_reader_next(); `n` is not 0. */
+    /* Reads up to `n` records; `n` is not 0. Returns their number, 0 at the end, or -1. */
     long (*read)(struct parser *parser, struct trace_record *ret_records, size_t n);
 };
 
@@ -61,24 +62,24 @@ extern const struct trace_format format_arc, format_csv, format_libcachesim, for
     format_meta, format_meta_cdn, format_meta_storage, format_msr, format_oracle_general,
     format_plain, format_redis, format_tierkv, format_twitter;
 
-/* What is left in the window. */
+/* Returns the buffered input that is not yet consumed. */
 static inline struct text parser_window(const struct parser *parser)
 {
     return (struct text){parser->input.at, (size_t)(parser->input.end - parser->input.at)};
 }
 
-/* These write the sentence for the user and return -1. The second adds the number and the text of
- * the current line. `advice` follows that, and may be NULL. */
+/* Both functions set the error text and return -1. parser_fail_at_line() adds the number and text
+ * of the current line, and then `advice`, which may be NULL. */
 __attribute__((cold, format(printf, 2, 3))) int parser_fail(struct parser *parser,
                                                             const char *format, ...);
 __attribute__((cold)) int parser_fail_at_line(struct parser *parser, const char *why,
                                               const char *advice);
 
-/* Notes a warning about a file that is read all the same. The first one stays. There is none if the
- * user has named the format. `advice` may be NULL. */
+/* Records a warning about the file; reading continues. Only the first warning is kept, and none if
+ * the user has named the format. `advice` may be NULL. */
 __attribute__((cold)) void parser_doubt(struct parser *parser, const char *why, const char *advice);
 
-/* input_fill(), with the sentence for the user if it fails. */
+/* Reads more input into the window. Returns 0, or -1 after setting the error text. */
 int parser_fill(struct parser *parser);
 
 /* Fills the window, unless it has `bytes` already or the input has ended. Returns 0 or -1. */

@@ -35,7 +35,8 @@ __attribute__((format(printf, 2, 3))) static int input_fail(struct input *input,
     return -1;
 }
 
-/* Returns the number of bytes, which is below INPUT_PIECE_BYTES only at the end, or -1. */
+/* Reads INPUT_PIECE_BYTES from the file, or fewer at its end. Returns the number of bytes, or -1.
+ */
 static long read_piece(struct input *input, char *bytes)
 {
     size_t used = 0;
@@ -47,7 +48,8 @@ static long read_piece(struct input *input, char *bytes)
         } else if (n == 0) {
             break;
         } else if (errno == EAGAIN) {
-            /* Whoever shares standard input may have made it non-blocking. */
+            /* Wait for data: another process that shares standard input may have made it
+             * non-blocking. */
             (void)poll(&(struct pollfd){.fd = input->source->fd, .events = POLLIN}, 1, -1);
         } else if (errno != EINTR) {
             return input_fail(input, "%s", strerror(errno));
@@ -63,7 +65,7 @@ static void take_compressed(struct input_source *source, size_t n)
     source->buffers.in_ended = n < INPUT_PIECE_BYTES;
 }
 
-/* Returns the same as read_piece(). */
+/* Decompresses INPUT_PIECE_BYTES, or fewer at the end. Returns the number of bytes, or -1. */
 static long decompress_piece(struct input *input, char *bytes)
 {
     struct input_source *source = input->source;

@@ -5,11 +5,12 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* Read at once. Small enough to stay in the processor's cache between reading and parsing. */
+/* The size of one read. It is small enough to stay in the CPU cache between reading and parsing. */
 #define INPUT_PIECE_BYTES ((size_t)1 << 17)
 /* The most that a caller may leave in the window when it asks for more. */
 #define INPUT_KEPT_BYTES_MAX ((size_t)1 << 20)
-/* So many bytes behind the window's end may be loaded. Their values mean nothing. */
+/* Parsers may read this many bytes past the window's end. The values of these bytes are arbitrary.
+ */
 #define INPUT_PADDING_BYTES 64
 
 struct input {
@@ -23,8 +24,8 @@ struct input {
  * the input in both cases. */
 int input_open(struct input *input, const char *path);
 
-/* Moves the window in memory and adds a piece to it, or less if that sets `ended`. Returns 0 or
- * -1. */
+/* Appends INPUT_PIECE_BYTES to the window, or appends fewer and sets `ended`. The window moves in
+ * memory, so pointers into it become invalid. Returns 0 or -1. */
 int input_fill(struct input *input);
 
 void input_close(struct input *input);

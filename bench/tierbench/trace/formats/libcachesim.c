@@ -30,7 +30,8 @@ static size_t count_columns(struct text head)
     return known ? fields.n : 0;
 }
 
-/* A plain trace that was made of such a file may still have the comment. */
+/* Whether the file has this format. Checks the first row too, because a file that was converted to
+ * a plain trace may still have the header comment. */
 static bool libcachesim_recognises(struct text head)
 {
     struct sample sample;
@@ -56,7 +57,7 @@ static int libcachesim_start(struct parser *parser)
     return 0;
 }
 
-/* A blank follows each comma. */
+/* Trims a field, with a fast path for the one blank that follows each comma. */
 ALWAYS_INLINE struct text field_trim(struct text field)
 {
     return text_trim(text_from(field, field.bytes + text_begins(field, " ")));

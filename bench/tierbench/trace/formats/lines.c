@@ -1,5 +1,5 @@
-/* The rarer cases of taking a text apart: lines across the end of the window, lines that stand for
- * many requests, looks ahead. */
+/* The slow paths of splitting input into lines: lines that cross the end of the buffer, lines that
+ * stand for many requests, and sampling of a file's first lines. */
 #include "tierbench/trace/formats/lines.h"
 
 struct text text_trim_blanks(struct text text)
@@ -109,7 +109,7 @@ bool line_skip_special(struct parser *parser)
     if (marked) {
         parser->joined_line = parser->line_number;
     }
-    /* In a mere list of keys, sep=; is a key. */
+    /* Skip the sep= line of a concatenated file. But in a plain list of keys, sep=; is a key. */
     if (separator_named_by(line) != 0 &&
         (marked || parser->separator != 0 || !parser->traits.plain)) {
         parser->joined_line = parser->line_number + 1;
@@ -132,7 +132,8 @@ struct text text_take_line(struct text *rest)
 
 void sample_take(struct text head, struct sample *ret_sample)
 {
-    /* A byte order mark and a sep= line may be gone. */
+    /* `head` is the whole file if it is shorter than one read. Allow for a byte order mark and a
+     * sep= line that were already consumed. */
     bool whole = head.length < INPUT_PIECE_BYTES - strlen(BYTE_ORDER_MARK "sep=;\r\n");
 
     ret_sample->n = 0;

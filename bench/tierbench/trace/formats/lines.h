@@ -1,5 +1,6 @@
-/* Takes a text apart into lines and fields, in place. The common cases are inline, because they run
- * for each request. All texts must lie in the window of an input, whose padding may be loaded. */
+/* Splits input into lines and fields, in place. The common cases are inline, because they run for
+ * each request. All strings must lie in the input buffer (the window), because these functions read
+ * past their end, into its padding. */
 #ifndef TIERKV_BENCH_TIERBENCH_TRACE_FORMATS_LINES_H
 #define TIERKV_BENCH_TIERBENCH_TRACE_FORMATS_LINES_H
 
@@ -14,12 +15,13 @@
 
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
-/* Later fields of a line are dropped. */
+/* The most fields of a line. Further fields are dropped. */
 #define FIELDS_MAX 256
 
 struct fields {
     size_t n;
-    struct text at[FIELDS_MAX + 16]; /* With room for the separators of one more block */
+    /* Has spare room, because fields_split() checks the limit only every 16 bytes. */
+    struct text at[FIELDS_MAX + 16];
 };
 
 /* Bit i of the result tells whether byte i of a block of 16 is `byte`. */
@@ -44,7 +46,7 @@ static inline bool is_blank(char byte)
     return byte == ' ' || byte == '\t' || byte == '\r';
 }
 
-/* For text_trim(). */
+/* Removes leading and trailing blanks. This is the slow path of text_trim(). */
 struct text text_trim_blanks(struct text text);
 
 ALWAYS_INLINE struct text text_trim(struct text text)
@@ -82,7 +84,7 @@ ALWAYS_INLINE void line_take(struct parser *parser, char *newline)
     parser->input.at = newline + 1;
 }
 
-/* For line_next(), if the window has no complete line. */
+/* The slow path of line_next(): reads more input if the window has no complete line. */
 int line_next_after_fill(struct parser *parser);
 
 /* Advances parser->line. Returns 1, 0 at the end, or -1. A line has at most 1 MiB. */
@@ -98,23 +100,26 @@ ALWAYS_INLINE int line_next(struct parser *parser)
     return 1;
 }
 
-/* parser_need() for the bytes behind the current line. That line stays valid, but may move. */
+/* Reads more input unless `bytes` bytes follow the current line. parser->line stays valid, but may
+ * move. Returns 0 or -1. */
 int line_need_more(struct parser *parser, size_t bytes);
 
-/* Stores up to `n` requests of the expansion, and returns their number. */
+/* Stores up to `n` pending requests of a line that stands for many. Returns their number. */
 size_t expansion_take(struct expansion *expansion, struct trace_record *ret_records, size_t n);
 
-/* Skips a first line such as sep=; with which spreadsheets name the separator, and notes that. */
+/* Skips a first line such as sep=; with which spreadsheets name the separator. Sets
+ * parser->separator. */
 void line_take_separator(struct parser *parser);
 
-/* May the line be empty, a comment, or the beginning of a joined file? */
+/* A quick test whether the line may be empty, a comment, or the start of a concatenated file. */
 ALWAYS_INLINE bool line_is_special(struct text line)
 {
     return line.length == 0 || line.bytes[0] == '#' || line.bytes[0] == BYTE_ORDER_MARK[0] ||
            memcmp(line.bytes, "sep=", 4) == 0;
 }
 
-/* Is the current line, a special one, no request? Takes a byte order mark off it. */
+/* Whether to skip the current line, for which line_is_special() was true. Removes its byte order
+ * mark, if any. */
 bool line_skip_special(struct parser *parser);
 
 /* Implements read() for a format of lines. `parse` gets each line but empty ones, comments and
@@ -147,11 +152,12 @@ ALWAYS_INLINE long lines_read(struct parser *parser, struct trace_record *ret_re
     return (long)used;
 }
 
-/* For a line that `parse` cannot read: returns 0 if it is blank, and fails otherwise. */
+/* Handles a line that cannot be parsed: returns 0 if it is blank, and otherwise fails with the
+ * message `why`. */
 __attribute__((cold)) int line_refuse(struct parser *parser, const char *why);
 
-/* For a last line without an end, where fields are optional: has it fewer than each of many lines
- * before it? */
+/* Whether a last line without a newline looks truncated: it has fewer fields than each of at least
+ * 8 lines before it. Used by formats with optional fields. */
 static inline bool line_seems_cut(size_t n_fields, size_t n_fields_min, uint64_t n_lines)
 {
     return n_fields < n_fields_min && n_lines >= 8;

@@ -8,7 +8,8 @@ static bool is_mark(struct text line)
     return line.length == 1 && line.bytes[0] == '*';
 }
 
-/* In a plain trace * is a key. So all of the beginning must fit, not only its first lines. */
+/* Whether the file has only numbers and * lines. In a plain trace * is a key, so all of `head` must
+ * match, not only its first lines. */
 static bool lirs_recognises(struct text head)
 {
     size_t n = 0, n_marks = 0;

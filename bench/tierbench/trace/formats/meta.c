@@ -23,7 +23,8 @@ struct family {
 struct meta {
     const struct family *family;
     size_t columns[N_COLUMNS], n_fields;
-    enum time_unit time_unit; /* By the first time: older CDN traces have seconds, later ones ms */
+    /* Guessed from the first timestamp: older CDN traces have seconds, later ones milliseconds. */
+    enum time_unit time_unit;
     struct op_memo ops;
     struct fields fields;
 };
@@ -97,14 +98,14 @@ ALWAYS_INLINE struct text field(const struct meta *meta, enum column column)
     return text_trim(meta->fields.at[meta->columns[column]]);
 }
 
-/* The record has its operation. */
+/* Parses the object's size into the record. record->op must already be set. */
 ALWAYS_INLINE bool take_size(const struct meta *meta, struct trace_record *record)
 {
     struct text text = field(meta, SIZE);
     uint64_t size = 0;
     uint32_t key_size = 0;
 
-    /* The CDN does not know the size of every object. */
+    /* A CDN trace has a negative size if the size is unknown. Use the response's size then. */
     if (has(meta, RESPONSE_SIZE) && text_begins(text, "-")) {
         text = field(meta, RESPONSE_SIZE);
     }
@@ -129,7 +130,7 @@ ALWAYS_INLINE bool take_time(struct meta *meta, struct trace_record *record)
     return meta->time_unit != UNIT_UNKNOWN && time_parse(text, meta->time_unit, &record->time_us);
 }
 
-/* Returns NULL with a record and how often it occurs, or why the line is none. */
+/* Parses a line into a record and its repeat count. Returns NULL, or an error message. */
 ALWAYS_INLINE const char *meta_convert(struct meta *meta, struct text line,
                                        struct trace_record *record, uint64_t *ret_count)
 {
@@ -175,7 +176,7 @@ ALWAYS_INLINE int meta_parse(struct parser *parser, struct trace_record *record)
     const char *why = meta_convert(parser->state, parser->line, record, &count);
 
     if (why != NULL) {
-        /* Files that were joined have a header each. */
+        /* The line may be a header: concatenated files have one each. */
         return take_header(parser->state, parser->line) ? 0 : line_refuse(parser, why);
     }
     if (count > 1) {
@@ -184,7 +185,8 @@ ALWAYS_INLINE int meta_parse(struct parser *parser, struct trace_record *record)
     return count > 0;
 }
 
-/* Other tables may have the columns of a key-value trace, but hardly these words. */
+/* Whether the operation begins with GET, SET or DELETE. Other tables may have the same columns, but
+ * rarely these words. */
 static bool has_operation_of_meta(const struct meta *meta)
 {
     struct text op = field(meta, OP);
@@ -227,7 +229,8 @@ static bool find_columns(struct meta *meta, const struct family *family, struct 
                             (family == &key_value && guess_header(meta, sample.lines[0])));
 }
 
-/* A plain header has `key`, too. So a key-value trace must be as Meta publishes it. */
+/* Whether the file is a trace of this family. A plain trace's header has `key` too, so a key-value
+ * trace must also have `key_size` and Meta's operations. */
 static bool recognises_family(const struct family *family, struct text head)
 {
     struct meta meta = {0};

@@ -20,7 +20,7 @@ static char msr_op(struct text text)
     return text_is(text, "Read") ? 'r' : text_is(text, "Write") ? 'w' : 0;
 }
 
-/* Returns NULL with a record, or why the line is none. */
+/* Parses a line into the record. Returns NULL, or an error message. */
 ALWAYS_INLINE const char *msr_convert(struct msr *msr, struct text line,
                                       struct trace_record *record)
 {

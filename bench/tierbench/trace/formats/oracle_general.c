@@ -15,11 +15,12 @@
 #include <string.h>
 
 #define RECORD_BYTES 24
-/* The longest published traces have fewer than 2^36 requests. */
+/* The limit for a plausible position. The longest published traces have fewer than 2^36 requests.
+ */
 #define POSITION_MAX ((uint64_t)1 << 40)
 
 struct oracle_general {
-    uint64_t n_records; /* Before the window */
+    uint64_t n_records; /* Records consumed so far */
 };
 
 static uint32_t load_32(const char *bytes)

@@ -1,30 +1,35 @@
-/* The plain format: `KEY [SIZE [OP]]` on each line. With a header, csv.c reads it.
+/* The plain format: `KEY [SIZE [OP]]` on each line. csv.c reads plain traces that have a header.
  *
  * - Commas separate the fields, or blanks if the line has no comma.
  * - KEY is any word. SIZE is in bytes. OP is r, w or d, or another usual word; the default is r.
  * - Empty lines and lines that begin with # are skipped.
  *
- * It gets every file that no other format recognises, and so it is suspicious, unless the user has
- * named it. But it reads every true trace as release 0.1.0 does: a doubt is only a warning. */
+ * This format gets every file that no other format recognises. So it checks whether the file is
+ * plausible, unless the user has named the format. Every valid trace must be read as in release
+ * 0.1.0, so an uncertain case gives only a warning.
+ */
 #include "tierbench/trace/formats/foreign.h"
 #include "tierbench/trace/formats/table.h"
 #include "tierbench/trace/formats/values.h"
 
-/* A longer last line without an end is not taken for a key. */
+/* The longest last line that is accepted without a newline. */
 #define OPEN_LINE_BYTES_MAX 4096
 
 struct plain {
-    bool only_numbers; /* The lines so far are those of a LIRS trace, whose marks may come later */
-    const char *no_table; /* What else the file looks like, or NULL */
-    uint64_t n_requests;  /* So far */
-    size_t n_fields_min;  /* Of these */
+    /* All lines so far are single numbers. So this may be a LIRS trace, whose * lines must be
+     * skipped. */
+    bool only_numbers;
+    const char *no_table; /* A hint such as "it looks like JSON", or NULL */
+    uint64_t n_requests;  /* Requests read so far */
+    size_t n_fields_min;  /* The fewest fields of any request so far */
     uint64_t n_rows_as_comments;
-    struct row_shape shape; /* Of the first request */
+    struct row_shape shape; /* The field layout of the first request */
     struct op_memo ops;
     struct fields fields;
 };
 
-/* Numbers stand for operations only where the user has named the column. */
+/* Returns r, w or d for an operation's name, or else 0. Numeric codes are refused, because they are
+ * valid only in a named column. */
 static char plain_op(struct text text)
 {
     return begins_with_digit(text) ? 0 : op_of_word(text);
@@ -37,11 +42,11 @@ static int plain_refuse(struct parser *parser, const char *why)
                          : plain->fields.n > 1   ? COLUMNS_ADVICE
                                                  : NULL;
 
-    /* After many good lines it is a plain trace with a bad line, not another kind of file. */
+    /* Omit the advice after many good lines: the file is then a plain trace with one bad line. */
     return parser_fail_at_line(parser, why, plain->n_requests < SAMPLE_LINES_MAX ? advice : NULL);
 }
 
-/* Checks a line with more than three fields, or without an end. */
+/* Checks a line with more than three fields, or without a newline. Returns 0 or -1. */
 static int plain_check_unusual(struct parser *parser)
 {
     const struct plain *plain = parser->state;
@@ -107,7 +112,8 @@ ALWAYS_INLINE int plain_parse(struct parser *parser, struct trace_record *record
     return 1;
 }
 
-/* Only counts the comments that look like requests. A single one at the top is a title. */
+/* Counts the comments that look like requests, for a warning. A single one at the top is taken for
+ * a title. Always returns false. */
 static bool plain_comment_is_row(struct parser *parser)
 {
     struct plain *plain = parser->state;

@@ -11,28 +11,29 @@
 #include "tierbench/trace/formats/redis_commands.h"
 #include "tierbench/trace/formats/times.h"
 
-/* So much of an argument is looked at. Longer keys differ by that and by their length. */
+/* Only this many bytes of an argument are examined. A longer key is identified by this prefix and
+ * its length. */
 #define ARGUMENT_BYTES_MAX ((size_t)1 << 14)
 #define PREFIX_BYTES_MAX   512
 
 struct argument {
-    struct text text; /* As written; empty if it is too long */
-    uint64_t hash;    /* Of its beginning and length; only if it is too long */
-    uint64_t size;    /* Without escapes */
+    struct text text; /* The argument with its escapes; empty if too long */
+    uint64_t hash;    /* Hash of prefix and length if the argument is too long; else 0 */
+    uint64_t size;    /* Length in bytes after unescaping */
     bool last;
 };
 
 struct redis {
     /* The current line: */
     bool in_line;
-    char prefix[PREFIX_BYTES_MAX]; /* Its beginning, for messages */
+    char prefix[PREFIX_BYTES_MAX]; /* The start of the line, for error messages */
     uint64_t time_us, database;
     const struct redis_shape *shape;
-    const char *role;   /* Of the next argument */
-    char option_role;   /* Replaces that role once; or 0 */
-    uint64_t keys_left; /* That the line may still have */
+    const char *role;   /* The next argument's role; see redis_commands.h */
+    char option_role;   /* Overrides `role` for one argument; or 0 */
+    uint64_t keys_left; /* How many more keys the line may have */
     bool in_streams;
-    /* The last key, to which later arguments may add: */
+    /* The request for the last key. Later arguments may add its size or TTL. */
     bool has_pending;
     struct trace_record pending;
 
@@ -62,7 +63,7 @@ static const char *prefix_parse(struct text text, uint64_t *ret_time_us, uint64_
     return quote;
 }
 
-/* What redis-cli and the terminal add. */
+/* Whether the line is noise from redis-cli or the terminal, such as OK or ^C. */
 static bool is_chatter(struct text line)
 {
     line = text_trim(line);
@@ -84,7 +85,8 @@ static bool redis_recognises(struct text head)
     if (sample.n == 0) {
         return false;
     }
-    /* A monitor that saw no command, or whose first one is too long for the sample. */
+    /* Also accept a monitor that saw no command, or whose first command is too long for the sample.
+     */
     struct text rest = text_from(head, sample.lines[sample.n - 1].bytes);
     bool begun = text_begins(text_take_line(&rest), "OK");
     return begun &&
@@ -98,8 +100,8 @@ static int redis_fail(struct parser *parser, const char *why)
     return parser_fail_at_line(parser, why, NULL);
 }
 
-/* Passes the bytes of an argument in the window, and counts them without escapes. It stops before a
- * quote, a newline, or an escape that the window may cut. */
+/* Skips the buffered bytes of an argument, and adds their unescaped length to *size. Stops before a
+ * quote, a newline, or an escape that is not fully buffered. */
 ALWAYS_INLINE void pass_bytes(struct input *input, uint64_t *size)
 {
     char *at = input->at;
@@ -123,13 +125,13 @@ ALWAYS_INLINE void pass_bytes(struct input *input, uint64_t *size)
     input->at = at;
 }
 
-/* Passes the rest of a long argument, whose beginning is at `start`. Returns 0 or -1. */
+/* Skips the rest of a long argument that begins at `start`, and sets its hash. Returns 0 or -1. */
 static int pass_long_argument(struct parser *parser, const char *start, struct argument *argument)
 {
     struct input *input = &parser->input;
     uint64_t hash = hash_of_text((struct text){start, ARGUMENT_BYTES_MAX});
 
-    /* The window must also show what follows the argument. */
+    /* Read on until the bytes that follow the argument are buffered too. */
     while (input->end - input->at < 4 && !input->ended) {
         if (parser_fill(parser) != 0) {
             return -1;
@@ -233,7 +235,8 @@ static int command_begin(struct parser *parser)
     return 1;
 }
 
-/* `role` is one of s, m, S and M. */
+/* Sets the pending request's TTL from an argument. `role` is s or m for a duration in seconds or
+ * milliseconds, and S or M for an absolute time. */
 static void take_ttl(struct redis *redis, char role, struct text text)
 {
     uint64_t us = 0, now_us = role == 'S' || role == 'M' ? redis->time_us : 0;
@@ -251,7 +254,8 @@ static void take_ttl(struct redis *redis, char role, struct text text)
     }
 }
 
-/* Takes an argument into account. Returns r, w, u, d or x if it is a key, or 0. */
+/* Applies an argument according to its role (redis_commands.h). Returns the role r, w, u, d or x if
+ * the argument is a key, or else 0. */
 ALWAYS_INLINE char take_argument(struct redis *redis, const struct argument *argument)
 {
     struct text text = argument->text;
@@ -307,7 +311,8 @@ ALWAYS_INLINE char take_argument(struct redis *redis, const struct argument *arg
     }
 }
 
-/* Passes on the pending key, if there is one. Returns the number of records. */
+/* Stores the pending request in *record, and returns 1; or returns 0 if there is none. The role x
+ * gives a read, and leaves a delete pending. */
 ALWAYS_INLINE size_t pending_take(struct redis *redis, struct trace_record *record)
 {
     if (!redis->has_pending) {

@@ -1,5 +1,5 @@
-/* The commands of Redis 7 that use keys, by their shape. EVAL and FCALL are left out: the monitor
- * shows the commands that they run. */
+/* The commands of Redis 7 that use keys, grouped by the layout of their arguments. EVAL and FCALL
+ * are left out: the monitor shows the commands that they run. */
 #include "tierbench/trace/formats/redis_commands.h"
 
 #include "tierbench/trace/formats/values.h"

@@ -19,14 +19,15 @@
  *   -      anything else */
 struct redis_shape {
     const char *first;    /* Roles of the first arguments */
-    const char *repeated; /* Of all others, again and again */
-    const char *names;    /* For text_is_among() */
+    const char *repeated; /* Roles of the remaining arguments, repeated in a cycle */
+    const char *names;    /* Names of the commands, each followed by a blank */
 };
 
-/* Shape 0 has no keys. */
+/* All argument layouts. Entry 0 is for commands without keys. */
 extern const struct redis_shape redis_shapes[];
 
-/* Returns the number of a command's shape, which is 0 for an unknown one. For op_parse(). */
+/* Returns a command's index in redis_shapes, or 0 if it is unknown. This is a callback for
+ * op_parse(). */
 char redis_shape_of(struct text name);
 
 #endif

@@ -1,4 +1,4 @@
-/* The careful way through a row, byte by byte, for headers and for rows with quotes. */
+/* Splits CSV rows byte by byte. This is the slow path, for headers and for rows with quotes. */
 #include "tierbench/trace/formats/table.h"
 
 #include "tierbench/trace/formats/values.h"
@@ -44,7 +44,7 @@ static const char *take_field(const char *at, const char *end, char separator,
             *ret_field = (struct text){at + 1, (size_t)(quote - at - 1)};
             return next;
         }
-        /* More follows, so that the quotes are a part of the text. */
+        /* Text follows the closing quote, so read the field as an unquoted one. */
     }
     const char *next = at;
     while (next < end && !separates(*next, separator)) {
@@ -99,7 +99,8 @@ char table_guess_separator(const struct sample *sample, size_t n_fields_min)
     size_t best_lines = 0, best_fields = 0;
     char best = ' ';
 
-    /* The best gives most lines the same number of fields; of equals, the one with most fields. */
+    /* Choose the separator that gives the most lines the same number of fields. In a tie, more
+     * fields win. */
     for (const char *separator = "\t;,|"; *separator != '\0'; separator++) {
         size_t n_lines[FIELDS_MAX + 1] = {0};
         size_t n_rows = count_rows(sample, *separator, n_lines);

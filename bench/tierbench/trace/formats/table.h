@@ -4,7 +4,7 @@
 
 #include "tierbench/trace/formats/lines.h"
 
-/* A quoted field may go on for so many bytes behind its first line. */
+/* The most bytes by which a quoted field may extend a row beyond its first line. */
 #define TABLE_ROW_MORE_BYTES ((size_t)1 << 16)
 
 /* The separator of a table with one column: a line is one field. */
@@ -30,10 +30,11 @@ struct row_shape {
 
 void row_shape_take(const struct fields *row, size_t key, struct row_shape *ret_shape);
 
-/* Has a line that begins with # this shape, and no blank behind the #? `fields` are its own. */
+/* Whether a line that begins with # looks like a row: it has this shape, and no blank follows the
+ * #. `fields` are the line's fields. */
 bool row_shape_fits(const struct row_shape *shape, struct text line, const struct fields *fields);
 
-/* Is the field empty, or one of the words with which programs write that? */
+/* Whether the field is empty, or a placeholder such as null or n/a. */
 bool field_is_missing(struct text field);
 
 #endif

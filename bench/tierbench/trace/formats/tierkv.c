@@ -19,7 +19,7 @@
 enum { TIME, KEY, SIZE, OP, TTL, N_COLUMNS };
 
 struct tierkv {
-    uint64_t sample_millionths; /* 0 before the first head */
+    uint64_t sample_millionths; /* Sampled share of the keys; 0 before the first header */
     struct fields fields;
 };
 
@@ -34,7 +34,7 @@ ALWAYS_INLINE bool hex_parse(const char *bytes, uint64_t *ret_number)
     uint64_t word = __builtin_bswap64(load_word(bytes));
     uint64_t letters = (word >> 6) & EACH_BYTE(1);
     uint64_t values = (word & EACH_BYTE(0x0f)) + 9 * letters;
-    /* They were digits if writing the values gives the same text, but for its case. */
+    /* Validate the digits: encoding the values again must give the same text, ignoring case. */
     uint64_t above_9 = ((values + EACH_BYTE(6)) >> 4) & EACH_BYTE(1);
     uint64_t written = values + EACH_BYTE('0') + above_9 * ('a' - '0' - 10);
 
@@ -58,7 +58,7 @@ ALWAYS_INLINE bool tierkv_convert(struct fields *fields, struct text line,
         !hex_parse(at[KEY].bytes + 8, &low) || at[OP].length != 1) {
         return false;
     }
-    /* The server samples by the hash, so that some of its bits may be alike in all keys. */
+    /* Hash the key again. The server samples by its hash, so some bits may be equal in all keys. */
     *record = (struct trace_record){.key_hash = hash_of_number(high << 32 | low),
                                     .size = 1,
                                     .op = at[OP].bytes[0],
@@ -69,7 +69,8 @@ ALWAYS_INLINE bool tierkv_convert(struct fields *fields, struct text line,
            ttl_parse(at[TTL], UNIT_S, &record->ttl_us);
 }
 
-/* Checks the head that begins at `magic` in the current line. Returns 0 or -1. */
+/* Parses the version and sample rate of the header that begins at `magic` in the current line.
+ * Returns 0 or -1. */
 static int take_head(struct parser *parser, const char *magic)
 {
     struct tierkv *tierkv = parser->state;
@@ -100,7 +101,8 @@ static bool named_number_parse(struct text field, const char *name, uint64_t *re
            *ret_number <= STORE_NUMBER_MAX;
 }
 
-/* Takes the note of the store's shape. A line of another form is only a comment. */
+/* Parses a "# store" line, which has the key count and sizes of the node's store. Ignores a
+ * malformed line. */
 static void take_store(struct parser *parser)
 {
     struct tierkv *tierkv = parser->state;
@@ -129,7 +131,7 @@ static int take_other_line(struct parser *parser)
     struct text line = parser->line, next = parser_window(parser);
     const char *magic = memrchr(line.bytes, '#', line.length);
     if (magic != NULL && text_begins(text_from(line, magic), MAGIC)) {
-        /* A head that is cut itself is followed by the next one. */
+        /* Skip a header that is directly followed by another one, because it may be truncated. */
         return text_begins(next, MAGIC) ? 0 : take_head(parser, magic);
     }
     if (text_begins(line, STORE)) {

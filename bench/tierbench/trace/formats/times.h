@@ -1,4 +1,4 @@
-/* Reads times and durations from fields. The texts are those of values.h. */
+/* Parses times and durations. As in values.h, 8 readable bytes must follow each string. */
 #ifndef TIERKV_BENCH_TIERBENCH_TRACE_FORMATS_TIMES_H
 #define TIERKV_BENCH_TIERBENCH_TRACE_FORMATS_TIMES_H
 
@@ -6,10 +6,11 @@
 
 enum time_unit { UNIT_UNKNOWN, UNIT_S, UNIT_MS, UNIT_US, UNIT_NS };
 
-/* Of s, ms, us or ns; UNIT_UNKNOWN for any other text. */
+/* Returns the unit named s, ms, us or ns, or else UNIT_UNKNOWN. */
 enum time_unit time_unit_of(struct text name);
 
-/* Seconds, unless the number is so large that only a finer unit makes it a date of our age. */
+/* Guesses a timestamp's unit: seconds, unless the number is so large that only a finer unit gives a
+ * plausible date. */
 enum time_unit time_unit_guess(struct text time);
 
 /* Reads a number that may have a fraction, behind a point or a comma, and an exponent. */
@@ -58,7 +59,8 @@ ALWAYS_INLINE bool ttl_parse(struct text text, enum time_unit unit, uint64_t *re
     return true;
 }
 
-/* Memcached's verbs that change a value in place leave its TTL as it is. */
+/* Sets TRACE_TTL_KEPT for the memcached commands that change a value in place, because they keep
+ * its TTL. */
 ALWAYS_INLINE void ttl_keep_for(struct text verb, struct trace_record *record)
 {
     if (record->op == 'w' && record->ttl_us == 0 && verb.length > 3 &&

@@ -17,7 +17,7 @@ struct twitter {
     struct fields fields;
 };
 
-/* Returns NULL with a record, or why the line is none. */
+/* Parses a line into the record. Returns NULL, or an error message. */
 ALWAYS_INLINE const char *twitter_convert(struct twitter *twitter, struct text line,
                                           struct trace_record *record)
 {
@@ -72,11 +72,12 @@ static bool twitter_recognises(struct text head)
     if (sample.n == 0 || twitter_convert(&twitter, sample.lines[first], &record) != NULL) {
         return false;
     }
-    /* A header with `key` makes it a plain trace. */
+    /* A file whose header has a field `key` is a plain trace. */
     if (first > 0 && format_csv.recognises(head)) {
         return false;
     }
-    /* Other tables may have numbers and verbs in these places, but no such keys or verbs. */
+    /* Other tables may have the same layout, so also require a plausible key size and a memcached
+     * command. */
     const struct text *after = &twitter.fields.at[twitter.fields.n - N_AFTER_KEY];
     uint32_t key_size;
     return number_parse_32(after[KEY_SIZE], &key_size) && key_size <= 1024 &&

@@ -4,7 +4,8 @@
 
 #include "tierbench/trace/formats/format.h"
 
-/* The published files have no header. Users add one, in their own words. */
+/* Whether the line looks like a header of a Twitter trace. The match is loose: the published files
+ * have no header, and users add one in their own words. */
 bool twitter_is_header(struct text line);
 
 #endif

@@ -1,4 +1,4 @@
-/* The rarer cases of reading a field. */
+/* The slow paths of parsing a field: long numbers, word comparisons, and names of operations. */
 #include "tierbench/trace/formats/values.h"
 
 #include <strings.h>

@@ -11,7 +11,7 @@
 
 #define EACH_BYTE(byte) (0x0101010101010101u * (uint64_t)(byte))
 
-/* The first byte becomes the lowest. */
+/* Loads 8 bytes as a little-endian number. */
 ALWAYS_INLINE uint64_t load_word(const char *bytes)
 {
     uint64_t word;
@@ -20,7 +20,7 @@ ALWAYS_INLINE uint64_t load_word(const char *bytes)
     return le64toh(word);
 }
 
-/* Reads 1 to 8 digits at once: it joins neighbours to pairs, fours and eights. */
+/* Parses 1 to 8 decimal digits at once, by combining them into groups of two, four and eight. */
 ALWAYS_INLINE bool digits_parse(const char *bytes, size_t n, uint64_t *ret_number)
 {
     uint64_t word = (load_word(bytes) ^ EACH_BYTE('0')) << (64 - 8 * n);
@@ -34,7 +34,7 @@ ALWAYS_INLINE bool digits_parse(const char *bytes, size_t n, uint64_t *ret_numbe
     return true;
 }
 
-/* For number_parse(). */
+/* The slow path of number_parse(), for a plus sign or more than 16 digits. */
 bool number_parse_long(struct text text, uint64_t *ret_number);
 
 /* Reads a whole number below 2^64, which may have a plus sign. */
@@ -72,7 +72,7 @@ static inline bool begins_with_digit(struct text text)
     return text.length > 0 && text.bytes[0] >= '0' && text.bytes[0] <= '9';
 }
 
-/* These compare without regard to case. */
+/* Whether the text equals `word`, or contains `part`. Both functions ignore case. */
 bool text_is(struct text text, const char *word);
 bool text_has(struct text text, const char *part);
 
@@ -81,7 +81,7 @@ ALWAYS_INLINE uint64_t hash_of_text(struct text text)
     return XXH3_64bits(text.bytes, text.length);
 }
 
-/* Remembers the operations of words, so that few requests search a list. Zeros are an empty memo.
+/* A cache from words to operations, so that few requests search a list. A zeroed struct is empty.
  */
 struct op_memo {
     struct op_memo_entry {
@@ -90,7 +90,7 @@ struct op_memo {
     } entries[64];
 };
 
-/* Returns what `look_up` returns for the text, which is 0 if it knows no such word. */
+/* Returns look_up(text), cached in `memo`. The result is 0 for an unknown word. */
 ALWAYS_INLINE char op_parse(struct op_memo *memo, struct text text, char (*look_up)(struct text))
 {
     if (text.length == 0) {
@@ -105,10 +105,12 @@ ALWAYS_INLINE char op_parse(struct op_memo *memo, struct text text, char (*look_
     return entry->op;
 }
 
-/* For op_parse(): the usual words of caches, HTTP and block devices. Returns r, w, d or 0. */
+/* Maps the usual operation names of caches, HTTP and block devices to r, w or d. Returns 0 for
+ * other words. */
 char op_of_word(struct text text);
 
-/* Is the text one of the words in `list`, without regard to case? Each has a blank behind it. */
+/* Whether the text is one of the words in `list`, ignoring case. A blank must follow each word of
+ * the list. */
 bool text_is_among(struct text text, const char *list);
 
 #endif
