@@ -126,7 +126,10 @@ static int add_policy_named(struct simulate_options *options, const char *name)
         return options_refuse("policies", name, unknown);
     }
     const struct policy_type *type = plugin_policy(name);
-    return type != NULL ? add_policy(options, type->name, type) : -1;
+    if (type == NULL) {
+        return -1;
+    }
+    return add_policy(options, type->name, type);
 }
 
 static int add_ignored(struct simulate_options *options, const char *text)

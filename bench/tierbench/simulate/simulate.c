@@ -20,7 +20,10 @@ static int check_files(const struct simulate_options *options)
         (options->report != NULL && page_check(options->report) != 0)) {
         return -1;
     }
-    return options->plot != NULL ? plot_check(options->plot) : 0;
+    if (options->plot == NULL) {
+        return 0;
+    }
+    return plot_check(options->plot);
 }
 
 /* Writes each report, also if another one fails. */
@@ -33,10 +36,14 @@ static int write_reports(const struct study *study)
         fprintf(stderr, "tierbench: out of memory\n");
         return -1;
     }
-    int error =
-        options->format == SIMULATE_JSON  ? output_write(options->output, output_json, results)
-        : options->format == SIMULATE_CSV ? output_write(options->output, simulate_csv, study)
-                                          : output_write(options->output, simulate_table, study);
+    int error;
+    if (options->format == SIMULATE_JSON) {
+        error = output_write(options->output, output_json, results);
+    } else if (options->format == SIMULATE_CSV) {
+        error = output_write(options->output, simulate_csv, study);
+    } else {
+        error = output_write(options->output, simulate_table, study);
+    }
     if (options->report != NULL && page_write(results, options->report) != 0) {
         error = -1;
     }

@@ -195,6 +195,32 @@ static uint64_t entries_expected(const struct simulation *simulation)
     return (uint64_t)((double)simulation->capacity / (double)whole * (double)trace->n_keys);
 }
 
+/* Replays the warm-up, resets the counters, and then replays and counts each part. */
+static int replay_trace(struct cache *cache)
+{
+    const struct trace *trace = cache->settings.trace;
+    struct simulation_result *result = &cache->result;
+    uint64_t warmup = cache->settings.warmup_requests, from = warmup;
+    int error = replay_part(cache, 0, warmup);
+
+    if (error != 0) {
+        return error;
+    }
+    *result = (struct simulation_result){0};
+    for (size_t i = 0; i < simulation_parts(trace, warmup); i++) {
+        struct simulation_part before = {result->accesses, result->misses};
+        uint64_t to = simulation_part_end(trace, warmup, i);
+        error = replay_part(cache, from, to);
+        if (error != 0) {
+            return error;
+        }
+        from = to;
+        result->parts[i].accesses = result->accesses - before.accesses;
+        result->parts[i].misses = result->misses - before.misses;
+    }
+    return 0;
+}
+
 int simulation_run(const struct simulation *simulation, struct simulation_result *ret_result)
 {
     const struct trace *trace = simulation->trace;
@@ -206,27 +232,19 @@ int simulation_run(const struct simulation *simulation, struct simulation_result
     cache->settings = *simulation;
     bool expire = trace->columns[TRACE_TTLS] != NULL && !simulation->ignores_ttls;
     int error = entries_init(&cache->entries, entries_expected(simulation), expire);
+    if (error != 0) {
+        goto done;
+    }
+    cache->policy = simulation->policy->create(simulation->capacity);
+    if (cache->policy == NULL) {
+        error = -ENOMEM;
+        goto done;
+    }
+    error = replay_trace(cache);
     if (error == 0) {
-        cache->policy = simulation->policy->create(simulation->capacity);
-        error = cache->policy != NULL ? 0 : -ENOMEM;
+        *ret_result = cache->result;
     }
-    struct simulation_result *result = &cache->result;
-    uint64_t warmup = simulation->warmup_requests, from = warmup;
-    if (error == 0) {
-        error = replay_part(cache, 0, warmup);
-        *result = (struct simulation_result){0};
-    }
-    for (size_t i = 0; i < simulation_parts(trace, warmup) && error == 0; i++) {
-        struct simulation_part before = {result->accesses, result->misses};
-        uint64_t to = simulation_part_end(trace, warmup, i);
-        error = replay_part(cache, from, to);
-        from = to;
-        result->parts[i].accesses = result->accesses - before.accesses;
-        result->parts[i].misses = result->misses - before.misses;
-    }
-    if (error == 0) {
-        *ret_result = *result;
-    }
+done:
     if (cache->policy != NULL) {
         simulation->policy->destroy(cache->policy);
     }

@@ -27,10 +27,13 @@ static int open_trace(const struct simulate_options *options, size_t round, stru
         wanted.sizing = (options->ignores & SIMULATE_RESIZES) != 0 ? TRACE_SIZING_BY_KEY
                                                                    : TRACE_SIZING_BY_REQUEST;
     }
-    int error = options->trace != NULL
-                    ? trace_load(options->trace, &wanted, ret_trace, error_text, sizeof(error_text))
-                    : trace_generate(options->generate, round, &wanted, ret_trace, error_text,
-                                     sizeof(error_text));
+    int error;
+    if (options->trace != NULL) {
+        error = trace_load(options->trace, &wanted, ret_trace, error_text, sizeof(error_text));
+    } else {
+        error = trace_generate(options->generate, round, &wanted, ret_trace, error_text,
+                               sizeof(error_text));
+    }
     if (error != 0) {
         fprintf(stderr, "tierbench: %s\n", error_text);
         return -1;
@@ -152,15 +155,20 @@ static int add_bounds(struct study *study, size_t round, const struct trace *tra
 {
     uint64_t misses[SIMULATE_CAPACITIES_MAX];
     bool known = round > 0 && study->options->trace != NULL;
-    int error = known ? 0 : bound_find(study, trace, misses);
 
-    for (size_t c = 0; c < study->n_capacities && error == 0; c++) {
+    if (!known) {
+        int error = bound_find(study, trace, misses);
+        if (error != 0) {
+            return error;
+        }
+    }
+    for (size_t c = 0; c < study->n_capacities; c++) {
         struct study_cell *bound = &study->bounds[c];
         struct simulation_result result = {.accesses = accesses,
                                            .misses = known ? bound->sum.misses / round : misses[c]};
         add_result(bound, round, &result);
     }
-    return error;
+    return 0;
 }
 
 /* Whether to compute Belady's lower bound. CSV has the bound only on request, but an HTML report
@@ -210,7 +218,10 @@ static int simulate_round(struct study *study, size_t round, const struct trace 
         fprintf(stderr, "tierbench: --warmup takes all reads and writes of the trace\n");
         return -1;
     }
-    return error == 0 || error == -ECANCELED ? error : tell_error(study, error);
+    if (error != 0 && error != -ECANCELED) {
+        return tell_error(study, error);
+    }
+    return error;
 }
 
 static int run_round(struct study *study, size_t round)
@@ -245,8 +256,11 @@ int study_run(struct study *study, const struct simulate_options *options)
     }
     size_t n_cells = study->n_capacities * options->n_policies;
     study->cells = calloc(n_cells + study->n_capacities, sizeof(*study->cells));
-    study->bounds = study->cells != NULL && has_bounds(study) ? &study->cells[n_cells] : NULL;
-    int error = study->cells != NULL ? 0 : tell_error(study, -ENOMEM);
+    if (study->cells == NULL) {
+        return tell_error(study, -ENOMEM);
+    }
+    study->bounds = has_bounds(study) ? &study->cells[n_cells] : NULL;
+    int error = 0;
     while (study->rounds < options->rounds && error == 0 && ending_signal() == 0) {
         error = run_round(study, study->rounds);
         if (error == 0 && ++study->rounds == 1) {

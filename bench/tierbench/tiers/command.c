@@ -37,12 +37,16 @@ static int files_check(const struct placement_options *options)
     paths[n++] = options->output;
     paths[n++] = options->report;
     paths[n++] = options->plot;
-    return output_check_apart(paths, options->n_files, n) != 0 ||
-                   output_check(options->output) != 0 ||
-                   (options->report[0] != '\0' && page_check(options->report) != 0) ||
-                   (options->plot[0] != '\0' && plot_check(options->plot) != 0)
-               ? -1
-               : 0;
+    if (output_check_apart(paths, options->n_files, n) != 0 || output_check(options->output) != 0) {
+        return -1;
+    }
+    if (options->report[0] != '\0' && page_check(options->report) != 0) {
+        return -1;
+    }
+    if (options->plot[0] != '\0' && plot_check(options->plot) != 0) {
+        return -1;
+    }
+    return 0;
 }
 
 static const char *title_of(const struct placement_options *options, size_t i)

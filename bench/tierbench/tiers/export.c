@@ -133,9 +133,10 @@ static json_t *row_json(const struct placement_result *result, const struct plac
         return results_unless(json_object_set_new(object, "policy", results_text(row->policy)),
                               object);
     }
-    return row->kind == PLACEMENT_ENGINE
-               ? results_unless(set_engine_members(object, result->options, row), object)
-               : object;
+    if (row->kind == PLACEMENT_ENGINE) {
+        return results_unless(set_engine_members(object, result->options, row), object);
+    }
+    return object;
 }
 
 static json_t *case_json(const struct placement_case *of)

@@ -72,9 +72,12 @@ static int job_measure(struct job *job)
     if (job->row->kind == PLACEMENT_ENGINE) {
         return placement_play(job->of, job->row, job->dir, &job->steps, &job->figures);
     }
-    int error = job->row->kind == PLACEMENT_BELADY
-                    ? placement_belady(job->of, &job->figures)
-                    : placement_classical(job->of, job->row, &job->figures);
+    int error;
+    if (job->row->kind == PLACEMENT_BELADY) {
+        error = placement_belady(job->of, &job->figures);
+    } else {
+        error = placement_classical(job->of, job->row, &job->figures);
+    }
     if (error != 0) {
         fprintf(stderr, "tierbench: %s: %s\n", job->row->name, strerror(-error));
     }

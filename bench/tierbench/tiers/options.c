@@ -126,7 +126,10 @@ static int add_policy(struct placement_options *options, const char *word)
         return keep_policy(options, "auto");
     }
     const struct policy_type *type = plugin_policy(word);
-    return type != NULL ? keep_policy(options, type->name) : -1;
+    if (type == NULL) {
+        return -1;
+    }
+    return keep_policy(options, type->name);
 }
 
 static int keep_rule(struct placement_options *options, const struct tiers_rule *rule)
@@ -167,7 +170,9 @@ static int add_rule(struct placement_options *options, const char *word)
         int error = keep_rule(options, NULL);
         for (size_t i = 0; error == 0 && tiers_placement_rule_at(i) != NULL; i++) {
             const char *name = tiers_placement_rule_at(i);
-            error = strcmp(name, RULE_DEFAULT) != 0 ? keep_rule(options, tiers_rule_find(name)) : 0;
+            if (strcmp(name, RULE_DEFAULT) != 0) {
+                error = keep_rule(options, tiers_rule_find(name));
+            }
         }
         return error;
     }
@@ -180,10 +185,16 @@ static int add_rule(struct placement_options *options, const char *word)
     }
     if (is_policy) {
         const struct policy_type *type = plugin_policy(word);
-        return type != NULL ? keep_classical(options, type) : -1;
+        if (type == NULL) {
+            return -1;
+        }
+        return keep_classical(options, type);
     }
     const struct tiers_rule *rule = plugin_rule(word);
-    return rule != NULL ? keep_rule(options, rule) : -1;
+    if (rule == NULL) {
+        return -1;
+    }
+    return keep_rule(options, rule);
 }
 
 static bool is_name_of_other_row(const struct placement_options *options, const char *name)
@@ -355,7 +366,9 @@ static int derive_fields(struct placement_options *options)
         return -1;
     }
     options->format_kind = (enum placement_format)format;
-    options->threads = options->threads > 0 ? options->threads : results_cores();
+    if (options->threads == 0) {
+        options->threads = results_cores();
+    }
     return 0;
 }
 
@@ -365,7 +378,10 @@ int placement_options_parse(struct placement_options *options, int argc, char **
     int parsed =
         options_parse_arguments(&table, options, argc, argv, options->traces, PLACEMENT_LIST_MAX);
 
-    return parsed != 0 ? parsed : derive_fields(options);
+    if (parsed != 0) {
+        return parsed;
+    }
+    return derive_fields(options);
 }
 
 void placement_options_close(struct placement_options *options)

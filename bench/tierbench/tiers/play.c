@@ -114,14 +114,19 @@ static int step(struct play *play, uint64_t steps)
 static int load(struct play *play)
 {
     uint64_t keys = placement_keys(play->of->trace);
-    int error = 0;
 
-    for (uint64_t first = 0; first < keys && error == 0; first += LOAD_GROUP) {
-        error =
-            write_keys(play, first, keys - first < LOAD_GROUP ? keys : first + LOAD_GROUP, true);
-        error = error != 0 ? error : step(play, first);
+    for (uint64_t first = 0; first < keys; first += LOAD_GROUP) {
+        uint64_t end = keys - first < LOAD_GROUP ? keys : first + LOAD_GROUP;
+        int error = write_keys(play, first, end, true);
+        if (error != 0) {
+            return error;
+        }
+        error = step(play, first);
+        if (error != 0) {
+            return error;
+        }
     }
-    return error != 0 ? error : tiers_flush(play->tiers);
+    return tiers_flush(play->tiers);
 }
 
 /* Returns the current values of the counters. */
@@ -202,10 +207,14 @@ static int measure(struct play *play, struct placement_figures *figures)
             sizes_add(play, &sums);
             samples++;
         }
-        if (error == 0) {
-            uint64_t key = placement_key(play->of->trace, request.key);
-            error = request.op == 'r' ? read_key(play, key)
-                                      : write_keys(play, key, key + 1, request.op == 'w');
+        if (error != 0) {
+            return error;
+        }
+        uint64_t key = placement_key(play->of->trace, request.key);
+        if (request.op == 'r') {
+            error = read_key(play, key);
+        } else {
+            error = write_keys(play, key, key + 1, request.op == 'w');
         }
     }
     if (error == 0 && samples > 0) {
@@ -246,7 +255,9 @@ static int play_in(struct play *play, const struct placement_row *row, const cha
     error = tiers_reader_open(play->tiers, &play->reader);
     if (error == 0) {
         error = load(play);
-        error = error != 0 ? error : measure(play, figures);
+        if (error == 0) {
+            error = measure(play, figures);
+        }
         tiers_reader_close(play->reader);
     }
     (void)tiers_close(play->tiers); /* Errors do not matter: the data is discarded */

@@ -188,7 +188,10 @@ static int add_records(struct trace_builder *builder, const struct trace_record 
         block->ops[at] = record->op;
     }
     builder->n = at;
-    return at == TRACE_BLOCK_REQUESTS ? store_block(builder) : 0;
+    if (at == TRACE_BLOCK_REQUESTS) {
+        return store_block(builder);
+    }
+    return 0;
 }
 
 int trace_builder_add(struct trace_builder *builder, uint64_t key, uint32_t size, char op)
@@ -210,19 +213,21 @@ static int complete_block(struct trace_builder *builder, uint64_t from, bool siz
     int error = trace_view(trace, from, trace->n_requests, 1u << TRACE_HASHES | 1u << TRACE_SIZES,
                            block, &view);
 
-    if (error == 0) {
-        error = census_look_up(builder->census, view.hashes, view.n, block->numbers, key_sizes);
+    if (error != 0) {
+        return error;
     }
-    for (size_t i = 0; i < view.n && error == 0 && !sizes_by_key; i++) {
+    error = census_look_up(builder->census, view.hashes, view.n, block->numbers, key_sizes);
+    if (error != 0) {
+        return error;
+    }
+    for (size_t i = 0; i < view.n && !sizes_by_key; i++) {
         key_sizes[i] = view.sizes[i] != CENSUS_NO_SIZE ? view.sizes[i] : key_sizes[i];
     }
-    if (error == 0) {
-        error = trace_set(trace, TRACE_SIZES, from, view.n, key_sizes);
+    error = trace_set(trace, TRACE_SIZES, from, view.n, key_sizes);
+    if (error != 0 || !builder->options.numbered) {
+        return error;
     }
-    if (error == 0 && builder->options.numbered) {
-        error = trace_set(trace, TRACE_NUMBERS, from, view.n, block->numbers);
-    }
-    return error;
+    return trace_set(trace, TRACE_NUMBERS, from, view.n, block->numbers);
 }
 
 int trace_builder_finish(struct trace_builder *builder, struct trace *ret_trace)
@@ -234,28 +239,34 @@ int trace_builder_finish(struct trace_builder *builder, struct trace *ret_trace)
     struct census_totals totals = {0};
     int error = store_block(builder);
 
-    if (error == 0) {
-        error = census_close(builder->census, options->numbered, &totals);
+    if (error != 0) {
+        goto done;
+    }
+    error = census_close(builder->census, options->numbered, &totals);
+    if (error != 0) {
+        goto done;
     }
     if (options->numbered || totals.unsized || (by_key && totals.resized)) {
-        for (uint64_t i = 0; i < trace->n_requests && error == 0; i += TRACE_BLOCK_REQUESTS) {
+        for (uint64_t i = 0; i < trace->n_requests; i += TRACE_BLOCK_REQUESTS) {
             error = complete_block(builder, i, by_key);
+            if (error != 0) {
+                goto done;
+            }
         }
     }
-    if (error == 0) {
-        trace->n_keys_all = totals.keys_all;
-        trace->n_keys = totals.keys;
-        trace->unique_bytes = totals.bytes;
-        trace->n_resized = totals.n_resized;
-        trace->traits.sizes = totals.sized;
-        trace->traits.ttls = builder->has_ttl;
-        trace->traits.times = trace->duration_us > 0;
-        if (!trace->traits.times || !trace->traits.ttls) {
-            trace_drop(trace, TRACE_TTLS);
-        }
-        *ret_trace = *trace;
-        *trace = (struct trace){0};
+    trace->n_keys_all = totals.keys_all;
+    trace->n_keys = totals.keys;
+    trace->unique_bytes = totals.bytes;
+    trace->n_resized = totals.n_resized;
+    trace->traits.sizes = totals.sized;
+    trace->traits.ttls = builder->has_ttl;
+    trace->traits.times = trace->duration_us > 0;
+    if (!trace->traits.times || !trace->traits.ttls) {
+        trace_drop(trace, TRACE_TTLS);
     }
+    *ret_trace = *trace;
+    *trace = (struct trace){0};
+done:
     trace_builder_free(builder);
     return error;
 }
@@ -305,7 +316,10 @@ int trace_load(const char *path, const struct trace_options *options, struct tra
         return -1;
     }
     struct trace_builder *builder = builder_new(options, trace_reader_traits(reader));
-    int error = builder != NULL ? read_all(reader, is_regular_file(path), builder) : -ENOMEM;
+    int error = -ENOMEM;
+    if (builder != NULL) {
+        error = read_all(reader, is_regular_file(path), builder);
+    }
     struct trace_traits traits = *trace_reader_traits(reader);
     trace_reader_close(reader);
     if (error == 0) {

@@ -118,7 +118,10 @@ static int table_reserve(struct table *table, size_t n)
     while (n_slots / 8 * 5 < keys) {
         n_slots *= 2;
     }
-    return n_slots > table->n_slots ? table_resize(table, n_slots) : 0;
+    if (n_slots > table->n_slots) {
+        return table_resize(table, n_slots);
+    }
+    return 0;
 }
 
 static void note_size(struct census_totals *totals, struct key *key, uint32_t size, bool deletes)
@@ -307,13 +310,18 @@ static int pile_close(struct census *census, size_t i, struct table *table)
         memset(table->slots, 0, table->n_slots * sizeof(*table->slots));
         table->n_keys = 0;
     }
-    if (error == 0) {
-        error = pile_visit(census, i, table, count_chunk);
+    if (error != 0) {
+        return error;
     }
-    if (error == 0) {
-        error = pile_visit(census, i, table, answer_chunk);
+    error = pile_visit(census, i, table, count_chunk);
+    if (error != 0) {
+        return error;
     }
-    return error == 0 ? pile_load(census, &census->piles[i], i) : error;
+    error = pile_visit(census, i, table, answer_chunk);
+    if (error != 0) {
+        return error;
+    }
+    return pile_load(census, &census->piles[i], i);
 }
 
 int census_close(struct census *census, bool numbered, struct census_totals *ret_totals)
@@ -325,13 +333,14 @@ int census_close(struct census *census, bool numbered, struct census_totals *ret
         error = pile_close(census, i, &table);
     }
     table_free(&table);
-    if (error == 0 && numbered && census->totals.keys_all > UINT32_MAX) {
-        error = -EOVERFLOW;
+    if (error != 0) {
+        return error;
     }
-    if (error == 0) {
-        *ret_totals = census->totals;
+    if (numbered && census->totals.keys_all > UINT32_MAX) {
+        return -EOVERFLOW;
     }
-    return error;
+    *ret_totals = census->totals;
+    return 0;
 }
 
 int census_look_up(struct census *census, const uint64_t *hashes, size_t n, uint32_t *ret_numbers,
@@ -348,9 +357,11 @@ int census_look_up(struct census *census, const uint64_t *hashes, size_t n, uint
             continue;
         }
         struct pile *pile = pile_of(census, hashes[i]);
-        int error = pile->taken == CHUNK_ENTRIES ? pile_load(census, pile, pile->chunk.next) : 0;
-        if (error != 0) {
-            return error;
+        if (pile->taken == CHUNK_ENTRIES) {
+            int error = pile_load(census, pile, pile->chunk.next);
+            if (error != 0) {
+                return error;
+            }
         }
         const struct entry *entry = &pile->chunk.entries[pile->taken++];
         assert(entry->hash == hashes[i]);

@@ -284,9 +284,13 @@ int trace_generate(const char *text, uint64_t round, const struct trace_options 
     }
     recipe.seed += (double)round;
     struct trace_builder *builder = trace_builder_new(options);
-    error = builder == NULL            ? -ENOMEM
-            : generator->kind == SHIFT ? generate_shift(&recipe, builder)
-                                       : generate_zipf(&recipe, builder);
+    if (builder == NULL) {
+        error = -ENOMEM;
+    } else if (generator->kind == SHIFT) {
+        error = generate_shift(&recipe, builder);
+    } else {
+        error = generate_zipf(&recipe, builder);
+    }
     if (error == 0) {
         error = trace_builder_finish(builder, ret_trace);
     } else {

@@ -141,7 +141,10 @@ static int reader_start(struct trace_reader *reader, const struct trace_reader_o
     if (parser->state == NULL) {
         return parser_fail(parser, "out of memory");
     }
-    return reader->format->start == NULL ? 0 : reader->format->start(parser);
+    if (reader->format->start == NULL) {
+        return 0;
+    }
+    return reader->format->start(parser);
 }
 
 struct trace_reader *trace_reader_open(const char *path, const struct trace_reader_options *options,

@@ -72,17 +72,22 @@ int spool_write(struct spool *spool, uint64_t offset, const void *data, size_t b
     if (done > 0) {
         memcpy(spool->memory + offset, data, done);
     }
-    int error = done < bytes && spool->fd < 0 ? open_file(spool) : 0;
-    while (error == 0 && done < bytes) {
+    if (done < bytes && spool->fd < 0) {
+        int error = open_file(spool);
+        if (error != 0) {
+            return error;
+        }
+    }
+    while (done < bytes) {
         ssize_t n = pwrite(spool->fd, (const char *)data + done, bytes - done,
                            (off_t)(offset + done - spool->memory_bytes));
         if (n >= 0) {
             done += (size_t)n;
         } else if (errno != EINTR) {
-            error = -errno;
+            return -errno;
         }
     }
-    return error;
+    return 0;
 }
 
 const void *spool_read(const struct spool *spool, uint64_t offset, size_t bytes, void *buffer)

@@ -297,7 +297,10 @@ static int wish_parse(struct parser *parser, struct wish *wish, struct columns *
     (void)fields_split((struct text){memcpy(wish->text, parser->columns, length), length}, ',',
                        &items);
     for (size_t i = 0; i < items.n; i++) {
-        const char *why = items.at[i].length == 0 ? NULL : take_item(items.at[i], wish, columns);
+        if (items.at[i].length == 0) {
+            continue;
+        }
+        const char *why = take_item(items.at[i], wish, columns);
         if (why != NULL) {
             return parser_fail(parser, "--columns %.*s: %s", (int)items.at[i].length,
                                items.at[i].bytes, why);
@@ -306,7 +309,10 @@ static int wish_parse(struct parser *parser, struct wish *wish, struct columns *
     if (wish->has_names && wish->header == HEADER_NO) {
         return parser_fail(parser, "--columns needs numbers, not names, with header=no");
     }
-    return is_wished(wish, columns, COLUMN_KEY) ? 0 : parser_fail(parser, "--columns names no key");
+    if (!is_wished(wish, columns, COLUMN_KEY)) {
+        return parser_fail(parser, "--columns names no key");
+    }
+    return 0;
 }
 
 /* Looks for the names from --columns in a line. Returns how many are missing, and stores the first
@@ -332,7 +338,9 @@ static size_t match_names(struct text line, const struct wish *wish, struct colu
         }
         if (name.length > 0) {
             columns->at[column] = found;
-            *ret_lacking = found == COLUMN_ABSENT && n_lacking++ == 0 ? name : *ret_lacking;
+            if (found == COLUMN_ABSENT && n_lacking++ == 0) {
+                *ret_lacking = name;
+            }
         }
     }
     return n_lacking;

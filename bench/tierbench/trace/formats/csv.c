@@ -145,14 +145,18 @@ ALWAYS_INLINE int csv_split(struct parser *parser)
 {
     struct csv *csv = parser->state;
     struct text line = parser->line;
-    bool simple = csv->columns.separator != ' '
-                      ? fields_split(line, csv->columns.separator, &csv->fields)
-                      : fields_split_words(line, &csv->fields) &&
-                            memchr(line.bytes, '"', line.length) == NULL;
+    bool simple;
 
-    return simple && (csv->fields.n == csv->columns.n_fields || !csv->lenient) && !tabs_align(csv)
-               ? 0
-               : split_unusual(parser);
+    if (csv->columns.separator != ' ') {
+        simple = fields_split(line, csv->columns.separator, &csv->fields);
+    } else {
+        simple =
+            fields_split_words(line, &csv->fields) && memchr(line.bytes, '"', line.length) == NULL;
+    }
+    if (simple && (csv->fields.n == csv->columns.n_fields || !csv->lenient) && !tabs_align(csv)) {
+        return 0;
+    }
+    return split_unusual(parser);
 }
 
 /* Parses a whole size written as a floating-point number, such as 512.0 or 1e+05. */
@@ -188,10 +192,15 @@ ALWAYS_INLINE const char *csv_convert(struct csv *csv, struct trace_record *reco
     if (has(csv, COLUMN_OP)) {
         struct text text = field(csv, COLUMN_OP);
         char op = csv->columns.n_words > 0 ? columns_op_of(&csv->columns, text) : 0;
-        if (text.length > 0 &&
-            (record->op = op != 0 ? op : op_parse(&csv->ops, text, op_of_word)) == 0) {
-            return "the operation must be r, w or d, or a word such as get, set or delete; "
-                   "--columns takes others, as in read=0,write=1";
+        if (text.length > 0) {
+            if (op == 0) {
+                op = op_parse(&csv->ops, text, op_of_word);
+            }
+            record->op = op;
+            if (op == 0) {
+                return "the operation must be r, w or d, or a word such as get, set or delete; "
+                       "--columns takes others, as in read=0,write=1";
+            }
         }
     }
     if (has(csv, COLUMN_TIME)) {

@@ -52,5 +52,8 @@ void parser_doubt(struct parser *parser, const char *why, const char *advice)
 
 int parser_fill(struct parser *parser)
 {
-    return input_fill(&parser->input) == 0 ? 0 : parser_fail(parser, "%s", parser->input.why);
+    if (input_fill(&parser->input) != 0) {
+        return parser_fail(parser, "%s", parser->input.why);
+    }
+    return 0;
 }

@@ -85,7 +85,10 @@ int parser_fill(struct parser *parser);
 /* Fills the window, unless it has `bytes` already or the input has ended. Returns 0 or -1. */
 static inline int parser_need(struct parser *parser, size_t bytes)
 {
-    return parser_window(parser).length >= bytes || parser->input.ended ? 0 : parser_fill(parser);
+    if (parser_window(parser).length >= bytes || parser->input.ended) {
+        return 0;
+    }
+    return parser_fill(parser);
 }
 
 /* Makes the hash of a key that is a number. No two numbers get the same. The constants are those of

@@ -111,8 +111,12 @@ int input_fill(struct input *input)
     memmove(source->window, input->at, kept);
     input->at = source->window;
     input->end = source->window + kept;
-    long n =
-        source->codec == NULL ? read_piece(input, input->end) : decompress_piece(input, input->end);
+    long n;
+    if (source->codec == NULL) {
+        n = read_piece(input, input->end);
+    } else {
+        n = decompress_piece(input, input->end);
+    }
     if (n < 0) {
         return -1;
     }
@@ -130,8 +134,11 @@ int input_open(struct input *input, const char *path)
         return input_fail(input, "out of memory");
     }
     input->at = input->end = source->window;
-    source->fd = strcmp(path, "-") == 0 ? fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0)
-                                        : open(path, O_RDONLY | O_CLOEXEC);
+    if (strcmp(path, "-") == 0) {
+        source->fd = fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0);
+    } else {
+        source->fd = open(path, O_RDONLY | O_CLOEXEC);
+    }
     if (source->fd < 0) {
         return input_fail(input, "%s", strerror(errno));
     }

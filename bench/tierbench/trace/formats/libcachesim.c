@@ -84,7 +84,10 @@ ALWAYS_INLINE int libcachesim_parse(struct parser *parser, struct trace_record *
     if (!number_parse_32(field_trim(at[SIZE]), &record->size)) {
         return line_refuse(parser, "the size is not a number below 2^32");
     }
-    return object.length == 0 ? line_refuse(parser, "no key") : record->size > 0;
+    if (object.length == 0) {
+        return line_refuse(parser, "no key");
+    }
+    return record->size > 0;
 }
 
 static long libcachesim_read(struct parser *parser, struct trace_record *ret_records, size_t n)

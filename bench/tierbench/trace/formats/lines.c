@@ -72,7 +72,10 @@ size_t expansion_take(struct expansion *expansion, struct trace_record *ret_reco
 
 int line_refuse(struct parser *parser, const char *why)
 {
-    return text_trim(parser->line).length == 0 ? 0 : parser_fail_at_line(parser, why, NULL);
+    if (text_trim(parser->line).length == 0) {
+        return 0;
+    }
+    return parser_fail_at_line(parser, why, NULL);
 }
 
 static struct text without_mark(struct text line)

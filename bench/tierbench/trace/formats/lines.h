@@ -139,11 +139,13 @@ ALWAYS_INLINE long lines_read(struct parser *parser, struct trace_record *ret_re
         if (result == 0) {
             break;
         }
-        if (result > 0) {
-            bool skipped =
-                __builtin_expect(line_is_special(parser->line), 0) && line_skip_special(parser);
-            result = skipped ? 0 : parse(parser, &ret_records[used]);
+        if (result < 0) {
+            return -1;
         }
+        if (__builtin_expect(line_is_special(parser->line), 0) && line_skip_special(parser)) {
+            continue;
+        }
+        result = parse(parser, &ret_records[used]);
         if (result < 0) {
             return -1;
         }

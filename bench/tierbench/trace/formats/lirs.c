@@ -34,7 +34,10 @@ ALWAYS_INLINE int lirs_parse(struct parser *parser, struct trace_record *record)
     uint64_t block;
 
     if (!number_parse(line, &block)) {
-        return is_mark(line) ? 0 : line_refuse(parser, "a LIRS trace has one number on each line");
+        if (is_mark(line)) {
+            return 0;
+        }
+        return line_refuse(parser, "a LIRS trace has one number on each line");
     }
     *record = (struct trace_record){.key_hash = hash_of_text(line), .size = 1, .op = 'r'};
     return 1;

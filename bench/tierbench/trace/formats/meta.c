@@ -177,7 +177,10 @@ ALWAYS_INLINE int meta_parse(struct parser *parser, struct trace_record *record)
 
     if (why != NULL) {
         /* The line may be a header: concatenated files have one each. */
-        return take_header(parser->state, parser->line) ? 0 : line_refuse(parser, why);
+        if (take_header(parser->state, parser->line)) {
+            return 0;
+        }
+        return line_refuse(parser, why);
     }
     if (count > 1) {
         parser->expansion = (struct expansion){.record = *record, .left = count - 1};

@@ -70,7 +70,13 @@ ALWAYS_INLINE int msr_parse(struct parser *parser, struct trace_record *record)
 {
     const char *why = msr_convert(parser->state, parser->line, record);
 
-    return why == NULL ? 1 : is_header(parser->line) ? 0 : line_refuse(parser, why);
+    if (why == NULL) {
+        return 1;
+    }
+    if (is_header(parser->line)) {
+        return 0;
+    }
+    return line_refuse(parser, why);
 }
 
 static long msr_read(struct parser *parser, struct trace_record *ret_records, size_t n)

@@ -254,6 +254,24 @@ static void take_ttl(struct redis *redis, char role, struct text text)
     }
 }
 
+/* Returns the role of the time that follows an option such as EX, or 0 for any other option. */
+static char role_after_option(struct text option)
+{
+    if (text_is(option, "EX")) {
+        return 's';
+    }
+    if (text_is(option, "PX")) {
+        return 'm';
+    }
+    if (text_is(option, "EXAT")) {
+        return 'S';
+    }
+    if (text_is(option, "PXAT")) {
+        return 'M';
+    }
+    return 0;
+}
+
 /* Applies an argument according to its role (redis_commands.h). Returns the role r, w, u, d or x if
  * the argument is a key, or else 0. */
 ALWAYS_INLINE char take_argument(struct redis *redis, const struct argument *argument)
@@ -283,11 +301,7 @@ ALWAYS_INLINE char take_argument(struct redis *redis, const struct argument *arg
         if (text_is(text, "KEEPTTL")) {
             redis->pending.ttl_us = TRACE_TTL_KEPT;
         }
-        redis->option_role = text_is(text, "EX")     ? 's'
-                             : text_is(text, "PX")   ? 'm'
-                             : text_is(text, "EXAT") ? 'S'
-                             : text_is(text, "PXAT") ? 'M'
-                                                     : 0;
+        redis->option_role = role_after_option(text);
         return 0;
     case 'n':
         if (!number_parse(text, &redis->keys_left)) {
@@ -327,6 +341,14 @@ ALWAYS_INLINE size_t pending_take(struct redis *redis, struct trace_record *reco
     return 1;
 }
 
+ALWAYS_INLINE uint64_t argument_hash(const struct argument *argument)
+{
+    if (argument->hash != 0) {
+        return argument->hash;
+    }
+    return hash_of_text(argument->text);
+}
+
 static long redis_read(struct parser *parser, struct trace_record *ret_records, size_t n)
 {
     struct redis *redis = parser->state;
@@ -350,7 +372,7 @@ static long redis_read(struct parser *parser, struct trace_record *ret_records, 
             if (op != 0 && redis->keys_left > 0) {
                 redis->keys_left--;
                 used += pending_take(redis, &ret_records[used]);
-                uint64_t hash = argument.hash != 0 ? argument.hash : hash_of_text(argument.text);
+                uint64_t hash = argument_hash(&argument);
                 redis->pending =
                     (struct trace_record){.key_hash = hash_of_number(hash + redis->database),
                                           .time_us = redis->time_us,

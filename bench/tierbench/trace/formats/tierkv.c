@@ -132,7 +132,10 @@ static int take_other_line(struct parser *parser)
     const char *magic = memrchr(line.bytes, '#', line.length);
     if (magic != NULL && text_begins(text_from(line, magic), MAGIC)) {
         /* Skip a header that is directly followed by another one, because it may be truncated. */
-        return text_begins(next, MAGIC) ? 0 : take_head(parser, magic);
+        if (text_begins(next, MAGIC)) {
+            return 0;
+        }
+        return take_head(parser, magic);
     }
     if (text_begins(line, STORE)) {
         take_store(parser);
@@ -150,7 +153,10 @@ static int tierkv_start(struct parser *parser)
     if (!tierkv_recognises(parser_window(parser))) {
         return 0;
     }
-    return line_next(parser) < 0 ? -1 : take_head(parser, parser->line.bytes);
+    if (line_next(parser) < 0) {
+        return -1;
+    }
+    return take_head(parser, parser->line.bytes);
 }
 
 static long tierkv_read(struct parser *parser, struct trace_record *ret_records, size_t n)

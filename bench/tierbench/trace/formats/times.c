@@ -3,11 +3,19 @@
 
 enum time_unit time_unit_of(struct text name)
 {
-    return text_is(name, "s")    ? UNIT_S
-           : text_is(name, "ms") ? UNIT_MS
-           : text_is(name, "us") ? UNIT_US
-           : text_is(name, "ns") ? UNIT_NS
-                                 : UNIT_UNKNOWN;
+    if (text_is(name, "s")) {
+        return UNIT_S;
+    }
+    if (text_is(name, "ms")) {
+        return UNIT_MS;
+    }
+    if (text_is(name, "us")) {
+        return UNIT_US;
+    }
+    if (text_is(name, "ns")) {
+        return UNIT_NS;
+    }
+    return UNIT_UNKNOWN;
 }
 
 enum time_unit time_unit_guess(struct text time)
@@ -49,6 +57,23 @@ static long take_digits(struct text *text, uint64_t *number, long *ret_dropped)
     return n;
 }
 
+/* Returns the power of ten that converts the unit to microseconds. The default is seconds. */
+static int unit_exponent(enum time_unit unit)
+{
+    switch (unit) {
+    case UNIT_NS:
+        return -3;
+    case UNIT_US:
+        return 0;
+    case UNIT_MS:
+        return 3;
+    case UNIT_S:
+    case UNIT_UNKNOWN:
+        break;
+    }
+    return 6;
+}
+
 bool duration_parse(struct text text, enum time_unit unit, uint64_t *ret_us)
 {
     uint64_t number = 0;
@@ -70,7 +95,7 @@ bool duration_parse(struct text text, enum time_unit unit, uint64_t *ret_us)
     } else if (text.length > 0) {
         return false;
     }
-    exponent += unit == UNIT_NS ? -3 : unit == UNIT_US ? 0 : unit == UNIT_MS ? 3 : 6;
+    exponent += unit_exponent(unit);
     for (; exponent < 0; exponent++) {
         number /= 10;
     }

@@ -89,7 +89,13 @@ ALWAYS_INLINE int twitter_parse(struct parser *parser, struct trace_record *reco
 {
     const char *why = twitter_convert(parser->state, parser->line, record);
 
-    return why == NULL ? 1 : twitter_is_header(parser->line) ? 0 : line_refuse(parser, why);
+    if (why == NULL) {
+        return 1;
+    }
+    if (twitter_is_header(parser->line)) {
+        return 0;
+    }
+    return line_refuse(parser, why);
 }
 
 static long twitter_read(struct parser *parser, struct trace_record *ret_records, size_t n)
