@@ -1,7 +1,18 @@
-/* Writes JSON and YAML: each slash in a name opens a level, and a level stands at the first place of
- * its settings. A value has no quotes if it is JSON that reads back byte for byte. Outside arrays, YAML has only
- * forms that mean the same in versions 1.1 and 1.2.
- * A setting's shape overrides these guesses, as far as it still fits the value. */
+/* Writes a flat list of settings as nested JSON or YAML.
+ *
+ * - Each slash in a name opens a level: the setting a/b becomes {"a": {"b": ...}}.
+ * - Names appear in the order of the original file. A level appears at the position of its earliest
+ *   setting.
+ * - A value is written without quotes if it is JSON that an import would read back byte for byte.
+ * - Outside arrays, the YAML uses only forms that mean the same in YAML 1.1 and 1.2.
+ *
+ * A setting's *shape* (the SHAPE_ bits of base/syntax/settings.h) records its quoting and nesting
+ * in the original file. The shape overrides the rules above, as far as it still fits the value.
+ * *Bare* means unquoted in YAML. In a stored array, a *mark* is a space after a string that was
+ * bare.
+ *
+ * Writing fails if a name has both a value and keys below it, unless that value is {}, [] or null.
+ */
 #include "base/syntax/unicode.h"
 #include "client/cli/formats/outline.h"
 #include "client/cli/formats/shape.h"
@@ -11,9 +22,14 @@
 #include <string.h>
 #include <strings.h>
 
-#define LEVELS_MAX        (OUTLINE_DEPTH_MAX / 2) /* For the name, and again for the value */
-#define YAML_SIMPLE_BYTES 128 /* A longer name, once escaped, may exceed YAML's 1,024 characters */
-#define INNER_SLASH       '\xff' /* Stands for a slash that opens no level. UTF-8 lacks this byte */
+/* The nesting limit for a name. Its value may be nested equally deep. */
+#define LEVELS_MAX (OUTLINE_DEPTH_MAX / 2)
+/* A longer name is written as an explicit key ("? name"). Once escaped, it could exceed YAML's
+ * limit of 1,024 characters for an implicit key. */
+#define YAML_SIMPLE_BYTES 128
+/* Replaces a slash that is part of a name, and does not separate levels. Valid UTF-8 never contains
+ * this byte. */
+#define INNER_SLASH '\xff'
 
 struct writer {
     const struct settings *settings;
@@ -24,13 +40,14 @@ struct writer {
 
 static bool is_plain_in_yaml(const char *text, size_t n)
 {
-    /* Some parsers take e3 for a number. */
+    /* Text made only of digits, "e", "E" and "-" needs quotes: some parsers read e3 as a number. */
     return !hint_is_word(text, n) && strspn(text, SYNTAX_LETTERS "/") > 0 &&
            strspn(text, SYNTAX_DIGITS "eE-") < n &&
            strspn(text, SYNTAX_LETTERS SYNTAX_DIGITS "_-./:@") >= n && text[n - 1] != ':';
 }
 
-/* YAML forbids the others, or takes them for line breaks. */
+/* Returns whether the character needs no escape sequence. YAML forbids the excluded characters, or
+ * treats them as line breaks. */
 static bool is_printable(uint32_t c)
 {
     return c >= ' ' && (c < 0x7f || c >= 0xa0) && c != 0x2028 && c != 0x2029 && c != 0xfeff &&
@@ -69,7 +86,8 @@ static void string_write(const struct writer *writer, const char *text, size_t n
     }
 }
 
-/* To YAML 1.1, a number with an exponent is a string unless it has a point and the exponent has a sign. */
+/* Returns false for a JSON number that YAML 1.1 would read as a string. In YAML 1.1, a number with
+ * an exponent needs both a decimal point and a sign in the exponent. */
 static bool yaml_versions_agree(const struct outline_node *node)
 {
     const char *rest = node->text + strspn(node->text, SYNTAX_DIGITS "-.");
@@ -77,7 +95,8 @@ static bool yaml_versions_agree(const struct outline_node *node)
            (strchr(node->text, '.') != NULL && (rest[1] == '+' || rest[1] == '-'));
 }
 
-/* An object with members needs quotes, because it would read back as several settings. */
+/* Returns whether an import would yield exactly the same bytes if the value were written without
+ * quotes. A non-empty object never qualifies, because it would be read back as several settings. */
 static bool reads_back_unquoted(bool is_yaml, const char *value, size_t n)
 {
     if (n == 0 ||
@@ -100,7 +119,8 @@ static bool reads_back_unquoted(bool is_yaml, const char *value, size_t n)
     return is_same;
 }
 
-/* NULL: the value is no array. The caller frees the outline. */
+/* Parses the `n` bytes at the outline's cursor as a JSON array. Returns NULL if they are not an
+ * array, or are nested too deeply. The caller frees the outline. */
 static const struct outline_node *array_parse(struct outline *outline, size_t n)
 {
     const char *text = outline->cursor->at;
@@ -176,7 +196,8 @@ uint32_t outline_shape(const struct outline_node *value)
 
 void format_type_set(struct setting *setting, bool is_string)
 {
-    /* Only an import's blanks mark bare strings. */
+    /* Only spaces that an import has added are marks. Remove spaces that merely look like marks,
+     * before SHAPE_BARE gives them that meaning. */
     if (!is_string && (setting->shape & SHAPE_BARE) == 0 &&
         outline_has_marks(setting->value, setting->value_len)) {
         shape_marks_drop(SHAPE_BARE, setting->value, &setting->value_len);
@@ -194,7 +215,8 @@ uint32_t outline_former_type(const struct setting *setting)
     if ((setting->shape & SHAPE_QUOTED) != 0) {
         return reads_back_unquoted(false, value, setting->value_len) ? SHAPE_QUOTED : 0;
     }
-    /* It knows neither arrays with marks, nor times with a blank or a small t. */
+    /* Release 0.3 sets SHAPE_BARE neither for arrays, nor for timestamps that contain a space or a
+     * lowercase t. */
     return *value == '[' || (isdigit((unsigned char)*value) && strpbrk(value, " t") != NULL)
                ? 0
                : setting->shape & SHAPE_BARE;
@@ -260,7 +282,8 @@ static void flow_write(const struct outline_node *node, bool marks, struct text 
     text_add_string(out, node->kind == OUTLINE_ARRAY ? "]" : "}");
 }
 
-/* For SHAPE_BARE. False: the value is no array. */
+/* Writes the value of a setting with SHAPE_BARE as an array. Returns false, and writes nothing, if
+ * the value is not an array. */
 static bool array_write(const struct writer *writer, const struct setting *setting)
 {
     struct format_error ignored;
@@ -305,8 +328,14 @@ static void value_write(const struct writer *writer, const struct setting *setti
     }
 }
 
-/* Follows the bits of SHAPE_NAME from the name's end. Puts INNER_SLASH into the name if `marks`. Returns whether
- * the part that begins at `offset` is bare, or the slash there opens no level. */
+/* Decodes the shape bits that describe the setting's name (see SHAPE_NAME), from the name's end
+ * backwards, and returns the bit for `offset`:
+ *
+ * - If a part of the name begins there, the bit says that the part was unquoted.
+ * - If a slash is there, the bit says that the slash does not separate levels.
+ *
+ * If `marks` is set, each such slash that is passed on the way is replaced by INNER_SLASH.
+ */
 static bool name_bits_follow(const struct setting *setting, size_t offset, bool marks)
 {
     uint32_t bits = setting->shape / SHAPE_NAME;
@@ -342,7 +371,8 @@ bool outline_opens_level(const struct setting *setting, size_t offset)
     return setting->name[offset] == '/' && !name_bits_follow(setting, offset, false);
 }
 
-/* Where the name that begins at `folder_len` ends: at a slash, or with the setting's name. */
+/* Returns the end offset of the name's part that begins at `folder_len`: the next slash, or the end
+ * of the name. At the deepest allowed level, the part is all the rest of the name. */
 static size_t name_end(const struct setting *setting, size_t folder_len, size_t level)
 {
     const char *slash =
@@ -351,8 +381,9 @@ static size_t name_end(const struct setting *setting, size_t folder_len, size_t 
     return slash != NULL ? (size_t)(slash - setting->name) : setting->name_len;
 }
 
-/* The last of the `n` turns is a folder whose name ends at `end`. If a vacant value has the same name, the folder
- * takes over its turn. Returns whether it did. */
+/* Lets a folder replace an empty value ({}, [] or null) of the same name in the output order. The
+ * folder is the last of the `n` entries in `turns`, and its name ends at offset `end`. Returns
+ * whether there was such a value. The caller then drops the last entry. */
 static bool vacancy_fill(const struct writer *writer, struct turn *turns, size_t n, size_t end)
 {
     struct turn folder = turns[n - 1];
@@ -371,7 +402,8 @@ static bool vacancy_fill(const struct writer *writer, struct turn *turns, size_t
     return false;
 }
 
-/* Finds the names in a folder, in their order. Returns their number. */
+/* Fills `turns` with one entry for each direct child of the folder, in output order. Returns the
+ * number of entries. */
 static size_t turns_find(const struct writer *writer, const struct turn *folder, size_t folder_len,
                          size_t level, struct turn *turns)
 {
@@ -402,6 +434,7 @@ static size_t turns_find(const struct writer *writer, const struct turn *folder,
 static bool folder_write(const struct writer *writer, const struct turn *folder, size_t folder_len,
                          size_t level);
 
+/* Writes one child of a folder: a name with its value, a subfolder, or a further YAML document. */
 static bool turn_write(const struct writer *writer, const struct turn *turn, size_t folder_len,
                        size_t level)
 {
@@ -432,7 +465,8 @@ static bool turn_write(const struct writer *writer, const struct turn *turn, siz
     return folder_write(writer, turn, end + 1, level + 1);
 }
 
-/* Writes settings whose names share their first `folder_len` bytes. */
+/* Writes a folder as one object. A folder is a range of settings whose names share their first
+ * `folder_len` bytes. */
 static bool folder_write(const struct writer *writer, const struct turn *folder, size_t folder_len,
                          size_t level)
 {
@@ -457,7 +491,8 @@ static bool folder_write(const struct writer *writer, const struct turn *folder,
     return ok;
 }
 
-/* Copies the settings with INNER_SLASH in their names, so that those of one level sort together. */
+/* Makes a sorted copy of the settings, in which INNER_SLASH replaces each slash that does not
+ * separate levels. The settings of one folder are then adjacent. Returns false if out of memory. */
 static bool slashes_mark(const struct settings *settings, struct settings *marked)
 {
     for (size_t i = 0; i < settings->n; i++) {

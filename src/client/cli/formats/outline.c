@@ -1,4 +1,6 @@
-/* See outline.h. */
+/* Builds the parse tree ("outline") of a JSON or YAML text, converts nodes to JSON text, and
+ * flattens a tree into settings: {"a": {"b": 1}} becomes the setting a/b with the value 1.
+ * outline.h explains the terms. */
 #include "client/cli/formats/outline.h"
 
 #include "base/array.h"
@@ -10,10 +12,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A file may expand to EXPANSION_BYTES plus EXPANSION_FACTOR times its size. */
+/* With all aliases and nested names expanded, a file may take at most EXPANSION_BYTES plus
+ * EXPANSION_FACTOR times its size. */
 #define EXPANSION_BYTES  (32 << 20)
 #define EXPANSION_FACTOR 64
-#define NODE_BYTES       32 /* Counted for each node, so that empty ones are not free */
+#define NODE_BYTES       32 /* Added to each node's size, so that empty nodes count towards the limit */
 
 #define YAML_NAME_BYTES_MAX 1024
 
@@ -127,7 +130,8 @@ bool outline_close(struct outline *outline, struct outline_node *node)
             ok = sorted[i]->is_inherited ||
                  syntax_fail_duplicate(outline->cursor->error, again->text, first->line,
                                        again->line);
-            /* The winner stands where the name came first. */
+            /* The member with precedence moves to the position where the name first appeared. A
+             * NULL value marks the other position for removal. */
             struct outline_member *winner = sorted[i - 1], *loser = sorted[i];
             sorted[i] = winner < loser ? winner : loser;
             *sorted[i] = *winner;
@@ -211,13 +215,16 @@ void outline_to_json(const struct outline_node *node, bool marks, struct text *o
     }
 }
 
-/* The highest bit stays set, so that an overflow shows. */
+/* Shifts `bit` into the low end of `bits`. Once set, the highest bit stays set, so that the caller
+ * can detect an overflow. */
 static uint64_t bit_append(uint64_t bits, bool bit)
 {
     return bits << 1 | (bits & UINT64_C(1) << 63) | bit;
 }
 
-/* See SHAPE_NAME. */
+/* Appends the bits that describe one name, as defined at SHAPE_NAME. Each slash inside the name
+ * adds a 1. Each part that looks like a number or boolean adds a bit that says whether it was
+ * unquoted. */
 static uint64_t name_bits_append(uint64_t bits, const struct outline_node *name)
 {
     const char *end = name->text + name->text_len;
@@ -236,7 +243,9 @@ static uint64_t name_bits_append(uint64_t bits, const struct outline_node *name)
     }
 }
 
-/* JSON text is YAML too, unless it has marks, unusual characters or very long names. */
+/* Returns the shape bits for an array that is stored as JSON text. The text can normally be written
+ * to YAML unchanged. SHAPE_BARE makes the writer convert it. This is needed if the array may
+ * contain strings that were unquoted, characters that YAML must escape, or very long names. */
 static uint32_t array_shape(const struct setting *array)
 {
     return array->value_len > YAML_NAME_BYTES_MAX || strstr(array->value, "\" ") != NULL ||
@@ -245,7 +254,9 @@ static uint32_t array_shape(const struct setting *array)
                : 0;
 }
 
-/* `path` holds the names above the object, each with its slash. `above` has their bits. */
+/* Adds a setting for each value below `object`, recursively. An array or an empty object is one
+ * value, stored as JSON text. `path` holds the names that lead to the object, each followed by a
+ * slash. `above` holds the result of name_bits_append() for these names. */
 static bool flatten(const struct outline_node *object, struct text *path, uint64_t above,
                     struct settings *settings, struct format_error *error)
 {

@@ -1,5 +1,13 @@
-/* The tree of a JSON or YAML file, and the settings that it stands for. An alias shares the node of its anchor.
- * Each node knows its expanded size, so that a file is refused before anything expands. Private to this folder. */
+/* An *outline* is the parse tree of a JSON or YAML text. This header declares how the tree is
+ * built, and how it maps to flat settings. It is private to this folder.
+ *
+ * A YAML alias shares the node of its anchor. Each node records its size with all aliases expanded,
+ * so that an oversized file is refused before anything is expanded.
+ *
+ * An array is stored as one value, in JSON. A *mark* is a space after a string in such an array. It
+ * records that the string was *bare* (unquoted) in YAML, and that quotes would change its meaning,
+ * as for no or 0644.
+ */
 #ifndef TIERKV_CLIENT_CLI_FORMATS_OUTLINE_H
 #define TIERKV_CLIENT_CLI_FORMATS_OUTLINE_H
 
@@ -9,8 +17,12 @@
 
 #define OUTLINE_DEPTH_MAX 128
 
-/* A literal is a number, true, false or null as JSON writes them. A word is another spelling, as True or ~.
- * A packed node is an array as JSON text, without members. */
+/* The type of a node.
+ *
+ * - A *literal* is a number, true, false or null, spelled as in JSON.
+ * - A *word* is another YAML spelling of true, false or null, such as True or ~.
+ * - A *packed* node is an array that is kept as JSON text, without member nodes.
+ */
 enum outline_kind {
     OUTLINE_STRING,
     OUTLINE_LITERAL,
@@ -23,15 +35,16 @@ enum outline_kind {
 struct outline_member {
     const struct outline_node *name; /* NULL in an array */
     const struct outline_node *value;
-    bool
-        is_inherited; /* From a merge key: it yields to the object's own members, and to earlier ones */
+    /* The member comes from a YAML merge key (<<). The object's own members override it, and so do
+     * members that were inherited earlier. */
+    bool is_inherited;
 };
 
 struct outline_node {
     enum outline_kind kind;
-    bool
-        is_bare; /* A scalar of YAML without quotes, or a stored string that a blank marks as one */
-    bool lacks_tag; /* It is or contains a whole number with the tag !!float */
+    /* The node is an unquoted YAML scalar, or a string with a mark in a stored array. */
+    bool is_bare;
+    bool lacks_tag; /* The node is or contains an integer whose !!float tag is lost on import */
     size_t line;
     struct outline_member *members;
     size_t n_members, capacity;
@@ -39,59 +52,71 @@ struct outline_node {
     uint64_t expanded_bytes, expanded_settings;
     struct outline_node *older;
     size_t text_len;
-    char text[]; /* Of a scalar; a NUL follows */
+    char text[]; /* The NUL-terminated text of a scalar or a packed array */
 };
 
-/* Owns the nodes. Functions that return NULL or false have filled in the cursor's error. */
+/* The state of one parse, which owns all nodes. If a function that builds the tree returns NULL or
+ * false, it has filled in the cursor's error. */
 struct outline {
     struct cursor *cursor;
     struct outline_node *newest;
     uint64_t bytes_max, members_left;
-    size_t n_values; /* That have a name in JSON, and no names below them */
-    bool is_file;    /* Else the text is a stored value */
+    size_t n_values; /* Number of settings that the JSON parser has found so far */
+    bool is_file;    /* True if the text is a file; false if it is the stored value of one key */
 };
 
 syntax_reader syntax_read_json, syntax_read_yaml;
 syntax_writer syntax_write_json, syntax_write_yaml;
 
-/* Returns the root of the text at the cursor. A text without content is an empty object. */
+/* Parses the text at the cursor, and returns the root node. A text without content yields an empty
+ * object. */
 typedef const struct outline_node *outline_parser(struct outline *outline);
 outline_parser outline_parse_json, outline_parse_yaml;
 
 struct outline outline_begin(struct cursor *cursor);
 void outline_free(struct outline *outline);
-/* Frees the nodes that are newer than `kept`. */
+/* Frees the nodes that were created after `kept`. */
 void outline_drop(struct outline *outline, const struct outline_node *kept);
 
-/* The node has the cursor's line. */
+/* Allocates a node with a copy of the text, and with the cursor's current line number. */
 struct outline_node *outline_node_new(struct outline *outline, enum outline_kind kind,
                                       const char *text, size_t n);
-/* The member's value must be complete. */
+/* Appends a member to an array or object, and checks the limits of size and depth. The member's
+ * value must be completely parsed. */
 bool outline_add(struct outline *outline, struct outline_node *parent,
                  struct outline_member member);
 /* Completes an array or object: refuses duplicate names, and drops inherited members that are overridden. */
 bool outline_close(struct outline *outline, struct outline_node *node);
 bool outline_check_depth(const struct outline *outline, size_t depth);
 
-/* The length of the literal at the start of a string, or 0. */
+/* Returns the length of the JSON number, true, false or null at the start of `text`, or 0 if there
+ * is none. */
 size_t outline_literal_length(const char *text);
-/* The literal that a word stands for. NULL: the text is no word. */
+/* Translates a YAML spelling such as True or ~ to "true", "false" or "null". Returns NULL for any
+ * other text. */
 const char *outline_word(const char *text, size_t n);
-/* Appends the node as JSON without blanks. With `marks`, one follows each string that YAML must not quote. */
+/* Appends the node to `out` as compact JSON. If `marks` is set, a space follows each string that
+ * must stay unquoted in YAML. */
 void outline_to_json(const struct outline_node *node, bool marks, struct text *out);
-/* Whether a stored array is exactly what outline_to_json() makes with marks. Only then is a blank a mark. */
+/* Returns whether a stored array contains marks. Spaces count as marks only if the whole text is
+ * exactly what outline_to_json() writes with `marks` set. */
 bool outline_has_marks(const char *text, size_t n);
-/* What the writers must be told to give this value back as it is: SHAPE_QUOTED, SHAPE_BARE or 0. */
+/* Returns the shape bit that an export needs to restore this value's quoting: SHAPE_QUOTED,
+ * SHAPE_BARE, or 0 if the default is right. */
 uint32_t outline_shape(const struct outline_node *value);
-/* Those of these two bits that release 0.3 gives the value, too. */
+/* Returns the setting's SHAPE_QUOTED or SHAPE_BARE bit if release 0.3 would also set that bit for
+ * this value, and 0 otherwise. */
 uint32_t outline_former_type(const struct setting *setting);
-/* These three tell how the writers take a setting. The outline's cursor is at its value. NULL: it is no list. */
+/* Parses the setting's value if an export to JSON or YAML would treat it as an array. Otherwise
+ * returns NULL. The outline's cursor must point to the value. */
 const struct outline_node *outline_list_parse(struct outline *outline,
                                               const struct setting *setting);
 bool outline_is_empty_map(const struct setting *setting);
-/* Whether the value is {}, [] or null. In JSON and YAML, such a value yields to keys below it. */
+/* Returns whether the value is {}, [] or null. An export to JSON or YAML omits such a value if
+ * there are keys below its name. */
 bool outline_is_vacant(const struct setting *setting);
-/* Whether this byte of the name is a slash between two levels. */
+/* Returns whether the byte at `offset` in the setting's name is a slash that separates two levels.
+ */
 bool outline_opens_level(const struct setting *setting, size_t offset);
 /* Parses a file and adds its settings. */
 bool outline_read(outline_parser *parse, struct cursor *cursor, struct settings *settings);

@@ -1,5 +1,14 @@
-/* See overlay.h. A stem is a beginning of a name that stands for a value or a map. Lower settings are judged by the
- * stems of the upper ones. */
+/* Merges two lists of settings, so that the *upper* list overrides the *lower* list.
+ *
+ * A *stem* is a prefix of a name that denotes a value or a map. In a nested format, a/b/c has the
+ * stems a, a/b and a/b/c. In an indexed format, a[0].b has only the stem a. A setting's *place* is
+ * its position in the output.
+ *
+ * - Collect the stems of all upper settings.
+ * - Keep each lower setting that none of these stems replaces.
+ * - Add the upper settings, each at the place of the first setting that it replaces.
+ * - Renumber the places.
+ */
 #include "client/cli/formats/overlay.h"
 
 #include "client/cli/formats/outline.h"
@@ -7,11 +16,12 @@
 #include <ctype.h>
 #include <stdlib.h>
 
-/* In the shape of a stem. */
+/* A stem is stored as a struct setting, with these flags in its `shape` field. */
 #define STEM_MAP    1u
-#define STEM_SHARED 2u /* A lower setting stays in this map */
+#define STEM_SHARED 2u /* The map also contains a lower setting */
 
-/* The length of the first stem that is longer than `after`. 0: there is none. */
+/* Returns the length of the setting's shortest stem that is longer than `after` bytes, or 0 if
+ * there is none. */
 static size_t stem_next(const struct setting *setting, size_t after, enum overlay_kind kind)
 {
     if (after >= setting->name_len || (after > 0 && kind != OVERLAY_NESTED)) {
@@ -26,7 +36,8 @@ static size_t stem_next(const struct setting *setting, size_t after, enum overla
     return n;
 }
 
-/* Of equal stems, it is always the same one. */
+/* Returns the stem that equals the first `n` bytes of the setting's name, or NULL. If the list has
+ * duplicates of the stem, every call returns the same entry. */
 static struct setting *stem_find(struct settings *stems, const struct setting *setting, size_t n)
 {
     const struct setting *found = settings_find(stems, setting->name, n);
@@ -49,7 +60,8 @@ static bool stems_collect(const struct settings *upper, enum overlay_kind kind,
         }
     }
     settings_sort(stems);
-    /* A null or [] with keys below it is a map, too. */
+    /* Merge the flags of duplicate stems. So a null or [] that has keys below it counts as a map.
+     */
     for (size_t i = 0; i < stems->n; i++) {
         const struct setting *stem = &stems->list[i];
         stem_find(stems, stem, stem->name_len)->shape |= stem->shape;
@@ -57,7 +69,8 @@ static bool stems_collect(const struct settings *upper, enum overlay_kind kind,
     return true;
 }
 
-/* If so, the stem inherits its place. */
+/* Returns whether an upper setting replaces the lower setting `one`. If so, the replacing stem
+ * inherits the lower setting's place. The maps that enclose `one` get STEM_SHARED. */
 static bool is_replaced(const struct setting *one, enum overlay_kind kind, struct settings *stems)
 {
     for (size_t n = 0; (n = stem_next(one, n, kind)) > 0;) {
@@ -73,7 +86,9 @@ static bool is_replaced(const struct setting *one, enum overlay_kind kind, struc
     return false;
 }
 
-/* The copy's line orders it among those with the same place. */
+/* Copies the upper setting `one` into `all`, at the earliest place that its stems have inherited.
+ * The copy's `line` field breaks ties between equal places. An empty map is omitted if lower
+ * settings fill it. Returns false if out of memory. */
 static bool upper_add(struct settings *all, const struct setting *one, const struct settings *lower,
                       enum overlay_kind kind, struct settings *stems)
 {
@@ -90,7 +105,8 @@ static bool upper_add(struct settings *all, const struct setting *one, const str
     if (copy != NULL) {
         copy->place = place;
         copy->line = syntax_rank(one);
-        /* A key that was put by hand keeps the type and nesting, as if it were put over the lower one. */
+        /* A key that was written by hand has no recorded place or shape. It inherits the lower
+         * setting's type and nesting, as if it had overwritten that key. */
         if (kind == OVERLAY_NESTED && old != NULL && one->place == 0 && one->shape == 0) {
             copy->shape = old->shape & ~SHAPE_REFERENCES;
         }

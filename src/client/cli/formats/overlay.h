@@ -1,18 +1,22 @@
-/* Lays one set of settings over another, as production over defaults. No I/O. */
+/* Merges two lists of settings. The *upper* list, such as production values, overrides the *lower*
+ * list, such as defaults. No I/O. */
 #ifndef TIERKV_CLIENT_CLI_FORMATS_OVERLAY_H
 #define TIERKV_CLIENT_CLI_FORMATS_OVERLAY_H
 
 #include "base/syntax/settings.h"
 
-/* What an upper setting replaces, besides the lower one of its name. */
+/* An upper setting always replaces the lower setting with the same name. The kind says which other
+ * lower settings it replaces. */
 enum overlay_kind {
-    OVERLAY_FLAT,    /* Nothing */
-    OVERLAY_INDEXED, /* The whole list: a, a[0] and a[1].b are one value */
-    OVERLAY_NESTED   /* What cannot stand beside it in JSON: a/b replaces a, and the reverse */
+    OVERLAY_FLAT,    /* No other setting is replaced */
+    OVERLAY_INDEXED, /* A list is replaced as a whole: a, a[0] and a[1].b count as one value */
+    /* Names that conflict in JSON are replaced: a/b replaces a, and a replaces a/b. */
+    OVERLAY_NESTED
 };
 
-/* Both are sorted, and `lower` stays so. A setting takes the place of what it replaces, and new ones come last.
- * False: out of memory, and `lower` is unchanged. */
+/* Merges `upper` into `lower`. Both must be sorted by name, and `lower` stays sorted. In the output
+ * order, a setting takes the position of the setting that it replaces, and new settings come last.
+ * Returns false if out of memory, and then leaves `lower` unchanged. */
 bool overlay_add(struct settings *lower, const struct settings *upper, enum overlay_kind kind);
 
 #endif

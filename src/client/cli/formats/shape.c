@@ -1,4 +1,9 @@
-/* See shape.h. */
+/* Encodes a setting's *shape* (quoting and nesting) and *place* (position in its file) into a key's
+ * flags. base/syntax/hint.h describes the three layouts: wide, former and common.
+ *
+ * This file also removes *marks*. A mark is a space in a stored JSON array, after a string that was
+ * unquoted in YAML.
+ */
 #include "client/cli/formats/shape.h"
 
 #include "client/cli/formats/outline.h"
@@ -19,8 +24,9 @@ static bool may_have_marks(uint32_t shape, const char *value)
     return (shape & SHAPE_BARE) != 0 && *value == '[';
 }
 
-/* In an array from a file, each blank outside strings is a mark. `out` may be the array, or NULL. Returns the
- * length without marks. */
+/* Copies an imported array to `out` without its marks, and returns the new length. In such an
+ * array, every space outside a string is a mark. `out` may be `array` itself, or NULL to get only
+ * the length. */
 static size_t unmarked_copy(const char *array, char *out)
 {
     size_t n = 0;
@@ -48,7 +54,8 @@ uint64_t shape_to_common_flags(const struct setting *setting)
     const uint64_t wide = shape_to_flags(setting->shape, setting->place);
     const uint64_t former = shape_to_former_flags(setting);
 
-    /* Release 0.4 knows the marks of an array only by wide flags, and 0.3 not at all. */
+    /* An array with marks needs the wide layout. Release 0.4 recognizes marks only in that layout,
+     * and 0.3 never does. */
     if (former == 0 || shape_has_marks(setting)) {
         return wide;
     }
@@ -59,7 +66,8 @@ uint64_t shape_to_common_flags(const struct setting *setting)
     const uint64_t common = former | low;
     const bool has_all = shape_of_key(common, setting->name, setting->name_len) == setting->shape &&
                          shape_place_of_flags(common) == setting->place;
-    /* In a deep name, the others would take bits of the place for those of slashes. */
+    /* A name with many slashes needs the wide layout if releases 0.3 and 0.4 would misread bits of
+     * the place as slash bits. */
     return has_all && hint_bits_spread(low >> HINT_SLASHES_AT, bits.slashes) == 0 ? common : wide;
 }
 

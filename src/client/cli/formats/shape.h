@@ -1,24 +1,29 @@
-/* Makes the flags of a setting. base/syntax/hint.h describes and reads them. */
+/* Encodes a setting's *shape* (quoting and nesting) and *place* (position in its file) into a key's
+ * flags. base/syntax/hint.h describes the three bit layouts (wide, former and common), and decodes
+ * them. */
 #ifndef TIERKV_CLIENT_CLI_FORMATS_SHAPE_H
 #define TIERKV_CLIENT_CLI_FORMATS_SHAPE_H
 
 #include "base/syntax/hint.h"
 
-/* The wide layout. */
+/* Returns the flags in the wide layout, or 0 if there is nothing to record. */
 static inline uint64_t shape_to_flags(uint32_t shape, uint32_t place)
 {
     return (shape | place) != 0 ? (SHAPE_MARK << SHAPE_PLACE_BITS | place) << SHAPE_BITS | shape
                                 : 0;
 }
 
-/* The flags that release 0.3 gives the setting, whose name is a whole key. */
+/* Returns the flags that release 0.3 would store for the setting. The setting's name must be the
+ * whole key. */
 uint64_t shape_to_former_flags(const struct setting *setting);
-/* Flags with the whole shape and place. They are wide unless release 0.3 needs a part of the shape, and all fits
- * into a layout that it reads. */
+/* Returns flags that record the complete shape and place. Uses the common layout, which release 0.3
+ * can read, if that release needs a part of the shape and everything fits. Otherwise uses the wide
+ * layout. */
 uint64_t shape_to_common_flags(const struct setting *setting);
-/* Whether it is an array from a file in which blanks mark bare strings. */
+/* Returns whether the value is an imported array with *marks*: spaces after the strings that were
+ * unquoted in YAML. */
 bool shape_has_marks(const struct setting *setting);
-/* Removes those blanks. Returns whether there were any. */
+/* Removes the marks from an imported array, in place. Returns whether there were any. */
 bool shape_marks_drop(uint32_t shape, char *value, size_t *value_len);
 
 #endif

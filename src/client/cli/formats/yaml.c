@@ -1,4 +1,5 @@
-/* Reads YAML files from libyaml's events, with anchors and merge keys. No scalar is converted. */
+/* Parses YAML into a tree (see outline.h), using libyaml's events. Supports anchors, aliases and
+ * merge keys. Scalars keep their text, and are not converted to numbers or booleans. */
 #include "client/cli/formats/outline.h"
 
 #include <search.h>
@@ -11,16 +12,17 @@
 
 struct anchor {
     const char *name;
-    const struct outline_node
-        *node; /* NULL until it is complete, so that no node contains itself */
+    /* NULL while the node is being parsed, so that an alias cannot create a cycle. */
+    const struct outline_node *node;
 };
 
 struct reader {
     struct outline *outline;
-    struct cursor *cursor; /* Stays at the start, but has the line of the event */
+    /* Points to the start of the text. Only its line number follows the current event. */
+    struct cursor *cursor;
     yaml_parser_t parser;
     yaml_event_t event;
-    void *anchors; /* A tree of tsearch() */
+    void *anchors; /* The root of a tsearch() tree of struct anchor */
 };
 
 static bool event_next(struct reader *reader)
@@ -38,7 +40,8 @@ static int by_name(const void *left, const void *right)
     return strcmp(((const struct anchor *)left)->name, ((const struct anchor *)right)->name);
 }
 
-/* A name that is defined again means the later node from then on. */
+/* Registers an anchor, whose node the caller sets later. If the name is already defined, the new
+ * definition replaces the old one for all later aliases. Returns NULL if out of memory. */
 static struct anchor *anchor_define(struct reader *reader, const char *name)
 {
     const size_t size = strlen(name) + 1;
@@ -74,7 +77,8 @@ static const struct outline_node *alias_read(const struct reader *reader)
     return (*found)->node;
 }
 
-/* Other tags, such as !include or !vault, ask for processing. To drop them would change the meaning. */
+/* Accepts only YAML's standard type tags. Other tags, such as !include or !vault, ask for
+ * processing, so dropping them would change the file's meaning. */
 static bool tag_check(const struct reader *reader, const char *tag)
 {
     static const char *const known[] = {"str",       "int", "float", "bool", "null",
@@ -129,6 +133,8 @@ static const struct outline_node *scalar_read(const struct reader *reader)
     return node;
 }
 
+/* Applies a merge key (<<): adds the members of `value`, a mapping or a list of mappings, to
+ * `object`. */
 static bool merge(const struct reader *reader, struct outline_node *object,
                   const struct outline_node *value)
 {
@@ -177,7 +183,7 @@ static bool members_read(struct reader *reader, struct outline_node *parent, siz
                     "a name cannot be a list or mapping; quote a value that begins with {{");
             }
         }
-        if (is_merge && ++merges > 1) { /* Parsers differ on which one wins */
+        if (is_merge && ++merges > 1) { /* Parsers disagree on which merge key wins */
             return syntax_fail(reader->cursor->error, line,
                                "duplicate merge key; write <<: [*first, *second]");
         }
@@ -199,13 +205,15 @@ static const struct outline_node *collection_read(struct reader *reader, size_t 
     return node != NULL && members_read(reader, node, depth) ? node : NULL;
 }
 
-/* Reads from the current event to the node's last one. */
+/* Parses the node that begins at the current event, and stops at the node's last event. Returns
+ * NULL on an error. */
 static const struct outline_node *node_read(struct reader *reader, size_t depth)
 {
     if (reader->event.type == YAML_ALIAS_EVENT) {
         return alias_read(reader);
     }
-    /* The events of sequences and mappings begin with the same two fields. */
+    /* `data.scalar` is also valid for sequences and mappings: their events begin with the same two
+     * fields. */
     const char *name = (const char *)reader->event.data.scalar.anchor;
     const char *tag = (const char *)reader->event.data.scalar.tag;
     struct anchor *anchor = NULL;
@@ -222,7 +230,8 @@ static const struct outline_node *node_read(struct reader *reader, size_t depth)
     return node;
 }
 
-/* The first document gives the root its members. Each later one is a member, by its number. */
+/* Adds a YAML document to the root. The members of the first document become the root's own
+ * members. Each later document becomes one member, named "---2", "---3" and so on. */
 static bool document_add(struct outline *outline, struct outline_node *root,
                          const struct outline_node *document, size_t number)
 {
@@ -247,7 +256,9 @@ static bool document_add(struct outline *outline, struct outline_node *root,
     return true;
 }
 
-/* Empty documents, as after a last ---, do not count. One that is no mapping is returned alone. */
+/* Parses all documents into one root object. Empty documents, such as after a trailing ---, are
+ * skipped. If a document is not a mapping, only that document is returned. Returns NULL on an
+ * error. */
 static const struct outline_node *stream_read(struct reader *reader)
 {
     struct outline_node *root = outline_node_new(reader->outline, OUTLINE_OBJECT, "", 0);

@@ -1,4 +1,5 @@
-/* See backlog.h. */
+/* Buffers the source's changes during --follow, and decides when they fill a transaction for the
+ * target. */
 #include "client/cli/import/backlog.h"
 
 #include "client/cli/rows.h"
@@ -8,7 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A transaction ends with the revision that brings it to this. */
+/* Once the backlog has this many changes or bytes, it is written at the end of the source's current
+ * revision. */
 #define DIVIDE_N     (CHANGES_MAX / 2)
 #define DIVIDE_BYTES (CHANGES_BYTES_MAX / 4)
 

@@ -1,22 +1,25 @@
-/* Changes of the source that wait to be written. One request reads what the target has for all of them, so that
- * each write can be judged and guarded as in a comparison. */
+/* A buffer for the source's changes that wait to be written to the target during --follow. One
+ * request reads the target's current versions of all buffered keys. So each write can be checked
+ * for conflicts, and made conditional on the key's revision, as during a full comparison. */
 #ifndef TIERKV_CLIENT_CLI_IMPORT_BACKLOG_H
 #define TIERKV_CLIENT_CLI_IMPORT_BACKLOG_H
 
 #include "client/cli/import/target.h"
 
-/* Begins as zeros. It owns the bytes of its rows. */
+/* Initialize a backlog to zeros. It owns the keys and values of its rows. */
 struct backlog {
-    struct tierkv_row changes[CHANGES_MAX]; /* The last one of each key */
-    struct tierkv_row stored[CHANGES_MAX];  /* Revision 0: the target lacks the key */
+    struct tierkv_row changes[CHANGES_MAX]; /* The latest change of each key */
+    /* The target's current version of each changed key. Its revision is 0 if the target lacks the
+     * key. */
+    struct tierkv_row stored[CHANGES_MAX];
     size_t n, bytes;
 };
 
-/* Functions return an exit code, and report their failures. */
-
-/* Whether to write the backlog before the next change. It waits for the end of a revision while it can. */
+/* Returns whether the backlog must be written before the next change is added. While there is room,
+ * the changes of one revision are kept together. */
 bool backlog_is_due(const struct backlog *backlog, bool is_between_revisions);
-/* Copies the change. The backlog must not be due. */
+/* Adds a copy of the change, which replaces any earlier change of the same key. backlog_is_due()
+ * must be false. Returns an exit code, and prints the error if out of memory. */
 int backlog_add(struct backlog *backlog, const struct tierkv_row *change);
 void backlog_clear(struct backlog *backlog);
 

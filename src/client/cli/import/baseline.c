@@ -1,5 +1,17 @@
-/* See baseline.h. The name of a copy is "etcd ID prefix LENGTH HASH", then " export" and " partial" if so. While it
- * keeps the cluster closed, UNFINISHED stands before that, and it is no baseline. */
+/* Keeps a repeated import or export (a *copy*) from undoing changes that clients have made in the
+ * target.
+ *
+ * The cluster records each copy that has caught up, with the revisions at which both stores had the
+ * same keys. The newest record whose prefix covers a key is that key's *baseline*. If a client has
+ * written or deleted the key in the target since then, the copy stops with CLI_REFUSED.
+ *
+ * A record is named like "etcd ID prefix LENGTH HASH", with the other store's id, and the length
+ * and hash of the prefix. " export" is appended for an export, and " partial" if keys were skipped.
+ * While an import keeps the cluster closed to writers, the name begins with UNFINISHED, and the
+ * record is not a baseline.
+ *
+ * In this file, `there` is a key's row in the source, and `here` is its row in the target.
+ */
 #include "client/cli/import/baseline.h"
 
 #include "base/progress.h"
@@ -19,15 +31,17 @@ static bool exports(void)
     return copy_options.to_etcd != NULL;
 }
 
-/* Returns the length. */
+/* Writes the start of a record's name, which identifies the other store. Returns its length. */
 static size_t name_begin(const struct source *other, char ret_name[static NAME_BYTES])
 {
     return (size_t)snprintf(ret_name, NAME_BYTES, "%s %016" PRIx64 " prefix ", other->type->name,
                             other->id);
 }
 
-/* ---- The cluster's list ---- */
+/* ---- Reading and writing the cluster's records of copies ---- */
 
+/* Parses one record from the cluster's status, and adds it to the list if it concerns the same
+ * other store. */
 static void baseline_add(struct baselines *baselines, const struct target *target,
                          const json_t *copy)
 {
@@ -45,7 +59,8 @@ static void baseline_add(struct baselines *baselines, const struct target *targe
         .is_partial = strstr(name, " partial") != NULL};
     baseline.prefix_len = strtoull(name + n, &rest, 10);
     baseline.prefix_hash = strtoull(rest, NULL, 16);
-    /* An etcd that was set up anew has its old id, but not its old revision. */
+    /* An export ignores a record that is ahead of etcd's revision. An etcd that was set up again
+     * has its old id, but has lost its revisions. */
     if (baselines->n < BASELINES_MAX &&
         (!exports() || baseline.target_revision <= target->scanned)) {
         baselines->list[baselines->n++] = baseline;
@@ -134,9 +149,9 @@ int baselines_recall(struct target *target, bool *ret_has)
     return code;
 }
 
-/* ---- One key ---- */
+/* ---- Checking one key for a conflict ---- */
 
-/* NULL: it has none. */
+/* Returns the newest baseline whose prefix covers the row's key, or NULL. */
 static const struct baseline *baseline_find(const struct baselines *baselines,
                                             const struct tierkv_row *row)
 {
@@ -153,10 +168,11 @@ static const struct baseline *baseline_find(const struct baselines *baselines,
 struct renewal {
     enum side side;
     uint64_t lease, since_ms;
-    bool is_abandoned; /* The lease lives, and nobody has renewed it since then */
+    bool is_abandoned; /* The lease still exists, but nobody has renewed it since `since_ms` */
 };
 
-/* A job of the crew. */
+/* Asks for the lease's remaining TTL, and sets `is_abandoned` in the struct renewal. This is a
+ * callback for crew_run(). */
 static enum source_status renewal_read(struct hand *hand, void *context, size_t i)
 {
     struct renewal *renewal = context;
@@ -174,8 +190,13 @@ static enum source_status renewal_read(struct hand *hand, void *context, size_t 
     return status;
 }
 
-/* The copy of a lease expires between two runs, and its keys with it. They may come back if the holder is still with
- * the source, and renews the lease there. */
+/* Decides whether a client has removed the key from the target on purpose. This is assumed for a
+ * key without a lease.
+ *
+ * A copied lease can simply expire in the target between two runs, which deletes its keys. These
+ * keys may be copied again if the holder still renews the lease in the source. So the removal
+ * counts as deliberate only if the source's lease exists, and was not renewed since the baseline.
+ */
 static int absence_is_deliberate(struct target *target, const struct baseline *baseline,
                                  const struct tierkv_row *there, bool *ret_is)
 {
@@ -191,14 +212,15 @@ static int absence_is_deliberate(struct target *target, const struct baseline *b
     return source_report(target->source, status);
 }
 
+/* Decides whether a key that the target lacks was deleted there by a client since the baseline. */
 static int was_deleted(struct target *target, const struct baseline *baseline,
                        const struct tierkv_row *there, bool *ret_was)
 {
     enum presence presence =
         there->created > baseline->source_revision ? PRESENCE_NO : PRESENCE_YES;
     int code = CLI_OK;
-    if (presence == PRESENCE_YES &&
-        (baseline->is_partial || baseline->is_reverse)) { /* Was it ever there? */
+    if (presence == PRESENCE_YES && (baseline->is_partial || baseline->is_reverse)) {
+        /* The target may never have had the key. */
         code = target->type->presence_find(target, there, baseline->target_revision, &presence);
     }
     *ret_was = presence == PRESENCE_YES ||
@@ -207,10 +229,14 @@ static int was_deleted(struct target *target, const struct baseline *baseline,
                                       : code;
 }
 
+/* Decides whether a client wrote the target's version of the key, so that replacing it would be a
+ * conflict. */
 static int was_written(struct target *target, const struct baseline *baseline,
                        const struct tierkv_row *there, const struct tierkv_row *here, bool *ret_was)
 {
-    if (here->revision <= baseline->target_revision) { /* Perhaps while that copy ran */
+    if (here->revision <= baseline->target_revision) {
+        /* The target's version is not newer than the baseline, but a client may have written it
+         * while that earlier copy ran. */
         *ret_was = there != NULL && there->revision <= baseline->source_revision &&
                    !baseline->is_partial && !baseline->is_reverse;
         return CLI_OK;
@@ -219,7 +245,7 @@ static int was_written(struct target *target, const struct baseline *baseline,
     bool is_own = target_has_written(target, here->revision) ||
                   (target->type->copies_expiry && here->expires_ms != 0);
     int code = CLI_OK;
-    if (!is_own) { /* A run that did not finish may have written it */
+    if (!is_own) { /* An earlier run that did not finish may have written this version */
         code = exports() ? origin_in_history(target, here, baseline->source_revision, &is_own)
                          : target->type->origin_find(target, here, &origin);
     }
@@ -243,7 +269,9 @@ int baselines_judge(const struct baselines *baselines, struct target *target,
         code = was_written(target, baseline, there, here, &is_conflict);
     } else if (row->lease != 0 && here->created > baseline->target_revision &&
                row->created <= baseline->source_revision) {
-        code = was_written(target, baseline, there, here, &is_conflict); /* It has lined up anew */
+        /* The key was created again in the target, for example by a client that has queued for a
+         * lock again. */
+        code = was_written(target, baseline, there, here, &is_conflict);
         code = code == CLI_OK && is_conflict
                    ? absence_is_deliberate(target, baseline, row, &is_conflict)
                    : code;

@@ -1,10 +1,13 @@
-/* Keeps a repeated copy from undoing what others have done in the target.
+/* Keeps a repeated import or export (a *copy*) from undoing changes that clients have made in the
+ * target.
  *
- * The cluster remembers each copy that has caught up: the other store, the prefix, and the revisions at which both had
- * the same keys. The newest one that covers a key is its baseline, in whichever direction it went. A key that has changed in the
- * target since then, and not by a copy, is a conflict. A key without a baseline is none.
+ * The cluster records each copy that has caught up: the other store, the prefix, and the revisions
+ * at which both stores had the same keys. A key's *baseline* is the newest record whose prefix
+ * covers the key, from an import or an export. If a client has changed the key in the target since
+ * then, overwriting it is a *conflict*. A key without a baseline never conflicts.
  *
- * Functions return an exit code, and report their failures. */
+ * Functions return an exit code, and print their errors.
+ */
 #ifndef TIERKV_CLIENT_CLI_IMPORT_BASELINE_H
 #define TIERKV_CLIENT_CLI_IMPORT_BASELINE_H
 
@@ -15,30 +18,35 @@
 struct baseline {
     uint64_t prefix_len, prefix_hash;
     uint64_t source_revision, target_revision;
-    uint64_t time_ms; /* A Unix time */
-    bool is_reverse;  /* It went the other way */
-    bool is_partial;  /* It has skipped keys */
+    uint64_t time_ms; /* Unix time at which the copy was recorded */
+    bool is_reverse;  /* The recorded copy went in the opposite direction to the current run */
+    bool is_partial;  /* The recorded copy skipped some keys */
 };
 
-/* Begins as zeros, but for `other`. */
+/* The recorded copies between the cluster and one other store. Initialize it to zeros, and set
+ * `other`. */
 struct baselines {
-    const struct source *other; /* The side that is not the cluster */
+    const struct source *other; /* The other store: etcd or Consul */
     bool are_read, cannot_note;
-    struct baseline list[BASELINES_MAX]; /* The newest first */
+    struct baseline list[BASELINES_MAX]; /* Sorted from newest to oldest */
     size_t n;
 };
 
-/* After both sides have begun a scan. Refuses to copy a cluster into itself. Later calls do nothing. */
+/* Loads the baselines from the cluster. Call it after both stores have begun a scan. Returns
+ * CLI_REFUSED if the other store is the cluster itself. Later calls do nothing. */
 int baselines_read(struct baselines *baselines, struct target *target);
-/* The copy is about to make `here` equal to `there`; NULL: that side lacks the key. `is_equal`: only its place among
- * the keys with a lease may change. CLI_REFUSED: that is a conflict. */
+/* Checks whether making the target's row `here` equal to the source's row `there` is a conflict,
+ * and returns CLI_REFUSED if so. A row is NULL if that store lacks the key. `is_equal` says that
+ * the rows already match, so the copy can only change the key's creation order among the keys with
+ * a lease. */
 int baselines_judge(const struct baselines *baselines, struct target *target,
                     const struct tierkv_row *there, const struct tierkv_row *here, bool is_equal);
-/* The target has all that the source has. `is_open`: clients may write there from now on. Only warns if the cluster is
- * too old, or the user is no administrator. */
+/* Records in the cluster that the target has caught up with the source. `is_open` says that clients
+ * may write to the target from now on. If the cluster is too old for this, or the user is not an
+ * administrator, it only prints a warning. */
 int baselines_note(struct baselines *baselines, struct target *target, bool is_open);
-/* For a source that does not answer: sets its `id` and `revision` to those that the newest import of its prefix has
- * noted. *ret_has: there is such a note. */
+/* Restores the `id` and `revision` of an unreachable source from the newest recorded import of the
+ * same prefix. Sets *ret_has to whether there is such a record. */
 int baselines_recall(struct target *target, bool *ret_has);
 
 #endif

@@ -1,4 +1,10 @@
-/* See catalog_read.h. An instance comes in one answer with its checks, so it never seems to have none. */
+/* Reads all nodes, services and health checks through Consul's HTTP API, from Consul or from the
+ * cluster.
+ *
+ * It lists the nodes, the checks and the service names, and then reads the instances of each
+ * service. An instance and its checks arrive in the same response, so a concurrent change cannot
+ * make an instance appear without its checks.
+ */
 #include "client/cli/import/catalog_read.h"
 
 #include "client/cli/secret.h"
@@ -8,16 +14,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define ANSWER_BYTES_MAX (128u << 20) /* The cluster's catalog takes no more */
+#define ANSWER_BYTES_MAX (128u << 20) /* The cluster's catalog cannot hold more than this */
 
 struct reader {
     struct extras *extras;
-    struct fetch *fetch; /* NULL: it asks the cluster */
-    char token[4096];    /* A header; empty: none */
+    struct fetch *fetch; /* The connection to Consul; NULL when reading from the cluster */
+    char token[4096];    /* The X-Consul-Token header line; empty if there is no token */
 };
 
 /* ---- Requests ---- */
 
+/* Sends a GET request to Consul, and returns the parsed JSON. Returns NULL if the request fails, or
+ * if ACLs hide a part of the result. */
 static json_t *source_get(struct reader *reader, const char *path)
 {
     struct fetch *fetch = reader->fetch;
@@ -48,7 +56,8 @@ static json_t *source_get(struct reader *reader, const char *path)
     return root;
 }
 
-/* Asks for PREFIX and NAME. NULL: it has failed, or the answer has another type. */
+/* Reads the path `prefix` + `name`, and returns the parsed JSON. Returns NULL if the request fails,
+ * or if the JSON is not of the given type. */
 static json_t *get(struct reader *reader, const char *prefix, const char *name, json_type type)
 {
     char *path = endpoint_key_target(prefix, name, strlen(name), "?consistent");
@@ -58,7 +67,7 @@ static json_t *get(struct reader *reader, const char *prefix, const char *name, 
     }
     json_t *root =
         reader->fetch != NULL ? source_get(reader, path) : extras_get(reader->extras, path);
-    /* Any of the endpoints may be down. */
+    /* After a failure, try each of Consul's other endpoints once. */
     for (const char *comma = reader->fetch != NULL ? copy_options.from_consul : "";
          root == NULL && (comma = strchr(comma, ',')) != NULL; comma++) {
         fetch_elsewhere(reader->fetch);
@@ -73,7 +82,7 @@ static json_t *get(struct reader *reader, const char *prefix, const char *name, 
     return root;
 }
 
-/* ---- Answers. These return false without memory ---- */
+/* ---- Building the catalog. The _add functions return false if out of memory ---- */
 
 static bool node_add(json_t *catalog, json_t *node)
 {

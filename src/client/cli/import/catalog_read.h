@@ -6,9 +6,10 @@
 
 #include "client/cli/import/extras.h"
 
-/* Call json_decref() on the results. NULL: see extras->why. */
+/* The caller releases a result with json_decref(). On failure, both functions return NULL, and
+ * store the reason in extras->why. */
 
-/* It also fails if Consul says that the token hides a part. */
+/* Reads Consul's catalog. Fails if Consul reports that the token may read only a part of it. */
 json_t *catalog_read_source(struct extras *extras);
 json_t *catalog_read_cluster(struct extras *extras);
 

@@ -1,4 +1,5 @@
-/* The cluster as the source of an export. Its rows lose what etcd cannot hold, and the last line names that. */
+/* Implements struct source for the TierKV cluster, for an export to etcd. Attributes that etcd
+ * cannot store are removed from the rows, and the export's final summary names them. */
 #include "client/cli/import/retry.h"
 #include "client/cli/import/source.h"
 #include "client/cli/import/summary.h"
@@ -12,11 +13,11 @@
 #include <string.h>
 
 struct cluster_source {
-    struct source source; /* First */
+    struct source source; /* Must be the first field, for pointer casts */
     struct cli *cli;
-    struct rows rows; /* Of the scan */
+    struct rows rows; /* The iterator of the current scan */
     struct tierkv_row row;
-    struct tierkv_row *changes; /* Of the last poll */
+    struct tierkv_row *changes; /* The events from the last watch request */
     size_t n_changes;
 };
 
@@ -29,7 +30,9 @@ static enum source_status cluster_fail(struct cluster_source *cluster, int error
                        tierkv_client_error_text(cluster->cli->client));
 }
 
-/* A lock that ends with its holder keeps its `holder`, and so is left out. */
+/* Removes the attributes that etcd cannot store, notes them in the summary, and rounds the expiry
+ * time up to a second. A lock that would be deleted with its holder's lease keeps its `holder`
+ * field, which makes the export skip the key. */
 static void row_adapt(struct tierkv_row *row)
 {
     if (row->flags != 0) {
@@ -93,7 +96,7 @@ static enum source_status cluster_head_read(struct source *source)
     return code == CLI_OK ? SOURCE_OK : cluster_fail(cluster, rows.status);
 }
 
-/* ---- Changes ---- */
+/* ---- Following changes ---- */
 
 static void changes_free(struct cluster_source *cluster)
 {
@@ -105,7 +108,8 @@ static void changes_free(struct cluster_source *cluster)
     cluster->n_changes = 0;
 }
 
-/* A TIERKV_ code. */
+/* Parses a watch response into cluster->changes, and advances the source's revision. Returns 0 or a
+ * TIERKV_ code. */
 static int changes_read(struct cluster_source *cluster, const json_t *root)
 {
     const json_t *events = json_object_get(root, "events");
@@ -151,7 +155,7 @@ static enum source_status cluster_follow(struct source *source, uint64_t wait_ms
     return error == 0 ? SOURCE_OK : cluster_fail(cluster, error);
 }
 
-/* ---- Opening ---- */
+/* ---- Opening and closing ---- */
 
 static void cluster_close(struct source *source)
 {

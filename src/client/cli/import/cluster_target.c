@@ -1,4 +1,6 @@
-/* The cluster as the target of an import. In a dry run the server only tries each transaction. */
+/* Implements struct target for the TierKV cluster, for an import. Puts and deletes are buffered,
+ * and sent as conditional transactions. In a dry run, the server checks each transaction without
+ * applying it. */
 #include "client/cli/import/lookup.h"
 #include "client/cli/import/origin.h"
 #include "client/cli/import/revisions.h"
@@ -11,8 +13,8 @@
 #include <string.h>
 
 struct cluster {
-    struct target target; /* First */
-    struct rows rows;     /* Of the scan */
+    struct target target; /* Must be the first field, for pointer casts */
+    struct rows rows;     /* The iterator of the current scan */
     struct tierkv_operation operations[CHANGES_MAX];
     struct tierkv_condition conditions[CHANGES_MAX]; /* The revision that each key must have */
     struct key_revisions of_keys[CHANGES_MAX];
@@ -45,7 +47,8 @@ static int cluster_next(struct target *target, const struct tierkv_row **ret_row
             retry_reset(&target->retry);
             return CLI_OK;
         }
-        if (rows->status == TIERKV_GONE) { /* It was changed too much meanwhile */
+        if (rows->status == TIERKV_GONE) {
+            /* The scan's revision has been dropped from the history. */
             return TARGET_ANEW;
         }
         if (!retry_helps(rows->status) ||
@@ -55,7 +58,8 @@ static int cluster_next(struct target *target, const struct tierkv_row **ret_row
     }
 }
 
-/* The history knows no author of a key that has kept its revision. */
+/* Finds out who wrote the key. The history has no author for a key that was imported with its
+ * original revision, so such a key gets the origin of that import. */
 static int cluster_origin_find(struct target *target, const struct tierkv_row *row,
                                enum origin *ret_origin)
 {
@@ -94,7 +98,8 @@ static int cluster_presence_find(struct target *target, const struct tierkv_row 
 
 /* ---- Writing ---- */
 
-/* Repeats the transaction until the cluster has answered. A TIERKV_ code. */
+/* Sends the operations as one transaction, and retries while the cluster is unavailable. Returns 0
+ * or a TIERKV_ code. */
 static int operations_send(struct target *target, const struct tierkv_operation *operations,
                            size_t n, uint64_t *ret_revision)
 {
@@ -106,7 +111,8 @@ static int operations_send(struct target *target, const struct tierkv_operation 
     }
     struct tierkv_client *client = target->cli->client;
     const unsigned options = target->cli->dry_run ? CALL_DRY : 0;
-    /* Only a transaction takes a lease whose id is negative in etcd. */
+    /* A single put is sent as a plain PUT, unless its lease id is negative in etcd. Only a
+     * transaction accepts such an id. */
     bool alone =
         n == 1 && operations->change == TIERKV_CHANGE_PUT && operations->lease <= INT64_MAX;
     const struct tierkv_condition *conditions =
@@ -122,11 +128,14 @@ static int operations_send(struct target *target, const struct tierkv_operation 
         if (!retry_wait(&target->retry, tierkv_client_error_text(client))) {
             return status;
         }
-        /* A first one that is still on its way does no harm later. */
+        /* Mark the retry as a repetition, so that a delayed first attempt is not applied a second
+         * time. */
         client->repeat = true;
     }
 }
 
+/* Sends the operations, updates the counters, and handles a rejection. Returns an exit code, or
+ * TARGET_ANEW if all keys must be compared again. */
 static int operations_write(struct target *target, const struct tierkv_operation *operations,
                             size_t n)
 {
@@ -148,7 +157,7 @@ static int operations_write(struct target *target, const struct tierkv_operation
         source_fail(target->source, SOURCE_ANEW, "Other clients write these keys in the cluster");
         return TARGET_ANEW;
     }
-    if (status == TIERKV_NOT_FOUND) { /* A lease has ended */
+    if (status == TIERKV_NOT_FOUND) { /* A lease has ended, so forget which leases were copied */
         target->leases.n = 0;
         return TARGET_ANEW;
     }
@@ -158,7 +167,9 @@ static int operations_write(struct target *target, const struct tierkv_operation
     }
     struct revisions *revisions = &((struct cluster *)target)->revisions;
     if (n == 1 && target->keeps_revisions && revisions->was_unasked &&
-        strcmp(target->cli->client->code, "body_too_large") == 0) { /* It fits without JSON */
+        strcmp(target->cli->client->code, "body_too_large") == 0) {
+        /* The value may fit into a plain PUT, which needs no JSON encoding, but cannot keep the
+         * source's revision. */
         const int code = revisions_give_up(revisions, target);
         return code == CLI_OK ? TARGET_ANEW : code;
     }
@@ -168,7 +179,8 @@ static int operations_write(struct target *target, const struct tierkv_operation
         return target_refuse(target, operations->key, operations->key_len, text);
     }
     int code = CLI_OK;
-    for (size_t i = 0; i < n && code == CLI_OK; i++) { /* Which one is refused? */
+    for (size_t i = 0; i < n && code == CLI_OK; i++) {
+        /* Send the operations one by one, to find the rejected key. */
         code = operations_write(target, &operations[i], 1);
     }
     return code;
@@ -185,7 +197,7 @@ static int cluster_flush(struct target *target)
     return code;
 }
 
-/* ---- Collecting ---- */
+/* ---- Buffering operations ---- */
 
 static int operation_add(struct target *target, const struct tierkv_row *row,
                          const struct tierkv_operation *operation, uint64_t present)
@@ -216,7 +228,7 @@ static int operation_add(struct target *target, const struct tierkv_row *row,
     place->key_len = row->key_len;
     place->value = copy + row->key_len;
     cluster->bytes += bytes;
-    /* Such a value needs a request of its own. */
+    /* A value that exceeds the size of a batch is sent in a request of its own. */
     return operation->value_len > CHANGES_BYTES_MAX ? cluster_flush(target) : CLI_OK;
 }
 
@@ -242,7 +254,7 @@ static int cluster_put(struct target *target, const struct tierkv_row *row, uint
     return operation_add(target, row, &put, present);
 }
 
-/* ---- Opening ---- */
+/* ---- Lifecycle ---- */
 
 static int cluster_begin(struct target *target)
 {

@@ -1,11 +1,13 @@
-/* Consul as a source.
+/* Implements struct source for Consul's key-value store.
  *
- * One request answers with all keys of one state. They are read as they arrive. Consul has no list of
- * changes: a blocking query waits until something has changed, and then answers with all keys again. So a
- * change is SOURCE_ANEW here, and the next scan reads the answer that has begun.
+ * One request returns a consistent snapshot of all keys, which are parsed as they arrive. Consul
+ * has no stream of changes: a blocking query waits until something has changed, and then returns
+ * all keys again. So every change is reported as SOURCE_ANEW (scan again), and the next scan reads
+ * the response of the blocking query.
  *
- * Sessions are not copied, so their keys arrive free. --no-ephemeral leaves out a key that would end with its
- * session. */
+ * Sessions are not copied, so locked keys are imported unlocked. --no-ephemeral skips a key that
+ * Consul would delete with its session.
+ */
 #include "client/cli/import/retry.h"
 #include "client/cli/import/source.h"
 #include "client/cli/rows.h"
@@ -20,23 +22,28 @@
 #include <string.h>
 
 #define WAIT_S 60
-/* A blocking query may take a sixteenth more. Before a long list, Consul is silent, too. */
+/* The timeout for receiving no bytes. Consul may extend a blocking query's wait by a sixteenth, and
+ * also needs time to prepare a long list. */
 #define SILENCE_MS ((WAIT_S + WAIT_S / 16 + 15) * 1000)
-/* Between scans there is at least the time that the last one took, up to this. */
+/* The pause between two scans is as long as the last scan took, up to this limit. */
 #define PAUSE_MS_MAX 10000
 #define TEXT_MS      1000
 
 struct consul {
-    struct source source; /* First */
+    struct source source; /* Must be the first field, for pointer casts */
     struct fetch *fetch;
-    struct fetch *side; /* For the sessions, while keys arrive */
-    json_t *behaviors;  /* By session. NULL: this scan has not needed them yet */
+    /* A second connection, which lists the sessions while keys are still arriving. */
+    struct fetch *side;
+    /* Maps each session id to "release" or "delete". NULL until the current scan needs it. */
+    json_t *behaviors;
     bool omits_ephemeral, has_told_of_locks;
     uint64_t timeout_ms;
-    char *target; /* Path of all requests */
+    char *target; /* The path and query that list the keys */
     char token[4096];
-    bool answered;              /* The answer under way is that of a changed state */
-    uint64_t began_ms, next_ms; /* Of the last scan; when the next request may begin */
+    /* A blocking query has reported a change, and the next scan reads its response. */
+    bool answered;
+    /* When the last scan began, and the earliest time for the next request. */
+    uint64_t began_ms, next_ms;
     struct tierkv_row row;
 };
 
@@ -53,7 +60,7 @@ static void consul_close(struct source *source)
 
 /* ---- Requests ---- */
 
-/* Reads the token's file again. True: it has another token. */
+/* Reloads the token from CONSUL_HTTP_TOKEN_FILE. Returns whether the token has changed. */
 static bool token_refresh(struct consul *consul)
 {
     const char *path = source_variable("CONSUL_HTTP_TOKEN_FILE");
@@ -69,7 +76,8 @@ static bool token_refresh(struct consul *consul)
     return is_new;
 }
 
-/* index 0: answer at once. */
+/* Starts a request for all keys. If `index` is not 0, it is a blocking query that waits for a
+ * change after that index. */
 static enum source_status list_begin(struct consul *consul, uint64_t index)
 {
     char query[64] = "", *path;
@@ -89,7 +97,8 @@ static enum source_status list_begin(struct consul *consul, uint64_t index)
     return good ? SOURCE_OK : source_fail(&consul->source, SOURCE_REFUSED, "out of memory");
 }
 
-/* Whether the answer that has begun has keys, and of which index. */
+/* Checks the status and headers of a response with keys, and stores its X-Consul-Index in
+ * *ret_index. Status 404 means an empty list. */
 static enum source_status head_judge(struct consul *consul, uint64_t *ret_index)
 {
     struct source *source = &consul->source;
@@ -106,7 +115,8 @@ static enum source_status head_judge(struct consul *consul, uint64_t *ret_index)
             "the token may not read all of these keys: set CONSUL_HTTP_TOKEN to another "
             "one, or name a --prefix");
     }
-    while (fetch_wait(consul->fetch, TEXT_MS) == FETCH_BYTES) { /* The text of the error */
+    while (fetch_wait(consul->fetch, TEXT_MS) == FETCH_BYTES) {
+        /* Receive the body, which holds the error message. */
     }
     size_t n;
     const char *text = fetch_text(consul->fetch, &n);
@@ -126,7 +136,8 @@ static enum source_status head_judge(struct consul *consul, uint64_t *ret_index)
 
 /* ---- Sessions ---- */
 
-/* Sessions that Consul does not show stay unknown, and their keys are left out. SOURCE_ANEW: no answer. */
+/* Lists Consul's sessions into consul->behaviors. If Consul hides a session, its behavior stays
+ * unknown, and its keys are skipped. Returns SOURCE_ANEW if Consul does not respond. */
 static enum source_status behaviors_read(struct consul *consul)
 {
     const struct fetch_request request = {
@@ -156,7 +167,8 @@ static enum source_status behaviors_read(struct consul *consul)
     return SOURCE_OK;
 }
 
-/* Gives the row a holder if its key is to be left out. */
+/* Handles a key that `session` has locked. Sets the row's `holder` if the import must skip the key.
+ * Otherwise notes, once in a run, that locks are imported unlocked. */
 static enum source_status session_judge(struct consul *consul, const char *session)
 {
     const enum source_status status =
@@ -175,7 +187,7 @@ static enum source_status session_judge(struct consul *consul, const char *sessi
     return status;
 }
 
-/* ---- All keys ---- */
+/* ---- Scanning all keys ---- */
 
 static enum source_status consul_scan(struct source *source)
 {
@@ -201,7 +213,8 @@ static enum source_status consul_scan(struct source *source)
     return status;
 }
 
-/* Consul writes what is not UTF-8 as an escaped U+FFFD, and the character itself as it is. */
+/* Returns whether Consul has replaced bytes in this JSON text. Consul writes invalid UTF-8 as the
+ * escape sequence for U+FFFD, but writes a real U+FFFD character unescaped. */
 static bool is_mangled(const char *text, size_t n)
 {
     static const char escape[] = "\\ufffd";
@@ -218,6 +231,7 @@ static bool is_mangled(const char *text, size_t n)
     return false;
 }
 
+/* Parses one JSON object of Consul's key list into consul->row. */
 static enum source_status entry_read(struct consul *consul, const char *text, size_t n)
 {
     struct source *source = &consul->source;
@@ -272,7 +286,7 @@ static enum source_status consul_next(struct source *source, const struct tierkv
             *ret_row = NULL;
             return SOURCE_OK;
         }
-        /* The rest would be of another state. */
+        /* A broken response needs a new scan: another request would return another snapshot. */
         if (fetch_wait(consul->fetch, 200) == FETCH_FAILED) {
             source_unreachable(source, consul->fetch);
             return SOURCE_ANEW;
@@ -283,7 +297,7 @@ static enum source_status consul_next(struct source *source, const struct tierkv
     return status;
 }
 
-/* ---- Changes ---- */
+/* ---- Following changes ---- */
 
 static enum source_status consul_follow(struct source *source, uint64_t wait_ms,
                                         const struct tierkv_row **ret_rows, size_t *ret_n)
@@ -298,7 +312,8 @@ static enum source_status consul_follow(struct source *source, uint64_t wait_ms,
         return SOURCE_OK;
     }
     enum source_status status = SOURCE_OK;
-    /* After a failure it may be another state, whatever its index is. */
+    /* After a failure, Consul may have other data at the same index. The last index is then
+     * ignored, and all keys are read again. */
     bool known = source->attached;
     if (!fetch_runs(consul->fetch)) {
         status = list_begin(consul, known ? source->revision : 0);
@@ -310,7 +325,8 @@ static enum source_status consul_follow(struct source *source, uint64_t wait_ms,
     status = event == FETCH_FAILED ? source_unreachable(source, consul->fetch)
                                    : head_judge(consul, &index);
     source->attached = status == SOURCE_OK;
-    if (status != SOURCE_OK || (known && index == source->revision)) { /* Its time was over */
+    if (status != SOURCE_OK || (known && index == source->revision)) {
+        /* The query failed, or timed out without a change. */
         fetch_stop(consul->fetch);
         return status;
     }
@@ -325,7 +341,8 @@ static const struct source_type type = {.name = "Consul",
                                         .follow = consul_follow,
                                         .close = consul_close};
 
-/* An exit code. */
+/* Reads the token from CONSUL_HTTP_TOKEN_FILE, or else from CONSUL_HTTP_TOKEN. Returns an exit
+ * code. */
 static int token_read(struct consul *consul)
 {
     const char *path = source_variable("CONSUL_HTTP_TOKEN_FILE");
@@ -346,7 +363,8 @@ static int token_read(struct consul *consul)
 int consul_open(const struct cli *cli, struct source **ret_source)
 {
     const char *prefix = copy_options.only != NULL ? copy_options.only : "";
-    prefix += strspn(prefix, "/"); /* No key begins so, and Consul's own command drops it, too */
+    /* No Consul key begins with a slash, and Consul's own CLI strips it too. */
+    prefix += strspn(prefix, "/");
     const struct fetch_options options = {.endpoints = copy_options.from_consul,
                                           .port = "8500",
                                           .authority = source_variable("CONSUL_CACERT"),

@@ -1,10 +1,14 @@
-/* Copies Consul's nodes, services and checks: see extras.h.
+/* Copies Consul's nodes, services and health checks into the cluster's catalog.
  *
- * A copied node has the id of its source in its metadata. Only such nodes are written again, and only from them does
- * --delete remove what Consul no longer has.
+ * Each copied node is tagged with the source's id in its metadata. A repeated import overwrites
+ * only nodes with this tag. Likewise, --delete removes stale entries only from such nodes.
  *
- * No agent feeds the copied checks. A TTL check takes heartbeats; Consul does not tell its time, so it gets a long one.
- * Other checks keep their status: if they turned critical, all services would vanish at once. */
+ * No Consul agent updates the copied checks. A TTL check accepts heartbeats. Consul does not report
+ * its TTL, so it gets a long one. Other checks keep their status: if they turned critical, all
+ * services would vanish at once.
+ *
+ * In this file, `there` is Consul's data, and `here` is the cluster's.
+ */
 #include "client/cli/import/catalog_read.h"
 #include "client/cli/import/summary.h"
 #include "client/library/row.h"
@@ -24,10 +28,12 @@ struct copy {
     char mark[17];
     bool has_failed;
     size_t n_nodes, n_services, n_checks, n_frozen, n_stale;
-    json_t *foreign, *failed, *mesh, *refused; /* Lists of names */
+    /* JSON arrays with the names of skipped items, one for each reason. */
+    json_t *foreign, *failed, *mesh, *refused;
 };
 
-/* Releases the body. False: it was not carried out. */
+/* Sends one catalog write to the cluster, unless an earlier write has failed. Always releases
+ * `body`. Returns whether the write succeeded. */
 static bool change(struct copy *copy, const char *path, json_t *body, const char *name)
 {
     if (copy->has_failed) {
@@ -47,16 +53,18 @@ static bool is_own(const struct copy *copy, const json_t *entry)
     return row_says(json_object_get(json_object_get(entry, "Node"), "Meta"), MARK, copy->mark);
 }
 
-/* ---- What is left out ---- */
+/* ---- Skipping entries that cannot be copied ---- */
 
-/* Takes out the services and checks of Consul itself. False: the whole node is left out. */
+/* Removes Consul's own service, the agent's health check and all Connect services from a node's
+ * entry. Returns false if the whole node must be skipped. */
 static bool node_trim(struct copy *copy, const char *name, json_t *entry)
 {
     json_t *services = json_object_get(entry, "Services"), *service;
     json_t *checks = json_object_get(entry, "Checks");
     const char *id;
     void *next;
-    /* Without that check the services of a dead host would seem healthy. */
+    /* Skip a node whose agent has failed. The agent's check is not copied, so the services of a
+     * dead host would seem healthy. */
     if (row_says(json_object_get(checks, AGENT_CHECK), "Status", "critical")) {
         (void)json_array_append_new(copy->failed, json_string(name));
         return false;
@@ -132,9 +140,10 @@ static void node_copy(struct copy *copy, const char *name, const json_t *entry)
     }
 }
 
-/* ---- What Consul no longer has ---- */
+/* ---- Stale entries, which Consul no longer has ---- */
 
-/* `member` and `id` are NULL for the node itself. */
+/* Counts a stale entry, and deregisters it if --delete was given. `member` is "ServiceID" or
+ * "CheckID". `member` and `id` are NULL if the whole node is stale. */
 static void stale_note(struct copy *copy, const char *node, const char *member, const char *id)
 {
     if (copy->extras->cli->delete) {
@@ -153,7 +162,7 @@ static void stale_find(struct copy *copy, const char *name, const json_t *here, 
         stale_note(copy, name, NULL, NULL);
         return;
     }
-    /* Services first: one without its failing check would seem healthy. */
+    /* Remove services before checks: a service without its failing check would seem healthy. */
     for (size_t i = 0; i < 2; i++) {
         json_t *items = json_object_get(here, kinds[i][0]);
         EACH(at, items)
@@ -166,9 +175,10 @@ static void stale_find(struct copy *copy, const char *name, const json_t *here, 
     }
 }
 
-/* ---- All ---- */
+/* ---- Copying the whole catalog ---- */
 
-/* The cluster compares the names of nodes whatever their case. */
+/* Returns whether the cluster has a node of this name that was not imported from this source. Like
+ * the cluster, it ignores the case of node names. */
 static bool is_taken(const struct copy *copy, json_t *here, const char *name)
 {
     const json_t *same = json_object_get(here, name);
@@ -184,6 +194,8 @@ static bool is_taken(const struct copy *copy, json_t *here, const char *name)
     return false;
 }
 
+/* Drops the entries that cannot be copied, handles stale entries of earlier imports, and registers
+ * each remaining node. */
 static void all_copy(struct copy *copy, json_t *there, json_t *here)
 {
     const char *name;
@@ -195,7 +207,8 @@ static void all_copy(struct copy *copy, json_t *there, json_t *here)
             (void)json_object_del(there, name);
         }
     }
-    /* Removals come first, since they must not hit a name that only changed its case. */
+    /* Remove stale entries before registering. Otherwise, if a name has only changed its case, the
+     * removal would delete the new entry. */
     EACH(at, here)
     {
         name = json_object_iter_key(at);
@@ -238,7 +251,8 @@ static void counts_tell(const struct copy *copy)
 bool consul_catalog_copy(struct extras *extras)
 {
     json_t *there = catalog_read_source(extras);
-    if (there != NULL && json_object_size(there) == 0) { /* Consul's servers are always in it */
+    if (there != NULL && json_object_size(there) == 0) {
+        /* A complete catalog has at least Consul's own servers. */
         json_decref(there);
         return extras_fail(extras, "Consul shows no node: the token may not read any");
     }

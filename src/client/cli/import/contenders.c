@@ -1,4 +1,5 @@
-/* See contenders.h. */
+/* Collects the keys of etcd's elections and locks during an import or export, and warns that their
+ * clients need a restart. Such a key ends with a slash and its own lease id in hexadecimal. */
 #include "client/cli/import/contenders.h"
 
 #include <inttypes.h>

@@ -1,8 +1,11 @@
-/* Finds the elections and locks of etcd's clients among the keys of a copy, so that its end can name them.
+/* Finds the elections and locks of etcd's clients among the copied keys, so that an import or
+ * export can warn about them at its end.
  *
- * A contender's key is NAME/LEASE, with its own lease in hexadecimal digits. The client remembers the key's
- * create_revision, and compares it to resign, to proclaim and to guard its writes. A copy with new revisions makes all
- * these fail, and Resign does so without an error. */
+ * A *contender* is a client that takes part in an election, or holds or awaits a lock. Its key is
+ * NAME/LEASE, where LEASE is the key's lease id in hexadecimal. The client remembers the key's
+ * create_revision, and compares it in Resign, Proclaim and conditional writes. If the copied key
+ * gets a new revision, all these fail, and Resign fails silently.
+ */
 #ifndef TIERKV_CLIENT_CLI_IMPORT_CONTENDERS_H
 #define TIERKV_CLIENT_CLI_IMPORT_CONTENDERS_H
 
@@ -10,16 +13,18 @@
 
 #include <jansson.h>
 
-/* Begins as zeros. */
+/* The contenders' keys that were found so far. Initialize it to zeros. */
 struct contenders {
-    json_t *keys;  /* An object. Each key has the length of its NAME */
-    bool has_more; /* It was full */
+    json_t *keys;  /* A JSON object that maps each key to the length of its NAME part */
+    bool has_more; /* Some keys did not fit into `keys` */
 };
 
-/* The source has this key, or has deleted it. `here` is the key in the target before the copy; NULL: it is absent. */
+/* Adds the source's row `there` if it is a contender's key whose create_revision will differ in the
+ * target. Otherwise, as for a deletion, removes the key from the set. `here` is the target's row
+ * before the copy, or NULL if the target lacks the key. */
 void contenders_note(struct contenders *contenders, const struct tierkv_row *there,
                      const struct tierkv_row *here);
-/* Warns on standard error, if there are any. */
+/* Prints a warning to standard error that names the elections and locks, if any were found. */
 void contenders_tell(const struct contenders *contenders, const char *target_name);
 void contenders_clear(struct contenders *contenders);
 

@@ -1,5 +1,12 @@
-/* The parts of a copy: its loop (import.c), what each key needs (mend.c), and its last steps (finish.c).
- * Functions return an exit code or TARGET_ANEW, and report their failures. */
+/* The shared state of a *copy*: an import from etcd or Consul, or an export to etcd. import.c has
+ * the main loop, mend.c decides what to write for each key, and finish.c has the final steps.
+ *
+ * A *comparison* scans all keys of the source and the target, and writes the differences. With
+ * --follow, the source's later changes are then buffered in the *backlog*, and written in batches.
+ *
+ * Functions print their errors. They return an exit code, or TARGET_ANEW if a new comparison is
+ * needed.
+ */
 #ifndef TIERKV_CLIENT_CLI_IMPORT_COPY_H
 #define TIERKV_CLIENT_CLI_IMPORT_COPY_H
 
@@ -9,40 +16,44 @@
 #include "client/cli/import/forecast.h"
 #include "client/cli/import/leased.h"
 
-/* The source tells of changes sooner than that. */
+/* If the source sends no change for this long, the copy assumes that none is pending. */
 #define COPY_QUIET_MS 300
 
 struct copy {
     struct cli *cli;
     struct source *source;
-    struct retry retry; /* With the source */
+    struct retry retry; /* The retry state of requests to the source */
     struct target *target;
     struct backlog backlog;
     struct leased leased;
     struct forecast forecast;
     struct contenders contenders;
     struct baselines baselines;
-    bool is_surveyed; /* A comparison without writes has found no obstacle, or none is needed */
-    bool deletes;     /* Also keys that the source lacks */
-    /* At this revision the target had only copies and keys of the source. 0: a census must tell */
+    bool is_surveyed; /* The initial read-only pass has found no conflict, or was not needed */
+    bool deletes;     /* A comparison also deletes keys that the source lacks */
+    /* At this revision, each key of the target was a copy, or also existed in the source. So keys
+     * that are not newer may be deleted without checking their author, unless they were skipped. 0
+     * means that the initial read-only pass must still check the target's keys. */
     uint64_t cleared;
     bool has_begun;
-    bool compared;           /* At least once */
-    bool is_whole;           /* No change up to the source's `revision` was dropped */
-    uint64_t whole_revision; /* The target has all changes of the source up to this one */
-    bool has_lost_watch;     /* Since the last comparison */
-    bool is_cut_off;         /* The last call has found no source */
-    /* A comparison leaves what others have written in the target from this revision on. 0: it leaves nothing */
+    bool compared; /* At least one comparison has completed */
+    bool is_whole; /* Each change up to source->revision is in the target or in the backlog */
+    uint64_t whole_revision; /* The target has all changes of the source up to this revision */
+    bool has_lost_watch;     /* The watch on the source has broken since the last comparison */
+    bool is_cut_off;         /* The last request to the source got no response */
+    /* A comparison keeps the writes that other clients have made in the target at or after this
+     * revision. 0 turns this off. */
     uint64_t spared;
-    /* Progress */
+    /* The remaining fields serve the progress messages. */
     bool caught_up;
-    uint64_t changed_ms; /* When the last change came */
-    uint64_t current_ms; /* When the target last had the state that the source had */
+    uint64_t changed_ms; /* When the last change arrived from the source */
+    uint64_t current_ms; /* When the target was last known to be up to date */
     uint64_t told_ms, told_revision;
     bool told_caught_up;
 };
 
-/* Whether to call the source again. Else it answered, or the failure is final. */
+/* Returns true, after a pause, if a request to the source that ended with `status` should be
+ * retried. Returns false after success or a final failure. */
 static inline bool copy_source_again(struct copy *copy, enum source_status status)
 {
     copy->is_cut_off = status == SOURCE_AGAIN;
@@ -53,33 +64,42 @@ static inline bool copy_source_again(struct copy *copy, enum source_status statu
     return false;
 }
 
-/* Makes the target equal to the source as it is now. A signal ends it early, with CLI_OK. */
+/* Runs a comparison, which makes the target equal to the source's current state. Returns early with
+ * CLI_OK after SIGINT or SIGTERM. */
 int copy_compare(struct copy *copy);
-/* Lets the target begin, unless it has. */
+/* Calls the target's begin() callback, unless that has already succeeded. */
 int copy_begin(struct copy *copy);
-/* Takes the next changes. While more come at once, they are written together. */
+/* Runs one iteration of --follow: polls the source for changes, renews leases, and reports
+ * progress. Changes that arrive in quick succession are written in one batch. */
 int copy_follow_once(struct copy *copy);
-/* Takes these changes, or writes the backlog if there are none. */
+/* Adds `n` changes of the source to the backlog. If `n` is 0, writes the backlog to the target. */
 int copy_changes_take(struct copy *copy, const struct tierkv_row *rows, size_t n);
-/* Prints a line about the progress. */
+/* Prints a progress line. If `is_last` is set, the line includes the final summary. */
 int copy_state_print(const struct copy *copy, uint64_t behind_ms, bool is_last);
 
-/* The user has ended --follow, and will send clients to the target. It must have all that they have written. */
+/* Finishes the copy after the user has stopped --follow. Clients will move to the target next, so
+ * it copies the remaining changes and compares all keys again. */
 int finish_follow(struct copy *copy);
-/* The target has all that the source had at its `revision`. */
+/* Finishes a copy without --follow. The target must have the source's state as of source->revision.
+ */
 int finish_copy(struct copy *copy);
-/* The source has not answered at all. With --source-gone it finishes the move of an earlier run. */
+/* Handles a source that is unreachable before anything was copied. With --source-gone, finishes the
+ * migration of an earlier run. Otherwise returns CLI_UNAVAILABLE. */
 int finish_earlier(struct copy *copy);
-/* Tells the last line whether the cluster checks rights, or only warns. */
+/* Warns if the source is read with credentials, but the cluster has RBAC off. If `is_last` is set,
+ * also adds the state of RBAC to the final summary. */
 void finish_rights_tell(const struct copy *copy, bool is_last);
 
-/* A key of a comparison. One of the rows is NULL if that side lacks the key. */
+/* Handles one key of a comparison: writes, deletes or skips it as needed. `there` is the source's
+ * row, and `here` is the target's. A row is NULL if that store lacks the key. */
 int mend_key(struct copy *copy, const struct tierkv_row *there, const struct tierkv_row *here);
-/* The same, but it only refuses a conflict: see baseline.h. */
+/* Like mend_key(), but writes nothing. Returns CLI_REFUSED if copying the key would undo a client's
+ * change in the target (see baseline.h). */
 int mend_survey(struct copy *copy, const struct tierkv_row *there, const struct tierkv_row *here);
-/* Takes changes of the source: whole revisions, in their order. Some may stay in the backlog. */
+/* Adds the source's changes to the backlog, and writes it whenever it is due. `rows` must hold
+ * complete revisions in ascending order. The last changes may stay in the backlog. */
 int mend_changes(struct copy *copy, const struct tierkv_row *rows, size_t n);
-/* Writes the backlog. */
+/* Writes all changes in the backlog to the target, and empties the backlog. */
 int mend_backlog(struct copy *copy);
 
 #endif

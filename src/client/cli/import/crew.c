@@ -1,4 +1,6 @@
-/* See crew.h. The caller's thread is the first hand. The others connect when they are first needed. */
+/* A pool (the *crew*) of worker threads (*hands*) that send requests to etcd and to the cluster in
+ * parallel. The caller's thread acts as the first worker. The other workers open their connections
+ * when they are first needed. */
 #include "client/cli/import/crew.h"
 
 #include "base/thread.h"
@@ -121,7 +123,8 @@ static void hand_work(void *context)
     }
 }
 
-/* Makes it ask as the first hand does. False: out of memory. */
+/* Gives a worker its own connections, with the first worker's credentials and author name. Returns
+ * false if out of memory. */
 static bool hand_prepare(struct crew *crew, struct hand *hand)
 {
     const struct cli *cli = crew->cli;
@@ -145,7 +148,7 @@ enum source_status crew_run(struct crew *crew, size_t n, crew_job job, void *con
     crew->context = context;
     crew->n = n;
     atomic_store(&crew->next, 0);
-    /* Fewer hands only take longer. */
+    /* A worker that cannot be started is not an error: the jobs only take longer. */
     while (n_hands < n && n_hands < HANDS && hand_prepare(crew, &hands[n_hands]) &&
            thread_start(&hands[n_hands].thread, "tierkv copy", hand_work, &hands[n_hands]) == 0) {
         n_hands++;

@@ -1,4 +1,5 @@
-/* Requests to etcd's JSON API: where the server has it, who asks, and what its errors mean. */
+/* A client for etcd's JSON API, used by imports and exports. It finds the API's base path, logs in,
+ * sends requests, and translates etcd's errors into an enum source_status. */
 #include "client/cli/import/etcd.h"
 
 #include "client/cli/rows.h"
@@ -13,7 +14,7 @@
 
 #define PASSWORD_VARIABLE  "ETCDCTL_PASSWORD"
 #define PASSWORD_BYTES_MAX 4096
-/* Before 3.4 etcd had it elsewhere. */
+/* The base paths of the JSON API, tried in turn after a 404. etcd before 3.4 uses the last two. */
 static const char *const apis[] = {"/v3/", "/v3beta/", "/v3alpha/"};
 #define APIS_N (sizeof(apis) / sizeof(apis[0]))
 
@@ -27,7 +28,8 @@ static bool says(const char *message, const char *text)
 enum source_status etcd_judge(struct etcd *etcd, struct fetch *fetch, const json_t *root)
 {
     struct source *source = &etcd->source;
-    const json_t *error = json_object_get(root, "error"); /* An object in a stream, else a text */
+    /* "error" is an object in a streamed response, and a string otherwise. */
+    const json_t *error = json_object_get(root, "error");
     const json_t *within = json_is_object(error) ? error : root;
     const char *message = json_string_value(json_object_get(within, "message"));
     const char *endpoint = fetch_endpoint(fetch);
@@ -57,14 +59,16 @@ enum source_status etcd_judge(struct etcd *etcd, struct fetch *fetch, const json
     }
     if (says(message, "invalid auth token") || says(message, "revision in header is old") ||
         says(message, "auth store is old")) {
-        etcd->token[0] = '\0'; /* The next request gets a new one */
+        etcd->token[0] = '\0'; /* The next request logs in again */
         return source_fail(source, SOURCE_AGAIN, "%s: %s", endpoint, message);
     }
     uint64_t code = row_number(within, "code");
     code = code != 0 ? code : row_number(within, "grpc_code");
-    /* Invalid argument, no permission, precondition, not implemented, unauthenticated */
+    /* A retry cannot help with these gRPC codes: INVALID_ARGUMENT, PERMISSION_DENIED,
+     * FAILED_PRECONDITION, UNIMPLEMENTED and UNAUTHENTICATED. */
     bool refused = code == 3 || code == 7 || code == 9 || code == 12 || code == 16;
-    if (!refused && fetch != etcd->watch) { /* Another member may have a leader */
+    if (!refused && fetch != etcd->watch) {
+        /* Try the next member of etcd, which may be in contact with a leader. */
         fetch_elsewhere(fetch);
     }
     return source_fail(source, refused ? SOURCE_REFUSED : SOURCE_AGAIN, "%s: %s", endpoint,
@@ -125,7 +129,8 @@ json_t *etcd_answer_load(const char *text, size_t n)
     return root;
 }
 
-/* One request to the present endpoint. */
+/* Sends one request to the current endpoint, without login or retry. The parameters are those of
+ * etcd_ask(). */
 static enum source_status ask_once(struct etcd *etcd, const char *path, const char *body,
                                    size_t bytes_max, json_t **ret_root, bool *ret_long)
 {
@@ -196,7 +201,7 @@ enum source_status etcd_ask(struct etcd *etcd, const char *path, const char *bod
         status = status == SOURCE_OK ? ask_once(etcd, path, body, bytes_max, ret_root, ret_long)
                                      : status;
         if (status == SOURCE_AGAIN && had_token && etcd->token[0] == '\0') {
-            continue; /* It has expired, which is no outage */
+            continue; /* The token has expired, so log in again without reporting an outage */
         }
         if (status != SOURCE_REFUSED || fetch_status(etcd->fetch) != 404) {
             return status;
@@ -208,11 +213,11 @@ enum source_status etcd_ask(struct etcd *etcd, const char *path, const char *bod
     }
 }
 
-/* ---- Keys ---- */
+/* ---- Parsing keys ---- */
 
 static bool bytes_read(const json_t *object, const char *name, char **ret_bytes, size_t *ret_n)
 {
-    const json_t *text = json_object_get(object, name); /* Absent: empty */
+    const json_t *text = json_object_get(object, name); /* etcd omits an empty field */
     size_t n = json_string_length(text);
     *ret_bytes = calloc(1, n + 1);
     *ret_n = 0;
@@ -235,7 +240,7 @@ enum source_status etcd_row_read(struct etcd *etcd, const json_t *object, struct
                        fetch_endpoint(etcd->fetch));
 }
 
-/* ---- Opening ---- */
+/* ---- Opening and closing ---- */
 
 static void etcd_close(struct source *source)
 {
@@ -259,7 +264,8 @@ static const struct source_type type = {.name = "etcd",
 
                                         .close = etcd_close};
 
-/* An exit code. */
+/* Sets the etcd user, and reads the password from --etcd-password-file or the environment. Returns
+ * an exit code. */
 static int password_read(struct etcd *etcd)
 {
     const char *given = getenv(PASSWORD_VARIABLE);

@@ -1,4 +1,5 @@
-/* The parts of etcd as a source: requests (etcd.c), all keys (etcd_scan.c), changes (etcd_watch.c). */
+/* The implementation of struct source for etcd. etcd.c sends requests, etcd_scan.c reads all keys,
+ * and etcd_watch.c follows changes. */
 #ifndef TIERKV_CLIENT_CLI_IMPORT_ETCD_H
 #define TIERKV_CLIENT_CLI_IMPORT_ETCD_H
 
@@ -7,53 +8,64 @@
 #include <jansson.h>
 
 struct etcd {
-    struct source source; /* First */
-    struct fetch *fetch;  /* All requests but for the watch */
+    struct source source; /* Must be the first field, for pointer casts */
+    struct fetch *fetch;  /* The connection for all requests except the watch */
     const char *endpoints;
-    size_t api;       /* Under which path the server has its API */
-    const char *user; /* NULL: none */
+    size_t api;       /* Index of the server's base path, such as /v3/, in `apis` of etcd.c */
+    const char *user; /* The value of --etcd-user, or NULL */
     char *password;
-    const char *password_file; /* NULL: none */
-    char token[4096];          /* A header; empty: not known */
+    const char *password_file; /* The value of --etcd-password-file, or NULL */
+    char token[4096];          /* The Authorization header line; empty if not logged in */
     uint64_t timeout_ms;
 
-    json_t *page;    /* Of the scan */
-    size_t at;       /* In its list */
-    char *next;      /* In base64: where the next page begins. NULL: there is none */
-    char *range_end; /* In base64 */
-    unsigned limit;  /* Keys in a page */
-    uint64_t n_left; /* Keys that the first page has promised, and no page has brought */
+    json_t *page;    /* The scan's current page: a parsed range response */
+    size_t at;       /* Index of the next key in `page` */
+    char *next;      /* The start key of the next page, in base64; NULL on the last page */
+    char *range_end; /* The exclusive end of the prefix's key range, in base64 */
+    unsigned limit;  /* Number of keys to request for the next page */
+    uint64_t n_left; /* Keys still expected, by the total count in the first page */
     struct tierkv_row row;
 
     struct fetch *watch;
-    uint64_t heard_ms;       /* When its server last showed that it lives */
-    struct tierkv_row *rows; /* Of the last message */
+    uint64_t heard_ms;       /* When the watch's server was last heard from or probed */
+    struct tierkv_row *rows; /* The events of the last watch message */
     size_t n_rows;
 };
 
-/* Sends a request and reads the whole answer. `path` stands behind /v3/. Call json_decref() on *ret_root.
- * bytes_max 0: it may have any length. Beyond that *ret_long becomes true, without an error. */
+/* Posts `body` to /v3/`path`, after logging in if needed, and parses the whole response. The caller
+ * releases *ret_root with json_decref().
+ *
+ * If the response exceeds `bytes_max`, sets *ret_long and returns SOURCE_OK, without setting
+ * *ret_root. A `bytes_max` of 0 means no limit.
+ */
 enum source_status etcd_ask(struct etcd *etcd, const char *path, const char *body, size_t bytes_max,
                             json_t **ret_root, bool *ret_long);
-/* Reads an answer. Several messages, each on a line, become the array "stream" of one object. NULL: it is no JSON. */
+/* Parses a response body. A streamed response, with one message on each line, becomes {"stream":
+ * [messages]}. Returns NULL if the body is not JSON. */
 json_t *etcd_answer_load(const char *text, size_t n);
-/* Makes *twin ask the same server as the model, as the same user. If it is NULL, it is opened for etcd_ask(); call
- * source_close() on it. False: out of memory. */
+/* Makes the client *twin use the same server and credentials as `model`. If *twin is NULL, creates
+ * a client that supports only etcd_ask(), and that the caller frees with source_close(). Returns
+ * false if out of memory. */
 bool etcd_imitate(const struct etcd *model, struct etcd **twin);
-/* Gets a token for the user, unless there is one. */
+/* Logs in to get a token. Does nothing if there is no user, or if a token is already known. */
 enum source_status etcd_authenticate(struct etcd *etcd);
-/* Begins a request on another connection. */
+/* Starts a request on the connection `fetch`, without waiting for the response. `header` is an
+ * additional header line, or NULL. */
 enum source_status etcd_begin(struct etcd *etcd, struct fetch *fetch, const char *path,
                               const char *body, const char *header, uint64_t silence_ms);
-/* What an answer with an error means. */
+/* Translates the error response `root` into a status, and stores the message in the source. May
+ * discard an expired token, or switch `fetch` to the next endpoint. */
 enum source_status etcd_judge(struct etcd *etcd, struct fetch *fetch, const json_t *root);
-/* Notes the cluster's id from the first answer. SOURCE_REFUSED: this answer is of another cluster. */
+/* Remembers etcd's cluster id from the first response. Returns SOURCE_REFUSED if a later response
+ * comes from another etcd cluster. */
 enum source_status etcd_identify(struct etcd *etcd, const struct fetch *fetch,
                                  const json_t *answer);
-/* The key, value and lease of a member of a list. The row's bytes are the caller's, also after a failure. */
+/* Parses one of etcd's KeyValue objects into `row`. The caller frees the row with row_close(), even
+ * after a failure. */
 enum source_status etcd_row_read(struct etcd *etcd, const json_t *object, struct tierkv_row *row);
 
-/* The end of the range of all keys that begin with the prefix, in base64. From malloc. */
+/* Returns etcd's range_end for all keys with the source's prefix, in base64. The caller frees the
+ * string. Returns NULL if out of memory. */
 char *etcd_range_end_make(const struct source *source);
 
 enum source_status etcd_scan(struct source *source);

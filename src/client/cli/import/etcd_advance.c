@@ -1,10 +1,18 @@
-/* Makes etcd's revision safe for clients that return from the cluster.
+/* Raises etcd's revision during an export, so that clients can move back from the cluster to etcd.
  *
- * A watch that begins above etcd's revision is silent, and one that begins below it hears another history. So writes
- * raise the revision above the cluster's, and a compaction then cancels all such watches. A wide gap needs etcdutl.
+ * These clients remember the cluster's revisions. A watch that resumes above etcd's revision
+ * silently misses changes. A watch that resumes below it receives events of an unrelated history.
+ * So the export does the following:
  *
- * Keys are copied before the revision passes theirs. A waiter of a lock still looks for keys that were created before
- * its revision in the cluster, and must find them. */
+ * - It writes a dummy key (the *tick* key) until etcd's revision is above the cluster's.
+ * - It then compacts etcd, which cancels all such watches with an error.
+ *
+ * If etcd is too far behind, the export only tells the user to raise the revision with etcdutl.
+ *
+ * Each key is copied before etcd's revision passes the revision that the key had in the cluster. A
+ * client that waits for a lock looks for keys created before its own revision in the cluster, and
+ * must still find them.
+ */
 #include "client/cli/import/etcd_target.h"
 
 #include "base/base64.h"
@@ -16,11 +24,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Each revision costs etcd a write. */
+/* The most revisions that the export makes up for. Each revision costs etcd one write. */
 #define GAP_MAX 100000
-/* The gap that stays while changes follow. */
+/* During --follow, etcd may fall this many revisions behind before its revision is raised. */
 #define GAP_LEFT 200
-/* Writes between two looks at the leases. */
+/* The most dummy writes in one batch. Leases are renewed between batches. */
 #define STEP_N 1000
 
 static enum source_status tick_put(struct hand *hand, void *context, size_t i)
@@ -32,7 +40,8 @@ static enum source_status tick_put(struct hand *hand, void *context, size_t i)
     return status;
 }
 
-/* Writes the key up to `n` times. Then it is deleted, which takes one more revision, and tells the present one. */
+/* Raises etcd's revision by writing the tick key up to `n` times, and then deleting it. The
+ * deletion takes one more revision, and its response updates own->revision. */
 static int ticks_write(struct etcd_target *own, size_t n)
 {
     struct target *target = &own->target;
@@ -77,7 +86,8 @@ int etcd_advance_idle(struct target *target, bool *ret_more)
     return code;
 }
 
-/* The history of other keys is not the export's to delete. */
+/* Compacts etcd at `revision`. If etcd may hold keys outside the export, their history must not be
+ * deleted, so the summary only advises the user to compact. */
 static int history_end(struct etcd_target *own, uint64_t revision)
 {
     const struct target *target = &own->target;
@@ -93,7 +103,7 @@ static int history_end(struct etcd_target *own, uint64_t revision)
     }
     if (status == SOURCE_REFUSED) {
         summary_note("before watchers return, run etcdctl compact %" PRIu64, revision);
-    } else { /* Also if it was compacted before */
+    } else { /* This includes SOURCE_ANEW, which means that etcd was already compacted */
         summary_note("etcd %s compacted at revision %" PRIu64 ", so earlier watches are cancelled",
                      target->cli->dry_run ? "would be" : "is", revision);
     }
@@ -104,7 +114,8 @@ int etcd_advance_end(struct target *target)
 {
     struct etcd_target *own = (struct etcd_target *)target;
     const struct source *source = target->source;
-    /* A watcher that has heard everything begins one above the head. */
+    /* An up-to-date watcher resumes at the cluster's latest revision + 1. To cancel that watch too,
+     * etcd must be compacted at a revision beyond it. */
     const uint64_t wanted = (source->head > source->revision ? source->head : source->revision) + 2;
     int code = target->cli->dry_run ? CLI_OK : ticks_write(own, 0);
     summary_omit("earlier versions, users and roles, rules, Consul's services and sessions");

@@ -1,5 +1,5 @@
-/* All keys of etcd at one revision, page by page. The pages have about a mebibyte, however large the values
- * are. */
+/* Reads all of etcd's keys under the prefix at one revision, page by page. The number of keys in a
+ * page adapts to the size of the values, so that a page has about 1 MiB. */
 #include "client/cli/import/etcd.h"
 
 #include "base/base64.h"
@@ -11,7 +11,7 @@
 #include <string.h>
 
 #define PAGE_BYTES     ((size_t)1 << 20)
-#define PAGE_BYTES_MAX ((size_t)16 << 20) /* Longer ones are asked for again, with fewer keys */
+#define PAGE_BYTES_MAX ((size_t)16 << 20) /* A larger page is requested again, with fewer keys */
 #define LIMIT_FIRST    100
 #define LIMIT_MAX      10000
 
@@ -35,7 +35,8 @@ char *etcd_range_end_make(const struct source *source)
     return text;
 }
 
-/* Where the page after this one begins: with the smallest key above its last. */
+/* Sets etcd->next to the start of the next page, which is the smallest possible key after the last
+ * of `keys`. Sets it to NULL on the last page. */
 static enum source_status next_set(struct etcd *etcd, const json_t *keys)
 {
     const json_t *more = json_object_get(etcd->page, "more");
@@ -48,7 +49,8 @@ static enum source_status next_set(struct etcd *etcd, const json_t *keys)
     enum source_status status =
         etcd_row_read(etcd, json_array_get(keys, json_array_size(keys) - 1), &last);
     if (status == SOURCE_OK) {
-        etcd->next = base64_string(last.key, last.key_len + 1); /* A NUL follows the key */
+        /* The + 1 appends the terminating NUL to the key. */
+        etcd->next = base64_string(last.key, last.key_len + 1);
         status = etcd->next != NULL ? SOURCE_OK
                                     : source_fail(&etcd->source, SOURCE_REFUSED, "out of memory");
     }
@@ -56,6 +58,8 @@ static enum source_status next_set(struct etcd *etcd, const json_t *keys)
     return status;
 }
 
+/* Fetches the next page, and adapts etcd->limit to its size. The first page fixes the revision of
+ * the whole scan. */
 static enum source_status page_read(struct etcd *etcd)
 {
     struct source *source = &etcd->source;
@@ -74,7 +78,7 @@ static enum source_status page_read(struct etcd *etcd)
         status =
             etcd_ask(etcd, "kv/range", body, etcd->limit > 1 ? PAGE_BYTES_MAX : 0, &root, &is_long);
         free(body);
-        /* Its gateway may have a limit of its own. */
+        /* etcd's JSON gateway may also reject the page as too large. */
         is_long = is_long || (status == SOURCE_AGAIN && etcd->limit > 1 &&
                               strstr(source->error, "larger than max") != NULL);
         if (is_long) {
@@ -104,7 +108,8 @@ static enum source_status page_read(struct etcd *etcd)
     return next_set(etcd, keys);
 }
 
-/* Asks for a key that the user may read. */
+/* Reads etcd's current revision into source->head. The request names a key under the prefix,
+ * because the user may have no right to read other keys. */
 enum source_status etcd_head_read(struct source *source)
 {
     char *key = base64_string(source->prefix, source->prefix_len + 1), *body = NULL;

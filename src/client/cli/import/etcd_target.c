@@ -1,7 +1,12 @@
-/* etcd as the target of an export.
+/* Implements struct target for etcd, for an export. Puts and deletes are buffered, and sent as
+ * conditional transactions.
  *
- * etcd keeps no authors. A key there is known to be a copy if this run has written it, or if the cluster's history has
- * its value. A key with a TTL gets a lease that nobody renews, and whose id tells when it ends. */
+ * etcd does not record who wrote a key. A key in etcd counts as exported if this run has written
+ * it, or if its value appears in the cluster's history.
+ *
+ * etcd has no TTLs for single keys. So a key with a TTL gets a lease that nobody renews, and whose
+ * id encodes the expiry time.
+ */
 #include "client/cli/import/etcd_target.h"
 
 #include "base/base64.h"
@@ -13,11 +18,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Of keys and values in a transaction. By default etcd takes 1.5 MiB, with its own bytes. */
+/* The limit for keys and values in one transaction. By default, etcd accepts requests of 1.5 MiB,
+ * including its own overhead. */
 #define BYTES_MAX ((size_t)1 << 20)
-/* Of the answer to a look-up of several keys. */
+/* The size limit for the response to a lookup of several keys. Above it, the lookup is split. */
 #define ANSWER_BYTES_MAX ((size_t)16 << 20)
-/* The id of a lease for keys with a TTL: these bits, and the Unix time in seconds. */
+/* The lease for keys with a TTL has an id made of TIMED_MARK and the expiry as Unix time in
+ * seconds. */
 #define TIMED_MARK    ((uint64_t)0x54746c << 40)
 #define TIMED_SECONDS (((uint64_t)1 << 40) - 1)
 
@@ -34,7 +41,7 @@ static bool is_too_much(const struct etcd_target *own)
            says(own, "too many operations");
 }
 
-/* Whether to ask again. */
+/* Returns true, after a pause, if a request that ended with `status` should be retried. */
 static bool again(struct etcd_target *own, enum source_status status)
 {
     if (status == SOURCE_AGAIN) {
@@ -44,7 +51,8 @@ static bool again(struct etcd_target *own, enum source_status status)
     return false;
 }
 
-/* An answer above `bytes_max` leaves *ret_root NULL. */
+/* Sends a request, retries while etcd is unavailable, and updates own->revision. If the response
+ * exceeds a nonzero `bytes_max`, *ret_root stays NULL. */
 static enum source_status ask(struct etcd_target *own, const char *path, const char *body,
                               size_t bytes_max, json_t **ret_root)
 {
@@ -81,7 +89,7 @@ int etcd_target_report(struct etcd_target *own, enum source_status status)
     return source_report(own->target.source, status);
 }
 
-/* Takes the request over. NULL: out of memory. */
+/* Sends `request` as a transaction, and releases it. A NULL request fails as out of memory. */
 static enum source_status txn_ask(struct etcd_target *own, json_t *request, size_t bytes_max,
                                   json_t **ret_root)
 {
@@ -94,7 +102,7 @@ static enum source_status txn_ask(struct etcd_target *own, json_t *request, size
     return status;
 }
 
-/* NULL: out of memory. */
+/* Returns the bytes as a JSON string in base64, or NULL if out of memory. */
 static json_t *bytes_pack(const void *bytes, size_t n)
 {
     char *text = base64_string(bytes, n);
@@ -222,12 +230,15 @@ static int presence_tell(struct target *target, const struct tierkv_row *row, ui
                     : row_number(range, "count") > 0 ? PRESENCE_YES
                                                      : PRESENCE_NO;
     json_decref(root);
-    return status == SOURCE_ANEW ? CLI_OK : etcd_target_report(own, status); /* It is compacted */
+    /* SOURCE_ANEW means that the revision was compacted, which is not an error here. */
+    return status == SOURCE_ANEW ? CLI_OK : etcd_target_report(own, status);
 }
 
 /* ---- Writing ---- */
 
-/* NULL: out of memory. The condition of a dry run never holds, and etcd checks the request all the same. */
+/* Builds a transaction that applies the changes if each key still has its expected revision. In a
+ * dry run the conditions are always false, so etcd validates the request but writes nothing.
+ * Returns NULL if out of memory. */
 static json_t *request_make(const struct etcd_change *changes, size_t n, bool is_dry)
 {
     json_t *conditions = json_array(), *operations = json_array();
@@ -253,6 +264,8 @@ static json_t *request_make(const struct etcd_change *changes, size_t n, bool is
     return request;
 }
 
+/* Writes the changes as one transaction, which is halved as long as etcd rejects its size. Returns
+ * an exit code, or TARGET_ANEW if all keys must be compared again. */
 static int changes_write(struct etcd_target *own, const struct etcd_change *changes, size_t n)
 {
     struct target *target = &own->target;
@@ -275,7 +288,9 @@ static int changes_write(struct etcd_target *own, const struct etcd_change *chan
     if (status != SOURCE_OK) {
         return etcd_target_report(own, status);
     }
-    if (!has_succeeded && !is_dry) { /* Or the answer to a first try was lost */
+    if (!has_succeeded && !is_dry) {
+        /* A condition failed. Either another client has written a key, or an earlier attempt
+         * succeeded and its response was lost. */
         source_fail(target->source, SOURCE_ANEW, "Other clients write these keys in etcd");
         return TARGET_ANEW;
     }
@@ -307,7 +322,8 @@ static int changes_flush(struct target *target)
 
 static int change_add(struct etcd_target *own, struct tierkv_row row, uint64_t present)
 {
-    const size_t bytes = 2 * row.key_len + row.value_len; /* The condition has the key, too */
+    /* The key is sent twice: in the condition and in the operation. */
+    const size_t bytes = 2 * row.key_len + row.value_len;
     if (is_tick(own, &row)) {
         return CLI_OK;
     }
@@ -367,7 +383,7 @@ static int key_put(struct target *target, const struct tierkv_row *row, uint64_t
     return code == CLI_OK ? change_add(own, put, present) : code;
 }
 
-/* ---- Opening ---- */
+/* ---- Opening and closing ---- */
 
 static void own_close(struct target *target)
 {

@@ -1,4 +1,5 @@
-/* The parts of etcd as the target of an export: its keys (etcd_target.c) and its revision (etcd_advance.c). */
+/* The implementation of struct target for etcd, for an export. etcd_target.c reads and writes the
+ * keys, and etcd_advance.c raises etcd's revision above the cluster's. */
 #ifndef TIERKV_CLIENT_CLI_IMPORT_ETCD_TARGET_H
 #define TIERKV_CLIENT_CLI_IMPORT_ETCD_TARGET_H
 
@@ -7,33 +8,37 @@
 
 /* The default of etcd's --max-txn-ops. */
 #define ETCD_OPERATIONS_MAX 128
-/* Follows the prefix in the key whose writes advance the revision. It is never copied or compared. */
+/* The export raises etcd's revision by writing a dummy key, whose name is the prefix followed by
+ * this string. That key is never copied or compared. */
 #define ETCD_TICK_KEY ".tierkv-export"
 
 struct etcd_change {
-    struct tierkv_row row; /* Its key and value share one allocation */
+    struct tierkv_row row; /* The key and value share one allocation, owned by row.key */
     uint64_t present;
 };
 
 struct etcd_target {
-    struct target target;  /* First */
-    struct etcd *etcd;     /* Borrowed */
-    struct tierkv_row row; /* Of the scan */
+    struct target target;  /* Must be the first field, for pointer casts */
+    struct etcd *etcd;     /* The client for etcd, which the target does not own */
+    struct tierkv_row row; /* The scan's current row */
     struct etcd_change changes[ETCD_OPERATIONS_MAX];
     size_t n, bytes;
     uint64_t timed;    /* The last lease that was granted for keys with a TTL */
-    char *tick;        /* The whole key */
-    uint64_t revision; /* etcd has at least this one */
+    char *tick;        /* The dummy key: the prefix followed by ETCD_TICK_KEY */
+    uint64_t revision; /* The highest revision seen in etcd's responses */
 };
 
-/* Repeats the request until etcd has answered. A refusal is not reported: see etcd_target_report(). `ret_root` may be
- * NULL; else call json_decref() on *ret_root. */
+/* Sends a request to etcd, and retries while etcd is unavailable. Does not print a failure: pass
+ * the status to etcd_target_report(). `ret_root` may be NULL. Otherwise the caller releases
+ * *ret_root with json_decref(). */
 enum source_status etcd_target_ask(struct etcd_target *own, const char *path, const char *body,
                                    json_t **ret_root);
-/* An exit code or TARGET_ANEW. */
+/* Converts a request's status into an exit code or TARGET_ANEW. Prints etcd's error if the failure
+ * ends the export. */
 int etcd_target_report(struct etcd_target *own, enum source_status status);
 
-/* As `idle` and `end` of a target. */
+/* The `idle` and `end` callbacks of struct target_type. Both raise etcd's revision towards the
+ * cluster's. `end` also compacts etcd, if that is safe. */
 int etcd_advance_idle(struct target *target, bool *ret_more);
 int etcd_advance_end(struct target *target);
 

@@ -1,7 +1,11 @@
-/* Copies etcd's roles, then its users: see extras.h. It only adds, and never gives a user more rights than etcd did.
+/* Copies etcd's roles, and then its users, into the cluster. Existing users and roles are never
+ * changed, and no user gets more rights than in etcd.
  *
- * The cluster begins to check rights when it gets its first administrator. So administrators are copied only once it
- * has one. */
+ * The cluster switches RBAC on when it gets its first administrator, and an import must not cause
+ * that. So administrators are copied only if the cluster already has an administrator.
+ *
+ * A *grant* is the cluster's form of an etcd permission: a key range with the rights on it.
+ */
 #include "client/cli/import/etcd.h"
 #include "client/cli/import/extras.h"
 #include "client/cli/import/retry.h"
@@ -18,11 +22,12 @@
 
 struct users {
     struct extras *extras;
-    json_t *roles_here, *users_here; /* The cluster's, by name */
-    json_t *equal_roles;             /* The names that mean the same in both stores */
+    json_t *roles_here, *users_here; /* The cluster's existing roles and users, by name */
+    json_t *equal_roles;             /* The set of roles that have the same rights in both stores */
     bool has_admin;
-    size_t n_roles, n_users; /* Added */
-    /* Lists of names */
+    size_t n_roles, n_users; /* Numbers of roles and users that were added */
+    /* JSON arrays with the names of roles and users that were not fully copied, one for each
+     * reason. etcd_users_copy() prints them. */
     json_t *other_roles, *other_users, *refused, *orphans, *admins, *passwords;
 };
 
@@ -44,10 +49,10 @@ static bool list_has(const json_t *list, const char *text)
 
 /* ---- Requests ---- */
 
-/* Releases `request`. NULL: it has failed. */
+/* Sends `request` to etcd, and releases it. Returns the parsed response, or NULL on failure. */
 static json_t *source_ask(struct extras *extras, const char *path, json_t *request)
 {
-    /* Briefly: the user may have stopped etcd. */
+    /* Retry only briefly, because the user may already have stopped etcd. */
     struct retry retry = retry_make("the source", copy_options.from_etcd, 0);
     struct source *source = extras->source;
     char *body = json_dumps(request, JSON_COMPACT);
@@ -72,7 +77,8 @@ static json_t *source_ask(struct extras *extras, const char *path, json_t *reque
     return root;
 }
 
-/* The cluster's "users" or "roles" by their names. NULL: it has failed. */
+/* Reads the cluster's /users or /roles into a JSON object that is keyed by name. Returns NULL on
+ * failure. */
 static json_t *present_read(struct extras *extras, const char *path)
 {
     json_t *root = extras_get(extras, path), *all = root != NULL ? json_object() : NULL;
@@ -91,13 +97,15 @@ static json_t *present_read(struct extras *extras, const char *path)
     return all;
 }
 
-/* Adds a user or a role, unless it is there. Releases the body. */
+/* Creates a user or a role in the cluster, unless it exists. `kind` is "/users/" or "/roles/".
+ * Releases `body`. */
 static enum extras_result item_add(struct users *users, const char *kind, const char *name,
                                    json_t *body)
 {
     char *path = malloc(strlen(kind) + 3 * strlen(name) + 1);
     char *at = path != NULL ? stpcpy(path, kind) : NULL;
-    for (const char *c = name; at != NULL && *c != '\0'; c++) { /* A name may have slashes */
+    for (const char *c = name; at != NULL && *c != '\0'; c++) {
+        /* Percent-encode every byte, because a name may contain slashes. */
         at += snprintf(at, 4, "%%%02X", (unsigned char)*c);
     }
     const enum extras_result result =
@@ -111,10 +119,12 @@ static enum extras_result item_add(struct users *users, const char *kind, const 
 
 /* ---- Roles ---- */
 
-/* One of etcd's permissions as a grant. A reader may also watch, and a writer lock. */
+/* Converts an etcd permission to a grant. etcd's READ also gives the right `watch`, and WRITE also
+ * gives `lock`. */
 static json_t *grant_of(const json_t *permission)
 {
-    static const char zero[] = "AA=="; /* As a bound it means that there is none */
+    /* A single NUL byte in base64. As a range's start or end, it means "unbounded". */
+    static const char zero[] = "AA==";
     const char *key = row_text(permission, "key"), *end = row_text(permission, "range_end");
     json_t *allow = row_says(permission, "permType", "READWRITE")
                         ? json_pack("[ssss]", "read", "write", "watch", "lock")
@@ -127,14 +137,16 @@ static json_t *grant_of(const json_t *permission)
                                     strcmp(end, zero) == 0 ? NULL : end);
 }
 
-/* Both bounds in base64, however the grant writes them. From malloc. NULL: it is not about keys, or out of memory. */
+/* Returns a grant's key range in the canonical form "FROM TO", both in base64, whether the grant
+ * names a key, a prefix or a range. The caller frees the string. Returns NULL if the grant does not
+ * apply to keys, or if out of memory. */
 static char *range_name(const json_t *grant)
 {
     char *from = NULL, *to = NULL, *name = NULL;
     size_t from_len = 0, to_len = 0;
     if (row_bytes_read(grant, "key", &from, &from_len) == 0 && from != NULL) {
         (void)row_bytes_read(grant, "key", &to, &to_len);
-        to_len += to != NULL; /* With its NUL */
+        to_len += to != NULL; /* The range of a single key ends at that key plus a NUL byte */
     } else if (row_bytes_read(grant, "prefix", &from, &from_len) == 0 && from != NULL) {
         (void)row_bytes_read(grant, "prefix", &to, &to_len);
         while (to_len > 0 && ++((unsigned char *)to)[to_len - 1] == 0) {
@@ -157,7 +169,8 @@ static char *range_name(const json_t *grant)
     return name;
 }
 
-/* The set of all "RANGE RIGHT" of a role. NULL: it has other rights than etcd knows, or out of memory. */
+/* Returns a role's rights as a set of strings "RANGE RIGHT", so that roles can be compared. Returns
+ * NULL if the role has rights that etcd cannot express, or if out of memory. */
 static json_t *rights_of(const json_t *role)
 {
     const json_t *grants = json_object_get(role, "grants");
@@ -190,6 +203,8 @@ static bool roles_are_equal(const json_t *one, const json_t *other)
     return are_equal;
 }
 
+/* Reads a role from etcd, and creates it in the cluster. If the cluster has the role already, only
+ * notes whether the rights are equal. Returns false on a failure that ends the copying. */
 static bool role_copy(struct users *users, const char *name)
 {
     json_t *answer = source_ask(users->extras, "auth/role/get", json_pack("{ss}", "role", name));
@@ -230,10 +245,12 @@ static bool list_covers(const json_t *list, const json_t *others)
     return covers;
 }
 
-/* The list that takes a new user who must be left out, or NULL. */
+/* Checks whether a new user may be created, and returns NULL if so. Otherwise returns the list of
+ * skipped names that matches the reason. */
 static json_t *obstacle_of(const struct users *users, const char *name, const json_t *roles)
 {
-    if (strcmp(name, "anonymous") == 0) { /* Everybody would get its rights */
+    if (strcmp(name, "anonymous") == 0) {
+        /* Every client without credentials would get this user's rights. */
         return users->other_users;
     }
     for (size_t i = 0; i < json_array_size(roles); i++) {
@@ -243,7 +260,9 @@ static json_t *obstacle_of(const struct users *users, const char *name, const js
             return users->orphans;
         }
     }
-    /* A user root would also take the rights of the certificate that founds the cluster. */
+    /* Do not create the cluster's first administrator. Until there is one, also skip any user named
+     * root: it would take away the rights of the certificate for root, with which RBAC is first set
+     * up. */
     return !users->has_admin && (list_has(roles, ROOT) || strcmp(name, ROOT) == 0) ? users->admins
                                                                                    : NULL;
 }
@@ -274,7 +293,7 @@ static bool user_copy(struct users *users, const char *name)
     return result != EXTRAS_FAILED;
 }
 
-/* ---- All ---- */
+/* ---- Copying all roles and users ---- */
 
 static bool admin_exists(const struct users *users)
 {
@@ -300,7 +319,8 @@ static bool cluster_read(struct users *users)
     users->users_here = users->roles_here != NULL ? present_read(extras, "/users") : NULL;
     json_t *self = users->users_here != NULL ? extras_get(extras, "/whoami") : NULL;
     users->has_admin = admin_exists(users);
-    /* Any change by the founder's certificate adds the user root. */
+    /* Stop if this client has the certificate for root, and the cluster has no administrator yet.
+     * Any change of users or roles would then create the user root, and so switch RBAC on. */
     const bool founds = !users->has_admin && list_has(json_object_get(self, "roles"), ROOT);
     const bool good = self != NULL;
     json_decref(self);

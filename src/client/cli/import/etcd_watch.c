@@ -1,5 +1,9 @@
-/* Changes of etcd's keys, from one watch. If it breaks, the next one begins after the last change that was
- * told, at another endpoint. It uses the server of the other requests, since only they notice one that hangs. */
+/* Follows the changes of etcd's keys through a single watch. If the watch breaks, a new watch
+ * resumes after the last delivered change, at another endpoint.
+ *
+ * The watch always uses the same server as the other requests. Only those have a timeout, so only
+ * they can detect a server that hangs.
+ */
 #include "client/cli/import/etcd.h"
 
 #include "base/base64.h"
@@ -9,10 +13,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A watch may be silent for so long before its server is asked whether it lives. */
+/* If the watch is silent for this long, a separate request checks that its server is alive. */
 #define SILENCE_MS 2000
 
-/* A member without its cluster would be silent: with this it ends the watch. */
+/* This header makes an etcd member end the watch when it has no leader. Otherwise an isolated
+ * member would just stay silent. */
 static const char require_leader[] = "Grpc-Metadata-hasleader: true";
 
 void etcd_rows_free(struct etcd *etcd)
@@ -37,7 +42,9 @@ static enum source_status watch_begin(struct etcd *etcd)
                  key, etcd->range_end, source->revision + 1) < 0) {
         body = NULL;
     }
-    etcd->token[0] = '\0'; /* It may have expired, which a watch takes for a lack of rights */
+    /* Log in again. The token may have expired, which etcd would report to a watch as missing
+     * rights. */
+    etcd->token[0] = '\0';
     enum source_status status = body != NULL ? etcd_authenticate(etcd) : SOURCE_OK;
     if (status == SOURCE_OK) {
         fetch_join(etcd->watch, etcd->fetch);
@@ -71,6 +78,8 @@ static enum source_status events_take(struct etcd *etcd, const json_t *events)
     return SOURCE_OK;
 }
 
+/* Handles one message of the watch: an error, a cancellation, the confirmation of its creation, or
+ * events. Events are stored in etcd->rows. */
 static enum source_status message_take(struct etcd *etcd, const json_t *root)
 {
     struct source *source = &etcd->source;
@@ -95,7 +104,8 @@ static enum source_status message_take(struct etcd *etcd, const json_t *root)
     source->head = revision > source->head ? revision : source->head;
     if (json_is_true(json_object_get(result, "created"))) {
         source->attached = true;
-        /* The cluster was restored from a backup. */
+        /* If the revision has gone backwards, etcd was restored from a backup, and must be scanned
+         * again. */
         return revision < source->revision
                    ? source_fail(source, SOURCE_ANEW, "%s has an earlier state than before",
                                  fetch_endpoint(etcd->watch))
@@ -105,12 +115,14 @@ static enum source_status message_take(struct etcd *etcd, const json_t *root)
     if (status == SOURCE_OK && etcd->n_rows > 0) {
         source->revision = etcd->rows[etcd->n_rows - 1].revision;
     } else if (status == SOURCE_OK && revision > source->revision) {
-        source->revision = revision; /* Everything up to there was told */
+        /* A progress notification: all changes up to this revision were delivered. */
+        source->revision = revision;
     }
     return status;
 }
 
-/* The answer is none of a watch. */
+/* Reads the body of a watch request that failed with an HTTP error, and translates it into a
+ * status. */
 static enum source_status answer_judge(struct etcd *etcd)
 {
     size_t n;

@@ -1,4 +1,5 @@
-/* See extras.h. */
+/* Shared helpers for importing etcd's users and roles, and Consul's catalog. They send requests to
+ * the cluster, and report the items that were not copied. */
 #include "client/cli/import/extras.h"
 
 #include "base/utf8.h"
@@ -9,7 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define NAMES_BYTES_MAX 200 /* In one clause. A longer list goes to standard error */
+/* The limit for one list of names in the final summary. A longer list goes to standard error. */
+#define NAMES_BYTES_MAX 200
 
 bool extras_fail(struct extras *extras, const char *format, ...)
 {
@@ -22,14 +24,15 @@ bool extras_fail(struct extras *extras, const char *format, ...)
     return false;
 }
 
-/* The texts come from another store. */
+/* Prints `before` and `text` to standard error. `text` comes from another store, so it is sanitized
+ * for the terminal. */
 static void text_tell(const char *before, const char *text)
 {
     fputs(before, stderr);
     cli_write_line(stderr, text, strlen(text), SIZE_MAX);
 }
 
-/* ---- The cluster ---- */
+/* ---- Requests to the cluster ---- */
 
 json_t *extras_get(struct extras *extras, const char *path)
 {
@@ -77,7 +80,7 @@ enum extras_result extras_put(struct extras *extras, const char *path, const cha
     return EXTRAS_REFUSED;
 }
 
-/* ---- Clauses ---- */
+/* ---- Reporting skipped items ---- */
 
 void extras_omit(const struct extras *extras, const char *what, json_t *names)
 {

@@ -1,8 +1,9 @@
-/* What an import copies beside the keys: etcd's users and roles (etcd_users.c), and Consul's catalog
- * (consul_catalog.c).
+/* Imports the *extras*, which is the data other than keys: etcd's users and roles (etcd_users.c),
+ * and Consul's catalog (consul_catalog.c).
  *
- * Nothing here fails the import, since its keys have arrived. The last line names what was left out, and why. A dry
- * run writes nothing. */
+ * A failure here does not fail the import, because the keys are already copied. The import's final
+ * summary says what was skipped, and why. A dry run writes nothing.
+ */
 #ifndef TIERKV_CLIENT_CLI_IMPORT_EXTRAS_H
 #define TIERKV_CLIENT_CLI_IMPORT_EXTRAS_H
 
@@ -10,39 +11,48 @@
 
 #include <jansson.h>
 
-/* Call it when the keys have arrived. With --follow it is first called without `is_last`: users are then copied, so
- * that they can get passwords before clients move. In finish.c, above the parts. */
+/* Copies the extras. Call it after the keys are copied. With --follow, there is an earlier call
+ * with `is_last` false. That call copies the users, so that their passwords can be set before
+ * clients move.
+ *
+ * It is defined in finish.c, so that extras.c does not depend on the files that use its helpers.
+ */
 void extras_copy(struct cli *cli, struct source *source, bool is_last);
 
-/* ---- For the parts ---- */
+/* ---- Interface for etcd_users.c and consul_catalog.c ---- */
 
 struct extras {
     struct cli *cli;
     struct source *source;
-    bool is_last;  /* Else the clauses go to standard error */
-    char why[200]; /* Of the last failure */
+    bool is_last; /* If set, skipped items go into the final summary; otherwise to standard error */
+    char why[200]; /* The message of the last failure */
 };
 
-/* False: they have ended early, for the reason in `why`. */
+/* Each of these functions copies one kind of extras. If it stops early, it returns false, with the
+ * reason in extras->why. */
 bool etcd_users_copy(struct extras *extras);
 bool consul_catalog_copy(struct extras *extras);
 
-/* Returns false. */
+/* Formats an error message into extras->why. Always returns false. */
 __attribute__((format(printf, 2, 3))) bool extras_fail(struct extras *extras, const char *format,
                                                        ...);
-/* Asks the cluster. Call json_decref() on the result. NULL: it has failed. */
+/* Sends a GET request to the cluster. Returns the parsed JSON, which the caller releases with
+ * json_decref(), or NULL on failure. */
 json_t *extras_get(struct extras *extras, const char *path);
 
 enum extras_result {
     EXTRAS_DONE,
-    EXTRAS_REFUSED, /* This item is unfit, as standard error has told. Others may succeed */
+    /* The cluster has rejected this item, and the reason was printed. Other items may succeed. */
+    EXTRAS_REFUSED,
     EXTRAS_FAILED
 };
-/* Writes to the cluster, and releases the body. `header` may be NULL. `name` is that of the item, for a message. */
+/* Sends a PUT request to the cluster, and releases `body`. `header` is an additional header line,
+ * or NULL. `name` identifies the item in error messages. */
 enum extras_result extras_put(struct extras *extras, const char *path, const char *header,
                               json_t *body, const char *name);
 
-/* Adds "WHAT (a, b)" to the things that were not copied, unless the list is empty. Releases the list of strings. */
+/* Reports the items in `names`, a JSON array of strings, as not copied: "WHAT (a, b)". Reports
+ * nothing if the array is empty. Releases `names`. */
 void extras_omit(const struct extras *extras, const char *what, json_t *names);
 
 #endif

@@ -1,5 +1,6 @@
-/* See fetch.h. libcurl receives only within fetch_wait(). It pauses when more has come than the caller
- * takes. */
+/* A streaming HTTP client for etcd and Consul, built on libcurl's multi interface. libcurl receives
+ * data only during fetch_wait(). The transfer is paused if data arrives faster than the caller
+ * consumes it. */
 #include "client/cli/import/fetch.h"
 
 #include "base/array.h"
@@ -13,31 +14,34 @@
 #include <string.h>
 
 #define ENDPOINTS_MAX 64
-/* So much may wait for the caller. One object may have more. */
+/* One fetch_wait() buffers about this many new bytes before it pauses the transfer. A larger JSON
+ * object takes several calls. */
 #define WAITING_BYTES ((size_t)1 << 20)
 #define CONNECT_MS    5000L
-/* How soon a watch finds that its connection is dead. */
+/* The interval of TCP keep-alive probes, by which an idle watch detects a dead connection. */
 #define KEEPALIVE_S 10L
 
 struct fetch {
     struct fetch_options options;
-    char *endpoints[ENDPOINTS_MAX]; /* "http://host:port" */
+    /* Each has the form "http://host:port" or "https://host:port". */
+    char *endpoints[ENDPOINTS_MAX];
     size_t n_endpoints, at_endpoint;
     CURL *curl;
     CURLM *multi;
     struct connector connector;
-    bool has_dialed; /* For this request */
+    bool has_dialed; /* fetch_dial() has already run for the current request */
     struct curl_slist *headers;
     char *request_body;
 
-    char *bytes; /* The answer, from `taken` on; a NUL follows */
+    /* The buffered response body, NUL-terminated. Unread data begins at offset `taken`. */
+    char *bytes;
     size_t taken, n, capacity;
-    size_t limit; /* libcurl pauses there */
+    size_t limit; /* The transfer pauses when `n` exceeds this */
     size_t received;
     uint64_t silence_ms, silent_ms;
     bool runs, paused, no_memory;
 
-    size_t looked; /* Where fetch_object() goes on */
+    size_t looked; /* The offset at which fetch_object() resumes scanning */
     unsigned depth;
     bool in_text, escaped;
     bool has_list_ended;
@@ -48,7 +52,8 @@ struct fetch {
 
 /* ---- Endpoints ---- */
 
-/* "scheme://host:port" of an address. NULL: it is none. From malloc. */
+/* Normalizes an address to "scheme://host:port", with http and `port` as defaults. The caller frees
+ * the result. Returns NULL if the address is invalid, or if out of memory. */
 static char *endpoint_read(const char *text, size_t n, const char *port)
 {
     static const CURLUPart absent[] = {CURLUPART_USER, CURLUPART_PASSWORD, CURLUPART_QUERY,
@@ -200,7 +205,8 @@ static bool tls_set(const struct fetch *fetch)
 {
     const struct fetch_options *options = &fetch->options;
     CURL *curl = fetch->curl;
-    /* The files may be replaced. A resumed session would keep the old certificate's identity. */
+    /* Turn off the caches for CA certificates and TLS sessions, because the certificate files may
+     * be replaced at any time. A resumed session would keep the old certificate's identity. */
 #if LIBCURL_VERSION_NUM >= 0x075700
     curl_easy_setopt(curl, CURLOPT_CA_CACHE_TIMEOUT, 0L);
 #endif
@@ -263,7 +269,7 @@ bool fetch_runs(const struct fetch *fetch)
 bool fetch_start(struct fetch *fetch, const struct fetch_request *request)
 {
     fetch_stop(fetch);
-    curl_easy_reset(fetch->curl); /* Keeps the connections */
+    curl_easy_reset(fetch->curl); /* The reset keeps open connections for reuse */
     curl_slist_free_all(fetch->headers);
     fetch->headers = NULL;
     free(fetch->request_body);
@@ -284,7 +290,8 @@ bool fetch_start(struct fetch *fetch, const struct fetch_request *request)
 
 /* ---- Receiving ---- */
 
-/* What users can do about it; "": the cause says it. */
+/* Returns advice for the user, to be appended to libcurl's error message, or "" if there is none.
+ */
 static const char *remedy_of(const struct fetch *fetch, CURLcode code)
 {
     bool secure = strncmp(fetch_endpoint(fetch), "https", 5) == 0;
@@ -316,7 +323,7 @@ static void error_note(struct fetch *fetch, CURLcode code)
              code == CURLE_PEER_FAILED_VERIFICATION ? fetch->options.authority_variable : "");
 }
 
-/* The caller has taken what stands before. */
+/* Drops the bytes that the caller has consumed from the buffer, and resumes a paused transfer. */
 static void room_make(struct fetch *fetch)
 {
     if (fetch->taken > 0) {
@@ -332,7 +339,8 @@ static void room_make(struct fetch *fetch)
     }
 }
 
-/* Connects to the addresses that libcurl has found, and begins the transfer again: see connector.h. */
+/* Connects to one of the addresses that libcurl has resolved, and restarts the transfer on that
+ * socket. client/library/connector.h explains why libcurl does not connect by itself. */
 static CURLcode fetch_dial(struct fetch *fetch)
 {
     static const atomic_bool never_cancelled = false;
@@ -349,7 +357,8 @@ static CURLcode fetch_dial(struct fetch *fetch)
                                                                         : CURLE_OUT_OF_MEMORY;
 }
 
-/* FETCH_QUIET: the transfer has got a connection, and runs again. */
+/* Handles a transfer that libcurl has ended, and returns FETCH_ENDED or FETCH_FAILED. If the
+ * transfer only lacked a connection, connects, restarts it, and returns FETCH_QUIET. */
 static enum fetch_event fetch_finish(struct fetch *fetch)
 {
     int left;
@@ -389,7 +398,7 @@ enum fetch_event fetch_wait(struct fetch *fetch, uint64_t wait_ms)
             continue;
         }
         if (fetch->connector.n_addresses > n_addresses) {
-            continue; /* libcurl 7.88 sets no timer for the next address */
+            continue; /* Do not poll: libcurl 7.88 sets no timer for trying the next address */
         }
         if (fetch->received > received || fetch_status(fetch) != status) {
             fetch->silent_ms = 0;
@@ -411,7 +420,7 @@ enum fetch_event fetch_wait(struct fetch *fetch, uint64_t wait_ms)
     return FETCH_QUIET;
 }
 
-/* ---- The answer ---- */
+/* ---- Reading the response ---- */
 
 long fetch_status(const struct fetch *fetch)
 {
@@ -436,7 +445,7 @@ bool fetch_object(struct fetch *fetch, const char **ret_text, size_t *ret_n)
             fetch->in_text = c != '"' || fetch->escaped;
             fetch->escaped = c == '\\' && !fetch->escaped;
         } else if (fetch->depth == 0 && c != '{') {
-            fetch->taken = fetch->looked; /* Between objects */
+            fetch->taken = fetch->looked; /* Skip the separators between objects */
             fetch->has_list_ended = fetch->has_list_ended || c == ']';
         } else if (c == '"') {
             fetch->in_text = true;

@@ -1,7 +1,8 @@
-/* HTTP requests to the servers of another store. The caller reads an answer piece by piece, so that it
- * needs little memory, and the other side waits while the caller does.
+/* A streaming HTTP client for the servers of etcd or Consul. The caller reads a response piece by
+ * piece, which needs little memory. A slow caller slows down the server's sending.
  *
- * One request at a time. Blocks, but never longer than it is told to. */
+ * A struct fetch runs one request at a time. fetch_wait() blocks, but only for a limited time.
+ */
 #ifndef TIERKV_CLIENT_CLI_IMPORT_FETCH_H
 #define TIERKV_CLIENT_CLI_IMPORT_FETCH_H
 
@@ -10,58 +11,65 @@
 #include <stdint.h>
 
 struct fetch_options {
-    const char *endpoints; /* URL[,URL]… */
-    const char *port;      /* For those without one */
-    const char *authority; /* Files for TLS; NULL: the system's, and no certificate */
+    const char *endpoints; /* Comma-separated URLs of the servers */
+    const char *port;      /* The default port, for URLs that name none */
+    /* Paths of the TLS files. A NULL `authority` selects the system's CAs, and a NULL `certificate`
+     * means no client certificate. */
+    const char *authority;
     const char *certificate, *key;
-    const char *authority_variable; /* For messages: it names `authority` */
+    /* The environment variable that sets `authority`, for error messages. */
+    const char *authority_variable;
 };
 
 struct fetch_request {
-    const char *path;       /* With the query, encoded */
-    const char *body;       /* NULL: a GET; else a POST with this JSON */
-    const char *headers[3]; /* NULL: none */
-    uint64_t silence_ms;    /* The longest time without a byte; 0: any */
+    const char *path;       /* The path and query, already URL-encoded */
+    const char *body;       /* The JSON body of a POST; NULL for a GET */
+    const char *headers[3]; /* Additional header lines, up to the first NULL */
+    uint64_t silence_ms; /* The request fails if no byte arrives for this long; 0 means no limit */
 };
 
 enum fetch_event {
-    FETCH_QUIET, /* Nothing came in that time */
-    FETCH_BYTES, /* The status is known, and bytes may have come */
-    FETCH_ENDED, /* The answer is complete */
-    FETCH_FAILED /* See fetch_error() */
+    FETCH_QUIET, /* Nothing has arrived within the waiting time */
+    FETCH_BYTES, /* The HTTP status or more bytes of the body have arrived */
+    FETCH_ENDED, /* The response is complete */
+    FETCH_FAILED /* The request has failed; fetch_error() says why */
 };
 
 struct fetch;
 
-/* Returns what is wrong, as a constant text, or NULL. The options are borrowed but for the endpoints. */
+/* Creates a client. Returns NULL on success, or a static error message. All strings in `options`,
+ * except `endpoints`, must stay valid until fetch_close(). */
 const char *fetch_open(const struct fetch_options *options, struct fetch **ret_fetch);
-void fetch_close(struct fetch *fetch); /* May be NULL */
+void fetch_close(struct fetch *fetch); /* `fetch` may be NULL */
 
-/* Sends a request; one that is under way ends. Its texts are copied. False: out of memory. */
+/* Starts a request, and aborts any request that is still running. The request's strings are copied.
+ * Returns false if out of memory. */
 bool fetch_start(struct fetch *fetch, const struct fetch_request *request);
 void fetch_stop(struct fetch *fetch);
 bool fetch_runs(const struct fetch *fetch);
-/* Receives for at most that time. */
+/* Waits up to `wait_ms` for more of the response. */
 enum fetch_event fetch_wait(struct fetch *fetch, uint64_t wait_ms);
 
-/* 0: not known yet. */
+/* Returns the response's HTTP status, or 0 if it has not arrived yet. */
 long fetch_status(const struct fetch *fetch);
-/* NULL: there is none. Valid until the next call. */
+/* Returns the value of a response header, or NULL if it is absent. The value is valid until the
+ * next call. */
 const char *fetch_header(const struct fetch *fetch, const char *name);
-/* Takes the next whole JSON object out of what has come, such as a member of an array. Valid until the next
- * fetch_wait(). False: it has not come yet. */
+/* Consumes the next complete JSON object in the received body, such as an element of an array. The
+ * text is valid until the next fetch_wait(). Returns false if no complete object is buffered. */
 bool fetch_object(struct fetch *fetch, const char **ret_text, size_t *ret_n);
-/* Whether fetch_object() has passed the end of the array. */
+/* Returns whether fetch_object() has passed the closing bracket of the top-level array. */
 bool fetch_list_has_ended(const struct fetch *fetch);
-/* All that has come and was not taken, with a NUL at the end. */
+/* Returns the received bytes that fetch_object() has not consumed, NUL-terminated. */
 const char *fetch_text(const struct fetch *fetch, size_t *ret_n);
 
-/* The next requests go to the next server. */
+/* Aborts the running request, and switches to the next endpoint. */
 void fetch_elsewhere(struct fetch *fetch);
-/* They go to the server of a model with the same endpoints. A request to another server ends. */
+/* Switches to the endpoint that `model` uses. Both clients must have the same list of endpoints. A
+ * running request to another endpoint is aborted. */
 void fetch_join(struct fetch *fetch, const struct fetch *model);
 const char *fetch_endpoint(const struct fetch *fetch);
-/* Why the last request failed, with the endpoint. */
+/* Returns the error message of the last failed request, which names the endpoint. */
 const char *fetch_error(const struct fetch *fetch);
 
 #endif

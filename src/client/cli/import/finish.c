@@ -1,10 +1,18 @@
-/* The last steps of a copy: see copy.h. Exit code 0 needs proof that the target has all that the source has.
+/* The final steps of an import or export (a *copy*). Exit code 0 requires proof that the target has
+ * everything that the source has. When the user stops --follow, the steps are:
  *
- * After --follow, the proof is a comparison of all keys. It needs no values if revisions are kept and the watch has
- * never broken since the last one. A source that was restored may have other values at the same revisions.
+ * - Read the source's latest revision (its *head*), and copy the changes up to it.
+ * - Compare all keys again. Values are left out if the target keeps the source's revisions, and the
+ *   watch has not broken since the last comparison. After a break, the source may have been
+ *   restored, and have other values at the same revisions.
+ * - Check whether clients still write to the source.
+ * - Let the target finish, copy the users or the catalog, and print the summary.
  *
- * A source that does not answer proves nothing: the copy then fails, unless the user passes --source-gone. Either way
- * it names the revision up to which the target is whole. */
+ * A copy without --follow needs only the last two steps.
+ *
+ * If the source does not respond, the copy fails, unless the user passes --source-gone. In both
+ * cases it prints the revision up to which the target is complete.
+ */
 #include "client/cli/import/copy.h"
 #include "client/cli/import/extras.h"
 #include "client/cli/import/summary.h"
@@ -14,7 +22,7 @@
 
 #include <inttypes.h>
 
-/* ---- The last line ---- */
+/* ---- Finishing the target and printing the summary ---- */
 
 void finish_rights_tell(const struct copy *copy, bool is_last)
 {
@@ -48,7 +56,8 @@ static int target_end(struct copy *copy)
     if (target->leases.crew != NULL && (target->leases.is_hidden || copy->source->prefix_len > 0)) {
         summary_omit("leases without copied keys");
     }
-    /* Clients may write as soon as the end is reached, even if this process does not live to see it. */
+    /* Record the copy in the cluster before end() runs. From then on clients may write to the
+     * target, even if this process dies. */
     code = code == CLI_OK && !is_gone ? baselines_note(&copy->baselines, target, true) : code;
     code = code == CLI_OK && target->type->end != NULL ? target->type->end(target) : code;
     if (code == CLI_OK && target->ended != 0 && !(is_gone && exports)) {
@@ -71,7 +80,8 @@ static int target_end(struct copy *copy)
 
 /* ---- A source that does not answer ---- */
 
-/* The target is whole up to the source's `revision`. */
+/* Ends a copy whose source is unreachable. The target is complete up to source->revision. Returns
+ * CLI_UNAVAILABLE, unless the user has passed --source-gone. */
 static int gone_end(struct copy *copy)
 {
     struct source *source = copy->source;
@@ -97,7 +107,9 @@ static int gone_end(struct copy *copy)
     return target_end(copy);
 }
 
-/* Writes the changes that have arrived, as far as that needs no source, and notes for a later run how far it got. */
+/* After the source has become unreachable, writes the changes that were already received, as far as
+ * possible. An import then records the revision that it reached, for a later run with
+ * --source-gone. */
 static int remains_take(struct copy *copy)
 {
     struct source *source = copy->source;
@@ -131,7 +143,9 @@ int finish_earlier(struct copy *copy)
                     : "");
         return CLI_UNAVAILABLE;
     }
-    if (code == CLI_OK && !copy->retry.met) { /* The cluster does not know the source's address */
+    if (code == CLI_OK && !copy->retry.met) {
+        /* A mistyped address cannot be detected, because the cluster does not record the source's
+         * address. */
         fprintf(stderr,
                 "tierkv: warning: no endpoint of %s was reached in this run. It has tried %s. If "
                 "that is mistyped, %s may be alive and have later changes\n",
@@ -145,7 +159,7 @@ int finish_earlier(struct copy *copy)
     return code == CLI_OK ? gone_end(copy) : code;
 }
 
-/* ---- Revisions ---- */
+/* ---- Catching up with the source's latest revision ---- */
 
 static int head_read(struct copy *copy)
 {
@@ -157,8 +171,9 @@ static int head_read(struct copy *copy)
     return source_report(source, status);
 }
 
-/* Takes changes until the target has the source's `head`. It looks at least once, to notice a broken watch.
- * TARGET_ANEW: they do not show that, for example because the last one was outside the prefix. */
+/* Copies changes until the target has reached source->head. Polls at least once, to detect a broken
+ * watch. Returns TARGET_ANEW if the watch does not reach that revision, for example because the
+ * last change was outside the prefix. */
 static int head_reach(struct copy *copy)
 {
     const struct source *source = copy->source;
@@ -174,9 +189,10 @@ static int head_reach(struct copy *copy)
     return code == CLI_OK ? copy_changes_take(copy, NULL, 0) : code;
 }
 
-/* ---- Keys ---- */
+/* ---- The final comparison of all keys ---- */
 
-/* TARGET_ANEW: the sides differ in a key, its revision or its lease. */
+/* Compares the keys, revisions and leases of both stores, without reading values. Returns
+ * TARGET_ANEW if they differ, so that a full comparison is needed. */
 static int revisions_compare(struct copy *copy)
 {
     struct source *source = copy->source;
@@ -201,7 +217,8 @@ static int revisions_compare(struct copy *copy)
     return code == CLI_OK ? target_leases_tend(target, true) : code;
 }
 
-/* Clients that have moved early must not lose their writes to the comparison. */
+/* Sets copy->spared if other clients may have written to the target since its last scan. The final
+ * comparison then keeps their writes, so that clients that have moved early lose nothing. */
 static int writes_spare(struct copy *copy)
 {
     struct target *target = copy->target;
@@ -227,13 +244,15 @@ static int keys_compare(struct copy *copy)
     return code == TARGET_ANEW ? copy_compare(copy) : code;
 }
 
-/* ---- Writers that are left ---- */
+/* ---- Detecting clients that still write to the source ---- */
 
-/* Finds the first change of a copied key after that revision. *ret_row stays NULL if the source tells of none. */
+/* Finds the source's first change of a copied key after the revision `after`. Sets *ret_row to NULL
+ * if no change arrives in time. */
 static int change_find(struct copy *copy, uint64_t after, const struct tierkv_row **ret_row)
 {
     struct source *source = copy->source;
-    /* Without a prefix there is one. */
+    /* The source's revision has advanced. Without a prefix, a matching change must therefore exist,
+     * so wait longer for it. */
     const uint64_t wait_ms = source->prefix_len > 0 ? COPY_QUIET_MS : copy->cli->timeout_ms;
     uint64_t began_ms = cli_now_ms(CLOCK_MONOTONIC);
     enum source_status status;
@@ -251,8 +270,9 @@ static int change_find(struct copy *copy, uint64_t after, const struct tierkv_ro
     return source_report(source, status == SOURCE_ANEW ? SOURCE_REFUSED : status);
 }
 
-/* An open cluster cannot take changes with their revisions. So it stays closed if copied keys have changed since the
- * source was at revision `asked`. */
+/* Returns CLI_REFUSED if a copied key has changed in the source after revision `asked`, at which
+ * the user stopped the import. The cluster then stays closed to writers. Once opened, it could no
+ * longer import changes with their original revisions. */
 static int writers_refuse(struct copy *copy, uint64_t asked)
 {
     const struct source *source = copy->source;
@@ -272,9 +292,10 @@ static int writers_refuse(struct copy *copy, uint64_t asked)
     return CLI_REFUSED;
 }
 
-/* ---- The end ---- */
+/* ---- Running the final steps ---- */
 
-/* With a prefix, the revision may have moved for other keys. */
+/* Warns if the source has moved past the copied revision. With a prefix there is no warning,
+ * because the newer changes may concern other keys. */
 static int stillness_check(struct copy *copy)
 {
     const struct source *source = copy->source;
@@ -293,7 +314,8 @@ static int stillness_check(struct copy *copy)
     return code == TARGET_ANEW ? source_report(source, SOURCE_REFUSED) : code;
 }
 
-/* `code` is that of the steps before. */
+/* Finishes the copy according to `code`, the result of the final checks. Handles success and an
+ * unreachable source, and returns any other error unchanged. */
 static int proof_end(struct copy *copy, int code)
 {
     if (code == CLI_UNAVAILABLE && copy->is_cut_off) {
@@ -330,7 +352,7 @@ int finish_follow(struct copy *copy)
 
 void extras_copy(struct cli *cli, struct source *source, bool is_last)
 {
-    static bool has_users; /* An earlier call has copied them */
+    static bool has_users; /* An earlier call has copied the users and roles */
     struct extras extras = {.cli = cli, .source = source, .is_last = is_last};
     const bool is_whole = source->prefix_len == 0 && !copy_options.keys_only && !source->is_gone;
     if (!is_whole) {

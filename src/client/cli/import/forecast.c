@@ -1,4 +1,5 @@
-/* See forecast.h. */
+/* Predicts whether an import would exceed a quota, by adding up the changes of a dry run for each
+ * of the cluster's rules. */
 #include "client/cli/import/forecast.h"
 
 #include "client/cli/rules/rulebook.h"

@@ -1,20 +1,22 @@
-/* Sums the changes of a dry run against the cluster's quotas. The server judges each transaction alone. */
+/* Predicts whether an import would exceed a quota of the cluster. In a dry run, the server checks
+ * each transaction on its own, so the client must add up their effects. */
 #ifndef TIERKV_CLIENT_CLI_IMPORT_FORECAST_H
 #define TIERKV_CLIENT_CLI_IMPORT_FORECAST_H
 
 #include "client/cli/cli.h"
 
-/* Begins as zeros. */
+/* The total effect of a dry run on the quotas. Initialize it to zeros. */
 struct forecast {
-    struct growth *growths; /* One for each rule */
+    struct growth *growths; /* The net change in bytes and keys, for each of the cluster's rules */
 };
 
-/* Functions return an exit code, and report their failures. */
+/* The next two functions return an exit code, and print their errors. */
 
-/* A key changes. A row is NULL if the key is absent. */
+/* Counts the change of one key. `before` is NULL for a new key, and `after` is NULL for a deletion.
+ */
 int forecast_add(struct forecast *forecast, struct cli *cli, const struct tierkv_row *before,
                  const struct tierkv_row *after);
-/* CLI_REFUSED: the changes end above a quota. */
+/* Checks the totals. Returns CLI_REFUSED if the changes together exceed a quota. */
 int forecast_judge(const struct forecast *forecast, struct cli *cli);
 void forecast_clear(struct forecast *forecast);
 

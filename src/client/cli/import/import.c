@@ -1,14 +1,23 @@
-/* Copies the keys of another store into the cluster, or those of the cluster into etcd.
+/* The main loop that copies keys from etcd or Consul into the cluster, or from the cluster into
+ * etcd. The steps are:
  *
- * A comparison reads all keys of both sides in their order, and writes what differs. So an import can end
- * anywhere and begin again. After one that has caught up, it undoes no writes of others: see baseline.h.
- * With --follow the changes after that state follow. If the source has lost some of them, or the target a lease, the
- * next comparison corrects it.
+ * - The *survey* is a read-only pass. It stops the run if that would undo a client's write since an
+ *   earlier run caught up (baseline.h), or replace unrelated data (origin.h).
+ * - A *comparison* scans both stores in key order, and writes only the differences. So a run can be
+ *   interrupted anywhere, and repeated.
+ * - With --follow, the source's later changes are copied as they arrive. If the source has dropped
+ *   some changes, or the target has lost a lease, a step returns TARGET_ANEW, and another
+ *   comparison runs.
+ * - finish.c verifies the result.
  *
- * Keys with a lease, a lock or a TTL of the target's own stay. Without --delete, --follow deletes only keys that
- * were copied from this source: see origin.h. If there are others at its start, it replaces no value of theirs.
+ * Keys that have a lease, lock or TTL of their own in the target are left alone. Without --delete,
+ * --follow deletes only keys that were copied from this source. If the target has other keys at the
+ * start, --follow also refuses to replace values that it has not copied.
  *
- * Either side may fail: with --follow the import waits for it, else up to --timeout. */
+ * If either store is unavailable, --follow waits for it. Other runs wait up to --timeout.
+ *
+ * In this file, `there` is a key's row in the source, and `here` is its row in the target.
+ */
 #include "client/cli/import/import.h"
 
 #include "base/array.h"
@@ -28,21 +37,24 @@
 #include <string.h>
 
 #define WAIT_MS 100
-/* Between two lines about the progress. */
+/* The minimum interval between two progress lines. */
 #define TELL_MS 10000
-/* In a row, of which none comes to its end. */
+/* The run fails after this many consecutive comparisons had to be restarted. */
 #define COMPARISONS_MAX 20
 
 /* ---- Comparison ---- */
 
-/* Beside the rows, what shows that the source keeps the order of keys. */
+/* The state of one comparison. `last` is the source's previous key, which is kept to verify that
+ * the source's keys are sorted. */
 struct comparison {
-    const struct tierkv_row *there, *here; /* NULL: no more */
+    /* The current row of the source and of the target; NULL at the end of that scan. */
+    const struct tierkv_row *there, *here;
     char *last;
     size_t last_len;
     struct census census;
 };
 
+/* Advances to the source's next key, with retries. Fails if the keys are not in ascending order. */
 static int there_next(struct copy *copy, struct comparison *comparison)
 {
     enum source_status status;
@@ -75,7 +87,7 @@ static int there_next(struct copy *copy, struct comparison *comparison)
     return source_report(copy->source, status);
 }
 
-/* Takes the smallest key of both sides. */
+/* Processes the smaller of the two current keys, and advances each scan that was at this key. */
 static int key_step(struct copy *copy, struct comparison *comparison)
 {
     const struct tierkv_row *there = comparison->there, *here = comparison->here;
@@ -97,7 +109,9 @@ static int key_step(struct copy *copy, struct comparison *comparison)
     return code;
 }
 
-/* A wrong prefix, a token without rights or a source that has lost its data would delete everything. */
+/* Refuses to delete the target's keys if the source shows no key at all, unless --force is given.
+ * Otherwise a wrong prefix, a token without rights, or a source that has lost its data would wipe
+ * the target. */
 static int emptiness_check(const struct copy *copy, const struct comparison *comparison)
 {
     if (comparison->there == NULL && !copy->compared) {
@@ -123,7 +137,9 @@ static bool survey_goes_on(const struct copy *copy, const struct comparison *com
                                  : copy->cleared == 0 && comparison->here != NULL;
 }
 
-/* Looks for foreign keys and conflicts, and writes nothing. TARGET_ANEW: it has read keys, and the import may begin. */
+/* Runs the survey, which looks for unrelated keys and conflicts in the target, and writes nothing.
+ * Returns TARGET_ANEW if it found no obstacle but has consumed keys, so that the scans must
+ * restart. */
 static int survey_take(struct copy *copy, struct comparison *comparison)
 {
     int code = baselines_read(&copy->baselines, copy->target);
@@ -149,18 +165,22 @@ int copy_begin(struct copy *copy)
     }
     const int code = target->type->begin != NULL ? target->type->begin(target) : CLI_OK;
     copy->has_begun = code == CLI_OK;
-    if (target->keeps_revisions) { /* All its keys are from an unfinished import of this source */
+    if (target->keeps_revisions) {
+        /* Deleting is safe: any key in the target comes from an unfinished import of this source.
+         */
         copy->deletes = true;
     }
     return code;
 }
 
+/* Runs one comparison. Returns TARGET_ANEW if it must be restarted. */
 static int compare_once(struct copy *copy)
 {
     struct comparison comparison = {0};
     enum source_status status;
     uint64_t began_ms = cli_now_ms(CLOCK_MONOTONIC);
-    int code = target_flush(copy->target); /* Or the rows of the target would lack it */
+    /* Write buffered changes first, so that the target's scan sees them. */
+    int code = target_flush(copy->target);
     if (code != CLI_OK) {
         return code;
     }
@@ -260,8 +280,10 @@ int copy_state_print(const struct copy *copy, uint64_t behind_ms, bool is_last)
     return cli_print_finish();
 }
 
-/* A user who reads "caught up" may send clients to an open target, even if this process never reaches its end.
- * For a closed one, the note tells a later run with --source-gone what is there. */
+/* If the target has caught up, writes the buffered changes, and records this state in the cluster.
+ * A user who reads "caught up" may send clients to the target, even if this process never finishes.
+ * If the target is still closed to writers, the record tells a later run with --source-gone how
+ * much was copied. */
 static int progress_note(struct copy *copy)
 {
     if (!copy->caught_up) {
@@ -273,12 +295,14 @@ static int progress_note(struct copy *copy)
                : code;
 }
 
-/* Looks whether the target has what the source has, and tells it now and then. */
+/* Updates copy->caught_up. Prints a progress line when the target first catches up, and after that
+ * at most every TELL_MS. */
 static int progress_tell(struct copy *copy)
 {
     const struct source *source = copy->source;
     uint64_t now_ms = cli_now_ms(CLOCK_MONOTONIC);
-    /* The newest revision may be that of a key that is not copied. */
+    /* A quiet source also counts as caught up, because its newest revision may belong to a key
+     * outside the prefix. */
     copy->caught_up = source->attached && (source->revision == source->head ||
                                            now_ms - copy->changed_ms >= COPY_QUIET_MS);
     copy->current_ms = copy->caught_up ? now_ms : copy->current_ms;
@@ -299,9 +323,10 @@ static int progress_tell(struct copy *copy)
     return copy_state_print(copy, now_ms - copy->current_ms, false);
 }
 
-/* ---- Changes ---- */
+/* ---- Following changes ---- */
 
-/* Lets the target do its other work. */
+/* Runs the target's idle() callback until it has no more work, and keeps the leases alive in
+ * between. */
 static int idle(struct copy *copy)
 {
     struct target *target = copy->target;
@@ -340,7 +365,8 @@ int copy_follow_once(struct copy *copy)
     if (code == CLI_OK && copy->source->attached) {
         code = target_leases_tend(copy->target, false);
     }
-    /* Time spent on the target is no silence of the source. */
+    /* Take the time only now, so that a slow write to the target does not make the source look
+     * quiet. */
     copy->changed_ms = n > 0 ? cli_now_ms(CLOCK_MONOTONIC) : copy->changed_ms;
     return code == CLI_OK ? progress_tell(copy) : code;
 }
@@ -365,7 +391,9 @@ static int follow(struct copy *copy)
     return finish_follow(copy);
 }
 
-/* `etcd` is the side that is etcd; NULL: none is. */
+/* Opens the source and the target, and sets up their retries and leases. `etcd` is the client for
+ * etcd, or NULL when importing from Consul. `most_ms` is the longest outage to wait for; 0 means no
+ * limit. */
 static int sides_open(struct copy *copy, struct source *etcd, uint64_t most_ms)
 {
     struct cli *cli = copy->cli;
@@ -414,10 +442,13 @@ static int options_check(const struct cli *cli)
                : CLI_OK;
 }
 
+/* Runs the first comparison. Then finishes the copy, or follows the source's changes until the user
+ * stops it. */
 static int copy_run(struct copy *copy, bool follows)
 {
     struct cli *cli = copy->cli;
-    /* A signal must not leave a cluster closed that the user takes for open. */
+    /* An import that keeps revisions closes the cluster to writers, perhaps without the user
+     * knowing. So it also catches signals, to reopen the cluster before it exits. */
     if (follows || (revisions_may_be_kept(cli) && !cli->dry_run)) {
         import_end_on_signals();
     }
@@ -449,7 +480,8 @@ int import_copy(struct cli *cli)
     static struct copy copy;
     struct source *etcd = NULL;
     const bool follows = cli->follow && !cli->dry_run;
-    /* An export always deletes its copies: a lock that was released must not be held in etcd. */
+    /* An export always deletes exported keys that the cluster no longer has. Otherwise a released
+     * lock would stay held in etcd. */
     copy = (struct copy){.cli = cli,
                          .deletes = cli->follow || cli->delete || copy_options.to_etcd != NULL,
                          .cleared = cli->delete   ? UINT64_MAX

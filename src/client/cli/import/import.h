@@ -1,12 +1,15 @@
-/* tierkv import --from-etcd and --from-consul, and tierkv export --to-etcd. */
+/* The entry points of `tierkv import --from-etcd`, `tierkv import --from-consul` and `tierkv export
+ * --to-etcd`. */
 #ifndef TIERKV_CLIENT_CLI_IMPORT_IMPORT_H
 #define TIERKV_CLIENT_CLI_IMPORT_IMPORT_H
 
 #include "client/cli/cli.h"
 
-/* Copies the keys of another store, and with --follow also its changes. An exit code. */
+/* Copies the keys of etcd or Consul into the cluster, and with --follow also their later changes.
+ * Returns an exit code. */
 int import_copy(struct cli *cli);
-/* The same from the cluster into etcd. It checks the options. */
+/* Validates the options of an export, and copies the cluster's keys into etcd. Returns an exit
+ * code. */
 int export_copy(struct cli *cli, char **arguments, int n);
 
 #endif

@@ -1,4 +1,15 @@
-/* See leased.h. */
+/* Buffers the keys that have a lease, and creates them in the target in the order of their creation
+ * in the source.
+ *
+ * etcd's clients queue for a lock or an election by the create_revision of their keys, which share
+ * a *folder* (the key up to its last slash). To preserve these queues, leased_write() does the
+ * following:
+ *
+ * - It marks the keys that the target already has, but in the wrong order.
+ * - It creates all the leases in the target.
+ * - It writes the keys, oldest first, with a separate transaction for each create_revision. A
+ *   marked key is deleted and created again.
+ */
 #include "client/cli/import/leased.h"
 
 #include "base/array.h"
@@ -8,13 +19,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Beyond this the keys are written at the end of their folder, and at twice as much in any case. */
+/* Above this size, the buffer is written when the next folder begins. Above twice this size, it is
+ * written at once. */
 #define BYTES_MAX ((size_t)64 << 20)
 
 struct leased_key {
-    struct tierkv_row row; /* Its key and value share one allocation */
+    struct tierkv_row row; /* The key and value share one allocation, owned by row.key */
     size_t folder_len;
-    uint64_t present, created; /* In the target; 0: it lacks the key */
+    /* The key's revision and creation revision in the target; 0 if the target lacks the key. */
+    uint64_t present, created;
     bool is_equal, is_misplaced;
 };
 
@@ -81,7 +94,8 @@ int leased_add(struct leased *leased, struct target *target, const struct tierkv
     return CLI_OK;
 }
 
-/* A key must be newer in the target than all of its folder that are older in the source. */
+/* Sets `is_misplaced` for each key that is out of order in the target. A key must be created there
+ * after all keys of its folder that are older in the source. */
 static void misplaced_mark(struct leased *leased)
 {
     uint64_t before = 0, newest = 0;
@@ -113,7 +127,9 @@ static int all_take(const struct leased *leased, struct target *target)
     return code;
 }
 
-/* *created is that of the last key that was created. */
+/* Writes one buffered key, unless the target's version is equal and in order. *created holds the
+ * source's creation revision of the key that was created last. A new key with another creation
+ * revision starts a new transaction. */
 static int key_write(struct target *target, const struct leased_key *key, uint64_t *created)
 {
     const struct tierkv_row *row = &key->row;

@@ -1,26 +1,30 @@
-/* The keys with leases that a comparison has met. They wait for its end, so that their leases are taken at once, and
- * so that the target creates them in the source's order, each at a revision of its own.
+/* A buffer for the keys with a lease that an import or export finds while it compares both stores.
+ * These keys are written at the end of the comparison. So their leases can be copied in one batch,
+ * and the target can create the keys in the source's order, at separate revisions.
  *
- * That order is the queue of a lock or an election, whose keys share a folder. A key that the target has at the wrong
- * place in its folder is deleted and created again.
+ * The creation order of the keys in one folder is the queue of an etcd lock or election. A key that
+ * the target has in the wrong order is deleted and created again.
  *
- * Functions return an exit code or TARGET_ANEW, and report their failures. */
+ * Functions print their errors. They return an exit code, or TARGET_ANEW if a new comparison is
+ * needed.
+ */
 #ifndef TIERKV_CLIENT_CLI_IMPORT_LEASED_H
 #define TIERKV_CLIENT_CLI_IMPORT_LEASED_H
 
 #include "client/cli/import/target.h"
 
-/* Begins as zeros. */
+/* The buffered keys. Initialize it to zeros. */
 struct leased {
     struct leased_key *keys;
     size_t n, capacity, bytes;
 };
 
-/* Copies the row. Keys come in their order. `here` NULL: the target lacks the key. If too much waits, that is
- * written first. */
+/* Buffers a copy of the source's row `there`. Keys must be added in ascending order. `here` is the
+ * target's row, or NULL if the target lacks the key. A full buffer is written first. */
 int leased_add(struct leased *leased, struct target *target, const struct tierkv_row *there,
                const struct tierkv_row *here, bool is_equal);
-/* Hands all keys to the target. */
+/* Passes all buffered keys to the target, and empties the buffer. The caller must still flush the
+ * target. */
 int leased_write(struct leased *leased, struct target *target);
 void leased_clear(struct leased *leased);
 

@@ -1,5 +1,16 @@
-/* See leases.h. One list shows that the source still has its leases, and one request renews several. A member's list
- * may lag, so a lease that it lacks is asked for by itself. Only etcd's API takes negative ids. */
+/* Copies the source's leases to the target, and keeps the copies alive while an import or export
+ * runs. A round of renewals has three steps:
+ *
+ * - List the source's leases with one request.
+ * - Query each due lease that is missing from that list, because a member's list may be out of
+ *   date.
+ * - Renew the leases that the source still has in the target, several in each request.
+ *
+ * If a copy has expired, its keys are gone too. SOURCE_ANEW then makes the caller compare all keys
+ * again.
+ *
+ * Both stores are accessed through etcd's API, because only that API accepts negative lease ids.
+ */
 #include "client/cli/import/leases.h"
 
 #include "base/array.h"
@@ -11,19 +22,21 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A lease is renewed so often within its time. */
+/* How many times a lease is renewed within its TTL. */
 #define RENEWALS 3
-#define AGAIN_MS 200 /* After a server has not answered */
+#define AGAIN_MS 200 /* The delay before renewals are retried, if a server has not responded */
 #define LIST_MS  1000
-/* Taken between two looks at the renewals. */
+/* The most leases that are copied in one batch. Due renewals run between batches. */
 #define TAKE_N 512
-/* Renewed by one request. etcd's gateway may drop what follows the first 512 bytes. */
+/* The most leases that one request renews. etcd's gateway may ignore everything after the first 512
+ * bytes of the body. */
 #define RENEW_N    16
 #define BODY_BYTES 32
-/* Only a grant tells how far a target raises short times. A dry run expects this at most. */
+/* A target raises a short TTL to its own minimum, which only a real grant reveals. A dry run
+ * assumes that this minimum is at most this many seconds. */
 #define RAISED_SECONDS_USUAL 10
 
-/* Leases for the crew. Each job has its own. */
+/* The leases that one crew_run() processes in parallel. No two jobs access the same lease. */
 struct batch {
     const struct leases *leases;
     struct lease *list;
@@ -31,7 +44,7 @@ struct batch {
     atomic_bool has_lost;
 };
 
-/* Also for a struct lease, which begins with its id. */
+/* Compares two lease ids. It also works for a struct lease, whose first field is the id. */
 static int id_compare(const void *a, const void *b)
 {
     const uint64_t one = *(const uint64_t *)a, other = *(const uint64_t *)b;
@@ -66,17 +79,19 @@ struct terms {
     uint64_t id, seconds;
 };
 
-/* The time is 0 if there is no such lease. */
+/* Extracts a lease's id and TTL from a response. The TTL is 0 if the lease does not exist. */
 static struct terms terms_read(const json_t *root)
 {
-    const json_t *answer = json_object_get(root, "result"); /* Of a stream */
+    /* A streamed response wraps its message in "result". */
+    const json_t *answer = json_object_get(root, "result");
     answer = answer != NULL ? answer : root;
     uint64_t seconds = row_number(answer, "grantedTTL");
     seconds = seconds != 0 ? seconds : row_number(answer, "TTL");
     return (struct terms){row_number(answer, "ID"), (int64_t)seconds > 0 ? seconds : 0};
 }
 
-/* *terms become those of the answer. */
+/* Sends a lease request with the id and TTL in *terms, and replaces *terms by the values in the
+ * response. */
 static enum source_status lease_call(struct hand *hand, enum side side, const char *path,
                                      struct terms *terms)
 {
@@ -94,7 +109,7 @@ static enum source_status lease_call(struct hand *hand, enum side side, const ch
                           : hand_fail(hand, SOURCE_AGAIN, "%s: the answer names no lease", path);
 }
 
-/* A job: asks the source for the time of a lease. */
+/* A job for crew_run(): reads the granted TTL of the batch's lease `i` from the source. */
 static enum source_status time_read(struct hand *hand, void *context, size_t i)
 {
     const struct batch *batch = context;
@@ -114,6 +129,8 @@ enum source_status leases_ask(struct leases *leases, uint64_t id, bool *ret_live
     return status;
 }
 
+/* A job for crew_run(): reads the ids of all the source's leases into leases->listed. If the source
+ * refuses, sets `is_hidden` and succeeds. */
 static enum source_status list_read(struct hand *hand, void *context, size_t i)
 {
     struct leases *leases = context;
@@ -136,7 +153,8 @@ static enum source_status list_read(struct hand *hand, void *context, size_t i)
     return status;
 }
 
-/* Asks at most every second, and for at most a tenth of the time. */
+/* Refreshes the list of the source's leases, if that is due. Listing runs at most once a second,
+ * and takes at most a tenth of the total time. */
 static enum source_status list_refresh(struct leases *leases)
 {
     const uint64_t began_ms = cli_now_ms(CLOCK_MONOTONIC);
@@ -157,7 +175,8 @@ static bool is_listed(const struct leases *leases, uint64_t id)
 
 /* ---- Renewing ---- */
 
-/* A job: renews up to RENEW_N. A lease that the answer does not confirm gets a request of its own. */
+/* A job for crew_run(): renews up to RENEW_N leases in the target with one request. A lease that
+ * the response does not confirm gets a request of its own. */
 static enum source_status some_renew(struct hand *hand, void *context, size_t job)
 {
     struct batch *batch = context;
@@ -189,7 +208,9 @@ static enum source_status some_renew(struct hand *hand, void *context, size_t jo
     return status;
 }
 
-/* Takes those that are nearly due as well, so that they stay together. */
+/* Fills the batch with the leases that are due for renewal. Nearly due leases are included, so that
+ * renewals stay batched. `only_unlisted` selects only leases that are missing from the source's
+ * list. */
 static void due_collect(struct batch *batch, uint64_t now_ms, bool only_unlisted)
 {
     const struct leases *leases = batch->leases;
@@ -210,7 +231,8 @@ static void batch_return(struct leases *leases, const struct batch *batch)
     }
 }
 
-/* Drops those that are over. The source tells of their keys. */
+/* Removes ended leases from the list, and recomputes the time of the next renewal. The source
+ * reports the deletion of their keys separately. */
 static void list_tidy(struct leases *leases)
 {
     size_t kept = 0;
@@ -261,19 +283,22 @@ static enum source_status due_renew(struct leases *leases)
 
 /* ---- Granting ---- */
 
-/* The time that the target grants for this one. */
+/* Finds out which TTL the store really grants when asked for *seconds, by granting and revoking a
+ * temporary lease. Stores the result in *seconds. */
 static enum source_status time_try(struct hand *hand, enum side side, uint64_t *seconds)
 {
     struct terms trial = {.seconds = *seconds};
     const enum source_status status = lease_call(hand, side, "lease/grant", &trial);
     if (status == SOURCE_OK) {
         *seconds = trial.seconds;
-        (void)lease_call(hand, side, "kv/lease/revoke", &trial); /* Or it ends by itself */
+        /* If this fails, the lease simply expires. */
+        (void)lease_call(hand, side, "kv/lease/revoke", &trial);
     }
     return status;
 }
 
-/* The target may have a lease with this id. It is renewed if a copy of these terms may have made it. */
+/* Handles a lease whose id may already exist in the target. If its TTL there is what copying would
+ * produce, it counts as an earlier copy, and is renewed. Any other TTL yields SOURCE_REFUSED. */
 static enum source_status lease_adopt(struct hand *hand, const struct leases *leases,
                                       const struct lease *lease)
 {
@@ -302,7 +327,8 @@ static enum source_status lease_adopt(struct hand *hand, const struct leases *le
                : hand_fail(hand, SOURCE_AGAIN, "the copy of a lease is just ending");
 }
 
-/* A job. `due_ms` is set once the target has the lease. */
+/* A job for crew_run(): reads a lease's TTL from the source, and grants the same lease in the
+ * target. Sets the lease's `due_ms` only if the target then has it. */
 static enum source_status lease_copy(struct hand *hand, void *context, size_t i)
 {
     const struct batch *batch = context;
@@ -327,7 +353,8 @@ static enum source_status lease_copy(struct hand *hand, void *context, size_t i)
     return status;
 }
 
-/* Both lists are in order, and are merged from their ends. */
+/* Copies the batch's leases to the target, and adds those that succeeded to leases->list. Both
+ * lists are sorted by id, and are merged in place from their ends. */
 static enum source_status batch_take(struct leases *leases, struct batch *batch)
 {
     if (!array_reserve(&leases->list, &leases->capacity, leases->n + batch->n)) {
@@ -369,7 +396,8 @@ enum source_status leases_take(struct leases *leases, uint64_t *ids, size_t n)
     return status;
 }
 
-/* The renewals in between may replace the list. */
+/* Copies all leases that the source has listed. It works on a copy of the ids, because renewals
+ * during leases_take() may replace leases->listed. */
 static enum source_status listed_take(struct leases *leases)
 {
     uint64_t *ids = calloc(leases->n_listed + 1, sizeof(*ids));

@@ -1,7 +1,10 @@
-/* Leases of the source. Each gets one in the target with the same id and time, so that its owner can renew it there
- * after the move. The copy is renewed as long as the source has the lease.
+/* Copies the source's leases to the target of an import or export. Each copy has the same id and
+ * TTL, so that its owner can renew it after the migration. Until then, this module renews the copy
+ * as long as the source has the lease.
  *
- * SOURCE_AGAIN: either side does not answer. SOURCE_ANEW: the target has lost a lease, and so its keys. */
+ * Functions return SOURCE_AGAIN if either store does not respond. They return SOURCE_ANEW if the
+ * target has lost a lease, and with it the lease's keys.
+ */
 #ifndef TIERKV_CLIENT_CLI_IMPORT_LEASES_H
 #define TIERKV_CLIENT_CLI_IMPORT_LEASES_H
 
@@ -9,42 +12,50 @@
 
 struct lease {
     uint64_t id;
-    uint64_t seconds; /* 0: it is over */
-    uint64_t due_ms;  /* When it is renewed */
-    uint64_t granted; /* The `round` in which this run has made it; 0: it was there */
+    uint64_t seconds; /* The TTL; 0 if the lease has ended */
+    uint64_t due_ms;  /* The time of the next renewal */
+    /* The `round` in which this run granted the lease; 0 if the target already had it. */
+    uint64_t granted;
 };
 
-/* Begins as zeros but for the first six. It owns the crew. */
+/* The set of copied leases. The caller sets the fields up to `never_expire`, and zeroes the others.
+ */
 struct leases {
-    struct crew *crew; /* NULL: the source has no leases */
+    /* The worker threads, which leases_close() frees. NULL if the source has no leases (Consul). */
+    struct crew *crew;
     struct source *source;
     enum side from, to;
-    bool is_dry;              /* Nothing is granted or renewed */
-    const bool *never_expire; /* In the target, so nothing is renewed */
-    uint64_t round;           /* Counts the scans of the target */
-    struct lease *list;       /* By id */
+    bool is_dry; /* In a dry run, nothing is granted or renewed */
+    /* While this is true, leases do not expire in the target, and are not renewed. */
+    const bool *never_expire;
+    uint64_t round;     /* Counts the scans of the target */
+    struct lease *list; /* The copied leases, sorted by id */
     size_t n, capacity;
-    uint64_t due_ms;  /* Of the first */
-    uint64_t *listed; /* In order: what the source had when it was last asked */
+    uint64_t due_ms;  /* The time of the earliest renewal */
+    uint64_t *listed; /* The sorted ids from the latest listing of the source's leases */
     size_t n_listed;
-    uint64_t list_ms; /* When it is asked again */
-    bool is_hidden;   /* The source refuses the list */
+    uint64_t list_ms; /* The earliest time for the next listing */
+    bool is_hidden;   /* The source refuses to list its leases */
 };
 
 enum lease_finding {
-    LEASE_OVER, /* The source has it no longer, and its keys neither */
-    LEASE_NEW,  /* The target lacked it, and so its keys, whatever its last scan shows */
+    LEASE_OVER, /* The lease has ended in the source, which has deleted its keys */
+    /* The lease was granted after the target's last scan began. So the target has lost any keys
+     * that the scan shows for it. */
+    LEASE_NEW,
     LEASE_KEPT,
 };
 
-/* Makes sure that the target has these leases, unless they are over. Sorts `ids`, which may repeat. */
+/* Makes sure that the target has these leases, unless they have ended in the source. Sorts `ids`,
+ * which may contain duplicates. */
 enum source_status leases_take(struct leases *leases, uint64_t *ids, size_t n);
-/* What leases_take() has found. */
+/* Returns the state of a lease that was passed to leases_take(). */
 enum lease_finding leases_find(const struct leases *leases, uint64_t id);
-/* Does what is due: it renews leases, and without a prefix it takes all that the source has, also those without keys.
- * `is_last`: it asks the source in any case. */
+/* Does the periodic work: renews the leases that are due. Without a prefix, it also copies the
+ * source's new leases, including those without keys. `is_last` forces a new listing of the source's
+ * leases, even if none is due. */
 enum source_status leases_tend(struct leases *leases, bool is_last);
-/* Whether the source has the lease. */
+/* Asks the source whether the lease still exists, and stores the result in *ret_lives. */
 enum source_status leases_ask(struct leases *leases, uint64_t id, bool *ret_lives);
 void leases_close(struct leases *leases);
 

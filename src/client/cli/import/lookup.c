@@ -1,4 +1,5 @@
-/* See lookup.h. */
+/* Reads the cluster's current rows for a batch of keys, with one transaction of gets. If the
+ * cluster refuses the transaction, the batch is halved. */
 #include "client/cli/import/lookup.h"
 
 #include "client/library/call.h"
@@ -7,7 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A transaction that gets the keys. From malloc; NULL: out of memory. */
+/* Builds the JSON of a transaction that reads the keys. The caller frees it. Returns NULL if out of
+ * memory. */
 static char *body_make(const struct tierkv_row *changes, size_t n)
 {
     json_t *root = json_pack("{s[]}", "then"), *gets = json_object_get(root, "then");
@@ -22,7 +24,8 @@ static char *body_make(const struct tierkv_row *changes, size_t n)
     return body;
 }
 
-/* A TIERKV_ code. */
+/* Parses the transaction's results into `stored`. A value whose length differs from the change's
+ * cannot be equal to it, and is not kept. Returns 0 or a TIERKV_ code. */
 static int results_read(const json_t *results, const struct tierkv_row *changes,
                         struct tierkv_row *stored, size_t n)
 {
@@ -38,7 +41,8 @@ static int results_read(const json_t *results, const struct tierkv_row *changes,
     return status;
 }
 
-/* A TIERKV_ code. */
+/* Reads `n` keys with one transaction, and retries while the cluster is unavailable. Returns 0 or a
+ * TIERKV_ code. */
 static int part_look_up(struct target *target, const struct tierkv_row *changes,
                         struct tierkv_row *stored, size_t n)
 {
@@ -71,7 +75,8 @@ int lookup_run(struct target *target, const struct tierkv_row *changes, struct t
         const int status = part_look_up(target, &changes[first], &stored[first], n);
         if (status == 0) {
             first += n;
-        } else if (n > 1 && !retry_helps(status)) { /* The values may not fit into one answer */
+        } else if (n > 1 && !retry_helps(status)) {
+            /* The values may be too large for one response, so halve the batch. */
             most = n / 2;
         } else {
             return cli_report(target->cli, status);

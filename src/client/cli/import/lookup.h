@@ -4,7 +4,8 @@
 
 #include "client/cli/import/target.h"
 
-/* As `look_up` of a target. */
+/* Reads the cluster's current row for each key of `changes` into `stored`. This is the `look_up`
+ * callback of struct target_type, which has the full contract. Returns an exit code. */
 int lookup_run(struct target *target, const struct tierkv_row *changes, struct tierkv_row *stored,
                size_t n_all);
 

@@ -1,4 +1,9 @@
-/* Decides what the target needs for a key of a comparison, and for a change that follows. */
+/* Decides whether an import or export writes, deletes or skips a key in the target. This covers the
+ * keys of a full comparison, and the source's later changes under --follow.
+ *
+ * `there` is a key's row in the source, and `here` is its row in the target. A row is NULL if that
+ * store lacks the key. A *transient* key has a lease, a lock or a TTL.
+ */
 #include "client/cli/import/copy.h"
 
 #include "client/cli/import/origin.h"
@@ -7,7 +12,7 @@
 #include <assert.h>
 #include <string.h>
 
-/* ---- One key ---- */
+/* ---- Deciding about one key ---- */
 
 static bool is_equal(const struct copy *copy, const struct tierkv_row *a,
                      const struct tierkv_row *b)
@@ -17,7 +22,9 @@ static bool is_equal(const struct copy *copy, const struct tierkv_row *a,
            (!copy->target->keeps_revisions || a->revision == b->revision);
 }
 
-/* Finds whether an expiring key of the target is a copy of one of the source. */
+/* Finds out whether a transient key in the target was copied from the source, and so may be
+ * replaced or deleted. If its author is unknown, it counts as copied if the source has its lease.
+ */
 static int transient_is_copied(struct copy *copy, const struct tierkv_row *here, bool *ret_is)
 {
     struct target *target = copy->target;
@@ -47,7 +54,8 @@ static int change_forecast(struct copy *copy, const struct tierkv_row *before,
                : CLI_OK;
 }
 
-/* Skips a key because of what it is in the target. */
+/* Skips a key because of its state in the target, with the reason "`before` in TARGET`after`". If
+ * `may_stay` is false, the run fails instead, unless the user has passed --skip. */
 static int transient_skip(struct target *target, const struct tierkv_row *here, const char *before,
                           const char *after, bool may_stay)
 {
@@ -57,7 +65,8 @@ static int transient_skip(struct target *target, const struct tierkv_row *here, 
                     : target_refuse(target, here->key, here->key_len, why);
 }
 
-/* Finds whether a key that the source lacks is to be deleted. */
+/* Decides whether a key that the source lacks may be deleted from the target. Returns CLI_REFUSED
+ * if that would undo a client's write. */
 static int delete_judge(struct copy *copy, const struct tierkv_row *here, bool *ret_may)
 {
     struct target *target = copy->target;
@@ -76,7 +85,8 @@ static int delete_judge(struct copy *copy, const struct tierkv_row *here, bool *
                                     : code;
 }
 
-/* The source lacks the key. */
+/* Deletes a key that the source lacks from the target. If the key is not known to be a copy,
+ * reports it as skipped instead. */
 static int key_delete(struct copy *copy, const struct tierkv_row *here)
 {
     struct target *target = copy->target;
@@ -94,7 +104,8 @@ static int key_delete(struct copy *copy, const struct tierkv_row *here)
     return target_leave(target, here, ORIGIN_STAYS);
 }
 
-/* Finds whether the key may be set, and skips it otherwise. `here` NULL: the target lacks the key. */
+/* Decides whether the source's row may be written to the target. If not, reports the key as
+ * skipped, or fails the run. */
 static int put_judge(struct copy *copy, const struct tierkv_row *there,
                      const struct tierkv_row *here, bool *ret_may)
 {
@@ -126,7 +137,9 @@ int mend_survey(struct copy *copy, const struct tierkv_row *there, const struct 
                            here != NULL && is_equal(copy, there, here));
 }
 
-/* Whether the check at the end must leave a difference alone. A missing key with a lease may be a released lock. */
+/* Returns whether the final comparison must keep a difference, because a client has changed the key
+ * in the target. This includes a copied key with a lease that is now missing there: it may be a
+ * released lock. */
 static bool is_spared(const struct copy *copy, const struct tierkv_row *there,
                       const struct tierkv_row *here)
 {
@@ -170,7 +183,7 @@ int mend_key(struct copy *copy, const struct tierkv_row *there, const struct tie
     return has_it ? CLI_OK : target_put(target, there, here != NULL ? here->revision : 0);
 }
 
-/* ---- Changes ---- */
+/* ---- Applying the source's changes under --follow ---- */
 
 static int key_put(struct copy *copy, const struct tierkv_row *there, const struct tierkv_row *here)
 {
@@ -212,8 +225,9 @@ int mend_backlog(struct copy *copy)
     return code == CLI_OK ? target_flush(target) : code;
 }
 
-/* Whether the revision that begins with these rows needs a new transaction. A key with a lease must be created after
- * its own deletion, and after the keys that wait for the same lock: see leased.h. */
+/* Returns whether the backlog must be written before the revision that begins at `rows` is added. A
+ * new key with a lease must be created after its own deletion, and after earlier keys that may wait
+ * for the same lock. Otherwise the lock's queue would change (see leased.h). */
 static bool needs_own_revision(const struct backlog *backlog, const struct tierkv_row *rows,
                                size_t n)
 {
@@ -249,7 +263,9 @@ int mend_changes(struct copy *copy, const struct tierkv_row *rows, size_t n)
         }
         if (code == CLI_OK && rows[i].key_len <= TIERKV_LONG_KEY_BYTES_MAX) {
             code = backlog_add(backlog, &rows[i]);
-        } else if (code == CLI_OK && !rows[i].deleted) { /* The cluster cannot have it */
+        } else if (code == CLI_OK && !rows[i].deleted) {
+            /* The key is too long for the cluster, so it needs no lookup, and key_put() rejects it.
+             */
             code = key_put(copy, &rows[i], NULL);
         }
         if (code == CLI_OK &&

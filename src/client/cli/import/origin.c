@@ -1,4 +1,9 @@
-/* See origin.h. */
+/* Finds out whether a key in the target was written by an import of the current source. Each import
+ * names its source as the author of its writes, and the cluster's history keeps that name.
+ *
+ * The *census* runs before --follow writes anything. It counts the *strangers*: keys in the target
+ * that are not known to be copies.
+ */
 #include "client/cli/import/origin.h"
 
 #include "base/number.h"
@@ -40,14 +45,16 @@ static enum origin origin_read(const struct target *target, const json_t *histor
                                                                      : ORIGIN_OTHER;
 }
 
-/* *ret_history stays NULL if the cluster does not tell. */
+/* Reads the history of the row's key from the cluster. *ret_history stays NULL if the cluster has
+ * no such history, or refuses to show it. Returns an exit code. */
 static int history_read(struct target *target, const struct tierkv_row *row, const char *query,
                         json_t **ret_history)
 {
     struct tierkv_client *client = target->cli->client;
     char *path = NULL;
     int status = call_target(client, "/history/", row->key, row->key_len, query, &path);
-    if (status != 0) { /* The cluster cannot have a key that is too long */
+    if (status != 0) {
+        /* TIERKV_INVALID means that the key is too long for the cluster, so it has no history. */
         return status == TIERKV_INVALID ? CLI_OK : cli_report(target->cli, status);
     }
     do {
@@ -96,7 +103,7 @@ int origin_in_history(struct target *target, const struct tierkv_row *row, uint6
     return code;
 }
 
-/* ---- The census ---- */
+/* ---- The census of keys that are not known to be copies ---- */
 
 static int stranger_count(struct strangers *strangers, struct target *target,
                           const struct tierkv_row *row, bool *ret_is)

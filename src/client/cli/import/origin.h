@@ -1,46 +1,55 @@
-/* Tells the keys that an import has copied from those of others, so that it deletes only its own.
+/* Distinguishes the keys that an import has copied from keys that others have written, so that the
+ * import deletes only its own.
  *
- * Each write of an import names its source as the author, such as "import etcd 8e9e05c52164694d", and the history
- * keeps that. But the history has a limit, and release 0.3 names no author. A key of unknown origin is never
- * taken for a copy. */
+ * Each write of an import names its source as the author, such as "import etcd 8e9e05c52164694d",
+ * and the history keeps that name. But the history is limited, and release 0.3 records no author. A
+ * key of unknown origin never counts as a copy.
+ */
 #ifndef TIERKV_CLIENT_CLI_IMPORT_ORIGIN_H
 #define TIERKV_CLIENT_CLI_IMPORT_ORIGIN_H
 
 #include "client/cli/import/target.h"
 
-/* Why such a key is skipped. */
+/* The end of the message about a skipped key of unknown origin. */
 #define ORIGIN_STAYS "is not known to be a copy, so it is not deleted"
 
-/* Functions return an exit code, and report their failures. They need the source's `id`. */
+/* The functions below return an exit code, and print their errors. The source's `id` must already
+ * be known. */
 
 /* Names the source as the author of all later writes. */
 void origin_sign(const struct target *target);
 int origin_find(struct target *target, const struct tierkv_row *row, enum origin *ret_origin);
 
-/* Whether the cluster's history has the row's value among the last versions of its key after that revision. */
+/* Sets *ret_is to whether the cluster's history has the row's value for that key, at a revision
+ * above `after`. Only the key's last 1,000 versions are searched. */
 int origin_in_history(struct target *target, const struct tierkv_row *row, uint64_t after,
                       bool *ret_is);
 
 #define CENSUS_NAME_BYTES 200
 
-/* Keys that an import is not known to have copied. */
+/* The number of keys in the target that are not known to be copies, and the first of them for
+ * messages. */
 struct strangers {
     size_t n;
     char first[CENSUS_NAME_BYTES + 1];
     size_t first_len;
 };
 
-/* What a comparison without writes has found. Begins as zeros. */
+/* The result of the read-only pass over the target's keys, before --follow writes anything.
+ * Initialize it to zeros. */
 struct census {
-    uint64_t n_common;          /* Keys that the source has, too */
-    struct strangers extra;     /* The source lacks them. They are named, and stay */
-    struct strangers different; /* The source has another value */
+    uint64_t n_common;          /* Number of keys that both stores have */
+    struct strangers extra;     /* Keys that the source lacks. They are reported, and not deleted */
+    struct strangers different; /* Keys that have a different value in the source */
 };
 
-/* Counts a permanent key of the target. `there` NULL: the source lacks it. CLI_REFUSED: as census_judge(). */
+/* Counts the target's row `here`, which has no lease, lock or TTL. `there` is the source's row, or
+ * NULL if the source lacks the key. Once many extra keys are found, it calls census_judge() early,
+ * and may return CLI_REFUSED. */
 int census_count(struct census *census, struct target *target, const struct tierkv_row *there,
                  const struct tierkv_row *here);
-/* CLI_REFUSED: the target holds the data of others, and the copy would replace some of it. */
+/* Decides whether the run may go on. Returns CLI_REFUSED if the target has extra keys, and a value
+ * that is not a known copy would be replaced. An export is refused for extra keys alone. */
 int census_judge(const struct census *census, const struct target *target);
 
 #endif

@@ -1,4 +1,5 @@
-/* See retry.h. */
+/* Retries with exponential backoff for imports and exports, and the signal handling that lets the
+ * user stop them. */
 #include "client/cli/import/retry.h"
 
 #include "client/cli/cli.h"
@@ -7,7 +8,7 @@
 
 #define PAUSE_MS_MIN 10
 #define PAUSE_MS_MAX 1000
-/* Shorter outages are nobody's concern. */
+/* An outage is reported to the user only after it has lasted this long. */
 #define TELL_MS  1000
 #define FIRST_MS 1000
 
@@ -20,7 +21,7 @@ static void on_signal(int signal)
 
 void import_end_on_signals(void)
 {
-    /* Calls that wait return early. */
+    /* SA_RESTART is not set, so that a signal interrupts blocking calls. */
     const struct sigaction action = {.sa_handler = on_signal, .sa_flags = (int)SA_RESETHAND};
     sigaction(SIGINT, &action, NULL);
     sigaction(SIGTERM, &action, NULL);

@@ -1,4 +1,5 @@
-/* Waiting for a server that does not answer, until it does or the user ends the import. */
+/* Retries requests to an unavailable server with exponential backoff, until it responds, a time
+ * limit passes, or the user stops the import with a signal. */
 #ifndef TIERKV_CLIENT_CLI_IMPORT_RETRY_H
 #define TIERKV_CLIENT_CLI_IMPORT_RETRY_H
 
@@ -7,36 +8,42 @@
 #include <stdint.h>
 
 struct retry {
-    const char *who;    /* For messages */
-    uint64_t most_ms;   /* An outage may take so long; 0: any time */
-    bool met;           /* It has answered. Before that, it has a second */
-    size_t n_endpoints; /* Each gets a try, however long that takes */
-    uint64_t began_ms;  /* Of this outage; 0: there is none */
+    const char *who;  /* The server's name in messages */
+    uint64_t most_ms; /* The longest outage to wait for; 0 means no limit */
+    /* The server has responded at least once. Until then, the limit is one second instead of
+     * `most_ms`. */
+    bool met;
+    size_t n_endpoints; /* Each endpoint is tried at least once, even beyond the time limit */
+    uint64_t began_ms;  /* The start of the current outage; 0 if there is none */
     size_t n_failures;
     uint64_t pause_ms;
     bool told;
 };
 
-/* `endpoints` have commas between them. */
+/* Returns the initial retry state. `endpoints` is a comma-separated list. */
 struct retry retry_make(const char *who, const char *endpoints, uint64_t most_ms);
-/* From now on an outage may take so long, also one that has begun. */
+/* Sets the longest outage to wait for. The time of a current outage is counted again from its next
+ * failure. */
 void retry_limit(struct retry *retry, uint64_t most_ms);
-/* Waits a moment before the next try. False: that was the last one. Tells the user of long outages. */
+/* Sleeps before the next attempt, and returns true. Returns false if the caller should give up. A
+ * long outage is reported once, with the reason `why`. */
 bool retry_wait(struct retry *retry, const char *why);
-/* The server has answered. */
+/* Ends the current outage. Call it whenever the server has responded. */
 void retry_reset(struct retry *retry);
 
 /* Whether a request that failed with this TIERKV_ code may succeed later. */
 bool retry_helps(int status);
 
-/* SIGINT and SIGTERM end the import after what it is doing. A second one ends it at once. */
+/* Installs handlers for SIGINT and SIGTERM, which make import_is_ended() true, so that the import
+ * stops after its current step. A repetition of the signal terminates the process at once. */
 void import_end_on_signals(void);
 bool import_is_ended(void);
-/* Takes the end back, for the last steps. Any further signal ends the program. */
+/* Makes import_is_ended() false again, so that the import's final steps can run. Any further signal
+ * terminates the process. */
 void import_resume(void);
-/* If a signal has ended the import, it now ends the program. */
+/* If a signal has stopped the import, raises it again to terminate the process. */
 void import_signal_raise(void);
-/* Returns early if the import is ended. */
+/* Sleeps for `ms` milliseconds. Returns early if a signal stops the import. */
 void import_pause(uint64_t ms);
 
 #endif

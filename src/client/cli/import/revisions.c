@@ -1,4 +1,15 @@
-/* See revisions.h. Each step can be repeated, so all are sent again until the cluster has answered. */
+/* Keeps the source's revisions during an import, or raises the cluster's revision above them. Both
+ * work through *steps*, which are requests to POST /import:
+ *
+ *   begin  closes an empty cluster to other writers and watchers, and starts a *run*
+ *   keys   writes keys with their original revisions
+ *   end    opens the cluster, at the source's revision or later
+ *   abort  opens the cluster without finishing
+ *   raise  raises the revision of an open cluster, whose keys got new revisions
+ *   note   records that a copy has caught up (see baseline.h)
+ *
+ * Every step is idempotent, so it can be retried until the cluster responds.
+ */
 #include "client/cli/import/revisions.h"
 
 #include "base/base64.h"
@@ -12,17 +23,20 @@
 #include <string.h>
 #include <sys/random.h>
 
-/* A source that has stopped may have given out revisions of which the import has not heard. */
+/* Added to the last known revision of a source that is gone. Its clients may have seen later
+ * revisions than the import has. */
 #define MARGIN 1000000
-/* Between two looks for leases that the source has lost. */
+/* The interval between two checks for leases that have ended in the source. */
 #define SWEEP_MS 2000
-/* Between two looks at another import, and how long that one may write nothing before it counts as unfinished. */
+/* While another import runs, the status is polled every LOOK_MS. If that import writes nothing for
+ * OTHER_MS, it counts as abandoned. */
 #define LOOK_MS  100
 #define OTHER_MS 3000
 
 /* ---- Requests ---- */
 
-/* A TIERKV_ code. `retry` may be NULL. */
+/* Sends a request to the cluster, and retries while the cluster is unavailable, unless `retry` is
+ * NULL. Returns 0 or a TIERKV_ code. */
 static int call_repeat(struct tierkv_client *client, struct retry *retry, const struct call *call,
                        json_t **ret_answer)
 {
@@ -37,7 +51,8 @@ static int call_repeat(struct tierkv_client *client, struct retry *retry, const 
     return status;
 }
 
-/* Takes over the step. A TIERKV_ code. */
+/* Posts `step` to /import, and releases it. `ret_revision` may be NULL. Returns 0 or a TIERKV_
+ * code. */
 static int step_send(struct tierkv_client *client, struct retry *retry, json_t *step,
                      uint64_t *ret_revision)
 {
@@ -69,7 +84,7 @@ int revisions_ask(struct target *target, const char *path, json_t **ret_answer)
     return retry_helps(status) ? cli_report(target->cli, status) : CLI_OK;
 }
 
-/* NULL: the cluster does not tell. */
+/* Sends a GET request to the cluster. Returns the parsed response, or NULL on any failure. */
 static json_t *answer_get(struct target *target, const char *path)
 {
     json_t *answer = NULL;
@@ -86,9 +101,10 @@ static bool list_is_empty(struct target *target, const char *path, const char *m
     return has_none;
 }
 
-/* ---- The choice ---- */
+/* ---- Choosing between keeping and raising revisions ---- */
 
-/* Why the last step was refused for good. NULL: it was not. */
+/* Returns an explanation if the last step was refused because of missing rights or an old cluster.
+ * Otherwise returns NULL. */
 static const char *obstacle_find(const struct tierkv_client *client)
 {
     switch (tierkv_client_status(client)) {
@@ -114,7 +130,8 @@ static int revisions_lose(struct revisions *revisions, const struct target *targ
     return CLI_OK;
 }
 
-/* The store, then its prefix. Returns the length of the former. */
+/* Writes the name that identifies this import: the source's type and id, then the hash of the
+ * prefix, if there is one. Returns the length without the prefix part. */
 static size_t source_name(const struct source *source, char ret_name[static REVISIONS_SOURCE_BYTES])
 {
     const size_t n = (size_t)snprintf(ret_name, REVISIONS_SOURCE_BYTES, "%s %016" PRIx64,
@@ -132,7 +149,8 @@ static bool is_empty(struct target *target)
            list_is_empty(target, "/lease?limit=1", "leases");
 }
 
-/* Keeping revisions ends the history of deleted keys, and no rule checks the keys. */
+/* Returns whether the cluster has no keys, leases, history or rules. Only then are revisions kept
+ * by default, because keeping them discards the history of deleted keys, and bypasses the rules. */
 static bool is_unused(struct target *target)
 {
     return is_empty(target) && list_is_empty(target, "/history?prefix=&limit=1", "revisions") &&
@@ -150,7 +168,8 @@ bool revisions_may_be_kept(const struct cli *cli)
            !copy_options.no_raise;
 }
 
-/* Steps of earlier runs are refused afterwards. A TIERKV_ code. */
+/* Starts a new run with a random id. The cluster then refuses the steps of earlier runs. Returns 0
+ * or a TIERKV_ code. */
 static int run_begin(struct revisions *revisions, struct target *target)
 {
     if (getrandom(&revisions->run, sizeof(revisions->run), 0) != sizeof(revisions->run)) {
@@ -166,7 +185,8 @@ static int run_begin(struct revisions *revisions, struct target *target)
     return status;
 }
 
-/* `must`: a refusal is a failure. */
+/* Closes the cluster, so that the source's revisions can be kept. If `must` is set, any refusal
+ * fails the import. Otherwise the import may go on without keeping revisions. */
 static int keeping_begin(struct revisions *revisions, struct target *target, bool must)
 {
     struct cli *cli = target->cli;
@@ -177,7 +197,8 @@ static int keeping_begin(struct revisions *revisions, struct target *target, boo
         return CLI_REFUSED;
     }
     if (status != 0 && !must && strcmp(cli->client->code, "other_import") == 0) {
-        revisions->source[0] = '\0'; /* The next look waits for it */
+        /* This makes revisions_look() run again, and wait for the other import. */
+        revisions->source[0] = '\0';
         return TARGET_ANEW;
     }
     if (status != 0) {
@@ -197,7 +218,8 @@ static int keeping_begin(struct revisions *revisions, struct target *target, boo
     return CLI_OK;
 }
 
-/* The user should learn of an obstacle before the clients move. A step without a name changes nothing. */
+/* Checks at the start whether the revision can be raised at the end, so that the user is warned
+ * before clients move. The probe is an empty step, which changes nothing. */
 static int raising_begin(struct revisions *revisions, struct target *target)
 {
     const struct cli *cli = target->cli;
@@ -215,7 +237,8 @@ static int raising_begin(struct revisions *revisions, struct target *target)
     return obstacle != NULL ? revisions_lose(revisions, target, obstacle) : CLI_OK;
 }
 
-/* The cluster's status, once an import of other keys has ended, or has stopped writing. */
+/* Returns the cluster's status. If an import of another source or prefix is running, first waits
+ * until that import ends or stops writing. */
 static json_t *status_await(const struct revisions *revisions, struct target *target)
 {
     uint64_t revision = 0, moved_ms = cli_now_ms(CLOCK_MONOTONIC);
@@ -288,10 +311,13 @@ int revisions_begin(struct revisions *revisions, struct target *target)
     return keeps ? keeping_begin(revisions, target, must) : raising_begin(revisions, target);
 }
 
-/* ---- Keys ---- */
+/* ---- Writing keys with their original revisions ---- */
 
-/* Takes over the step, and gives it the next number. An unanswered step may have used that number, and another one
- * would pass as its repetition. So a new run follows it. A TIERKV_ code. */
+/* Sends `step` with the run's next sequence number, and releases it. Returns 0 or a TIERKV_ code.
+ *
+ * If the previous step got no response, a new run is started first. That step may have used up the
+ * number, and the cluster would mistake this step for its retry.
+ */
 static int numbered_send(struct revisions *revisions, struct target *target, json_t *step,
                          uint64_t *ret_revision)
 {
@@ -308,7 +334,7 @@ static int numbered_send(struct revisions *revisions, struct target *target, jso
     return status;
 }
 
-/* NULL: out of memory. */
+/* Encodes a put or delete for a "keys" step. Returns NULL if out of memory. */
 static json_t *key_json(const struct tierkv_operation *operation,
                         const struct key_revisions *of_key)
 {
@@ -344,12 +370,13 @@ int revisions_write(struct revisions *revisions, struct target *target,
 void revisions_idle(struct revisions *revisions, struct target *target)
 {
     if (target->keeps_revisions && cli_now_ms(CLOCK_MONOTONIC) >= revisions->sweep_ms) {
-        (void)stale_leases_end(target->leases.crew, false); /* The end tries again */
+        /* A failure is harmless, because last_sweep() repeats this at the end. */
+        (void)stale_leases_end(target->leases.crew, false);
         revisions->sweep_ms = cli_now_ms(CLOCK_MONOTONIC) + SWEEP_MS;
     }
 }
 
-/* ---- The end ---- */
+/* ---- Ending the import ---- */
 
 static int last_sweep(struct target *target)
 {
@@ -404,7 +431,9 @@ int revisions_end(struct revisions *revisions, struct target *target)
     }
     if (revisions->kept_origin == ORIGIN_OWN && known <= revisions->kept_until &&
         target->n_set + target->n_deleted == 0) {
-        return CLI_OK; /* A repetition must not end the watches that have moved */
+        /* This run repeats an import that kept revisions, and has changed nothing. Raising the
+         * revision would cancel the watches of clients that have already moved. */
+        return CLI_OK;
     }
     const int status =
         revisions->are_lost || copy_options.no_raise

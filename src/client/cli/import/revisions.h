@@ -1,10 +1,15 @@
-/* What becomes of the source's revisions, which its running clients know. See POST /import.
+/* Decides what an import does about the source's revisions, which running clients remember in their
+ * watches and locks. It uses the cluster's POST /import. There are three outcomes:
  *
- *   kept     An empty cluster gets the keys with their revisions. Until the end it refuses writers and watchers
- *   raised   The keys get new revisions. At the end the cluster's revision rises above the source's
- *   lost     The cluster is too old for both, or the user is no administrator or wants neither
+ * - *Kept*: an empty cluster gets the keys with their original revisions. Until the import ends,
+ *   the cluster is *closed*: it refuses other writers and watchers.
+ * - *Raised*: the keys get new revisions. At the end, the cluster's revision is raised above the
+ *   source's.
+ * - *Lost*: neither happens, because the cluster is too old, or the user is not an administrator or
+ *   has passed --no-raise.
  *
- * Functions return an exit code and report their failures, unless marked otherwise. */
+ * Unless noted otherwise, functions return an exit code, and print their errors.
+ */
 #ifndef TIERKV_CLIENT_CLI_IMPORT_REVISIONS_H
 #define TIERKV_CLIENT_CLI_IMPORT_REVISIONS_H
 
@@ -12,12 +17,13 @@
 
 #define REVISIONS_SOURCE_BYTES 80
 
-/* Begins as zeros. */
+/* The state of one import's handling of revisions. Initialize it to zeros. */
 struct revisions {
     bool are_lost, has_ended;
-    bool was_running, was_aborted; /* An earlier import of this source, and nothing came after it */
-    bool is_in_doubt;              /* Whether the last step was carried out */
-    bool was_unasked; /* The user has not asked to keep them, and the cluster was open */
+    /* An earlier import of this source is unfinished, or was aborted with no write since then. */
+    bool was_running, was_aborted;
+    bool is_in_doubt; /* It is unknown whether the cluster has applied the last request */
+    bool was_unasked; /* This run has closed the cluster by default, without --revisions keep */
     char source[REVISIONS_SOURCE_BYTES];
     uint64_t run, number;
     uint64_t sweep_ms; /* When revisions_idle() has work again */
@@ -26,36 +32,46 @@ struct revisions {
     enum origin kept_origin;
 };
 
-/* What a put has beside its operation. */
+/* The source's mod_revision, create_revision and version of a key. */
 struct key_revisions {
     uint64_t revision, created, version;
 };
 
-/* Whether the import may close the cluster although the user has not asked for it. */
+/* Returns whether the options allow keeping revisions by default. The import may then close the
+ * cluster without the user having asked for it. */
 bool revisions_may_be_kept(const struct cli *cli);
-/* Before the first comparison: learns of an earlier import, and refuses to disturb one. Later calls do nothing. */
+/* Reads the state of an earlier import from the cluster. Returns CLI_REFUSED if that import is
+ * unfinished, and this run cannot continue it. Call it before comparing keys. Later calls do
+ * nothing. */
 int revisions_look(struct revisions *revisions, struct target *target);
-/* Chooses, and sets target->keeps_revisions. */
+/* Chooses between keeping and raising the revisions. To keep them, it closes the cluster, and sets
+ * target->keeps_revisions. */
 int revisions_begin(struct revisions *revisions, struct target *target);
-/* While they are kept: writes the keys. 0 or a TIERKV_ code, which is not reported. */
+/* Writes keys with their original revisions. Requires target->keeps_revisions. Returns 0 or a
+ * TIERKV_ code, and prints no error. */
 int revisions_write(struct revisions *revisions, struct target *target,
                     const struct tierkv_operation *operations, const struct key_revisions *of_keys,
                     size_t n, uint64_t *ret_revision);
-/* While the source is quiet. */
+/* While revisions are kept, periodically revokes the leases that have ended in the source. Call it
+ * when no change is waiting. */
 void revisions_idle(struct revisions *revisions, struct target *target);
-/* Opens the cluster, and goes on without keeping them. */
+/* Opens the cluster, so that the import goes on without keeping revisions. */
 int revisions_give_up(struct revisions *revisions, struct target *target);
 int revisions_end(struct revisions *revisions, struct target *target);
-/* After a failure it opens the cluster again, or says that it stays closed. */
+/* Cleans up after an import that has left the cluster closed. Opens the cluster if it was closed
+ * only by default. Otherwise tells the user that it stays closed. */
 void revisions_close(struct revisions *revisions, struct target *target);
 
-/* Gets a page of the cluster, also for an export. *ret_answer stays NULL if the cluster refuses. */
+/* Sends a GET request to the cluster, even if the target is etcd. If the cluster refuses,
+ * *ret_answer stays NULL, which is not an error. */
 int revisions_ask(struct target *target, const char *path, json_t **ret_answer);
-/* Lets the cluster remember a finished copy. *ret_obstacle: why it cannot, which is no failure; NULL: it can. */
+/* Records in the cluster that the import or export `name` has caught up. `revision` is the
+ * cluster's, and `other_revision` is the other store's. If the cluster is too old or the user lacks
+ * the right, returns CLI_OK with the reason in *ret_obstacle, which is NULL otherwise. */
 int revisions_note(struct target *target, const char *name, uint64_t revision,
                    uint64_t other_revision, const char **ret_obstacle);
 
-/* tierkv import --abort. */
+/* Runs `tierkv import --abort`, which opens a cluster that an unfinished import has left closed. */
 int revisions_abort(struct cli *cli);
 
 #endif

@@ -1,4 +1,4 @@
-/* What etcd and Consul have in common: how their failures are told. */
+/* Helpers that all sources of an import or export share, mainly for storing and printing errors. */
 #include "client/cli/import/source.h"
 
 #include "base/progress.h"

@@ -1,7 +1,9 @@
-/* A store whose keys are copied: etcd, Consul or the cluster.
+/* The interface of the store that an import or export reads from: etcd, Consul or the cluster.
  *
- * First all keys of one state are read: source_scan(), then source_next() up to the end. Then source_follow()
- * tells what has changed since, again and again. */
+ * The caller first reads a snapshot of all keys, with source_scan() and repeated calls of
+ * source_next(). It can then call source_follow() repeatedly, to get the changes after that
+ * snapshot.
+ */
 #ifndef TIERKV_CLIENT_CLI_IMPORT_SOURCE_H
 #define TIERKV_CLIENT_CLI_IMPORT_SOURCE_H
 
@@ -11,62 +13,69 @@
 
 enum source_status {
     SOURCE_OK,
-    SOURCE_AGAIN,     /* No answer; the same call may succeed later */
-    SOURCE_ANEW,      /* The source no longer has what is next: scan it again */
-    SOURCE_ILLEGIBLE, /* The source does not tell all bytes of this key. Others follow */
-    SOURCE_REFUSED    /* No repetition helps */
+    SOURCE_AGAIN, /* A temporary failure, such as no response. The same call may be retried */
+    SOURCE_ANEW, /* The source cannot continue from here, as after a compaction. Start a new scan */
+    /* The source cannot deliver this key's exact bytes. The scan can go on with the next key. */
+    SOURCE_ILLEGIBLE,
+    SOURCE_REFUSED /* A permanent failure, which a retry does not fix */
 };
 
 struct source;
 
 struct source_type {
-    const char *name;         /* For messages */
-    bool is_known_by_address; /* So one store may have several ids */
+    const char *name; /* The store's name in messages */
+    /* The source's `id` is a hash of its address, so the same store may appear under several ids.
+     */
+    bool is_known_by_address;
     enum source_status (*scan)(struct source *source);
     enum source_status (*next)(struct source *source, const struct tierkv_row **ret_row);
     enum source_status (*follow)(struct source *source, uint64_t wait_ms,
                                  const struct tierkv_row **ret_rows, size_t *ret_n);
-    /* Brings source.head up to date. NULL: only a scan tells what the source has now */
+    /* Reads the source's latest revision into source->head. NULL if only a full scan can tell it.
+     */
     enum source_status (*head_read)(struct source *source);
     void (*close)(struct source *source);
 };
 
 struct source {
     const struct source_type *type;
-    const char *prefix; /* Only keys that begin with it */
+    const char *prefix; /* Only keys with this prefix are read */
     size_t prefix_len;
-    uint64_t id;       /* Tells stores apart; known after the first key of a scan was asked for */
-    uint64_t revision; /* What was told so far is the state at this one */
-    uint64_t head;     /* The newest one that the source is known to have */
-    bool omits_values; /* Scans of both sides need none */
-    bool attached;     /* Changes come as they happen */
-    bool
-        is_gone; /* The user has said so. It is asked nothing more, and may have had later changes */
-    bool has_credentials; /* It is etcd or Consul, and is read with a user or a token */
-    char error[1024];     /* Of the last failure */
+    uint64_t id;       /* Identifies the store. Known after the first source_next() */
+    uint64_t revision; /* The keys and changes delivered so far form the state at this revision */
+    uint64_t head;     /* The latest revision that the source is known to have */
+    bool omits_values; /* Scans of the source and of the target may leave out the values */
+    bool attached;     /* The watch is established, so changes arrive as they happen */
+    /* The source is unreachable, and the user has passed --source-gone. No more requests are sent,
+     * and later changes may be missing. */
+    bool is_gone;
+    bool has_credentials; /* The source is etcd or Consul, and is read with a user or a token */
+    char error[1024];     /* The message of the last failure */
 };
 
-/* An exit code; failures are reported. */
+/* Each of these functions creates a source from the command line's options. They return an exit
+ * code, and print their errors. */
 int etcd_open(const struct cli *cli, struct source **ret_source);
 int consul_open(const struct cli *cli, struct source **ret_source);
 int cluster_source_open(struct cli *cli, struct source **ret_source);
 
-/* Begins to read all keys as they are now. */
+/* Starts reading a snapshot of all keys under the prefix. */
 static inline enum source_status source_scan(struct source *source)
 {
     return source->type->scan(source);
 }
 
-/* The next key, in their order; NULL: that was the last. It is valid until the next call. After SOURCE_AGAIN
- * the next call goes on there. A key with a `holder` is a lock that cannot be copied. */
+/* Sets *ret_row to the scan's next key in ascending order, or to NULL at the end. The row is valid
+ * until the next call. After SOURCE_AGAIN, the next call resumes at the same key. A row with a
+ * nonzero `holder` is a lock that cannot be copied. */
 static inline enum source_status source_next(struct source *source,
                                              const struct tierkv_row **ret_row)
 {
     return source->type->next(source, ret_row);
 }
 
-/* What has changed after the scan and the calls before: whole revisions, in their order. *ret_n is 0 if there
- * is nothing in that time. The rows are valid until the next call. */
+/* Returns the next changes after the scan, as complete revisions in ascending order. *ret_n is 0 if
+ * no change arrives within `wait_ms`. The rows are valid until the next call. */
 static inline enum source_status source_follow(struct source *source, uint64_t wait_ms,
                                                const struct tierkv_row **ret_rows, size_t *ret_n)
 {
@@ -80,21 +89,26 @@ static inline void source_close(struct source *source)
     }
 }
 
-/* FNV-1a. The history keeps ids that were made with it. */
+/* Returns the 64-bit FNV-1a hash. The algorithm must not change, because the cluster's history
+ * stores source ids that were made with it. */
 uint64_t source_hash(const void *text, size_t n);
-/* An environment variable; NULL: it is absent or empty. */
+/* Returns the value of an environment variable, or NULL if it is unset or empty. */
 const char *source_variable(const char *name);
-/* Notes why a call failed. Returns `status`. */
+/* Formats an error message into source->error. Returns `status`. */
 __attribute__((format(printf, 3, 4))) enum source_status
 source_fail(struct source *source, enum source_status status, const char *format, ...);
-/* Reports the last failure, if `status` is one. An exit code or TARGET_ANEW. */
+/* Converts `status` into an exit code, or SOURCE_ANEW into TARGET_ANEW. For other failures it
+ * prints source->error, unless a signal has stopped the run. */
 int source_report(const struct source *source, enum source_status status);
-/* Notes what fetch_error() says. SOURCE_AGAIN; the next requests go to the next endpoint. */
+/* Handles a failed request: stores fetch_error() as the source's error, switches to the next
+ * endpoint, and returns SOURCE_AGAIN. */
 enum source_status source_unreachable(struct source *source, struct fetch *fetch);
-/* For an answer that is not the store's own: it may be that of another server. SOURCE_REFUSED. */
+/* Stores an error for a response that does not look like this store's, perhaps because the address
+ * belongs to another server. `expected` is a hint for the user. Returns SOURCE_REFUSED. */
 enum source_status source_strange(struct source *source, const struct fetch *fetch,
                                   const char *expected);
-/* What is wrong with the command line. Returns CLI_USAGE, or CLI_FAILED without memory. */
+/* Prints the problem `what` with a command-line option, and returns CLI_USAGE. Returns CLI_FAILED
+ * if `what` is "out of memory". */
 int source_open_fail(const char *option, const char *what);
 
 #endif

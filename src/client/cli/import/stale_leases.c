@@ -1,4 +1,9 @@
-/* See stale_leases.h. A member's list may lag, so etcd is asked for a lease by itself before its copy ends. */
+/* Revokes the cluster's copies of leases that have ended in etcd. This is needed while an import
+ * keeps revisions, because leases do not expire in the cluster then.
+ *
+ * It lists the leases of both stores. An etcd member's list may be out of date, so each lease that
+ * is missing there is queried individually before its copy is revoked.
+ */
 #include "client/cli/import/stale_leases.h"
 
 #include "client/library/row.h"
@@ -8,7 +13,7 @@
 
 struct list {
     enum side side;
-    uint64_t *ids; /* In order; from malloc */
+    uint64_t *ids; /* The sorted lease ids, allocated by list_read() */
     size_t n;
 };
 

@@ -1,11 +1,16 @@
-/* While revisions are kept, no lease of the cluster expires. So the import ends those that etcd has lost: an owner that
- * could renew one would believe that it still holds its lock. The cluster had no lease when the import began. */
+/* Revokes the cluster's copies of leases that have ended in etcd.
+ *
+ * While an import keeps etcd's revisions, leases do not expire in the cluster. The owner of an
+ * ended lease could then renew its copy, and would believe that it still holds its lock. All of the
+ * cluster's leases are copies, because it had none when the import began.
+ */
 #ifndef TIERKV_CLIENT_CLI_IMPORT_STALE_LEASES_H
 #define TIERKV_CLIENT_CLI_IMPORT_STALE_LEASES_H
 
 #include "client/cli/import/crew.h"
 
-/* If etcd does not list its leases, only `is_last` asks for each. */
+/* Revokes each lease of the cluster that etcd no longer has. If etcd refuses to list its leases,
+ * this fails, unless `is_last` is set: then each lease is queried individually. */
 enum source_status stale_leases_end(struct crew *crew, bool is_last);
 
 #endif

@@ -1,4 +1,5 @@
-/* See summary.h. */
+/* Collects remarks during an import or export, and prints them as a summary in its last line of
+ * output. */
 #include "client/cli/import/summary.h"
 
 #include <jansson.h>
@@ -23,7 +24,8 @@ __attribute__((format(printf, 2, 0))) static void clause_add(struct clauses *cla
     }
     char *text = clauses->texts[clauses->n];
     vsnprintf(text, sizeof(clauses->texts[0]), format, arguments);
-    for (char *c = text; *c != '\0'; c++) { /* Names come from other stores */
+    for (char *c = text; *c != '\0'; c++) {
+        /* Replace control characters, because the text may contain names from another store. */
         if ((unsigned char)*c < ' ' || *c == 0x7f) {
             *c = '?';
         }
@@ -57,7 +59,7 @@ static void member_print(const char *name, const struct clauses *clauses)
     for (size_t i = 0; i < clauses->n; i++) {
         json_t *text = json_string(clauses->texts[i]);
         fputs(i > 0 ? "," : "", stdout);
-        if (json_dumpf(text, stdout, JSON_ENCODE_ANY) != 0) { /* It is not UTF-8 */
+        if (json_dumpf(text, stdout, JSON_ENCODE_ANY) != 0) { /* The text is not valid UTF-8 */
             fputs("\"?\"", stdout);
         }
         json_decref(text);

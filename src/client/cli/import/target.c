@@ -1,4 +1,6 @@
-/* See target.h. */
+/* The code that both targets of an import or export (the cluster and etcd) share. It reports
+ * skipped keys, tracks the revisions that this run has written, and copies a key's lease before the
+ * key. */
 #include "client/cli/import/target.h"
 
 #include "base/progress.h"
@@ -7,7 +9,7 @@
 #include <string.h>
 
 #define SPANS_MAX (1u << 20)
-/* Skipped keys are named once, up to this number. */
+/* At most this many skipped keys are printed, each only once. */
 #define NAMED_MAX 4096
 
 void target_close(struct target *target)
@@ -20,7 +22,7 @@ void target_close(struct target *target)
     }
 }
 
-/* ---- Keys that the target does not take ---- */
+/* ---- Skipped keys ---- */
 
 static bool is_named(const struct target *target, uint64_t hash)
 {
@@ -75,7 +77,7 @@ int target_leave(struct target *target, const struct tierkv_row *row, const char
     return key_skip(target, row->key, row->key_len, why, true);
 }
 
-/* ---- Revisions of this run ---- */
+/* ---- Revisions that this run has written ---- */
 
 void target_written_note(struct target *target, uint64_t revision)
 {
@@ -86,7 +88,9 @@ void target_written_note(struct target *target, uint64_t revision)
         return;
     }
     size_t n = target->n_written;
-    if (n > 0 && revision <= target->written[n - 1].last) { /* The cluster was restored */
+    if (n > 0 && revision <= target->written[n - 1].last) {
+        /* The revision has not advanced, as after a restore of the target, so forget the earlier
+         * revisions. */
         n = 0;
     }
     if (n > 0 && revision == target->written[n - 1].last + 1) {
@@ -147,7 +151,7 @@ int target_leases_tend(struct target *target, bool is_last)
     return status == SOURCE_AGAIN && !is_last ? CLI_OK : source_report(target->source, status);
 }
 
-/* ---- Changes ---- */
+/* ---- Puts and deletes ---- */
 
 static void dry_tell(const struct target *target, const char *verb, const struct tierkv_row *row)
 {
@@ -171,7 +175,9 @@ int target_put(struct target *target, const struct tierkv_row *row, uint64_t pre
         uint64_t lease = row->lease;
         const int code = target_leases_take(target, &lease, 1);
         if (code != CLI_OK || leases_find(&target->leases, row->lease) == LEASE_OVER) {
-            return code; /* So is the key: the source tells of that later */
+            /* If the lease has ended, the source has deleted the key, and will report that later.
+             */
+            return code;
         }
     }
     dry_tell(target, "set", row);

@@ -1,7 +1,9 @@
-/* The store into which keys are copied. It collects changes, and writes them as transactions. While it does not
- * answer, it waits, and then repeats the same transaction.
+/* The interface of the store that keys are copied into: the cluster for an import, or etcd for an
+ * export. A target buffers changes, and writes them as transactions. While the store is
+ * unavailable, the same transaction is retried.
  *
- * Functions return an exit code or TARGET_ANEW, and report their failures. */
+ * Functions return an exit code or TARGET_ANEW, and print their errors.
+ */
 #ifndef TIERKV_CLIENT_CLI_IMPORT_TARGET_H
 #define TIERKV_CLIENT_CLI_IMPORT_TARGET_H
 
@@ -9,15 +11,15 @@
 #include "client/cli/import/leases.h"
 #include "client/cli/import/retry.h"
 
-/* The target has lost what was copied before, or a key has changed there: compare all keys. Beside the exit
- * codes. */
+/* Returned instead of an exit code if all keys of the source and the target must be compared again.
+ * For example, the target has lost copied keys, or another client has changed a key there. */
 #define TARGET_ANEW (-1)
 
 /* Who wrote the present version of a key. */
 enum origin {
-    ORIGIN_OWN,     /* A copy of this source */
-    ORIGIN_OTHER,   /* A copy of another source */
-    ORIGIN_UNKNOWN, /* Another client, or the target does not tell */
+    ORIGIN_OWN,     /* An import or export from the current source wrote it */
+    ORIGIN_OTHER,   /* An import from another source wrote it */
+    ORIGIN_UNKNOWN, /* Another client wrote it, or the author is not recorded */
 };
 
 enum presence { PRESENCE_NO, PRESENCE_YES, PRESENCE_UNKNOWN };
@@ -25,35 +27,42 @@ enum presence { PRESENCE_NO, PRESENCE_YES, PRESENCE_UNKNOWN };
 struct target;
 
 struct target_type {
-    const char *name;   /* For messages */
-    bool copies_expiry; /* A key with `expires_ms` in it is a copy */
-    /* Once, before the first write, also in a dry run. The source's `id` and `revision` are known. May be NULL */
+    const char *name; /* The store's name in messages */
+    /* Any key of this target that has an `expires_ms` was written by an export. True for etcd,
+     * whose own keys have no TTL. */
+    bool copies_expiry;
+    /* Called once before the first write, even in a dry run. The source's `id` and `revision` are
+     * known by then. May be NULL. */
     int (*begin)(struct target *target);
-    /* A step of other work while changes follow and none waits. *ret_more: there is another. May be NULL */
+    /* Does one step of background work during --follow, when no change is waiting. Sets *ret_more
+     * if more work may remain. May be NULL. */
     int (*idle)(struct target *target, bool *ret_more);
-    /* Once, before the last line, if the target has all that the source has. May be NULL */
+    /* Called once when the target is complete, before the summary is printed. May be NULL. */
     int (*end)(struct target *target);
-    /* Begins to read all keys with the source's prefix, as they are now. */
+    /* Starts reading a snapshot of the target's keys under the source's prefix. */
     int (*scan)(struct target *target);
-    /* The next key, valid until the next call; NULL: that was the last. Sets `scanned`. */
+    /* Sets *ret_row to the scan's next key, or to NULL at the end. The row is valid until the next
+     * call. After this call, target->scanned is the scan's revision. */
     int (*next)(struct target *target, const struct tierkv_row **ret_row);
-    /* Reads the keys of the changes into `stored`, which begins as zeros, and which the caller closes. A value may
-     * be NULL if it is not as long as that of the change. */
+    /* Reads the target's current row for each key of `changes` into `stored`. The caller zeroes
+     * `stored` first, and frees its rows with row_close(). A row's value may be NULL if its length
+     * differs from the change's. */
     int (*look_up)(struct target *target, const struct tierkv_row *changes,
                    struct tierkv_row *stored, size_t n);
     int (*origin_find)(struct target *target, const struct tierkv_row *row,
                        enum origin *ret_origin);
-    /* Whether the target had the key at an earlier revision. */
+    /* Finds out whether the target had the key at an earlier revision. */
     int (*presence_find)(struct target *target, const struct tierkv_row *row, uint64_t revision,
                          enum presence *ret_presence);
-    /* As target_put(), target_delete() and target_flush(). The row's lease exists. */
+    /* These three implement target_put(), target_delete() and target_flush(). When `put` is called,
+     * the row's lease has already been copied. */
     int (*put)(struct target *target, const struct tierkv_row *row, uint64_t present);
     int (*delete)(struct target *target, const struct tierkv_row *row, uint64_t present);
     int (*flush)(struct target *target);
     void (*close)(struct target *target);
 };
 
-/* Revisions of the target in a row. */
+/* A range of consecutive revisions of the target, including both ends. */
 struct span {
     uint64_t first, last;
 };
@@ -64,55 +73,65 @@ struct target {
     struct source *source;
     struct retry retry, lease_retry;
     struct leases leases;
-    /* Set by begin() if puts keep `created`, `revision` and `version` of their rows, and no lease expires before
-     * end(). Then keys come in any order, and leases are not renewed. */
+    /* Set by begin() if puts preserve the `created`, `revision` and `version` of their rows, and no
+     * lease expires before end(). Keys may then be written in any order, and leases are not
+     * renewed. */
     bool keeps_revisions;
-    uint64_t scanned;     /* The revision of the last scan */
-    uint64_t ended;       /* Set by end() if the history begins anew: at this revision */
-    struct span *written; /* In their order. Once it is full, later ones are not noted */
+    uint64_t scanned; /* The revision of the last scan */
+    uint64_t ended;   /* The revision at which end() has restarted the target's history, or 0 */
+    /* The revisions that this run has written, in ascending order. Once the array is full, further
+     * ranges are not recorded. */
+    struct span *written;
     size_t n_written;
     uint64_t n_set, n_deleted, n_equal;
-    uint64_t n_extra;  /* Permanent keys that the source lacks, and that stay */
-    uint64_t *skipped; /* Hashes of the keys that were left out */
+    /* Number of permanent keys that the source lacks, and that were not deleted. */
+    uint64_t n_extra;
+    uint64_t *skipped; /* Hashes of the skipped keys */
     size_t n_skipped;
 };
 
-/* The cluster of the command line. The caller fills `cli`, `source` and the retries. */
+/* Creates a target for the cluster that the command line names. The caller then sets `cli`,
+ * `source`, the retries and `leases`. */
 int cluster_target_open(struct target **ret_target);
-/* Borrows what etcd_open() has made. */
+/* Creates a target for etcd. `etcd` comes from etcd_open(), and must outlive the target. */
 int etcd_target_open(struct source *etcd, struct target **ret_target);
-/* `target` may be NULL. */
+/* Frees the target, and drops any buffered changes. `target` may be NULL. */
 void target_close(struct target *target);
 
-/* These copy their arguments. `present` is the revision that the key must still have; 0: it must be absent. No key
- * may come twice before a flush. */
+/* target_put() and target_delete() buffer a copy of the row. The write succeeds only if the key
+ * still has the revision `present` in the target, where 0 means that it is absent. A key must not
+ * be passed twice between two flushes. */
 
 /* Sets a key with its value, flags and lease. */
 int target_put(struct target *target, const struct tierkv_row *row, uint64_t present);
 int target_delete(struct target *target, const struct tierkv_row *row, uint64_t present);
-/* Ends the run, or leaves the key out if the user wants that. `why` follows the key in a sentence. */
+/* Reports a key that cannot be copied, as "the key KEY `why`". Returns CLI_REFUSED, unless the user
+ * has passed --skip. */
 int target_refuse(struct target *target, const void *key, size_t n, const char *why);
-/* Leaves the key out in any case. */
+/* Like target_refuse(), but skips the key even without --skip. */
 int target_leave(struct target *target, const struct tierkv_row *row, const char *why);
 
-/* Writes what is waiting. */
+/* Writes the buffered changes to the store. */
 static inline int target_flush(struct target *target)
 {
     return target->type->flush(target);
 }
 
-/* As leases_take(), and waits for either side. */
+/* Copies the given leases to the target with leases_take(). Retries while either store is
+ * unavailable. */
 int target_leases_take(struct target *target, uint64_t *ids, size_t n);
-/* As leases_tend(). Only the last call waits for a server; else the next call tries again. */
+/* Renews the due leases with leases_tend(). If a store is unavailable, it retries only if `is_last`
+ * is set. Otherwise it returns CLI_OK, and a later call tries again. */
 int target_leases_tend(struct target *target, bool is_last);
 
-/* This run has made that revision. */
+/* Records that a write of this run has created `revision` in the target. */
 void target_written_note(struct target *target, uint64_t revision);
-/* Whether this run is known to have made that revision. */
+/* Returns whether `revision` is known to be a write of this run. */
 bool target_has_written(const struct target *target, uint64_t revision);
-/* Whether it is known to have made all revisions after `since`, up to the last scan. */
+/* Returns whether all revisions after `since`, up to that of the last scan, are known to be writes
+ * of this run. */
 bool target_has_written_all(const struct target *target, uint64_t since);
-/* Whether this run may have left the key out. */
+/* Returns whether this run may have skipped the key. False positives are possible. */
 bool target_may_have_skipped(const struct target *target, const struct tierkv_row *row);
 
 #endif

@@ -1,4 +1,10 @@
-/* tierkv rollout. It needs no running import, and an import notices what it has done. */
+/* Implements `tierkv rollout status`, `promote` and `abort`.
+ *
+ * A rollout's *plan* is a JSON record in the cluster that lists the changed keys and selects the
+ * hosts. The *driver* is the `tierkv import` or `tierkv put` process that runs the rollout. These
+ * commands work on the stored plan, so they need no running driver. A running driver notices their
+ * effect.
+ */
 #include "base/number.h"
 #include "client/cli/identity.h"
 #include "client/cli/options.h"
@@ -13,16 +19,20 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define DRIVER_SILENCE_MS 15000 /* Its gate may take 10 s */
+/* A driver counts as silent if it has not renewed its lease for this long. Its --gate command alone
+ * may take 10 s. */
+#define DRIVER_SILENCE_MS 15000
 #define LOOK_MS           200
 
 struct outlook {
-    uint64_t left_s;    /* Of the lease */
-    bool is_left_known; /* A reader may not look at leases */
+    uint64_t left_s; /* Seconds until the rollout's lease expires */
+    /* False if the lease could not be read, as for a user with only the right to read keys. */
+    bool is_left_known;
     bool is_overtaken;
 };
 
-/* Neither is vital, so failures are ignored. */
+/* Reads the time left on the rollout's lease, and checks whether another client has changed one of
+ * its keys (`is_overtaken`). Neither is essential, so failures are ignored. */
 static struct outlook outlook_of(struct cli *cli, const char *prefix, const struct stage *stage)
 {
     struct plan changes = {.copies_values = true};
@@ -135,7 +145,8 @@ static int status_json_print(json_t *plan, const struct fleet *fleet, struct out
     return code;
 }
 
-/* A failure counts even if its process has ended since. */
+/* Fetches the reports of the hosts that follow the prefix. Drops the hosts that have stopped,
+ * unless they rejected this rollout's candidate: such a failure still counts. */
 static int hosts_look(struct fleet *fleet, const char *prefix, const json_t *plan)
 {
     fleet->lists_left = true;
@@ -170,7 +181,9 @@ static int status_run(struct cli *cli, const char *prefix, const struct stage *s
     return code;
 }
 
-/* Returns a chosen host that does not vouch for the change, by preference one that has failed. NULL: there is none. */
+/* Returns a host that blocks the promotion, or NULL. A host that has rejected the candidate is
+ * preferred. Otherwise it is a selected host that has not confirmed that it is healthy with the
+ * candidate. */
 static const struct fleet_host *doubter_find(const struct fleet *fleet, const json_t *plan)
 {
     const struct fleet_host *found = NULL;
@@ -198,7 +211,9 @@ static size_t vouchers_count(const struct fleet *fleet, const json_t *plan)
     return n;
 }
 
-/* As for an import, missing evidence does not pass. A host may just be about to give it. */
+/* Waits up to FLEET_SILENCE_MS for the selected hosts to confirm that they are healthy with the
+ * candidate, since a report may be on its way. Returns CLI_NO if a host has failed. As in an
+ * automatic rollout, a missing confirmation also yields CLI_NO. */
 static int evidence_await(struct cli *cli, const char *prefix, const json_t *plan)
 {
     const uint64_t until_ms = cli_now_ms(CLOCK_MONOTONIC) + FLEET_SILENCE_MS;
@@ -269,7 +284,8 @@ static int promote_run(struct cli *cli, const char *prefix, const struct stage *
     if (status != 0) {
         return cli_report(cli, status);
     }
-    (void)tierkv_lease_end(cli->client, stage->lease); /* It has no keys left */
+    /* A failure is harmless, because the lease has no keys left. */
+    (void)tierkv_lease_end(cli->client, stage->lease);
     return changes_report(&changes);
 }
 
@@ -288,8 +304,13 @@ static int abort_run(struct cli *cli, const char *prefix, const struct stage *st
                        : cli_print_text(cli->json ? "{\"aborted\":true}" : "aborted");
 }
 
-/* A rollout has the prefix that its hosts follow, which need not be that of --into. A plan comes before its candidates,
- * and its key ends like a folder. */
+/* Reports that the prefix has no rollout, and names a parent or child prefix that has one. A
+ * rollout is stored under the prefix that its hosts follow, which may differ from the import's
+ * --into.
+ *
+ * To find a plan, it lists STAGE_FOLDER. A plan's key ends with a separator such as a slash, and
+ * sorts before the keys of its candidate values.
+ */
 static void absence_report(struct cli *cli, const char *prefix)
 {
     const size_t skip = strlen(STAGE_FOLDER);
@@ -313,7 +334,8 @@ static void absence_report(struct cli *cli, const char *prefix)
     rows_close(&rows);
 }
 
-/* How the last rollout ended, and which hosts are in trouble now. Neither is vital, so failures are ignored. */
+/* Prints how the prefix's last rollout ended, and which hosts are failing now. Neither is
+ * essential, so failures are ignored. */
 static void aftermath_report(struct cli *cli, const char *prefix)
 {
     const struct ending ending = ending_read(cli->client, prefix);
@@ -339,7 +361,9 @@ static void aftermath_report(struct cli *cli, const char *prefix)
     fleet_free(&fleet);
 }
 
-/* A list hides a plan that the caller may not read, if it may read some candidates. */
+/* Reads the plan's key directly, and returns TIERKV_REFUSED if the user may not read it, or else 0.
+ * A list cannot tell this: if the user may read some of the candidate keys, it silently omits the
+ * plan. */
 static int plan_right_check(struct cli *cli, const char *prefix)
 {
     char *key = stage_key(prefix);

@@ -1,5 +1,17 @@
-/* See driver.h. Each round renews the lease, checks plan and base revisions, and looks at the hosts. While the cluster does not
- * serve, all clocks stand still but that of the lease. */
+/* Runs the steps of a staged rollout, and then promotes or aborts it. The rollout's *plan* is a
+ * JSON record in the cluster, which tells the hosts whether to use the candidate values. Each round
+ * does the following:
+ *
+ * - Renew the plan's lease, and check that the plan exists and that nobody has changed the real
+ *   keys.
+ * - Fetch the hosts' reports, and decide whether the step has passed (step.c).
+ * - Run the user's --gate command, periodically and at the end of each step.
+ * - After a passed step, begin the next step, or promote the candidate.
+ *
+ * A failed check or a signal aborts the rollout. The driver then waits for the hosts to return to
+ * the base values. While the cluster is unavailable, the bake time and the step timeout are paused,
+ * but the lease's TTL keeps running.
+ */
 #include "client/cli/rollout/driver.h"
 
 #include "client/cli/delivery/supervisor.h"
@@ -16,10 +28,10 @@
 #define RENEW_MS        2000
 #define LOOK_MS         200
 #define GATE_MS         10000
-#define RETURN_MS       10000 /* For the hosts, after an abort */
+#define RETURN_MS       10000 /* How long to wait for the hosts to return to the base after an abort */
 #define RETURN_PAUSE_MS 400
 
-/* While it runs. Afterwards the outcome is an exit code. */
+/* Returned instead of an exit code while the rollout is still running. */
 #define RUNNING (-1)
 
 void driver_say(const struct driver *driver, const char *format, ...)
@@ -47,9 +59,10 @@ bool driver_gate_passes(struct driver *driver)
     return passes;
 }
 
-/* ---- The end ---- */
+/* ---- Aborting ---- */
 
-/* Why the host is not back; NULL: it is. A host polls again only after its reload. */
+/* Returns why the host does not count as recovered after an abort, or NULL if it does. A host polls
+ * again only after its reload, so an idle host may still be reloading. */
 static const char *absence_of(const struct fleet_host *host)
 {
     return host->failed > host->applied            ? host->failure
@@ -65,7 +78,9 @@ struct returns {
     size_t n, n_back, n_awaited;
 };
 
-/* Of the hosts that the candidate may have changed. A host that has restarted counts by its new process. */
+/* Counts the hosts that the candidate may have changed, and how many of them have returned to the
+ * base. For a restarted host, only its new process counts. If `prints` is set, names the hosts that
+ * are not back. */
 static struct returns returns_count(struct driver *driver, bool prints)
 {
     struct returns returns = {0};
@@ -92,7 +107,9 @@ static struct returns returns_count(struct driver *driver, bool prints)
     return returns;
 }
 
-/* For a plan that is gone. 0: each key has left its base, and is as the change wants it. TIERKV_CHANGED: not so. */
+/* Checks whether a rollout whose plan has vanished was promoted. Returns 0 if each key has changed
+ * since the start, and now has the candidate's value or is deleted as planned. Returns
+ * TIERKV_CHANGED if not. */
 static int promotion_check(const struct driver *driver)
 {
     const struct plan *changes = driver->changes;
@@ -121,7 +138,7 @@ static int return_await(struct driver *driver)
 {
     const uint64_t until_ms = now_ms() + RETURN_MS;
     int status;
-    /* A host may be about to take the candidate, so the first look comes after a pause. */
+    /* Pause even before the first poll, because a host may be just about to apply the candidate. */
     do {
         call_sleep(driver->fleet.client, RETURN_PAUSE_MS);
         status = fleet_look_staged(&driver->fleet, driver->prefix);
@@ -136,7 +153,12 @@ static int return_await(struct driver *driver)
     return CLI_NO;
 }
 
-/* `cause` NULL: hosts have failed, and are named already. A promotion, by another client or without an answer, may have come first. */
+/* Aborts the rollout, waits for the hosts to return, and returns the exit code. `cause` is NULL if
+ * hosts have failed, and were already printed.
+ *
+ * Returns CLI_OK if the rollout turns out to be promoted already: by another client, or by a
+ * request of this driver whose response was lost.
+ */
 static int abort_for(struct driver *driver, const char *cause)
 {
     char copy[512];
@@ -151,7 +173,8 @@ static int abort_for(struct driver *driver, const char *cause)
     }
     if (cause != NULL) {
         driver_say(driver, "step %zu: ", driver->step + 1);
-        cli_write_line(driver->out, copy, strlen(copy), SIZE_MAX); /* It may be another's note */
+        /* The cause is escaped, because it may contain another user's note. */
+        cli_write_line(driver->out, copy, strlen(copy), SIZE_MAX);
         driver_say(driver, "\n");
     }
     if (status == 0 || status == TIERKV_CHANGED) {
@@ -167,7 +190,7 @@ static int abort_for(struct driver *driver, const char *cause)
     return CLI_NO;
 }
 
-/* ---- After a rival ---- */
+/* ---- Waiting for the hosts after a competing rollout has ended ---- */
 
 static bool hosts_are_back(const struct fleet *fleet)
 {
@@ -193,7 +216,8 @@ void driver_hosts_await(struct driver *driver)
             driver->renewed_ms = status == 0 ? round_ms : driver->renewed_ms;
         }
         supervisor_sleep(round_ms + RETURN_PAUSE_MS);
-        (void)fleet_look_staged(&driver->fleet, driver->prefix); /* An outage only takes time */
+        /* A failed poll only prolongs the wait. */
+        (void)fleet_look_staged(&driver->fleet, driver->prefix);
         const uint64_t waited_ms = now_ms() - began_ms;
         if (waited_ms >= driver->options->step_timeout_ms ||
             (driver_eligible_count(driver) > 0 &&
@@ -203,10 +227,15 @@ void driver_hosts_await(struct driver *driver)
     }
 }
 
-/* ---- The steps ---- */
+/* ---- Running the steps ---- */
 
-/* Takes the revision of the plan's key, whose last write may have had no answer. TIERKV_NOT_FOUND: the plan is gone.
- * TIERKV_CHANGED: a base revision differs. */
+/* Renews the lease if that is due, checks the rollout's state in the cluster, and stores the plan
+ * if it has changed. Takes the plan's revision from the cluster, because the response to its last
+ * write may have been lost.
+ *
+ * Returns TIERKV_NOT_FOUND if the plan is gone, and TIERKV_CHANGED if another client has changed
+ * one of the real keys.
+ */
 static int stage_check(struct driver *driver)
 {
     struct tierkv_client *client = driver->cli->client;
@@ -216,7 +245,8 @@ static int stage_check(struct driver *driver)
         tierkv_lease_renew(client, driver->stage.lease) == 0) {
         driver->renewed_ms = began_ms;
     }
-    /* In this order, a promotion by another client does not look like a hotfix. */
+    /* Check the keys before reading the plan. Otherwise a promotion by another client in between
+     * would look like a direct change of the keys. */
     const int bases =
         call_txn(client, driver->changes->conditions, driver->changes->n, NULL, 0, CALL_DRY, NULL);
     int status =
@@ -259,10 +289,13 @@ static void step_print(const struct driver *driver)
     }
 }
 
-/* The judge cannot tell a shutdown from a host that the change has stopped, but the user can. */
+/* Warns about hosts that stopped while they had the candidate, without passing a last health check.
+ * The driver cannot tell a normal shutdown from a stop that the change has caused, but the user
+ * can. */
 static void departures_print(const struct driver *driver)
 {
-    const char *named = NULL; /* The processes of one host are neighbours */
+    /* The last printed name. Processes of the same host are adjacent in the list. */
+    const char *named = NULL;
     for (size_t i = 0; i < driver->fleet.n; i++) {
         const struct fleet_host *host = &driver->fleet.hosts[i];
         const struct judge_host *judged = &host->notes.judged;
@@ -277,6 +310,8 @@ static void departures_print(const struct driver *driver)
     }
 }
 
+/* Begins the next step, or promotes the candidate after the last step. Returns RUNNING or an exit
+ * code. If the promotion gets no response, a later round repeats it. */
 static int step_end(struct driver *driver)
 {
     if (!driver->may_be_promoted) {
@@ -293,7 +328,8 @@ static int step_end(struct driver *driver)
     const int status = stage_promote(driver->cli, driver->prefix, &driver->stage, driver->changes,
                                      &driver->changes->changes->revision);
     if (status == 0) {
-        (void)tierkv_lease_end(driver->cli->client, driver->stage.lease); /* It has no keys left */
+        /* A failure is harmless, because the lease has no keys left. */
+        (void)tierkv_lease_end(driver->cli->client, driver->stage.lease);
     }
     return status == 0 ? CLI_OK
            : status == TIERKV_REFUSED
@@ -301,6 +337,7 @@ static int step_end(struct driver *driver)
                : RUNNING;
 }
 
+/* Runs one round, as described at the top of this file. Returns RUNNING or an exit code. */
 static int round_run(struct driver *driver)
 {
     const int status = stage_check(driver);
@@ -332,7 +369,8 @@ static int round_run(struct driver *driver)
     const bool has_passed = is_served && driver->verdict != JUDGE_WAIT,
                was_gated = driver->is_gated;
     driver->is_gated = has_passed && !was_gated;
-    /* The gate takes time, so the hosts have the last word. */
+    /* Hosts may fail while --gate runs. So a step ends only if the hosts pass once more, in the
+     * round after the gate. */
     if (has_passed && (was_gated || driver->options->gate == NULL)) {
         return step_end(driver);
     }

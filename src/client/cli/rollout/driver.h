@@ -1,52 +1,67 @@
-/* The import that runs a rollout, for its three files. start.c checks and starts one, step.c asks the judge about the hosts, and driver.c
- * runs the steps, and promotes or aborts. Main thread.
+/* The *driver* is the part of `tierkv import` or `tierkv put` that runs a staged rollout, on the
+ * main thread. start.c validates and starts the rollout, step.c evaluates the hosts' reports, and
+ * driver.c runs the steps and then promotes or aborts.
  *
- * Only promotion writes the real keys. All else lives on a lease, so the death of the import is an abort. */
+ * The rollout's *plan* is a JSON record in the cluster that selects the hosts. A host uses the
+ * candidate values if its rank is at most the plan's *threshold*, or if the plan names it.
+ *
+ * Only the promotion writes the real keys. The plan and the candidate values are attached to a
+ * lease, so the rollout is aborted if the driver dies.
+ */
 #ifndef TIERKV_CLIENT_CLI_ROLLOUT_DRIVER_H
 #define TIERKV_CLIENT_CLI_ROLLOUT_DRIVER_H
 
 #include "client/cli/rollout/fleet.h"
 #include "client/cli/rollout/rollout.h"
 
-#define DRIVER_TTL_MS    30000
-#define DRIVER_NAMED_MAX 20 /* Further hosts are only counted */
+#define DRIVER_TTL_MS 30000
+/* The most hosts that messages list by name. Further hosts are only counted. */
+#define DRIVER_NAMED_MAX 20
 
 struct driver {
     struct cli *cli;
     const struct rollout_options *options;
     const struct plan *changes;
     char *prefix;
-    char *subfolder; /* Below the prefix, if one has all changed keys; or NULL */
-    bool is_queued;  /* The rollout of another subfolder has the key of the plan */
+    char *subfolder; /* The deepest folder below `prefix` that contains all changed keys, or NULL */
+    /* This rollout must wait, because the rollout of another subfolder occupies the plan's key. */
+    bool is_queued;
     struct stage stage;
     struct fleet fleet;
     FILE *out;
-    size_t step; /* From 0 */
+    size_t step; /* The current step, counted from 0 */
     uint64_t renewed_ms, gated_ms, looked_ms;
     struct judge judge;
-    enum judge_verdict verdict; /* Of the last look */
+    enum judge_verdict verdict; /* The result of the latest evaluation of the hosts */
     size_t n_failed;
     char first_fault[200];
-    bool is_gated; /* The gate has passed after the bake, and the hosts have been healthy since */
-    bool may_be_promoted; /* A promotion has had no answer */
+    /* The --gate command has passed after the bake time, and the hosts have been healthy since. */
+    bool is_gated;
+    /* A promotion was sent, so it may have happened even without a response. */
+    bool may_be_promoted;
 };
 
-/* In step.c. */
-/* A host that is unhealthy already takes no candidate. */
+/* ---- Defined in step.c ---- */
+/* Returns whether the host can take part in the rollout. A host that is already unhealthy does not
+ * get the candidate. */
 bool driver_may_choose(const struct driver *driver, const struct fleet_host *host);
 size_t driver_eligible_count(const struct driver *driver);
-/* Begins the step, and sets step and threshold in the plan. False: out of memory. */
+/* Begins the current step: chooses its hosts, and sets "step" and "threshold" in the plan. Returns
+ * false if out of memory. */
 bool driver_step_choose(struct driver *driver);
-/* Sets the verdict, and may raise the plan's threshold. `ms` have gone by since the last look. False: out of memory. */
+/* Evaluates the hosts' latest reports, and sets driver->verdict. May raise the plan's threshold to
+ * include more hosts. `ms` is the time since the previous evaluation. Returns false if out of
+ * memory. */
 bool driver_hosts_judge(struct driver *driver, uint64_t ms);
 
-/* In driver.c. */
+/* ---- Defined in driver.c ---- */
 void driver_say(const struct driver *driver, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 bool driver_gate_passes(struct driver *driver);
-/* Gives the hosts time to return from the candidate of an aborted rival. Renews the own lease, if there is one. */
+/* Waits for the hosts to drop the candidate of a competing rollout that has just ended. Meanwhile
+ * renews this rollout's lease, if it has one. */
 void driver_hosts_await(struct driver *driver);
-/* For a rollout that has begun. An exit code. */
+/* Runs a started rollout until it is promoted or aborted. Returns an exit code. */
 int driver_steps_run(struct driver *driver);
 
 #endif
