@@ -106,8 +106,8 @@ static bool reads_back_unquoted(bool is_yaml, const char *value, size_t n)
     struct format_error ignored;
     struct cursor cursor = {value, 1, &ignored};
     struct outline outline = outline_begin(&cursor);
-    const struct outline_node *node =
-        is_yaml ? outline_parse_yaml(&outline) : outline_parse_json(&outline);
+    outline_parser *const parse = is_yaml ? outline_parse_yaml : outline_parse_json;
+    const struct outline_node *node = parse(&outline);
     struct text json = {0};
     bool is_same = false;
     if (node != NULL && node->height <= LEVELS_MAX && (!is_yaml || yaml_versions_agree(node))) {
@@ -124,8 +124,10 @@ static bool reads_back_unquoted(bool is_yaml, const char *value, size_t n)
 static const struct outline_node *array_parse(struct outline *outline, size_t n)
 {
     const char *text = outline->cursor->at;
-    const struct outline_node *node =
-        *text == '[' && strlen(text) == n ? outline_parse_json(outline) : NULL;
+    if (*text != '[' || strlen(text) != n) {
+        return NULL;
+    }
+    const struct outline_node *node = outline_parse_json(outline);
     return node != NULL && node->height <= LEVELS_MAX ? node : NULL;
 }
 
@@ -145,7 +147,10 @@ const struct outline_node *outline_list_parse(struct outline *outline,
     const bool may_be_list = *setting->value == '[' && (setting->shape & SHAPE_QUOTED) == 0 &&
                              ((setting->shape & SHAPE_BARE) != 0 ||
                               reads_back_unquoted(false, setting->value, setting->value_len));
-    return may_be_list ? array_parse(outline, setting->value_len) : NULL;
+    if (!may_be_list) {
+        return NULL;
+    }
+    return array_parse(outline, setting->value_len);
 }
 
 bool outline_is_empty_map(const struct setting *setting)
@@ -169,7 +174,10 @@ bool outline_has_marks(const char *text, size_t n)
     struct format_error ignored;
     struct cursor cursor = {text, 1, &ignored};
     struct outline outline = outline_begin(&cursor);
-    const struct outline_node *node = strstr(text, "\" ") != NULL ? array_parse(&outline, n) : NULL;
+    const struct outline_node *node = NULL;
+    if (strstr(text, "\" ") != NULL) {
+        node = array_parse(&outline, n);
+    }
     struct text json = {0};
     if (node != NULL) {
         outline_to_json(node, true, &json);
@@ -203,9 +211,11 @@ void format_type_set(struct setting *setting, bool is_string)
         shape_marks_drop(SHAPE_BARE, setting->value, &setting->value_len);
     }
     setting->shape &= ~(is_string ? SHAPE_BARE : SHAPE_QUOTED);
-    setting->shape |= is_string                                                       ? SHAPE_QUOTED
-                      : reads_back_unquoted(true, setting->value, setting->value_len) ? 0
-                                                                                      : SHAPE_BARE;
+    if (is_string) {
+        setting->shape |= SHAPE_QUOTED;
+    } else if (!reads_back_unquoted(true, setting->value, setting->value_len)) {
+        setting->shape |= SHAPE_BARE;
+    }
 }
 
 uint32_t outline_former_type(const struct setting *setting)
@@ -511,11 +521,13 @@ static bool file_write(const struct settings *settings, bool is_yaml, struct tex
 {
     struct settings marked = {0};
     struct writer writer = {.settings = &marked, .is_yaml = is_yaml, .out = out, .error = error};
-    const bool ok =
-        slashes_mark(settings, &marked)
-            ? marked.n == 0 ||
-                  folder_write(&writer, &(struct turn){.first = marked.list, .n = marked.n}, 0, 1)
-            : syntax_fail_memory(error);
+    bool ok = true;
+
+    if (!slashes_mark(settings, &marked)) {
+        ok = syntax_fail_memory(error);
+    } else if (marked.n > 0) {
+        ok = folder_write(&writer, &(struct turn){.first = marked.list, .n = marked.n}, 0, 1);
+    }
 
     text_add_string(out, marked.n == 0 ? "{}\n" : "\n");
     settings_free(&marked);

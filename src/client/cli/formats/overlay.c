@@ -123,39 +123,67 @@ static int by_place(const void *left, const void *right)
     return a->line != b->line ? (a->line < b->line ? -1 : 1) : strcmp(a->name, b->name);
 }
 
+static bool copy_all(struct settings *all, const struct settings *from)
+{
+    for (size_t i = 0; i < from->n; i++) {
+        if (settings_copy(all, &from->list[i]) == NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Merges both lists into `all`, by the steps at the top of this file. The caller frees `stems` and
+ * `all`. Returns false if out of memory. */
+static bool merge_lists(struct settings *all, const struct settings *lower,
+                        const struct settings *upper, enum overlay_kind kind,
+                        struct settings *stems)
+{
+    if (lower->n == 0) {
+        return copy_all(all, upper);
+    }
+    if (!stems_collect(upper, kind, stems)) {
+        return false;
+    }
+    for (size_t i = 0; i < lower->n; i++) {
+        if (is_replaced(&lower->list[i], kind, stems)) {
+            continue;
+        }
+        struct setting *copy = settings_copy(all, &lower->list[i]);
+        if (copy == NULL) {
+            return false;
+        }
+        copy->place = syntax_rank(copy);
+        copy->line = 0;
+    }
+    for (size_t i = 0; i < upper->n; i++) {
+        if (!upper_add(all, &upper->list[i], lower, kind, stems)) {
+            return false;
+        }
+    }
+    if (all->n > 0) {
+        qsort(all->list, all->n, sizeof(*all->list), by_place);
+        for (size_t i = 0; i < all->n; i++) {
+            all->list[i].place = (uint32_t)i + 1;
+        }
+        settings_sort(all);
+    }
+    return true;
+}
+
 bool overlay_add(struct settings *lower, const struct settings *upper, enum overlay_kind kind)
 {
     struct settings stems = {0}, all = {0};
-    const bool is_first = lower->n == 0;
     if (upper->n == 0) {
         return true;
     }
-    bool ok = is_first || stems_collect(upper, kind, &stems);
-    for (size_t i = 0; ok && i < lower->n; i++) {
-        if (!is_replaced(&lower->list[i], kind, &stems)) {
-            struct setting *copy = settings_copy(&all, &lower->list[i]);
-            ok = copy != NULL;
-            if (ok) {
-                copy->place = syntax_rank(copy);
-                copy->line = 0;
-            }
-        }
-    }
-    for (size_t i = 0; ok && i < upper->n; i++) {
-        ok = is_first ? settings_copy(&all, &upper->list[i]) != NULL
-                      : upper_add(&all, &upper->list[i], lower, kind, &stems);
-    }
-    if (ok && !is_first && all.n > 0) {
-        qsort(all.list, all.n, sizeof(*all.list), by_place);
-        for (size_t i = 0; i < all.n; i++) {
-            all.list[i].place = (uint32_t)i + 1;
-        }
-        settings_sort(&all);
-    }
+    const bool ok = merge_lists(&all, lower, upper, kind, &stems);
     settings_free(&stems);
-    settings_free(ok ? lower : &all);
-    if (ok) {
-        *lower = all;
+    if (!ok) {
+        settings_free(&all);
+        return false;
     }
-    return ok;
+    settings_free(lower);
+    *lower = all;
+    return true;
 }

@@ -121,10 +121,10 @@ static const struct outline_node *scalar_read(const struct reader *reader)
         return outline_node_new(reader->outline, OUTLINE_STRING, text, n);
     }
     const char *tag = (const char *)reader->event.data.scalar.tag;
-    struct outline_node *node =
-        syntax_check_yaml_scalar(text, reader->cursor->line, reader->cursor->error)
-            ? outline_node_new(reader->outline, plain_kind(text, n), text, n)
-            : NULL;
+    if (!syntax_check_yaml_scalar(text, reader->cursor->line, reader->cursor->error)) {
+        return NULL;
+    }
+    struct outline_node *node = outline_node_new(reader->outline, plain_kind(text, n), text, n);
     if (node != NULL) {
         node->is_bare = true;
         node->lacks_tag = tag != NULL && strcmp(tag, YAML_FLOAT_TAG) == 0 &&
@@ -188,8 +188,14 @@ static bool members_read(struct reader *reader, struct outline_node *parent, siz
                                "duplicate merge key; write <<: [*first, *second]");
         }
         member.value = node_read(reader, depth + 1);
-        if (member.value == NULL || !(is_merge ? merge(reader, parent, member.value)
-                                               : outline_add(reader->outline, parent, member))) {
+        if (member.value == NULL) {
+            return false;
+        }
+        if (is_merge) {
+            if (!merge(reader, parent, member.value)) {
+                return false;
+            }
+        } else if (!outline_add(reader->outline, parent, member)) {
             return false;
         }
     }
@@ -202,7 +208,10 @@ static const struct outline_node *collection_read(struct reader *reader, size_t 
     struct outline_node *node =
         outline_node_new(reader->outline, is_mapping ? OUTLINE_OBJECT : OUTLINE_ARRAY, "", 0);
 
-    return node != NULL && members_read(reader, node, depth) ? node : NULL;
+    if (node == NULL || !members_read(reader, node, depth)) {
+        return NULL;
+    }
+    return node;
 }
 
 /* Parses the node that begins at the current event, and stops at the node's last event. Returns
@@ -221,9 +230,12 @@ static const struct outline_node *node_read(struct reader *reader, size_t depth)
         (name != NULL && (anchor = anchor_define(reader, name)) == NULL)) {
         return NULL;
     }
-    const struct outline_node *node = reader->event.type == YAML_SCALAR_EVENT
-                                          ? scalar_read(reader)
-                                          : collection_read(reader, depth);
+    const struct outline_node *node;
+    if (reader->event.type == YAML_SCALAR_EVENT) {
+        node = scalar_read(reader);
+    } else {
+        node = collection_read(reader, depth);
+    }
     if (anchor != NULL && anchor->node == NULL) {
         anchor->node = node;
     }
@@ -271,7 +283,10 @@ static const struct outline_node *stream_read(struct reader *reader)
         if (reader->event.type != YAML_DOCUMENT_START_EVENT) {
             continue;
         }
-        const struct outline_node *node = event_next(reader) ? node_read(reader, 0) : NULL;
+        if (!event_next(reader)) {
+            break;
+        }
+        const struct outline_node *node = node_read(reader, 0);
         if (node == NULL) {
             break;
         }

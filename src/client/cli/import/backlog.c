@@ -23,7 +23,10 @@ bool backlog_is_due(const struct backlog *backlog, bool is_between_revisions)
 static char *bytes_copy(const char *bytes, size_t n)
 {
     char *copy = calloc(1, n + 1);
-    return copy != NULL && n > 0 ? memcpy(copy, bytes, n) : copy;
+    if (copy != NULL && n > 0) {
+        memcpy(copy, bytes, n);
+    }
+    return copy;
 }
 
 int backlog_add(struct backlog *backlog, const struct tierkv_row *change)
@@ -40,7 +43,10 @@ int backlog_add(struct backlog *backlog, const struct tierkv_row *change)
     own->value = bytes_copy(change->value, change->value_len);
     backlog->n += at == backlog->n;
     backlog->bytes += change->key_len + change->value_len;
-    return own->key != NULL && own->value != NULL ? CLI_OK : cli_no_memory();
+    if (own->key == NULL || own->value == NULL) {
+        return cli_no_memory();
+    }
+    return CLI_OK;
 }
 
 void backlog_clear(struct backlog *backlog)

@@ -75,7 +75,9 @@ int baselines_read(struct baselines *baselines, struct target *target)
     baselines->are_read = true;
     json_t *status = NULL;
     int code = revisions_ask(target, "/status", &status);
-    code = code == CLI_OK && status == NULL ? revisions_ask(target, "/whoami", &status) : code;
+    if (code == CLI_OK && status == NULL) {
+        code = revisions_ask(target, "/whoami", &status);
+    }
     const uint64_t id = strtoull(row_text(status, "cluster_id"), NULL, 16);
     const json_t *copies = json_object_get(status, "copies");
     for (size_t i = 0; i < json_array_size(copies) && !copy_options.overwrite; i++) {
@@ -225,8 +227,10 @@ static int was_deleted(struct target *target, const struct baseline *baseline,
     }
     *ret_was = presence == PRESENCE_YES ||
                (presence == PRESENCE_UNKNOWN && !baseline->is_reverse && !copy_options.skip);
-    return code == CLI_OK && *ret_was ? absence_is_deliberate(target, baseline, there, ret_was)
-                                      : code;
+    if (code != CLI_OK || !*ret_was) {
+        return code;
+    }
+    return absence_is_deliberate(target, baseline, there, ret_was);
 }
 
 /* Decides whether a client wrote the target's version of the key, so that replacing it would be a
@@ -246,8 +250,11 @@ static int was_written(struct target *target, const struct baseline *baseline,
                   (target->type->copies_expiry && here->expires_ms != 0);
     int code = CLI_OK;
     if (!is_own) { /* An earlier run that did not finish may have written this version */
-        code = exports() ? origin_in_history(target, here, baseline->source_revision, &is_own)
-                         : target->type->origin_find(target, here, &origin);
+        if (exports()) {
+            code = origin_in_history(target, here, baseline->source_revision, &is_own);
+        } else {
+            code = target->type->origin_find(target, here, &origin);
+        }
     }
     *ret_was = !is_own && origin != ORIGIN_OWN;
     return code;
@@ -272,9 +279,9 @@ int baselines_judge(const struct baselines *baselines, struct target *target,
         /* The key was created again in the target, for example by a client that has queued for a
          * lock again. */
         code = was_written(target, baseline, there, here, &is_conflict);
-        code = code == CLI_OK && is_conflict
-                   ? absence_is_deliberate(target, baseline, row, &is_conflict)
-                   : code;
+        if (code == CLI_OK && is_conflict) {
+            code = absence_is_deliberate(target, baseline, row, &is_conflict);
+        }
     }
     if (code != CLI_OK || !is_conflict) {
         return code;

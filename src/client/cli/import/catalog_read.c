@@ -65,8 +65,12 @@ static json_t *get(struct reader *reader, const char *prefix, const char *name, 
         extras_fail(reader->extras, "out of memory");
         return NULL;
     }
-    json_t *root =
-        reader->fetch != NULL ? source_get(reader, path) : extras_get(reader->extras, path);
+    json_t *root;
+    if (reader->fetch != NULL) {
+        root = source_get(reader, path);
+    } else {
+        root = extras_get(reader->extras, path);
+    }
     /* After a failure, try each of Consul's other endpoints once. */
     for (const char *comma = reader->fetch != NULL ? copy_options.from_consul : "";
          root == NULL && (comma = strchr(comma, ',')) != NULL; comma++) {
@@ -115,30 +119,65 @@ static bool instance_add(json_t *catalog, const json_t *instance)
            checks_add(catalog, json_object_get(instance, "Checks"));
 }
 
-static json_t *catalog_read(struct reader *reader)
+static bool fail_out_of_memory(const struct reader *reader)
 {
-    json_t *nodes = get(reader, "/v1/catalog/nodes", "", JSON_ARRAY);
-    json_t *checks = nodes != NULL ? get(reader, "/v1/health/state/any", "", JSON_ARRAY) : NULL;
-    json_t *names = checks != NULL ? get(reader, "/v1/catalog/services", "", JSON_OBJECT) : NULL;
-    json_t *catalog = json_object();
-    bool is_answered = names != NULL, fits = catalog != NULL;
-    for (size_t i = 0; i < json_array_size(nodes) && fits; i++) {
-        fits = node_add(catalog, json_array_get(nodes, i));
+    return extras_fail(reader->extras, "it cannot be read into memory");
+}
+
+/* Adds the listed nodes and checks to the catalog, and then reads and adds the instances of each
+ * service in `names`. On failure, stores the reason and returns false. */
+static bool catalog_fill(struct reader *reader, json_t *catalog, const json_t *nodes,
+                         const json_t *checks, json_t *names)
+{
+    if (catalog == NULL) {
+        return fail_out_of_memory(reader);
     }
-    fits = fits && checks_add(catalog, checks);
-    for (void *at = json_object_iter(names); at != NULL && is_answered && fits;
-         at = json_object_iter_next(names, at)) {
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        if (!node_add(catalog, json_array_get(nodes, i))) {
+            return fail_out_of_memory(reader);
+        }
+    }
+    if (!checks_add(catalog, checks)) {
+        return fail_out_of_memory(reader);
+    }
+    for (void *at = json_object_iter(names); at != NULL; at = json_object_iter_next(names, at)) {
         json_t *all = get(reader, "/v1/health/service/", json_object_iter_key(at), JSON_ARRAY);
-        is_answered = all != NULL;
+        if (all == NULL) {
+            return false;
+        }
+        bool fits = true;
         for (size_t i = 0; i < json_array_size(all) && fits; i++) {
             fits = instance_add(catalog, json_array_get(all, i));
         }
         json_decref(all);
+        if (!fits) {
+            return fail_out_of_memory(reader);
+        }
     }
-    if (!is_answered || (!fits && !extras_fail(reader->extras, "it cannot be read into memory"))) {
+    return true;
+}
+
+static json_t *catalog_read(struct reader *reader)
+{
+    json_t *checks = NULL, *names = NULL, *catalog = NULL;
+    json_t *nodes = get(reader, "/v1/catalog/nodes", "", JSON_ARRAY);
+    if (nodes == NULL) {
+        goto done;
+    }
+    checks = get(reader, "/v1/health/state/any", "", JSON_ARRAY);
+    if (checks == NULL) {
+        goto done;
+    }
+    names = get(reader, "/v1/catalog/services", "", JSON_OBJECT);
+    if (names == NULL) {
+        goto done;
+    }
+    catalog = json_object();
+    if (!catalog_fill(reader, catalog, nodes, checks, names)) {
         json_decref(catalog);
         catalog = NULL;
     }
+done:
     json_decref(names);
     json_decref(checks);
     json_decref(nodes);
@@ -160,7 +199,10 @@ json_t *catalog_read_source(struct extras *extras)
                                           .authority_variable = "CONSUL_CACERT"};
     struct reader reader = {.extras = extras};
     const char *path = source_variable("CONSUL_HTTP_TOKEN_FILE");
-    char *secret = path != NULL ? secret_reload(path, false) : NULL;
+    char *secret = NULL;
+    if (path != NULL) {
+        secret = secret_reload(path, false);
+    }
     const char *token = secret != NULL ? secret : source_variable("CONSUL_HTTP_TOKEN");
     if (token != NULL) {
         snprintf(reader.token, sizeof(reader.token), "X-Consul-Token: %.*s",
@@ -170,8 +212,9 @@ json_t *catalog_read_source(struct extras *extras)
     const char *wrong = fetch_open(&options, &reader.fetch);
     if (wrong != NULL) {
         extras_fail(extras, "%s", wrong);
+        return NULL;
     }
-    json_t *catalog = wrong == NULL ? catalog_read(&reader) : NULL;
+    json_t *catalog = catalog_read(&reader);
     fetch_close(reader.fetch);
     return catalog;
 }

@@ -93,7 +93,10 @@ static enum source_status cluster_head_read(struct source *source)
     const int code = rows_next(&rows, &row);
     source->head = code == CLI_OK ? rows.revision : source->head;
     rows_close(&rows);
-    return code == CLI_OK ? SOURCE_OK : cluster_fail(cluster, rows.status);
+    if (code != CLI_OK) {
+        return cluster_fail(cluster, rows.status);
+    }
+    return SOURCE_OK;
 }
 
 /* ---- Following changes ---- */
@@ -146,13 +149,19 @@ static enum source_status cluster_follow(struct source *source, uint64_t wait_ms
     const struct call call = {
         .method = "GET", .target = target, .anywhere = true, .wait_ms = wait_ms};
     int error = call_write(cluster->cli->client, &call, &root);
-    error = error == 0 ? changes_read(cluster, root) : error;
+    if (error == 0) {
+        error = changes_read(cluster, root);
+    }
     json_decref(root);
     free(target);
     source->attached = error == 0;
     *ret_rows = cluster->changes;
-    *ret_n = error == 0 ? cluster->n_changes : 0;
-    return error == 0 ? SOURCE_OK : cluster_fail(cluster, error);
+    if (error != 0) {
+        *ret_n = 0;
+        return cluster_fail(cluster, error);
+    }
+    *ret_n = cluster->n_changes;
+    return SOURCE_OK;
 }
 
 /* ---- Opening and closing ---- */

@@ -118,9 +118,13 @@ static int operations_send(struct target *target, const struct tierkv_operation 
     const struct tierkv_condition *conditions =
         &cluster->conditions[operations - cluster->operations];
     for (;;) {
-        int status = alone ? changes_put_alone(client, operations, &conditions->number, options,
-                                               ret_revision)
-                           : call_txn(client, conditions, n, operations, n, options, ret_revision);
+        int status;
+        if (alone) {
+            status =
+                changes_put_alone(client, operations, &conditions->number, options, ret_revision);
+        } else {
+            status = call_txn(client, conditions, n, operations, n, options, ret_revision);
+        }
         if (!retry_helps(status)) {
             retry_reset(&target->retry);
             return status;
@@ -189,7 +193,10 @@ static int operations_write(struct target *target, const struct tierkv_operation
 static int cluster_flush(struct target *target)
 {
     struct cluster *cluster = (struct cluster *)target;
-    int code = cluster->n > 0 ? operations_write(target, cluster->operations, cluster->n) : CLI_OK;
+    int code = CLI_OK;
+    if (cluster->n > 0) {
+        code = operations_write(target, cluster->operations, cluster->n);
+    }
     for (size_t i = 0; i < cluster->n; i++) {
         free((void *)(uintptr_t)cluster->operations[i].key);
     }
@@ -229,7 +236,10 @@ static int operation_add(struct target *target, const struct tierkv_row *row,
     place->value = copy + row->key_len;
     cluster->bytes += bytes;
     /* A value that exceeds the size of a batch is sent in a request of its own. */
-    return operation->value_len > CHANGES_BYTES_MAX ? cluster_flush(target) : CLI_OK;
+    if (operation->value_len > CHANGES_BYTES_MAX) {
+        return cluster_flush(target);
+    }
+    return CLI_OK;
 }
 
 static int cluster_delete(struct target *target, const struct tierkv_row *row, uint64_t present)

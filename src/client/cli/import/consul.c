@@ -64,7 +64,11 @@ static void consul_close(struct source *source)
 static bool token_refresh(struct consul *consul)
 {
     const char *path = source_variable("CONSUL_HTTP_TOKEN_FILE");
-    char *token = path != NULL ? secret_reload(path, false) : NULL, line[sizeof(consul->token)];
+    if (path == NULL) {
+        return false;
+    }
+    char line[sizeof(consul->token)];
+    char *token = secret_reload(path, false);
     const bool is_new = token != NULL &&
                         snprintf(line, sizeof(line), "X-Consul-Token: %.*s",
                                  (int)strcspn(token, "\r"), token) < (int)sizeof(line) &&
@@ -94,7 +98,10 @@ static enum source_status list_begin(struct consul *consul, uint64_t index)
                                     .silence_ms = SILENCE_MS});
         free(path);
     }
-    return good ? SOURCE_OK : source_fail(&consul->source, SOURCE_REFUSED, "out of memory");
+    if (!good) {
+        return source_fail(&consul->source, SOURCE_REFUSED, "out of memory");
+    }
+    return SOURCE_OK;
 }
 
 /* Checks the status and headers of a response with keys, and stores its X-Consul-Index in
@@ -171,8 +178,10 @@ static enum source_status behaviors_read(struct consul *consul)
  * Otherwise notes, once in a run, that locks are imported unlocked. */
 static enum source_status session_judge(struct consul *consul, const char *session)
 {
-    const enum source_status status =
-        consul->omits_ephemeral && consul->behaviors == NULL ? behaviors_read(consul) : SOURCE_OK;
+    enum source_status status = SOURCE_OK;
+    if (consul->omits_ephemeral && consul->behaviors == NULL) {
+        status = behaviors_read(consul);
+    }
     consul->row.holder =
         consul->omits_ephemeral && !row_says(consul->behaviors, session, "release");
     if (consul->row.holder == 0 && !consul->has_told_of_locks) {
@@ -189,6 +198,26 @@ static enum source_status session_judge(struct consul *consul, const char *sessi
 
 /* ---- Scanning all keys ---- */
 
+/* Requests all keys, unless a blocking query has already begun to return them. Then checks the
+ * response's status and headers. */
+static enum source_status await_key_list(struct consul *consul, uint64_t *ret_index)
+{
+    if (!consul->answered) {
+        const enum source_status status = list_begin(consul, 0);
+        if (status != SOURCE_OK) {
+            return status;
+        }
+        enum fetch_event event;
+        do {
+            event = fetch_wait(consul->fetch, 200);
+        } while (event == FETCH_QUIET && !import_is_ended());
+        if (event == FETCH_FAILED) {
+            return source_unreachable(&consul->source, consul->fetch);
+        }
+    }
+    return head_judge(consul, ret_index);
+}
+
 static enum source_status consul_scan(struct source *source)
 {
     struct consul *consul = (struct consul *)source;
@@ -196,18 +225,7 @@ static enum source_status consul_scan(struct source *source)
     json_decref(consul->behaviors);
     consul->behaviors = NULL;
     consul->began_ms = cli_now_ms(CLOCK_MONOTONIC);
-    enum source_status status = SOURCE_OK;
-    enum fetch_event event = FETCH_BYTES;
-    if (!consul->answered) {
-        status = list_begin(consul, 0);
-        do {
-            event = status == SOURCE_OK ? fetch_wait(consul->fetch, 200) : FETCH_QUIET;
-        } while (status == SOURCE_OK && event == FETCH_QUIET && !import_is_ended());
-    }
-    if (status == SOURCE_OK && event == FETCH_FAILED) {
-        status = source_unreachable(source, consul->fetch);
-    }
-    status = status == SOURCE_OK ? head_judge(consul, &index) : status;
+    const enum source_status status = await_key_list(consul, &index);
     consul->answered = false;
     source->revision = source->head = index;
     return status;
@@ -317,13 +335,19 @@ static enum source_status consul_follow(struct source *source, uint64_t wait_ms,
     bool known = source->attached;
     if (!fetch_runs(consul->fetch)) {
         status = list_begin(consul, known ? source->revision : 0);
+        if (status != SOURCE_OK) {
+            return status;
+        }
     }
-    enum fetch_event event = status == SOURCE_OK ? fetch_wait(consul->fetch, wait_ms) : FETCH_QUIET;
+    const enum fetch_event event = fetch_wait(consul->fetch, wait_ms);
     if (event == FETCH_QUIET) {
-        return status;
+        return SOURCE_OK;
     }
-    status = event == FETCH_FAILED ? source_unreachable(source, consul->fetch)
-                                   : head_judge(consul, &index);
+    if (event == FETCH_FAILED) {
+        status = source_unreachable(source, consul->fetch);
+    } else {
+        status = head_judge(consul, &index);
+    }
     source->attached = status == SOURCE_OK;
     if (status != SOURCE_OK || (known && index == source->revision)) {
         /* The query failed, or timed out without a change. */
@@ -348,7 +372,10 @@ static int token_read(struct consul *consul)
     const char *path = source_variable("CONSUL_HTTP_TOKEN_FILE");
     char *text = NULL;
     size_t n;
-    int code = path != NULL ? cli_file_read(path, sizeof(consul->token), &text, &n) : CLI_OK;
+    int code = CLI_OK;
+    if (path != NULL) {
+        code = cli_file_read(path, sizeof(consul->token), &text, &n);
+    }
     const char *token = text != NULL ? text : source_variable("CONSUL_HTTP_TOKEN");
     if (code == CLI_OK && token != NULL &&
         snprintf(consul->token, sizeof(consul->token), "X-Consul-Token: %.*s",
@@ -358,6 +385,26 @@ static int token_read(struct consul *consul)
     consul->source.has_credentials = token != NULL;
     free(text);
     return code;
+}
+
+/* Creates both HTTP clients, builds the path that lists the keys, and reads the token. Returns an
+ * exit code. */
+static int prepare_requests(struct consul *consul, const struct fetch_options *options)
+{
+    const char *wrong = fetch_open(options, &consul->fetch);
+    if (wrong != NULL) {
+        return source_open_fail("--from-consul", wrong);
+    }
+    wrong = fetch_open(options, &consul->side);
+    if (wrong != NULL) {
+        return source_open_fail("--from-consul", wrong);
+    }
+    consul->target = endpoint_key_target("/v1/kv/", consul->source.prefix,
+                                         consul->source.prefix_len, "?recurse&consistent");
+    if (consul->target == NULL) {
+        return source_open_fail("--from-consul", "out of memory");
+    }
+    return token_read(consul);
 }
 
 int consul_open(const struct cli *cli, struct source **ret_source)
@@ -382,13 +429,7 @@ int consul_open(const struct cli *cli, struct source **ret_source)
         .id = source_hash(copy_options.from_consul, strlen(copy_options.from_consul))};
     consul->timeout_ms = cli->timeout_ms;
     consul->omits_ephemeral = copy_options.no_ephemeral;
-    const char *wrong = fetch_open(&options, &consul->fetch);
-    wrong = wrong == NULL ? fetch_open(&options, &consul->side) : wrong;
-    consul->target = endpoint_key_target("/v1/kv/", prefix, strlen(prefix), "?recurse&consistent");
-    if (wrong == NULL && consul->target == NULL) {
-        wrong = "out of memory";
-    }
-    int code = wrong != NULL ? source_open_fail("--from-consul", wrong) : token_read(consul);
+    const int code = prepare_requests(consul, &options);
     if (code != CLI_OK) {
         consul_close(&consul->source);
         return code;

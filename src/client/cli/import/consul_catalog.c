@@ -120,11 +120,12 @@ static void node_copy(struct copy *copy, const char *name, const json_t *entry)
     const json_t *node = json_object_get(entry, "Node");
     json_t *services = json_object_get(entry, "Services"), *meta = json_object();
     (void)json_object_update(meta, json_object_get(node, "Meta"));
-    json_t *body = json_object_set_new(meta, MARK, json_string(copy->mark)) != 0
-                       ? NULL
-                       : json_pack("{ss ss ss sO* sO}", "Node", name, "ID", row_text(node, "ID"),
-                                   "Address", row_text(node, "Address"), "TaggedAddresses",
-                                   json_object_get(node, "TaggedAddresses"), "NodeMeta", meta);
+    json_t *body = NULL;
+    if (json_object_set_new(meta, MARK, json_string(copy->mark)) == 0) {
+        body = json_pack("{ss ss ss sO* sO}", "Node", name, "ID", row_text(node, "ID"), "Address",
+                         row_text(node, "Address"), "TaggedAddresses",
+                         json_object_get(node, "TaggedAddresses"), "NodeMeta", meta);
+    }
     json_decref(meta);
     if (!item_register(copy, body, entry, "", name)) {
         return;
@@ -147,8 +148,12 @@ static void node_copy(struct copy *copy, const char *name, const json_t *entry)
 static void stale_note(struct copy *copy, const char *node, const char *member, const char *id)
 {
     if (copy->extras->cli->delete) {
-        json_t *body = member != NULL ? json_pack("{ss ss}", "Node", node, member, id)
-                                      : json_pack("{ss}", "Node", node);
+        json_t *body;
+        if (member != NULL) {
+            body = json_pack("{ss ss}", "Node", node, member, id);
+        } else {
+            body = json_pack("{ss}", "Node", node);
+        }
         copy->n_stale += change(copy, "/v1/catalog/deregister", body, id != NULL ? id : node);
     } else {
         copy->n_stale++;
@@ -248,17 +253,14 @@ static void counts_tell(const struct copy *copy)
     }
 }
 
-bool consul_catalog_copy(struct extras *extras)
+/* Reads the cluster's catalog, copies Consul's catalog `there` into it, and reports the result. */
+static bool copy_and_report(struct extras *extras, json_t *there)
 {
-    json_t *there = catalog_read_source(extras);
-    if (there != NULL && json_object_size(there) == 0) {
-        /* A complete catalog has at least Consul's own servers. */
-        json_decref(there);
+    if (json_object_size(there) == 0) { /* A complete catalog has at least Consul's own servers */
         return extras_fail(extras, "Consul shows no node: the token may not read any");
     }
-    json_t *here = there != NULL ? catalog_read_cluster(extras) : NULL;
+    json_t *here = catalog_read_cluster(extras);
     if (here == NULL) {
-        json_decref(there);
         return false;
     }
     struct copy copy = {.extras = extras,
@@ -274,6 +276,16 @@ bool consul_catalog_copy(struct extras *extras)
     extras_omit(extras, "services of Connect", copy.mesh);
     extras_omit(extras, "nodes and services that the cluster refuses", copy.refused);
     json_decref(here);
-    json_decref(there);
     return !copy.has_failed;
+}
+
+bool consul_catalog_copy(struct extras *extras)
+{
+    json_t *there = catalog_read_source(extras);
+    if (there == NULL) {
+        return false;
+    }
+    const bool good = copy_and_report(extras, there);
+    json_decref(there);
+    return good;
 }

@@ -18,7 +18,9 @@ void contenders_note(struct contenders *contenders, const struct tierkv_row *the
         (here != NULL && here->created == there->created)) {
         return;
     }
-    contenders->keys = contenders->keys != NULL ? contenders->keys : json_object();
+    if (contenders->keys == NULL) {
+        contenders->keys = json_object();
+    }
     if (json_object_size(contenders->keys) == KEYS_MAX ||
         json_object_setn_new_nocheck(contenders->keys, there->key, there->key_len,
                                      json_integer((json_int_t)(there->key_len - n))) != 0) {

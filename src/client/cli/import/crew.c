@@ -92,8 +92,10 @@ static enum source_status cluster_ask(struct hand *hand, const char *path, const
     }
     *ret_root = etcd_answer_load(answer.body, answer.body_len);
     exchange_answer_free(&answer);
-    return *ret_root != NULL ? SOURCE_OK
-                             : hand_fail(hand, SOURCE_REFUSED, "%s: the answer is no JSON", path);
+    if (*ret_root == NULL) {
+        return hand_fail(hand, SOURCE_REFUSED, "%s: the answer is no JSON", path);
+    }
+    return SOURCE_OK;
 }
 
 enum source_status hand_ask(struct hand *hand, enum side side, const char *path, const char *body,
@@ -104,7 +106,10 @@ enum source_status hand_ask(struct hand *hand, enum side side, const char *path,
     }
     bool is_long;
     const enum source_status status = etcd_ask(hand->etcd, path, body, 0, ret_root, &is_long);
-    return status == SOURCE_OK ? status : hand_fail(hand, status, "%s", hand->etcd->source.error);
+    if (status != SOURCE_OK) {
+        return hand_fail(hand, status, "%s", hand->etcd->source.error);
+    }
+    return SOURCE_OK;
 }
 
 /* ---- Jobs ---- */
@@ -159,7 +164,8 @@ enum source_status crew_run(struct crew *crew, size_t n, crew_job job, void *con
         thread_join(&hands[i].thread);
         worst = hands[i].status > worst->status ? &hands[i] : worst;
     }
-    return worst->status == SOURCE_OK
-               ? SOURCE_OK
-               : source_fail(crew->teller, worst->status, "%s", worst->error);
+    if (worst->status != SOURCE_OK) {
+        return source_fail(crew->teller, worst->status, "%s", worst->error);
+    }
+    return SOURCE_OK;
 }

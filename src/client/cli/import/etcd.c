@@ -63,7 +63,9 @@ enum source_status etcd_judge(struct etcd *etcd, struct fetch *fetch, const json
         return source_fail(source, SOURCE_AGAIN, "%s: %s", endpoint, message);
     }
     uint64_t code = row_number(within, "code");
-    code = code != 0 ? code : row_number(within, "grpc_code");
+    if (code == 0) {
+        code = row_number(within, "grpc_code");
+    }
     /* A retry cannot help with these gRPC codes: INVALID_ARGUMENT, PERMISSION_DENIED,
      * FAILED_PRECONDITION, UNIMPLEMENTED and UNAUTHENTICATED. */
     bool refused = code == 3 || code == 7 || code == 9 || code == 12 || code == 16;
@@ -80,12 +82,13 @@ enum source_status etcd_identify(struct etcd *etcd, const struct fetch *fetch, c
     struct source *source = &etcd->source;
     const uint64_t id = row_number(json_object_get(answer, "header"), "cluster_id");
     source->id = source->id != 0 ? source->id : id;
-    return id == 0 || id == source->id
-               ? SOURCE_OK
-               : source_fail(source, SOURCE_REFUSED,
-                             "%s belongs to another cluster of etcd: its id is %" PRIx64
-                             ", and the copy began with %" PRIx64,
-                             fetch_endpoint(fetch), id, source->id);
+    if (id == 0 || id == source->id) {
+        return SOURCE_OK;
+    }
+    return source_fail(source, SOURCE_REFUSED,
+                       "%s belongs to another cluster of etcd: its id is %" PRIx64
+                       ", and the copy began with %" PRIx64,
+                       fetch_endpoint(fetch), id, source->id);
 }
 
 /* ---- Requests ---- */
@@ -104,7 +107,10 @@ enum source_status etcd_begin(struct etcd *etcd, struct fetch *fetch, const char
                                            .silence_ms = silence_ms});
         free(target);
     }
-    return good ? SOURCE_OK : source_fail(&etcd->source, SOURCE_REFUSED, "out of memory");
+    if (!good) {
+        return source_fail(&etcd->source, SOURCE_REFUSED, "out of memory");
+    }
+    return SOURCE_OK;
 }
 
 json_t *etcd_answer_load(const char *text, size_t n)
@@ -136,9 +142,12 @@ static enum source_status ask_once(struct etcd *etcd, const char *path, const ch
 {
     struct fetch *fetch = etcd->fetch;
     enum source_status status = etcd_begin(etcd, fetch, path, body, NULL, etcd->timeout_ms);
+    if (status != SOURCE_OK) {
+        return status;
+    }
     enum fetch_event event = FETCH_QUIET;
     size_t n = 0;
-    while (status == SOURCE_OK && (event == FETCH_QUIET || event == FETCH_BYTES)) {
+    while (event == FETCH_QUIET || event == FETCH_BYTES) {
         event = fetch_wait(fetch, 200);
         (void)fetch_text(fetch, &n);
         *ret_long = bytes_max != 0 && n > bytes_max;
@@ -147,13 +156,16 @@ static enum source_status ask_once(struct etcd *etcd, const char *path, const ch
             return SOURCE_OK;
         }
     }
-    if (status != SOURCE_OK || event == FETCH_FAILED) {
-        return status != SOURCE_OK ? status : source_unreachable(&etcd->source, fetch);
+    if (event == FETCH_FAILED) {
+        return source_unreachable(&etcd->source, fetch);
     }
     const char *text = fetch_text(fetch, &n);
     json_t *root = etcd_answer_load(text, n);
-    status = fetch_status(fetch) == 200 && json_is_object(root) ? etcd_identify(etcd, fetch, root)
-                                                                : etcd_judge(etcd, fetch, root);
+    if (fetch_status(fetch) == 200 && json_is_object(root)) {
+        status = etcd_identify(etcd, fetch, root);
+    } else {
+        status = etcd_judge(etcd, fetch, root);
+    }
     if (status == SOURCE_OK) {
         *ret_root = root;
         return SOURCE_OK;
@@ -167,15 +179,20 @@ enum source_status etcd_authenticate(struct etcd *etcd)
     if (etcd->user == NULL || etcd->token[0] != '\0') {
         return SOURCE_OK;
     }
-    char *fresh = etcd->password_file != NULL ? secret_reload(etcd->password_file, false) : NULL;
-    if (fresh != NULL) {
-        secret_free(etcd->password);
-        etcd->password = fresh;
+    if (etcd->password_file != NULL) {
+        char *fresh = secret_reload(etcd->password_file, false);
+        if (fresh != NULL) {
+            secret_free(etcd->password);
+            etcd->password = fresh;
+        }
     }
     json_t *root = NULL;
     bool is_long;
     json_t *request = json_pack("{s:s,s:s}", "name", etcd->user, "password", etcd->password);
-    char *body = request != NULL ? json_dumps(request, JSON_COMPACT) : NULL;
+    char *body = NULL;
+    if (request != NULL) {
+        body = json_dumps(request, JSON_COMPACT);
+    }
     json_decref(request);
     if (body == NULL) {
         return source_fail(&etcd->source, SOURCE_REFUSED, "the user or its password is not UTF-8");
@@ -198,8 +215,9 @@ enum source_status etcd_ask(struct etcd *etcd, const char *path, const char *bod
     for (;;) {
         const bool had_token = etcd->token[0] != '\0';
         enum source_status status = etcd_authenticate(etcd);
-        status = status == SOURCE_OK ? ask_once(etcd, path, body, bytes_max, ret_root, ret_long)
-                                     : status;
+        if (status == SOURCE_OK) {
+            status = ask_once(etcd, path, body, bytes_max, ret_root, ret_long);
+        }
         if (status == SOURCE_AGAIN && had_token && etcd->token[0] == '\0') {
             continue; /* The token has expired, so log in again without reporting an outage */
         }
@@ -273,9 +291,10 @@ static int password_read(struct etcd *etcd)
     etcd->user = copy_options.etcd_user;
     etcd->password_file = copy_options.etcd_password_file;
     if (copy_options.etcd_user == NULL) {
-        return copy_options.etcd_password_file == NULL
-                   ? CLI_OK
-                   : source_open_fail("--etcd-password-file", "needs --etcd-user");
+        if (copy_options.etcd_password_file != NULL) {
+            return source_open_fail("--etcd-password-file", "needs --etcd-user");
+        }
+        return CLI_OK;
     }
     if (strchr(copy_options.etcd_user, ':') != NULL) {
         return source_open_fail("--etcd-user", "is only the name; the password belongs into "
@@ -289,13 +308,15 @@ static int password_read(struct etcd *etcd)
         }
         return code;
     }
-    etcd->password = given != NULL ? strdup(given) : NULL;
-    return etcd->password != NULL
-               ? CLI_OK
-               : source_open_fail(
-                     "--etcd-user",
-                     "needs a password: set the environment variable " PASSWORD_VARIABLE
-                     ", or name an --etcd-password-file");
+    if (given != NULL) {
+        etcd->password = strdup(given);
+    }
+    if (etcd->password != NULL) {
+        return CLI_OK;
+    }
+    return source_open_fail("--etcd-user",
+                            "needs a password: set the environment variable " PASSWORD_VARIABLE
+                            ", or name an --etcd-password-file");
 }
 
 static struct fetch_options options_make(const char *endpoints)
@@ -320,7 +341,9 @@ bool etcd_imitate(const struct etcd *model, struct etcd **twin)
         etcd->source.type = &type;
         etcd->user = model->user;
         etcd->password_file = model->password_file;
-        etcd->password = model->user != NULL ? strdup(model->password) : NULL;
+        if (model->user != NULL) {
+            etcd->password = strdup(model->password);
+        }
         etcd->timeout_ms = model->timeout_ms;
         if ((model->user != NULL && etcd->password == NULL) ||
             fetch_open(&options, &etcd->fetch) != NULL) {
@@ -338,6 +361,20 @@ bool etcd_imitate(const struct etcd *model, struct etcd **twin)
     return true;
 }
 
+static int open_connections(struct etcd *etcd, const struct fetch_options *options)
+{
+    const char *option = copy_options.to_etcd != NULL ? "--to-etcd" : "--from-etcd";
+    const char *wrong = fetch_open(options, &etcd->fetch);
+    if (wrong != NULL) {
+        return source_open_fail(option, wrong);
+    }
+    wrong = fetch_open(options, &etcd->watch);
+    if (wrong != NULL) {
+        return source_open_fail(option, wrong);
+    }
+    return CLI_OK;
+}
+
 int etcd_open(const struct cli *cli, struct source **ret_source)
 {
     const char *prefix = copy_options.only != NULL ? copy_options.only : "";
@@ -352,11 +389,9 @@ int etcd_open(const struct cli *cli, struct source **ret_source)
     etcd->timeout_ms = cli->timeout_ms;
     etcd->endpoints = options.endpoints;
     int code = password_read(etcd);
-    const char *wrong = code == CLI_OK ? fetch_open(&options, &etcd->fetch) : NULL;
-    wrong = code == CLI_OK && wrong == NULL ? fetch_open(&options, &etcd->watch) : wrong;
-    code = wrong != NULL
-               ? source_open_fail(copy_options.to_etcd != NULL ? "--to-etcd" : "--from-etcd", wrong)
-               : code;
+    if (code == CLI_OK) {
+        code = open_connections(etcd, &options);
+    }
     if (code != CLI_OK) {
         etcd_close(&etcd->source);
         return code;

@@ -46,7 +46,10 @@ static int ticks_write(struct etcd_target *own, size_t n)
 {
     struct target *target = &own->target;
     char *key = base64_string(own->tick, strlen(own->tick)), *body = NULL;
-    const int length = key != NULL ? asprintf(&body, "{\"key\":\"%s\"}", key) : -1;
+    if (key == NULL) {
+        return cli_no_memory();
+    }
+    const int length = asprintf(&body, "{\"key\":\"%s\"}", key);
     free(key);
     if (length < 0) {
         return cli_no_memory();
@@ -95,8 +98,11 @@ static int history_end(struct etcd_target *own, uint64_t revision)
     if (target->source->prefix_len == 0 && target->n_extra == 0) {
         char body[48];
         snprintf(body, sizeof(body), "{\"revision\":\"%" PRIu64 "\"}", revision);
-        status =
-            target->cli->dry_run ? SOURCE_OK : etcd_target_ask(own, "kv/compaction", body, NULL);
+        if (target->cli->dry_run) {
+            status = SOURCE_OK;
+        } else {
+            status = etcd_target_ask(own, "kv/compaction", body, NULL);
+        }
     }
     if (status == SOURCE_AGAIN) {
         return etcd_target_report(own, status);
@@ -117,7 +123,10 @@ int etcd_advance_end(struct target *target)
     /* An up-to-date watcher resumes at the cluster's latest revision + 1. To cancel that watch too,
      * etcd must be compacted at a revision beyond it. */
     const uint64_t wanted = (source->head > source->revision ? source->head : source->revision) + 2;
-    int code = target->cli->dry_run ? CLI_OK : ticks_write(own, 0);
+    int code = CLI_OK;
+    if (!target->cli->dry_run) {
+        code = ticks_write(own, 0);
+    }
     summary_omit("earlier versions, users and roles, rules, Consul's services and sessions");
     summary_note("keys have new revisions, so restart clients that compare an earlier one, such as "
                  "leaders of elections");
@@ -137,9 +146,15 @@ int etcd_advance_end(struct target *target)
     while (code == CLI_OK && gap_to(own, wanted) > 0 && !target->cli->dry_run) {
         progress_show(0, 0, "export: etcd's revision is %" PRIu64 " behind", gap_to(own, wanted));
         code = ticks_write(own, number_least(gap_to(own, wanted), STEP_N));
-        code = code == CLI_OK ? target_leases_tend(target, false) : code;
+        if (code != CLI_OK) {
+            break;
+        }
+        code = target_leases_tend(target, false);
     }
     progress_clear();
     target->ended = own->revision;
-    return code == CLI_OK ? history_end(own, own->revision + gap_to(own, wanted)) : code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    return history_end(own, own->revision + gap_to(own, wanted));
 }

@@ -51,8 +51,9 @@ static enum source_status next_set(struct etcd *etcd, const json_t *keys)
     if (status == SOURCE_OK) {
         /* The + 1 appends the terminating NUL to the key. */
         etcd->next = base64_string(last.key, last.key_len + 1);
-        status = etcd->next != NULL ? SOURCE_OK
-                                    : source_fail(&etcd->source, SOURCE_REFUSED, "out of memory");
+        if (etcd->next == NULL) {
+            status = source_fail(&etcd->source, SOURCE_REFUSED, "out of memory");
+        }
     }
     row_close(&last);
     return status;
@@ -113,7 +114,10 @@ static enum source_status page_read(struct etcd *etcd)
 enum source_status etcd_head_read(struct source *source)
 {
     char *key = base64_string(source->prefix, source->prefix_len + 1), *body = NULL;
-    int n = key != NULL ? asprintf(&body, "{\"key\":\"%s\",\"count_only\":true}", key) : -1;
+    if (key == NULL) {
+        return source_fail(source, SOURCE_REFUSED, "out of memory");
+    }
+    const int n = asprintf(&body, "{\"key\":\"%s\",\"count_only\":true}", key);
     free(key);
     if (n < 0) {
         return source_fail(source, SOURCE_REFUSED, "out of memory");
@@ -142,9 +146,10 @@ enum source_status etcd_scan(struct source *source)
     etcd->range_end = etcd_range_end_make(source);
     etcd->limit = LIMIT_FIRST;
     source->revision = 0;
-    return etcd->next != NULL && etcd->range_end != NULL
-               ? page_read(etcd)
-               : source_fail(source, SOURCE_REFUSED, "out of memory");
+    if (etcd->next == NULL || etcd->range_end == NULL) {
+        return source_fail(source, SOURCE_REFUSED, "out of memory");
+    }
+    return page_read(etcd);
 }
 
 enum source_status etcd_next(struct source *source, const struct tierkv_row **ret_row)
@@ -153,10 +158,11 @@ enum source_status etcd_next(struct source *source, const struct tierkv_row **re
     while (etcd->at >= json_array_size(json_object_get(etcd->page, "kvs"))) {
         if (etcd->next == NULL) {
             *ret_row = NULL;
-            return etcd->n_left == 0 ? SOURCE_OK
-                                     : source_fail(source, SOURCE_ANEW,
-                                                   "%s has listed fewer keys than it has counted",
-                                                   fetch_endpoint(etcd->fetch));
+            if (etcd->n_left == 0) {
+                return SOURCE_OK;
+            }
+            return source_fail(source, SOURCE_ANEW, "%s has listed fewer keys than it has counted",
+                               fetch_endpoint(etcd->fetch));
         }
         enum source_status status = page_read(etcd);
         if (status != SOURCE_OK) {

@@ -93,11 +93,15 @@ int etcd_target_report(struct etcd_target *own, enum source_status status)
 static enum source_status txn_ask(struct etcd_target *own, json_t *request, size_t bytes_max,
                                   json_t **ret_root)
 {
-    char *body = request != NULL ? json_dumps(request, JSON_COMPACT) : NULL;
+    char *body = NULL;
+    if (request != NULL) {
+        body = json_dumps(request, JSON_COMPACT);
+    }
     json_decref(request);
-    const enum source_status status =
-        body != NULL ? ask(own, "kv/txn", body, bytes_max, ret_root)
-                     : source_fail(&own->etcd->source, SOURCE_REFUSED, "out of memory");
+    if (body == NULL) {
+        return source_fail(&own->etcd->source, SOURCE_REFUSED, "out of memory");
+    }
+    const enum source_status status = ask(own, "kv/txn", body, bytes_max, ret_root);
     free(body);
     return status;
 }
@@ -163,14 +167,16 @@ static enum source_status stored_read(struct etcd_target *own, const json_t *roo
                                       struct tierkv_row *stored, size_t n)
 {
     const json_t *responses = json_object_get(root, "responses");
-    enum source_status status =
-        json_array_size(responses) == n
-            ? SOURCE_OK
-            : source_fail(&own->etcd->source, SOURCE_REFUSED, "etcd's answer lacks the keys");
+    if (json_array_size(responses) != n) {
+        return source_fail(&own->etcd->source, SOURCE_REFUSED, "etcd's answer lacks the keys");
+    }
+    enum source_status status = SOURCE_OK;
     for (size_t i = 0; i < n && status == SOURCE_OK; i++) {
         const json_t *range = json_object_get(json_array_get(responses, i), "response_range");
         const json_t *key = json_array_get(json_object_get(range, "kvs"), 0);
-        status = key != NULL ? etcd_row_read(own->etcd, key, &stored[i]) : SOURCE_OK;
+        if (key != NULL) {
+            status = etcd_row_read(own->etcd, key, &stored[i]);
+        }
         expiry_read(&stored[i]);
     }
     return status;
@@ -208,7 +214,10 @@ static int origin_tell(struct target *target, const struct tierkv_row *row, enum
 {
     bool is_own =
         target->cli->delete || row->expires_ms != 0 || target_has_written(target, row->revision);
-    const int code = is_own ? CLI_OK : origin_in_history(target, row, 0, &is_own);
+    int code = CLI_OK;
+    if (!is_own) {
+        code = origin_in_history(target, row, 0, &is_own);
+    }
     *ret_origin = is_own ? ORIGIN_OWN : ORIGIN_UNKNOWN;
     return code;
 }
@@ -226,12 +235,16 @@ static int presence_tell(struct target *target, const struct tierkv_row *row, ui
                 0, &root);
     const json_t *range =
         json_object_get(json_array_get(json_object_get(root, "responses"), 0), "response_range");
-    *ret_presence = status != SOURCE_OK              ? PRESENCE_UNKNOWN
-                    : row_number(range, "count") > 0 ? PRESENCE_YES
-                                                     : PRESENCE_NO;
+    *ret_presence = PRESENCE_UNKNOWN;
+    if (status == SOURCE_OK) {
+        *ret_presence = row_number(range, "count") > 0 ? PRESENCE_YES : PRESENCE_NO;
+    }
     json_decref(root);
     /* SOURCE_ANEW means that the revision was compacted, which is not an error here. */
-    return status == SOURCE_ANEW ? CLI_OK : etcd_target_report(own, status);
+    if (status == SOURCE_ANEW) {
+        return CLI_OK;
+    }
+    return etcd_target_report(own, status);
 }
 
 /* ---- Writing ---- */
@@ -249,16 +262,21 @@ static json_t *request_make(const struct etcd_change *changes, size_t n, bool is
                               json_pack("{sOssssso}", "key", key, "target", "MOD", "result",
                                         is_dry ? "LESS" : "EQUAL", "mod_revision",
                                         number_pack(is_dry ? 0 : changes[i].present)));
-        json_array_append_new(
-            operations, row->deleted ? json_pack("{s{sO}}", "request_delete_range", "key", key)
-                                     : json_pack("{s{sOsoso}}", "request_put", "key", key, "value",
-                                                 bytes_pack(row->value, row->value_len), "lease",
-                                                 number_pack(row->lease)));
+        json_t *operation;
+        if (row->deleted) {
+            operation = json_pack("{s{sO}}", "request_delete_range", "key", key);
+        } else {
+            operation =
+                json_pack("{s{sOsoso}}", "request_put", "key", key, "value",
+                          bytes_pack(row->value, row->value_len), "lease", number_pack(row->lease));
+        }
+        json_array_append_new(operations, operation);
         json_decref(key);
     }
-    json_t *request = json_array_size(conditions) == n && json_array_size(operations) == n
-                          ? json_pack("{sOsO}", "compare", conditions, "success", operations)
-                          : NULL;
+    json_t *request = NULL;
+    if (json_array_size(conditions) == n && json_array_size(operations) == n) {
+        request = json_pack("{sOsO}", "compare", conditions, "success", operations);
+    }
     json_decref(conditions);
     json_decref(operations);
     return request;
@@ -277,7 +295,10 @@ static int changes_write(struct etcd_target *own, const struct etcd_change *chan
     json_decref(root);
     if (status == SOURCE_REFUSED && is_too_much(own) && n > 1) {
         const int code = changes_write(own, changes, n / 2);
-        return code == CLI_OK ? changes_write(own, changes + n / 2, n - n / 2) : code;
+        if (code != CLI_OK) {
+            return code;
+        }
+        return changes_write(own, changes + n / 2, n - n / 2);
     }
     if (status == SOURCE_REFUSED && is_too_much(own)) {
         char why[128];
@@ -315,7 +336,10 @@ static void changes_drop(struct etcd_target *own)
 static int changes_flush(struct target *target)
 {
     struct etcd_target *own = (struct etcd_target *)target;
-    const int code = own->n > 0 ? changes_write(own, own->changes, own->n) : CLI_OK;
+    int code = CLI_OK;
+    if (own->n > 0) {
+        code = changes_write(own, own->changes, own->n);
+    }
     changes_drop(own);
     return code;
 }
@@ -375,12 +399,14 @@ static int key_put(struct target *target, const struct tierkv_row *row, uint64_t
 {
     struct etcd_target *own = (struct etcd_target *)target;
     struct tierkv_row put = *row;
-    int code = CLI_OK;
     if (row->expires_ms != 0) {
         put.lease = TIMED_MARK | (row->expires_ms / 1000 & TIMED_SECONDS);
-        code = timed_grant(own, put.lease, transient_left_ms(row) + 1);
+        const int code = timed_grant(own, put.lease, transient_left_ms(row) + 1);
+        if (code != CLI_OK) {
+            return code;
+        }
     }
-    return code == CLI_OK ? change_add(own, put, present) : code;
+    return change_add(own, put, present);
 }
 
 /* ---- Opening and closing ---- */

@@ -81,14 +81,18 @@ static json_t *source_ask(struct extras *extras, const char *path, json_t *reque
  * failure. */
 static json_t *present_read(struct extras *extras, const char *path)
 {
-    json_t *root = extras_get(extras, path), *all = root != NULL ? json_object() : NULL;
+    json_t *root = extras_get(extras, path);
+    if (root == NULL) {
+        return NULL;
+    }
+    json_t *all = json_object();
     const json_t *list = json_object_get(root, path + 1);
     bool good = all != NULL && json_is_array(list);
     for (size_t i = 0; i < json_array_size(list) && good; i++) {
         json_t *item = json_array_get(list, i);
         good = json_object_set(all, row_text(item, "name"), item) == 0;
     }
-    if (root != NULL && !good) {
+    if (!good) {
         extras_fail(extras, "the cluster's list %s cannot be read", path);
         json_decref(all);
         all = NULL;
@@ -103,10 +107,12 @@ static enum extras_result item_add(struct users *users, const char *kind, const 
                                    json_t *body)
 {
     char *path = malloc(strlen(kind) + 3 * strlen(name) + 1);
-    char *at = path != NULL ? stpcpy(path, kind) : NULL;
-    for (const char *c = name; at != NULL && *c != '\0'; c++) {
+    if (path != NULL) {
+        char *at = stpcpy(path, kind);
         /* Percent-encode every byte, because a name may contain slashes. */
-        at += snprintf(at, 4, "%%%02X", (unsigned char)*c);
+        for (const char *c = name; *c != '\0'; c++) {
+            at += snprintf(at, 4, "%%%02X", (unsigned char)*c);
+        }
     }
     const enum extras_result result =
         extras_put(users->extras, path, "If-None-Match: *", body, name);
@@ -126,15 +132,20 @@ static json_t *grant_of(const json_t *permission)
     /* A single NUL byte in base64. As a range's start or end, it means "unbounded". */
     static const char zero[] = "AA==";
     const char *key = row_text(permission, "key"), *end = row_text(permission, "range_end");
-    json_t *allow = row_says(permission, "permType", "READWRITE")
-                        ? json_pack("[ssss]", "read", "write", "watch", "lock")
-                    : row_says(permission, "permType", "WRITE")
-                        ? json_pack("[ss]", "write", "lock")
-                        : json_pack("[ss]", "read", "watch");
-    return *end == '\0' ? json_pack("{so ss}", "allow", allow, "key_base64", key)
-                        : json_pack("{so ss ss*}", "allow", allow, "from_base64",
-                                    strcmp(key, zero) == 0 ? "" : key, "to_base64",
-                                    strcmp(end, zero) == 0 ? NULL : end);
+    json_t *allow;
+    if (row_says(permission, "permType", "READWRITE")) {
+        allow = json_pack("[ssss]", "read", "write", "watch", "lock");
+    } else if (row_says(permission, "permType", "WRITE")) {
+        allow = json_pack("[ss]", "write", "lock");
+    } else {
+        allow = json_pack("[ss]", "read", "watch");
+    }
+    if (*end == '\0') {
+        return json_pack("{so ss}", "allow", allow, "key_base64", key);
+    }
+    return json_pack("{so ss ss*}", "allow", allow, "from_base64",
+                     strcmp(key, zero) == 0 ? "" : key, "to_base64",
+                     strcmp(end, zero) == 0 ? NULL : end);
 }
 
 /* Returns a grant's key range in the canonical form "FROM TO", both in base64, whether the grant
@@ -174,7 +185,10 @@ static char *range_name(const json_t *grant)
 static json_t *rights_of(const json_t *role)
 {
     const json_t *grants = json_object_get(role, "grants");
-    json_t *rights = json_array_size(json_object_get(role, "allow")) == 0 ? json_object() : NULL;
+    if (json_array_size(json_object_get(role, "allow")) != 0) {
+        return NULL;
+    }
+    json_t *rights = json_object();
     for (size_t i = 0; i < json_array_size(grants) && rights != NULL; i++) {
         const json_t *allow = json_object_get(json_array_get(grants, i), "allow");
         char *range = range_name(json_array_get(grants, i));
@@ -316,37 +330,56 @@ static bool cluster_read(struct users *users)
 {
     struct extras *extras = users->extras;
     users->roles_here = present_read(extras, "/roles");
-    users->users_here = users->roles_here != NULL ? present_read(extras, "/users") : NULL;
-    json_t *self = users->users_here != NULL ? extras_get(extras, "/whoami") : NULL;
+    if (users->roles_here == NULL) {
+        return false;
+    }
+    users->users_here = present_read(extras, "/users");
+    if (users->users_here == NULL) {
+        return false;
+    }
+    json_t *self = extras_get(extras, "/whoami");
+    if (self == NULL) {
+        return false;
+    }
     users->has_admin = admin_exists(users);
     /* Stop if this client has the certificate for root, and the cluster has no administrator yet.
      * Any change of users or roles would then create the user root, and so switch RBAC on. */
     const bool founds = !users->has_admin && list_has(json_object_get(self, "roles"), ROOT);
-    const bool good = self != NULL;
     json_decref(self);
-    return founds ? extras_fail(extras, "with the certificate of root they would switch RBAC on: "
-                                        "add an administrator, and import again")
-                  : good;
+    if (founds) {
+        return extras_fail(extras, "with the certificate of root they would switch RBAC on: "
+                                   "add an administrator, and import again");
+    }
+    return true;
 }
 
 static bool all_copy(struct users *users, const json_t *roles, const json_t *names)
 {
-    bool good = cluster_read(users);
-    for (size_t i = 0; i < json_array_size(roles) && good; i++) {
+    if (!cluster_read(users)) {
+        return false;
+    }
+    for (size_t i = 0; i < json_array_size(roles); i++) {
         const char *name = json_string_value(json_array_get(roles, i));
-        good = name == NULL || strcmp(name, ROOT) == 0 || role_copy(users, name);
+        if (name != NULL && strcmp(name, ROOT) != 0 && !role_copy(users, name)) {
+            return false;
+        }
     }
-    for (size_t i = 0; i < json_array_size(names) && good; i++) {
+    for (size_t i = 0; i < json_array_size(names); i++) {
         const char *name = json_string_value(json_array_get(names, i));
-        good = name == NULL || user_copy(users, name);
+        if (name != NULL && !user_copy(users, name)) {
+            return false;
+        }
     }
-    return good;
+    return true;
 }
 
 bool etcd_users_copy(struct extras *extras)
 {
     json_t *roles = source_ask(extras, "auth/role/list", json_object());
-    json_t *names = roles != NULL ? source_ask(extras, "auth/user/list", json_object()) : NULL;
+    if (roles == NULL) {
+        return false;
+    }
+    json_t *names = source_ask(extras, "auth/user/list", json_object());
     const json_t *role_list = json_object_get(roles, "roles");
     const json_t *user_list = json_object_get(names, "users");
     struct users users = {.extras = extras,

@@ -45,12 +45,18 @@ static enum source_status watch_begin(struct etcd *etcd)
     /* Log in again. The token may have expired, which etcd would report to a watch as missing
      * rights. */
     etcd->token[0] = '\0';
-    enum source_status status = body != NULL ? etcd_authenticate(etcd) : SOURCE_OK;
-    if (status == SOURCE_OK) {
-        fetch_join(etcd->watch, etcd->fetch);
-        status = body != NULL ? etcd_begin(etcd, etcd->watch, "watch", body, require_leader, 0)
-                              : source_fail(&etcd->source, SOURCE_REFUSED, "out of memory");
+    enum source_status status;
+    if (body == NULL) {
+        status = source_fail(&etcd->source, SOURCE_REFUSED, "out of memory");
+        goto done;
     }
+    status = etcd_authenticate(etcd);
+    if (status != SOURCE_OK) {
+        goto done;
+    }
+    fetch_join(etcd->watch, etcd->fetch);
+    status = etcd_begin(etcd, etcd->watch, "watch", body, require_leader, 0);
+done:
     free(key);
     free(body);
     return status;
@@ -106,10 +112,11 @@ static enum source_status message_take(struct etcd *etcd, const json_t *root)
         source->attached = true;
         /* If the revision has gone backwards, etcd was restored from a backup, and must be scanned
          * again. */
-        return revision < source->revision
-                   ? source_fail(source, SOURCE_ANEW, "%s has an earlier state than before",
-                                 fetch_endpoint(etcd->watch))
-                   : SOURCE_OK;
+        if (revision < source->revision) {
+            return source_fail(source, SOURCE_ANEW, "%s has an earlier state than before",
+                               fetch_endpoint(etcd->watch));
+        }
+        return SOURCE_OK;
     }
     enum source_status status = events_take(etcd, events);
     if (status == SOURCE_OK && etcd->n_rows > 0) {

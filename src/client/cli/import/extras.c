@@ -48,7 +48,10 @@ enum extras_result extras_put(struct extras *extras, const char *path, const cha
                               json_t *body, const char *name)
 {
     struct tierkv_client *client = extras->cli->client;
-    char *text = body != NULL ? json_dumps(body, JSON_COMPACT) : NULL;
+    char *text = NULL;
+    if (body != NULL) {
+        text = json_dumps(body, JSON_COMPACT);
+    }
     json_decref(body);
     if (text == NULL || path == NULL) {
         free(text);
@@ -63,7 +66,10 @@ enum extras_result extras_put(struct extras *extras, const char *path, const cha
                               .content_type = "application/json",
                               .header = header,
                               .write = true};
-    const int error = extras->cli->dry_run ? 0 : call_run(client, &call, &answer);
+    int error = 0;
+    if (!extras->cli->dry_run) {
+        error = call_run(client, &call, &answer);
+    }
     free(text);
     if (error == 0) {
         exchange_answer_free(&answer);

@@ -104,9 +104,10 @@ static bool endpoints_read(struct fetch *fetch)
         while (n > 0 && next[n - 1] == ' ') {
             n--;
         }
-        char *endpoint = n > 0 && fetch->n_endpoints < ENDPOINTS_MAX
-                             ? endpoint_read(next, n, fetch->options.port)
-                             : NULL;
+        if (n == 0 || fetch->n_endpoints >= ENDPOINTS_MAX) {
+            return false;
+        }
+        char *endpoint = endpoint_read(next, n, fetch->options.port);
         if (endpoint == NULL) {
             return false;
         }
@@ -210,14 +211,21 @@ static bool tls_set(const struct fetch *fetch)
 #if LIBCURL_VERSION_NUM >= 0x075700
     curl_easy_setopt(curl, CURLOPT_CA_CACHE_TIMEOUT, 0L);
 #endif
-    return curl_easy_setopt(curl, CURLOPT_SSL_SESSIONID_CACHE, 0L) == CURLE_OK &&
-           (options->authority == NULL
-                ? handshake_trust_system(curl)
-                : curl_easy_setopt(curl, CURLOPT_CAINFO, options->authority) == CURLE_OK) &&
-           (options->certificate == NULL ||
-            curl_easy_setopt(curl, CURLOPT_SSLCERT, options->certificate) == CURLE_OK) &&
-           (options->key == NULL ||
-            curl_easy_setopt(curl, CURLOPT_SSLKEY, options->key) == CURLE_OK);
+    if (curl_easy_setopt(curl, CURLOPT_SSL_SESSIONID_CACHE, 0L) != CURLE_OK) {
+        return false;
+    }
+    if (options->authority == NULL) {
+        if (!handshake_trust_system(curl)) {
+            return false;
+        }
+    } else if (curl_easy_setopt(curl, CURLOPT_CAINFO, options->authority) != CURLE_OK) {
+        return false;
+    }
+    if (options->certificate != NULL &&
+        curl_easy_setopt(curl, CURLOPT_SSLCERT, options->certificate) != CURLE_OK) {
+        return false;
+    }
+    return options->key == NULL || curl_easy_setopt(curl, CURLOPT_SSLKEY, options->key) == CURLE_OK;
 }
 
 static bool request_set(struct fetch *fetch, const struct fetch_request *request)
@@ -229,16 +237,22 @@ static bool request_set(struct fetch *fetch, const struct fetch_request *request
     }
     bool good = curl_easy_setopt(curl, CURLOPT_URL, url) == CURLE_OK && tls_set(fetch);
     free(url);
-    good = good && header_add(fetch, "Expect:");
+    if (!good || !header_add(fetch, "Expect:")) {
+        return false;
+    }
     for (size_t i = 0; i < 3 && request->headers[i] != NULL; i++) {
-        good = good && header_add(fetch, request->headers[i]);
+        if (!header_add(fetch, request->headers[i])) {
+            return false;
+        }
     }
-    if (good && request->body != NULL) {
+    if (request->body != NULL) {
         fetch->request_body = strdup(request->body);
-        good = fetch->request_body != NULL && header_add(fetch, "Content-Type: application/json") &&
-               curl_easy_setopt(curl, CURLOPT_POSTFIELDS, fetch->request_body) == CURLE_OK;
+        if (fetch->request_body == NULL || !header_add(fetch, "Content-Type: application/json") ||
+            curl_easy_setopt(curl, CURLOPT_POSTFIELDS, fetch->request_body) != CURLE_OK) {
+            return false;
+        }
     }
-    return good && curl_easy_setopt(curl, CURLOPT_HTTPHEADER, fetch->headers) == CURLE_OK &&
+    return curl_easy_setopt(curl, CURLOPT_HTTPHEADER, fetch->headers) == CURLE_OK &&
            curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1) == CURLE_OK &&
            curl_easy_setopt(curl, CURLOPT_PATH_AS_IS, 1L) == CURLE_OK &&
            curl_easy_setopt(curl, CURLOPT_NOPROXY, "*") == CURLE_OK &&

@@ -48,7 +48,9 @@ void finish_rights_tell(const struct copy *copy, bool is_last)
     json_decref(auth);
 }
 
-static int target_end(struct copy *copy)
+/* Records the copy in the cluster, and runs the target's end() callback. Then copies the users or
+ * the catalog, and adds the last remarks to the summary. */
+static int complete_target(struct copy *copy)
 {
     struct target *target = copy->target;
     const bool is_gone = copy->source->is_gone, exports = copy_options.to_etcd != NULL;
@@ -56,26 +58,53 @@ static int target_end(struct copy *copy)
     if (target->leases.crew != NULL && (target->leases.is_hidden || copy->source->prefix_len > 0)) {
         summary_omit("leases without copied keys");
     }
+    if (code != CLI_OK) {
+        return code;
+    }
     /* Record the copy in the cluster before end() runs. From then on clients may write to the
      * target, even if this process dies. */
-    code = code == CLI_OK && !is_gone ? baselines_note(&copy->baselines, target, true) : code;
-    code = code == CLI_OK && target->type->end != NULL ? target->type->end(target) : code;
-    if (code == CLI_OK && target->ended != 0 && !(is_gone && exports)) {
+    if (!is_gone) {
         code = baselines_note(&copy->baselines, target, true);
+        if (code != CLI_OK) {
+            return code;
+        }
     }
-    if (code == CLI_OK && !target->keeps_revisions) {
+    if (target->type->end != NULL) {
+        code = target->type->end(target);
+        if (code != CLI_OK) {
+            return code;
+        }
+    }
+    if (target->ended != 0 && !(is_gone && exports)) {
+        code = baselines_note(&copy->baselines, target, true);
+        if (code != CLI_OK) {
+            return code;
+        }
+    }
+    if (!target->keeps_revisions) {
         contenders_tell(&copy->contenders, target->type->name);
     }
-    if (code == CLI_OK && !exports) {
+    if (!exports) {
         extras_copy(copy->cli, copy->source, true);
         if (copy_options.from_etcd != NULL) {
             summary_omit("earlier versions");
         }
         finish_rights_tell(copy, true);
     }
-    code = code == TARGET_ANEW ? source_report(copy->source, SOURCE_REFUSED) : code;
+    return CLI_OK;
+}
+
+static int target_end(struct copy *copy)
+{
+    int code = complete_target(copy);
+    if (code == TARGET_ANEW) {
+        code = source_report(copy->source, SOURCE_REFUSED);
+    }
     copy->caught_up = true;
-    return code == CLI_OK ? copy_state_print(copy, 0, true) : code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    return copy_state_print(copy, 0, true);
 }
 
 /* ---- A source that does not answer ---- */
@@ -115,15 +144,17 @@ static int remains_take(struct copy *copy)
     struct source *source = copy->source;
     const struct tierkv_row *rows = NULL;
     for (size_t n = 1; n > 0 && copy->is_whole;) {
-        n = source->type->head_read != NULL && source_follow(source, 0, &rows, &n) == SOURCE_OK ? n
-                                                                                                : 0;
+        if (source->type->head_read == NULL || source_follow(source, 0, &rows, &n) != SOURCE_OK) {
+            n = 0;
+        }
         (void)copy_changes_take(copy, rows, n);
     }
     source->head = source->revision > source->head ? source->revision : source->head;
     source->revision = copy->whole_revision;
-    return copy->is_whole && copy_options.to_etcd == NULL
-               ? baselines_note(&copy->baselines, copy->target, !copy->target->keeps_revisions)
-               : CLI_OK;
+    if (!copy->is_whole || copy_options.to_etcd != NULL) {
+        return CLI_OK;
+    }
+    return baselines_note(&copy->baselines, copy->target, !copy->target->keeps_revisions);
 }
 
 int finish_earlier(struct copy *copy)
@@ -133,7 +164,10 @@ int finish_earlier(struct copy *copy)
     if (!copy_options.source_gone) {
         return CLI_UNAVAILABLE;
     }
-    int code = copy_options.to_etcd == NULL ? baselines_recall(target, &has_note) : CLI_OK;
+    int code = CLI_OK;
+    if (copy_options.to_etcd == NULL) {
+        code = baselines_recall(target, &has_note);
+    }
     if (code == CLI_OK && !has_note) {
         fprintf(stderr,
                 "tierkv: --source-gone finds no move of these keys that has caught up, so any key "
@@ -154,9 +188,18 @@ int finish_earlier(struct copy *copy)
                 copy->source->type->name);
     }
     copy->source->is_gone = true;
-    code = code == CLI_OK ? target->type->scan(target) : code;
-    code = code == CLI_OK ? copy_begin(copy) : code;
-    return code == CLI_OK ? gone_end(copy) : code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = target->type->scan(target);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = copy_begin(copy);
+    if (code != CLI_OK) {
+        return code;
+    }
+    return gone_end(copy);
 }
 
 /* ---- Catching up with the source's latest revision ---- */
@@ -178,18 +221,53 @@ static int head_reach(struct copy *copy)
 {
     const struct source *source = copy->source;
     const uint64_t head = source->head;
-    int code = copy->is_whole && head >= source->revision ? CLI_OK : TARGET_ANEW;
     copy->changed_ms = cli_now_ms(CLOCK_MONOTONIC);
-    code = code == CLI_OK ? copy_follow_once(copy) : code;
-    while (code == CLI_OK && source->revision < head) {
-        code = cli_now_ms(CLOCK_MONOTONIC) - copy->changed_ms < COPY_QUIET_MS
-                   ? copy_follow_once(copy)
-                   : TARGET_ANEW;
+    if (!copy->is_whole || head < source->revision) {
+        return TARGET_ANEW;
     }
-    return code == CLI_OK ? copy_changes_take(copy, NULL, 0) : code;
+    do {
+        const int code = copy_follow_once(copy);
+        if (code != CLI_OK) {
+            return code;
+        }
+        if (source->revision >= head) {
+            return copy_changes_take(copy, NULL, 0);
+        }
+    } while (cli_now_ms(CLOCK_MONOTONIC) - copy->changed_ms < COPY_QUIET_MS);
+    return TARGET_ANEW;
 }
 
 /* ---- The final comparison of all keys ---- */
+
+/* Scans both stores side by side. Returns TARGET_ANEW at the first difference in a key, a revision
+ * or a lease, or if the source fails. */
+static int scan_for_difference(struct source *source, struct target *target)
+{
+    if (source_scan(source) != SOURCE_OK) {
+        return TARGET_ANEW;
+    }
+    int code = target->type->scan(target);
+    if (code != CLI_OK) {
+        return code;
+    }
+    for (;;) {
+        const struct tierkv_row *there = NULL, *here = NULL;
+        if (source_next(source, &there) != SOURCE_OK) {
+            return TARGET_ANEW;
+        }
+        code = target->type->next(target, &here);
+        if (code != CLI_OK) {
+            return code;
+        }
+        if (there == NULL || here == NULL) {
+            return there == here ? CLI_OK : TARGET_ANEW;
+        }
+        if (row_compare(there, here) != 0 || there->lease != here->lease ||
+            there->revision != here->revision) {
+            return TARGET_ANEW;
+        }
+    }
+}
 
 /* Compares the keys, revisions and leases of both stores, without reading values. Returns
  * TARGET_ANEW if they differ, so that a full comparison is needed. */
@@ -197,24 +275,15 @@ static int revisions_compare(struct copy *copy)
 {
     struct source *source = copy->source;
     struct target *target = copy->target;
-    const struct tierkv_row *there = NULL, *here = NULL;
     copy->is_whole = false;
     source->omits_values = true;
-    enum source_status status = source_scan(source);
-    int code = status == SOURCE_OK ? target->type->scan(target) : TARGET_ANEW;
-    for (bool has_more = true; code == CLI_OK && has_more; has_more = there != NULL) {
-        status = source_next(source, &there);
-        code = status == SOURCE_OK ? target->type->next(target, &here) : TARGET_ANEW;
-        if (code == CLI_OK && (there == NULL || here == NULL
-                                   ? there != here
-                                   : row_compare(there, here) != 0 || there->lease != here->lease ||
-                                         there->revision != here->revision)) {
-            code = TARGET_ANEW;
-        }
-    }
+    const int code = scan_for_difference(source, target);
     source->omits_values = false;
-    copy->whole_revision = code == CLI_OK ? source->revision : copy->whole_revision;
-    return code == CLI_OK ? target_leases_tend(target, true) : code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    copy->whole_revision = source->revision;
+    return target_leases_tend(target, true);
 }
 
 /* Sets copy->spared if other clients may have written to the target since its last scan. The final
@@ -224,24 +293,40 @@ static int writes_spare(struct copy *copy)
     struct target *target = copy->target;
     const struct tierkv_row *row;
     const uint64_t since = target->scanned;
+    copy->spared = since + 1;
     int code = target_flush(target);
-    code = code == CLI_OK ? target->type->scan(target) : code;
-    code = code == CLI_OK ? target->type->next(target, &row) : code;
-    copy->spared = code == CLI_OK && target_has_written_all(target, since) ? 0 : since + 1;
-    return code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = target->type->scan(target);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = target->type->next(target, &row);
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (target_has_written_all(target, since)) {
+        copy->spared = 0;
+    }
+    return CLI_OK;
 }
 
 static int keys_compare(struct copy *copy)
 {
-    int code = TARGET_ANEW;
     if (copy->target->keeps_revisions && !copy->has_lost_watch) {
-        code = revisions_compare(copy);
+        const int code = revisions_compare(copy);
+        if (code != TARGET_ANEW) {
+            return code;
+        }
     } else if (!copy->target->keeps_revisions && !copy_options.overwrite &&
                copy_options.from_consul == NULL) {
-        code = writes_spare(copy);
-        code = code == CLI_OK ? TARGET_ANEW : code;
+        const int code = writes_spare(copy);
+        if (code != CLI_OK && code != TARGET_ANEW) {
+            return code;
+        }
     }
-    return code == TARGET_ANEW ? copy_compare(copy) : code;
+    return copy_compare(copy);
 }
 
 /* ---- Detecting clients that still write to the source ---- */
@@ -260,11 +345,18 @@ static int change_find(struct copy *copy, uint64_t after, const struct tierkv_ro
     size_t n = 0;
     copy->is_whole = source->attached = false;
     source->revision = after;
+    bool polls_again;
     do {
-        began_ms = source->attached ? began_ms : cli_now_ms(CLOCK_MONOTONIC);
+        if (!source->attached) {
+            began_ms = cli_now_ms(CLOCK_MONOTONIC);
+        }
         status = source_follow(source, COPY_QUIET_MS, &rows, &n);
-    } while (status != SOURCE_OK ? copy_source_again(copy, status)
-                                 : n == 0 && cli_now_ms(CLOCK_MONOTONIC) - began_ms < wait_ms);
+        if (status != SOURCE_OK) {
+            polls_again = copy_source_again(copy, status);
+        } else {
+            polls_again = n == 0 && cli_now_ms(CLOCK_MONOTONIC) - began_ms < wait_ms;
+        }
+    } while (polls_again);
     source->revision = copy->whole_revision;
     *ret_row = status == SOURCE_OK && n > 0 ? rows : NULL;
     return source_report(source, status == SOURCE_ANEW ? SOURCE_REFUSED : status);
@@ -278,7 +370,10 @@ static int writers_refuse(struct copy *copy, uint64_t asked)
     const struct source *source = copy->source;
     const struct tierkv_row *row = NULL;
     int code = head_read(copy);
-    code = code == CLI_OK && source->head > asked ? change_find(copy, asked, &row) : code;
+    if (code != CLI_OK || source->head <= asked) {
+        return code;
+    }
+    code = change_find(copy, asked, &row);
     if (code != CLI_OK || source->head <= asked || (row == NULL && source->prefix_len > 0)) {
         return code;
     }
@@ -299,19 +394,25 @@ static int writers_refuse(struct copy *copy, uint64_t asked)
 static int stillness_check(struct copy *copy)
 {
     const struct source *source = copy->source;
-    const int code =
-        source->type->head_read != NULL && !copy->cli->dry_run ? head_read(copy) : CLI_OK;
-    if (code == CLI_OK && source->prefix_len == 0 && source->head > source->revision) {
+    if (source->type->head_read != NULL && !copy->cli->dry_run) {
+        const int code = head_read(copy);
+        if (code == TARGET_ANEW) {
+            return source_report(source, SOURCE_REFUSED);
+        }
+        if (code != CLI_OK) {
+            return code;
+        }
+    }
+    if (source->prefix_len == 0 && source->head > source->revision) {
         fprintf(stderr,
                 "tierkv: warning: clients still write to %s. It is at revision %" PRIu64
                 ", and the copy ends at %" PRIu64 "\n",
                 source->type->name, source->head, source->revision);
     }
-    if (code == CLI_OK && (source->prefix_len == 0 || copy_options.source_gone) &&
-        source->head > source->revision) {
+    if ((source->prefix_len == 0 || copy_options.source_gone) && source->head > source->revision) {
         summary_omit("changes after revision %" PRIu64, source->revision);
     }
-    return code == TARGET_ANEW ? source_report(source, SOURCE_REFUSED) : code;
+    return CLI_OK;
 }
 
 /* Finishes the copy according to `code`, the result of the final checks. Handles success and an
@@ -320,14 +421,45 @@ static int proof_end(struct copy *copy, int code)
 {
     if (code == CLI_UNAVAILABLE && copy->is_cut_off) {
         code = remains_take(copy);
-        return code == CLI_OK ? gone_end(copy) : code;
+        if (code != CLI_OK) {
+            return code;
+        }
+        return gone_end(copy);
     }
-    return code == CLI_OK ? target_end(copy) : code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    return target_end(copy);
 }
 
 int finish_copy(struct copy *copy)
 {
     return proof_end(copy, stillness_check(copy));
+}
+
+/* Copies the source's last changes, compares all keys, and checks for remaining writers. */
+static int catch_up_and_verify(struct copy *copy)
+{
+    uint64_t asked = copy->source->head;
+    int code;
+    if (copy->source->type->head_read != NULL) {
+        code = head_read(copy);
+        asked = copy->source->head;
+        if (code == CLI_OK) {
+            code = head_reach(copy);
+        }
+        if (code != CLI_OK && code != TARGET_ANEW) {
+            return code;
+        }
+    }
+    code = keys_compare(copy);
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (copy->target->keeps_revisions && !copy_options.source_gone) {
+        return writers_refuse(copy, asked);
+    }
+    return stillness_check(copy);
 }
 
 int finish_follow(struct copy *copy)
@@ -336,18 +468,11 @@ int finish_follow(struct copy *copy)
     retry_limit(&copy->retry, copy->cli->timeout_ms);
     retry_limit(&copy->target->retry, copy->cli->timeout_ms);
     retry_limit(&copy->target->lease_retry, copy->cli->timeout_ms);
-    const bool has_head = copy->source->type->head_read != NULL;
-    int code = has_head ? head_read(copy) : CLI_OK;
-    const uint64_t asked = copy->source->head;
-    code = code == CLI_OK && has_head ? head_reach(copy) : code;
-    code = code == CLI_OK || code == TARGET_ANEW ? keys_compare(copy) : code;
-    if (code == CLI_OK) {
-        code = copy->target->keeps_revisions && !copy_options.source_gone
-                   ? writers_refuse(copy, asked)
-                   : stillness_check(copy);
+    int code = catch_up_and_verify(copy);
+    if (code == TARGET_ANEW) {
+        code = source_report(copy->source, SOURCE_REFUSED);
     }
-    return proof_end(copy,
-                     code == TARGET_ANEW ? source_report(copy->source, SOURCE_REFUSED) : code);
+    return proof_end(copy, code);
 }
 
 void extras_copy(struct cli *cli, struct source *source, bool is_last)

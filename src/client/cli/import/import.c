@@ -69,12 +69,12 @@ static int there_next(struct copy *copy, struct comparison *comparison)
     do {
         status = source_next(copy->source, &comparison->there);
         row = comparison->there;
-        int code = status == SOURCE_ILLEGIBLE
-                       ? target_refuse(copy->target, row->key, row->key_len,
-                                       "is not UTF-8, and the source does not tell its bytes")
-                       : CLI_OK;
-        if (code != CLI_OK) {
-            return code;
+        if (status == SOURCE_ILLEGIBLE) {
+            const int code = target_refuse(copy->target, row->key, row->key_len,
+                                           "is not UTF-8, and the source does not tell its bytes");
+            if (code != CLI_OK) {
+                return code;
+            }
         }
     } while (status == SOURCE_ILLEGIBLE || copy_source_again(copy, status));
     const struct tierkv_row last = {.key = comparison->last, .key_len = comparison->last_len};
@@ -94,19 +94,31 @@ static int key_step(struct copy *copy, struct comparison *comparison)
     const int order = there == NULL ? 1 : here == NULL ? -1 : row_compare(there, here);
     there = order <= 0 ? there : NULL;
     here = order >= 0 ? here : NULL;
-    int code = copy->is_surveyed       ? mend_key(copy, there, here)
-               : copy->baselines.n > 0 ? mend_survey(copy, there, here)
-                                       : CLI_OK;
-    if (code == CLI_OK && copy->cleared == 0 && here != NULL && transient_kind(here) == NULL) {
+    int code = CLI_OK;
+    if (copy->is_surveyed) {
+        code = mend_key(copy, there, here);
+    } else if (copy->baselines.n > 0) {
+        code = mend_survey(copy, there, here);
+    }
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (copy->cleared == 0 && here != NULL && transient_kind(here) == NULL) {
         code = census_count(&comparison->census, copy->target, there, here);
+        if (code != CLI_OK) {
+            return code;
+        }
     }
-    if (code == CLI_OK && order <= 0) {
+    if (order <= 0) {
         code = there_next(copy, comparison);
+        if (code != CLI_OK) {
+            return code;
+        }
     }
-    if (code == CLI_OK && order >= 0) {
-        code = copy->target->type->next(copy->target, &comparison->here);
+    if (order >= 0) {
+        return copy->target->type->next(copy->target, &comparison->here);
     }
-    return code;
+    return CLI_OK;
 }
 
 /* Refuses to delete the target's keys if the source shows no key at all, unless --force is given.
@@ -163,7 +175,10 @@ int copy_begin(struct copy *copy)
     if (copy->has_begun || import_is_ended()) {
         return CLI_OK;
     }
-    const int code = target->type->begin != NULL ? target->type->begin(target) : CLI_OK;
+    int code = CLI_OK;
+    if (target->type->begin != NULL) {
+        code = target->type->begin(target);
+    }
     copy->has_begun = code == CLI_OK;
     if (target->keeps_revisions) {
         /* Deleting is safe: any key in the target comes from an unfinished import of this source.
@@ -173,11 +188,71 @@ int copy_begin(struct copy *copy)
     return code;
 }
 
+/* Starts the scans of both stores, and reads the first key of each. Then runs the checks that must
+ * pass before anything is written, and prepares the target. */
+static int start_comparison(struct copy *copy, struct comparison *comparison)
+{
+    enum source_status status;
+    do {
+        status = source_scan(copy->source);
+    } while (copy_source_again(copy, status));
+    int code = source_report(copy->source, status);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = there_next(copy, comparison);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = copy->target->type->scan(copy->target);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = copy->target->type->next(copy->target, &comparison->here);
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (!copy->is_surveyed) {
+        code = survey_take(copy, comparison);
+        if (code != CLI_OK) {
+            return code;
+        }
+    }
+    code = emptiness_check(copy, comparison);
+    if (code != CLI_OK) {
+        return code;
+    }
+    return copy_begin(copy);
+}
+
+/* Reads both scans to their end, and passes the differences to the target. Keys with a lease are
+ * written last. */
+static int write_differences(struct copy *copy, struct comparison *comparison)
+{
+    int code;
+    while ((comparison->there != NULL || comparison->here != NULL) && !import_is_ended()) {
+        progress_show(0, 0, "%" PRIu64 " keys set, %" PRIu64 " deleted, %" PRIu64 " equal",
+                      copy->target->n_set, copy->target->n_deleted, copy->target->n_equal);
+        code = key_step(copy, comparison);
+        if (code != CLI_OK) {
+            return code;
+        }
+        code = target_leases_tend(copy->target, false);
+        if (code != CLI_OK) {
+            return code;
+        }
+    }
+    code = leased_write(&copy->leased, copy->target);
+    if (code != CLI_OK || import_is_ended()) {
+        return code;
+    }
+    return target_leases_tend(copy->target, true);
+}
+
 /* Runs one comparison. Returns TARGET_ANEW if it must be restarted. */
 static int compare_once(struct copy *copy)
 {
     struct comparison comparison = {0};
-    enum source_status status;
     uint64_t began_ms = cli_now_ms(CLOCK_MONOTONIC);
     /* Write buffered changes first, so that the target's scan sees them. */
     int code = target_flush(copy->target);
@@ -189,25 +264,10 @@ static int compare_once(struct copy *copy)
     copy->target->leases.list_ms = 0;
     forecast_clear(&copy->forecast);
     contenders_clear(&copy->contenders);
-    do {
-        status = source_scan(copy->source);
-    } while (copy_source_again(copy, status));
-    code = source_report(copy->source, status);
-    code = code == CLI_OK ? there_next(copy, &comparison) : code;
-    code = code == CLI_OK ? copy->target->type->scan(copy->target) : code;
-    code = code == CLI_OK ? copy->target->type->next(copy->target, &comparison.here) : code;
-    code = code == CLI_OK && !copy->is_surveyed ? survey_take(copy, &comparison) : code;
-    code = code == CLI_OK ? emptiness_check(copy, &comparison) : code;
-    code = code == CLI_OK ? copy_begin(copy) : code;
-    while (code == CLI_OK && (comparison.there != NULL || comparison.here != NULL) &&
-           !import_is_ended()) {
-        progress_show(0, 0, "%" PRIu64 " keys set, %" PRIu64 " deleted, %" PRIu64 " equal",
-                      copy->target->n_set, copy->target->n_deleted, copy->target->n_equal);
-        code = key_step(copy, &comparison);
-        code = code == CLI_OK ? target_leases_tend(copy->target, false) : code;
+    code = start_comparison(copy, &comparison);
+    if (code == CLI_OK) {
+        code = write_differences(copy, &comparison);
     }
-    code = code == CLI_OK ? leased_write(&copy->leased, copy->target) : code;
-    code = code == CLI_OK && !import_is_ended() ? target_leases_tend(copy->target, true) : code;
     leased_clear(&copy->leased);
     if (code == CLI_OK || code == TARGET_ANEW) {
         int flushed = target_flush(copy->target);
@@ -290,9 +350,10 @@ static int progress_note(struct copy *copy)
         return CLI_OK;
     }
     const int code = copy_changes_take(copy, NULL, 0);
-    return code == CLI_OK
-               ? baselines_note(&copy->baselines, copy->target, !copy->target->keeps_revisions)
-               : code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    return baselines_note(&copy->baselines, copy->target, !copy->target->keeps_revisions);
 }
 
 /* Updates copy->caught_up. Prints a progress line when the target first catches up, and after that
@@ -331,22 +392,57 @@ static int idle(struct copy *copy)
 {
     struct target *target = copy->target;
     bool has_more = target->type->idle != NULL;
-    int code = CLI_OK;
-    while (code == CLI_OK && has_more && !import_is_ended()) {
-        code = target->type->idle(target, &has_more);
-        code = code == CLI_OK ? target_leases_tend(target, false) : code;
+    while (has_more && !import_is_ended()) {
+        int code = target->type->idle(target, &has_more);
+        if (code != CLI_OK) {
+            return code;
+        }
+        code = target_leases_tend(target, false);
+        if (code != CLI_OK) {
+            return code;
+        }
     }
-    return code;
+    return CLI_OK;
 }
 
 int copy_changes_take(struct copy *copy, const struct tierkv_row *rows, size_t n)
 {
-    const int code = n > 0 ? mend_changes(copy, rows, n) : mend_backlog(copy);
+    int code;
+    if (n > 0) {
+        code = mend_changes(copy, rows, n);
+    } else {
+        code = mend_backlog(copy);
+    }
     copy->is_whole = copy->is_whole && code == CLI_OK;
     if (copy->is_whole && copy->backlog.n == 0) {
         copy->whole_revision = copy->source->revision;
     }
     return code;
+}
+
+/* Handles the result of source_follow(): applies the changes, or does idle work if there are none.
+ * Pauses after a temporary failure. Renews leases only while the watch is established. */
+static int handle_poll(struct copy *copy, enum source_status status, const struct tierkv_row *rows,
+                       size_t n)
+{
+    int code = copy_changes_take(copy, rows, status == SOURCE_OK ? n : 0);
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (status == SOURCE_OK && n == 0) {
+        code = idle(copy);
+        if (code != CLI_OK) {
+            return code;
+        }
+    }
+    if ((status == SOURCE_AGAIN || copy->source->attached) && copy_source_again(copy, status)) {
+        status = SOURCE_OK;
+    }
+    code = source_report(copy->source, status);
+    if (code != CLI_OK || !copy->source->attached) {
+        return code;
+    }
+    return target_leases_tend(copy->target, false);
 }
 
 int copy_follow_once(struct copy *copy)
@@ -356,19 +452,16 @@ int copy_follow_once(struct copy *copy)
     enum source_status status =
         source_follow(copy->source, copy->backlog.n > 0 ? 0 : WAIT_MS, &rows, &n);
     copy->has_lost_watch = copy->has_lost_watch || status != SOURCE_OK;
-    int code = copy_changes_take(copy, rows, status == SOURCE_OK ? n : 0);
-    code = code == CLI_OK && status == SOURCE_OK && n == 0 ? idle(copy) : code;
-    if (code == CLI_OK && (status == SOURCE_AGAIN || copy->source->attached)) {
-        status = copy_source_again(copy, status) ? SOURCE_OK : status;
-    }
-    code = code == CLI_OK ? source_report(copy->source, status) : code;
-    if (code == CLI_OK && copy->source->attached) {
-        code = target_leases_tend(copy->target, false);
-    }
+    const int code = handle_poll(copy, status, rows, n);
     /* Take the time only now, so that a slow write to the target does not make the source look
      * quiet. */
-    copy->changed_ms = n > 0 ? cli_now_ms(CLOCK_MONOTONIC) : copy->changed_ms;
-    return code == CLI_OK ? progress_tell(copy) : code;
+    if (n > 0) {
+        copy->changed_ms = cli_now_ms(CLOCK_MONOTONIC);
+    }
+    if (code != CLI_OK) {
+        return code;
+    }
+    return progress_tell(copy);
 }
 
 static int follow(struct copy *copy)
@@ -378,7 +471,9 @@ static int follow(struct copy *copy)
         code = copy_follow_once(copy);
         if (code == TARGET_ANEW) {
             code = copy_compare(copy);
-            code = code == CLI_OK && !import_is_ended() ? progress_tell(copy) : code;
+            if (code == CLI_OK && !import_is_ended()) {
+                code = progress_tell(copy);
+            }
         }
     }
     if (!import_is_ended()) {
@@ -399,11 +494,19 @@ static int sides_open(struct copy *copy, struct source *etcd, uint64_t most_ms)
     struct cli *cli = copy->cli;
     const bool exports = copy_options.to_etcd != NULL;
     copy->source = exports ? NULL : etcd;
-    int code = exports        ? cluster_source_open(cli, &copy->source)
-               : etcd == NULL ? consul_open(cli, &copy->source)
-                              : CLI_OK;
-    if (code == CLI_OK) {
-        code = exports ? etcd_target_open(etcd, &copy->target) : cluster_target_open(&copy->target);
+    int code = CLI_OK;
+    if (exports) {
+        code = cluster_source_open(cli, &copy->source);
+    } else if (etcd == NULL) {
+        code = consul_open(cli, &copy->source);
+    }
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (exports) {
+        code = etcd_target_open(etcd, &copy->target);
+    } else {
+        code = cluster_target_open(&copy->target);
     }
     if (code != CLI_OK) {
         return code;
@@ -422,14 +525,18 @@ static int sides_open(struct copy *copy, struct source *etcd, uint64_t most_ms)
                        .most_ms = most_ms,
                        .met = true,
                        .n_endpoints = copy->retry.n_endpoints + target->retry.n_endpoints - 1};
-    target->leases =
-        (struct leases){.crew = etcd != NULL ? crew_open(cli, etcd, copy->source) : NULL,
-                        .source = copy->source,
-                        .from = exports ? SIDE_CLUSTER : SIDE_ETCD,
-                        .to = exports ? SIDE_ETCD : SIDE_CLUSTER,
-                        .never_expire = &target->keeps_revisions,
-                        .is_dry = cli->dry_run};
-    return etcd != NULL && target->leases.crew == NULL ? cli_no_memory() : CLI_OK;
+    target->leases = (struct leases){.source = copy->source,
+                                     .from = exports ? SIDE_CLUSTER : SIDE_ETCD,
+                                     .to = exports ? SIDE_ETCD : SIDE_CLUSTER,
+                                     .never_expire = &target->keeps_revisions,
+                                     .is_dry = cli->dry_run};
+    if (etcd != NULL) {
+        target->leases.crew = crew_open(cli, etcd, copy->source);
+        if (target->leases.crew == NULL) {
+            return cli_no_memory();
+        }
+    }
+    return CLI_OK;
 }
 
 static int options_check(const struct cli *cli)
@@ -437,9 +544,10 @@ static int options_check(const struct cli *cli)
     if (copy_options.no_raise && copy_options.revisions != NULL) {
         return cli_usage_error("--no-raise and --revisions contradict each other", "");
     }
-    return copy_options.source_gone && cli->dry_run
-               ? cli_usage_error("--source-gone has no dry run", "")
-               : CLI_OK;
+    if (copy_options.source_gone && cli->dry_run) {
+        return cli_usage_error("--source-gone has no dry run", "");
+    }
+    return CLI_OK;
 }
 
 /* Runs the first comparison. Then finishes the copy, or follows the source's changes until the user
@@ -465,8 +573,14 @@ static int copy_run(struct copy *copy, bool follows)
     if (code == CLI_UNAVAILABLE && copy->is_cut_off && !copy->has_begun && !import_is_ended()) {
         return finish_earlier(copy);
     }
-    if (code != CLI_OK || !follows) {
-        return code != CLI_OK ? code : import_is_ended() ? CLI_NO : finish_copy(copy);
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (!follows) {
+        if (import_is_ended()) {
+            return CLI_NO;
+        }
+        return finish_copy(copy);
     }
     extras_copy(cli, copy->source, false);
     if (copy->source->has_credentials) {
@@ -489,9 +603,21 @@ int import_copy(struct cli *cli)
                                                   : 1,
                          .current_ms = cli_now_ms(CLOCK_MONOTONIC)};
     int code = options_check(cli);
-    code = code == CLI_OK && copy_options.from_consul == NULL ? etcd_open(cli, &etcd) : code;
-    code = code == CLI_OK ? sides_open(&copy, etcd, follows ? 0 : cli->timeout_ms) : code;
-    code = code == CLI_OK ? copy_run(&copy, follows) : code;
+    if (code != CLI_OK) {
+        goto done;
+    }
+    if (copy_options.from_consul == NULL) {
+        code = etcd_open(cli, &etcd);
+        if (code != CLI_OK) {
+            goto done;
+        }
+    }
+    code = sides_open(&copy, etcd, follows ? 0 : cli->timeout_ms);
+    if (code != CLI_OK) {
+        goto done;
+    }
+    code = copy_run(&copy, follows);
+done:
     contenders_clear(&copy.contenders);
     backlog_clear(&copy.backlog);
     forecast_clear(&copy.forecast);

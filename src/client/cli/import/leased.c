@@ -141,12 +141,18 @@ static int key_write(struct target *target, const struct leased_key *key, uint64
         (key->present != 0 && !key->is_misplaced)) {
         return target_put(target, row, key->present);
     }
-    int code = key->is_misplaced ? target_delete(target, row, key->present) : CLI_OK;
+    int code = CLI_OK;
+    if (key->is_misplaced) {
+        code = target_delete(target, row, key->present);
+    }
     if (code == CLI_OK && (key->is_misplaced || row->created != *created)) {
         code = target_flush(target);
     }
     *created = row->created;
-    return code == CLI_OK ? target_put(target, row, 0) : code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    return target_put(target, row, 0);
 }
 
 int leased_write(struct leased *leased, struct target *target)
@@ -163,7 +169,10 @@ int leased_write(struct leased *leased, struct target *target)
     for (size_t i = 0; i < leased->n && code == CLI_OK && !import_is_ended(); i++) {
         progress_show(i, leased->n, "key %zu of %zu with a lease", i + 1, leased->n);
         code = key_write(target, &leased->keys[i], &created);
-        code = code == CLI_OK ? target_leases_tend(target, false) : code;
+        if (code != CLI_OK) {
+            break;
+        }
+        code = target_leases_tend(target, false);
     }
     leased_clear(leased);
     return code;

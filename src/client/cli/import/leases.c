@@ -86,7 +86,9 @@ static struct terms terms_read(const json_t *root)
     const json_t *answer = json_object_get(root, "result");
     answer = answer != NULL ? answer : root;
     uint64_t seconds = row_number(answer, "grantedTTL");
-    seconds = seconds != 0 ? seconds : row_number(answer, "TTL");
+    if (seconds == 0) {
+        seconds = row_number(answer, "TTL");
+    }
     return (struct terms){row_number(answer, "ID"), (int64_t)seconds > 0 ? seconds : 0};
 }
 
@@ -105,8 +107,10 @@ static enum source_status lease_call(struct hand *hand, enum side side, const ch
     }
     *terms = terms_read(root);
     json_decref(root);
-    return terms->id != 0 ? SOURCE_OK
-                          : hand_fail(hand, SOURCE_AGAIN, "%s: the answer names no lease", path);
+    if (terms->id == 0) {
+        return hand_fail(hand, SOURCE_AGAIN, "%s: the answer names no lease", path);
+    }
+    return SOURCE_OK;
 }
 
 /* A job for crew_run(): reads the granted TTL of the batch's lease `i` from the source. */
@@ -188,9 +192,13 @@ static enum source_status some_renew(struct hand *hand, void *context, size_t jo
     for (size_t i = 0; i < n; i++) {
         end += snprintf(end, BODY_BYTES, "{\"ID\":\"%" PRId64 "\"}", (int64_t)list[i].id);
     }
-    enum source_status status =
-        n > 1 ? hand_ask(hand, batch->leases->to, "lease/keepalive", body, &root) : SOURCE_OK;
-    status = status == SOURCE_REFUSED ? SOURCE_OK : status;
+    enum source_status status = SOURCE_OK;
+    if (n > 1) {
+        status = hand_ask(hand, batch->leases->to, "lease/keepalive", body, &root);
+        if (status == SOURCE_REFUSED) {
+            status = SOURCE_OK;
+        }
+    }
     for (size_t i = 0; i < n && status == SOURCE_OK; i++) {
         struct terms terms = terms_read(json_array_get(json_object_get(root, "stream"), i));
         if (terms.id != list[i].id) {
@@ -246,6 +254,31 @@ static void list_tidy(struct leases *leases)
     leases->n = kept;
 }
 
+/* Checks which due leases the source still has, and renews these in the target. `batch` is scratch
+ * space with room for all leases. */
+static enum source_status check_and_renew(struct leases *leases, struct batch *batch,
+                                          uint64_t now_ms)
+{
+    enum source_status status = list_refresh(leases);
+    if (status != SOURCE_OK) {
+        return status;
+    }
+    due_collect(batch, now_ms, true);
+    status = crew_run(leases->crew, batch->n, time_read, batch);
+    batch_return(leases, batch);
+    if (status != SOURCE_OK) {
+        return status;
+    }
+    due_collect(batch, now_ms, false);
+    for (size_t i = 0; i < batch->n && *leases->never_expire; i++) {
+        due_set(&batch->list[i], now_ms);
+    }
+    const size_t n_jobs = *leases->never_expire ? 0 : (batch->n + RENEW_N - 1) / RENEW_N;
+    status = crew_run(leases->crew, n_jobs, some_renew, batch);
+    batch_return(leases, batch);
+    return status;
+}
+
 static enum source_status due_renew(struct leases *leases)
 {
     const uint64_t now_ms = cli_now_ms(CLOCK_MONOTONIC);
@@ -256,29 +289,16 @@ static enum source_status due_renew(struct leases *leases)
     if (batch.list == NULL) {
         return memory_fail(leases);
     }
-    enum source_status status = list_refresh(leases);
-    if (status == SOURCE_OK) {
-        due_collect(&batch, now_ms, true);
-        status = crew_run(leases->crew, batch.n, time_read, &batch);
-        batch_return(leases, &batch);
-    }
-    if (status == SOURCE_OK) {
-        due_collect(&batch, now_ms, false);
-        for (size_t i = 0; i < batch.n && *leases->never_expire; i++) {
-            due_set(&batch.list[i], now_ms);
-        }
-        const size_t n_jobs = *leases->never_expire ? 0 : (batch.n + RENEW_N - 1) / RENEW_N;
-        status = crew_run(leases->crew, n_jobs, some_renew, &batch);
-        batch_return(leases, &batch);
-    }
+    const enum source_status status = check_and_renew(leases, &batch, now_ms);
     free(batch.list);
     list_tidy(leases);
     if (status == SOURCE_AGAIN) {
         leases->due_ms = cli_now_ms(CLOCK_MONOTONIC) + AGAIN_MS;
     }
-    return atomic_load(&batch.has_lost) && status != SOURCE_REFUSED
-               ? source_fail(leases->source, SOURCE_ANEW, "The copy of a lease has expired")
-               : status;
+    if (atomic_load(&batch.has_lost) && status != SOURCE_REFUSED) {
+        return source_fail(leases->source, SOURCE_ANEW, "The copy of a lease has expired");
+    }
+    return status;
 }
 
 /* ---- Granting ---- */
@@ -322,9 +342,10 @@ static enum source_status lease_adopt(struct hand *hand, const struct leases *le
         return status;
     }
     status = lease_call(hand, leases->to, "lease/keepalive", &found);
-    return status != SOURCE_OK || found.seconds != 0
-               ? status
-               : hand_fail(hand, SOURCE_AGAIN, "the copy of a lease is just ending");
+    if (status != SOURCE_OK || found.seconds != 0) {
+        return status;
+    }
+    return hand_fail(hand, SOURCE_AGAIN, "the copy of a lease is just ending");
 }
 
 /* A job for crew_run(): reads a lease's TTL from the source, and grants the same lease in the
@@ -390,8 +411,15 @@ enum source_status leases_take(struct leases *leases, uint64_t *ids, size_t n)
                 list[batch.n++] = (struct lease){.id = ids[i]};
             }
         }
-        status = batch.n > 0 ? batch_take(leases, &batch) : SOURCE_OK;
-        status = status == SOURCE_OK && i < n ? due_renew(leases) : status;
+        if (batch.n > 0) {
+            status = batch_take(leases, &batch);
+            if (status != SOURCE_OK) {
+                return status;
+            }
+        }
+        if (i < n) {
+            status = due_renew(leases);
+        }
     }
     return status;
 }
@@ -421,11 +449,14 @@ enum source_status leases_tend(struct leases *leases, bool is_last)
     const bool takes = leases->source->prefix_len == 0 && !leases->is_hidden &&
                        cli_now_ms(CLOCK_MONOTONIC) >= leases->list_ms;
     enum source_status status = due_renew(leases);
-    if (status == SOURCE_OK && takes) {
-        status = list_refresh(leases);
-        status = status == SOURCE_OK ? listed_take(leases) : status;
+    if (status != SOURCE_OK || !takes) {
+        return status;
     }
-    return status;
+    status = list_refresh(leases);
+    if (status != SOURCE_OK) {
+        return status;
+    }
+    return listed_take(leases);
 }
 
 void leases_close(struct leases *leases)

@@ -19,7 +19,10 @@ static char *body_make(const struct tierkv_row *changes, size_t n)
         is_good = json_array_append_new(gets, get) == 0 &&
                   row_bytes_set(get, "get", changes[i].key, changes[i].key_len);
     }
-    char *body = is_good ? json_dumps(root, JSON_COMPACT) : NULL;
+    char *body = NULL;
+    if (is_good) {
+        body = json_dumps(root, JSON_COMPACT);
+    }
     json_decref(root);
     return body;
 }
@@ -32,7 +35,9 @@ static int results_read(const json_t *results, const struct tierkv_row *changes,
     int status = json_array_size(results) == n ? 0 : TIERKV_PROTOCOL;
     for (size_t i = 0; i < n && status == 0; i++) {
         const json_t *result = json_array_get(results, i);
-        status = json_is_null(result) ? 0 : row_read(result, &stored[i]);
+        if (!json_is_null(result)) {
+            status = row_read(result, &stored[i]);
+        }
         if (stored[i].value_len != changes[i].value_len) {
             free(stored[i].value);
             stored[i].value = NULL;
@@ -64,7 +69,10 @@ static int part_look_up(struct target *target, const struct tierkv_row *changes,
     status = results_read(json_object_get(root, "results"), changes, stored, n);
     json_decref(root);
     free(answer);
-    return status == 0 ? 0 : call_fail(client, status, "the answer lacks the keys");
+    if (status != 0) {
+        return call_fail(client, status, "the answer lacks the keys");
+    }
+    return 0;
 }
 
 int lookup_run(struct target *target, const struct tierkv_row *changes, struct tierkv_row *stored,

@@ -49,9 +49,10 @@ static int transient_is_copied(struct copy *copy, const struct tierkv_row *here,
 static int change_forecast(struct copy *copy, const struct tierkv_row *before,
                            const struct tierkv_row *after)
 {
-    return copy->cli->dry_run && copy_options.to_etcd == NULL
-               ? forecast_add(&copy->forecast, copy->cli, before, after)
-               : CLI_OK;
+    if (!copy->cli->dry_run || copy_options.to_etcd != NULL) {
+        return CLI_OK;
+    }
+    return forecast_add(&copy->forecast, copy->cli, before, after);
 }
 
 /* Skips a key because of its state in the target, with the reason "`before` in TARGET`after`". If
@@ -61,8 +62,10 @@ static int transient_skip(struct target *target, const struct tierkv_row *here, 
 {
     char why[160];
     snprintf(why, sizeof(why), "%s in %s%s", before, target->type->name, after);
-    return may_stay ? target_leave(target, here, why)
-                    : target_refuse(target, here->key, here->key_len, why);
+    if (may_stay) {
+        return target_leave(target, here, why);
+    }
+    return target_refuse(target, here->key, here->key_len, why);
 }
 
 /* Decides whether a key that the source lacks may be deleted from the target. Returns CLI_REFUSED
@@ -81,8 +84,10 @@ static int delete_judge(struct copy *copy, const struct tierkv_row *here, bool *
         is_own = origin == ORIGIN_OWN;
     }
     *ret_may = is_own;
-    return code == CLI_OK && is_own ? baselines_judge(&copy->baselines, target, NULL, here, false)
-                                    : code;
+    if (code != CLI_OK || !is_own) {
+        return code;
+    }
+    return baselines_judge(&copy->baselines, target, NULL, here, false);
 }
 
 /* Deletes a key that the source lacks from the target. If the key is not known to be a copy,
@@ -92,9 +97,15 @@ static int key_delete(struct copy *copy, const struct tierkv_row *here)
     struct target *target = copy->target;
     bool may = true;
     int code = delete_judge(copy, here, &may);
-    if (code != CLI_OK || may) {
-        code = code == CLI_OK ? change_forecast(copy, here, NULL) : code;
-        return code == CLI_OK ? target_delete(target, here, here->revision) : code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (may) {
+        code = change_forecast(copy, here, NULL);
+        if (code != CLI_OK) {
+            return code;
+        }
+        return target_delete(target, here, here->revision);
     }
     if (transient_kind(here) != NULL) {
         return transient_skip(target, here, "has a lease, a lock or a TTL",
@@ -113,25 +124,31 @@ static int put_judge(struct copy *copy, const struct tierkv_row *there,
     if (!*ret_may) {
         return target_leave(copy->target, there, "is the lock of a session, and may end with it");
     }
-    int code = CLI_OK;
     if (here != NULL && transient_kind(here) != NULL &&
         (here->lease != there->lease || here->holder != 0 || here->expires_ms != 0)) {
-        code = transient_is_copied(copy, here, ret_may);
+        const int code = transient_is_copied(copy, here, ret_may);
+        if (code != CLI_OK) {
+            return code;
+        }
     }
-    if (code != CLI_OK || *ret_may) {
-        return code == CLI_OK ? change_forecast(copy, here, there) : code;
+    if (*ret_may) {
+        return change_forecast(copy, here, there);
     }
-    return row_equal(there, here, true)
-               ? transient_skip(copy->target, here,
-                                "has the same value, and keeps its lease, lock or TTL", "", true)
-               : transient_skip(copy->target, here, "has a lease, a lock or a TTL", "", false);
+    if (row_equal(there, here, true)) {
+        return transient_skip(copy->target, here,
+                              "has the same value, and keeps its lease, lock or TTL", "", true);
+    }
+    return transient_skip(copy->target, here, "has a lease, a lock or a TTL", "", false);
 }
 
 int mend_survey(struct copy *copy, const struct tierkv_row *there, const struct tierkv_row *here)
 {
     bool may;
     if (there == NULL) {
-        return copy->deletes ? delete_judge(copy, here, &may) : CLI_OK;
+        if (!copy->deletes) {
+            return CLI_OK;
+        }
+        return delete_judge(copy, here, &may);
     }
     return baselines_judge(&copy->baselines, copy->target, there, here,
                            here != NULL && is_equal(copy, there, here));
@@ -164,23 +181,33 @@ int mend_key(struct copy *copy, const struct tierkv_row *there, const struct tie
             true);
     }
     if (there == NULL) {
-        target->n_extra += !copy->deletes && transient_kind(here) == NULL;
-        return copy->deletes ? key_delete(copy, here) : CLI_OK;
+        if (copy->deletes) {
+            return key_delete(copy, here);
+        }
+        target->n_extra += transient_kind(here) == NULL;
+        return CLI_OK;
     }
     const bool has_it = there->holder == 0 && here != NULL && is_equal(copy, there, here);
-    bool may = true;
-    int code = has_it ? CLI_OK : put_judge(copy, there, here, &may);
-    code = code == CLI_OK && may ? baselines_judge(&copy->baselines, target, there, here, has_it)
-                                 : code;
-    if (code != CLI_OK || !may) {
+    if (!has_it) {
+        bool may = true;
+        const int code = put_judge(copy, there, here, &may);
+        if (code != CLI_OK || !may) {
+            return code;
+        }
+    }
+    const int code = baselines_judge(&copy->baselines, target, there, here, has_it);
+    if (code != CLI_OK) {
         return code;
     }
     if (there->lease != 0) {
         contenders_note(&copy->contenders, there, here);
         return leased_add(&copy->leased, target, there, here, has_it);
     }
-    target->n_equal += has_it;
-    return has_it ? CLI_OK : target_put(target, there, here != NULL ? here->revision : 0);
+    if (has_it) {
+        target->n_equal++;
+        return CLI_OK;
+    }
+    return target_put(target, there, here != NULL ? here->revision : 0);
 }
 
 /* ---- Applying the source's changes under --follow ---- */
@@ -189,15 +216,19 @@ static int key_put(struct copy *copy, const struct tierkv_row *there, const stru
 {
     bool may = true;
     int code = put_judge(copy, there, here, &may);
-    code = code == CLI_OK && may
-               ? baselines_judge(&copy->baselines, copy->target, there, here, false)
-               : code;
-    return code == CLI_OK && may
-               ? target_put(copy->target, there, here != NULL ? here->revision : 0)
-               : code;
+    if (code != CLI_OK || !may) {
+        return code;
+    }
+    code = baselines_judge(&copy->baselines, copy->target, there, here, false);
+    if (code != CLI_OK) {
+        return code;
+    }
+    return target_put(copy->target, there, here != NULL ? here->revision : 0);
 }
 
-int mend_backlog(struct copy *copy)
+/* Copies the leases that the backlog's changes need, reads the target's current rows, and passes
+ * each allowed put or delete to the target. */
+static int apply_backlog(struct copy *copy)
 {
     struct backlog *backlog = &copy->backlog;
     struct target *target = copy->target;
@@ -207,10 +238,13 @@ int mend_backlog(struct copy *copy)
         ids[n_ids] = backlog->changes[i].lease;
         n_ids += ids[n_ids] != 0 && !backlog->changes[i].deleted;
     }
-    int code = n_ids > 0 ? target_leases_take(target, ids, n_ids) : CLI_OK;
-    code = code == CLI_OK
-               ? target->type->look_up(target, backlog->changes, backlog->stored, backlog->n)
-               : code;
+    if (n_ids > 0) {
+        const int code = target_leases_take(target, ids, n_ids);
+        if (code != CLI_OK) {
+            return code;
+        }
+    }
+    int code = target->type->look_up(target, backlog->changes, backlog->stored, backlog->n);
     for (size_t i = 0; i < backlog->n && code == CLI_OK; i++) {
         const struct tierkv_row *here =
             backlog->stored[i].revision != 0 ? &backlog->stored[i] : NULL;
@@ -221,8 +255,17 @@ int mend_backlog(struct copy *copy)
             code = key_delete(copy, here);
         }
     }
-    backlog_clear(backlog);
-    return code == CLI_OK ? target_flush(target) : code;
+    return code;
+}
+
+int mend_backlog(struct copy *copy)
+{
+    const int code = apply_backlog(copy);
+    backlog_clear(&copy->backlog);
+    if (code != CLI_OK) {
+        return code;
+    }
+    return target_flush(copy->target);
 }
 
 /* Returns whether the backlog must be written before the revision that begins at `rows` is added. A
@@ -248,7 +291,10 @@ static bool needs_own_revision(const struct backlog *backlog, const struct tierk
 static int backlog_end(struct copy *copy)
 {
     const int code = mend_backlog(copy);
-    return code == CLI_OK ? target_leases_tend(copy->target, false) : code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    return target_leases_tend(copy->target, false);
 }
 
 int mend_changes(struct copy *copy, const struct tierkv_row *rows, size_t n)
@@ -260,16 +306,21 @@ int mend_changes(struct copy *copy, const struct tierkv_row *rows, size_t n)
             (i == 0 || rows[i - 1].revision != rows[i].revision) &&
             needs_own_revision(backlog, &rows[i], n - i)) {
             code = backlog_end(copy);
+            if (code != CLI_OK) {
+                return code;
+            }
         }
-        if (code == CLI_OK && rows[i].key_len <= TIERKV_LONG_KEY_BYTES_MAX) {
+        if (rows[i].key_len <= TIERKV_LONG_KEY_BYTES_MAX) {
             code = backlog_add(backlog, &rows[i]);
-        } else if (code == CLI_OK && !rows[i].deleted) {
+        } else if (!rows[i].deleted) {
             /* The key is too long for the cluster, so it needs no lookup, and key_put() rejects it.
              */
             code = key_put(copy, &rows[i], NULL);
         }
-        if (code == CLI_OK &&
-            backlog_is_due(backlog, i + 1 == n || rows[i + 1].revision != rows[i].revision)) {
+        if (code != CLI_OK) {
+            return code;
+        }
+        if (backlog_is_due(backlog, i + 1 == n || rows[i + 1].revision != rows[i].revision)) {
             code = backlog_end(copy);
         }
     }

@@ -55,7 +55,10 @@ static int history_read(struct target *target, const struct tierkv_row *row, con
     int status = call_target(client, "/history/", row->key, row->key_len, query, &path);
     if (status != 0) {
         /* TIERKV_INVALID means that the key is too long for the cluster, so it has no history. */
-        return status == TIERKV_INVALID ? CLI_OK : cli_report(target->cli, status);
+        if (status == TIERKV_INVALID) {
+            return CLI_OK;
+        }
+        return cli_report(target->cli, status);
     }
     do {
         status = call_write(client, &(struct call){.method = "GET", .target = path}, ret_history);
@@ -127,13 +130,18 @@ int census_count(struct census *census, struct target *target, const struct tier
     if (there == NULL) {
         code = stranger_count(&census->extra, target, here, &is_stranger);
         progress_clear();
-        code = is_stranger ? target_leave(target, here, ORIGIN_STAYS) : code;
+        if (is_stranger) {
+            code = target_leave(target, here, ORIGIN_STAYS);
+        }
     } else if (census->different.n == 0 && !copy_options.overwrite &&
                (there->value_len != here->value_len ||
                 memcmp(there->value, here->value, here->value_len) != 0)) {
         code = stranger_count(&census->different, target, here, &is_stranger);
     }
-    return code == CLI_OK && census->extra.n >= NAMED_MAX ? census_judge(census, target) : code;
+    if (code != CLI_OK || census->extra.n < NAMED_MAX) {
+        return code;
+    }
+    return census_judge(census, target);
 }
 
 int census_judge(const struct census *census, const struct target *target)

@@ -56,8 +56,11 @@ static int call_repeat(struct tierkv_client *client, struct retry *retry, const 
 static int step_send(struct tierkv_client *client, struct retry *retry, json_t *step,
                      uint64_t *ret_revision)
 {
-    char *body = step != NULL ? json_dumps(step, JSON_COMPACT) : NULL;
+    char *body = NULL;
     json_t *answer = NULL;
+    if (step != NULL) {
+        body = json_dumps(step, JSON_COMPACT);
+    }
     json_decref(step);
     if (body == NULL) {
         return call_fail(client, TIERKV_NO_MEMORY, tierkv_strerror(TIERKV_NO_MEMORY));
@@ -81,7 +84,10 @@ int revisions_ask(struct target *target, const char *path, json_t **ret_answer)
 {
     const int status = call_repeat(target->cli->client, &target->retry,
                                    &(struct call){.method = "GET", .target = path}, ret_answer);
-    return retry_helps(status) ? cli_report(target->cli, status) : CLI_OK;
+    if (retry_helps(status)) {
+        return cli_report(target->cli, status);
+    }
+    return CLI_OK;
 }
 
 /* Sends a GET request to the cluster. Returns the parsed response, or NULL on any failure. */
@@ -191,20 +197,24 @@ static int keeping_begin(struct revisions *revisions, struct target *target, boo
 {
     struct cli *cli = target->cli;
     const int status = run_begin(revisions, target);
-    const char *obstacle = status != 0 ? obstacle_find(cli->client) : NULL;
-    if (obstacle != NULL && must) {
-        fprintf(stderr, "tierkv: revisions cannot be kept: %s\n", obstacle);
-        return CLI_REFUSED;
-    }
-    if (status != 0 && !must && strcmp(cli->client->code, "other_import") == 0) {
-        /* This makes revisions_look() run again, and wait for the other import. */
-        revisions->source[0] = '\0';
-        return TARGET_ANEW;
-    }
     if (status != 0) {
-        return obstacle != NULL ? revisions_lose(revisions, target, obstacle)
-               : !must && strcmp(cli->client->code, "not_empty") == 0 ? CLI_OK
-                                                                      : cli_report(cli, status);
+        const char *obstacle = obstacle_find(cli->client);
+        if (obstacle != NULL && must) {
+            fprintf(stderr, "tierkv: revisions cannot be kept: %s\n", obstacle);
+            return CLI_REFUSED;
+        }
+        if (!must && strcmp(cli->client->code, "other_import") == 0) {
+            /* This makes revisions_look() run again, and wait for the other import. */
+            revisions->source[0] = '\0';
+            return TARGET_ANEW;
+        }
+        if (obstacle != NULL) {
+            return revisions_lose(revisions, target, obstacle);
+        }
+        if (!must && strcmp(cli->client->code, "not_empty") == 0) {
+            return CLI_OK;
+        }
+        return cli_report(cli, status);
     }
     target->keeps_revisions = true;
     revisions->was_unasked = !must;
@@ -228,13 +238,15 @@ static int raising_begin(struct revisions *revisions, struct target *target)
     }
     (void)step_send(cli->client, &target->retry, json_object(), NULL);
     const char *obstacle = obstacle_find(cli->client);
-    if (obstacle == NULL && cli->follow && copy_options.from_etcd != NULL &&
-        copy_options.revisions == NULL) {
+    if (obstacle != NULL) {
+        return revisions_lose(revisions, target, obstacle);
+    }
+    if (cli->follow && copy_options.from_etcd != NULL && copy_options.revisions == NULL) {
         fputs("tierkv: keys get new revisions, and the cluster stays open. An empty one can keep "
               "those of etcd: --revisions keep\n",
               stderr);
     }
-    return obstacle != NULL ? revisions_lose(revisions, target, obstacle) : CLI_OK;
+    return CLI_OK;
 }
 
 /* Returns the cluster's status. If an import of another source or prefix is running, first waits
@@ -308,7 +320,10 @@ int revisions_begin(struct revisions *revisions, struct target *target)
                                                                   : "keys would get new revisions");
         return code;
     }
-    return keeps ? keeping_begin(revisions, target, must) : raising_begin(revisions, target);
+    if (keeps) {
+        return keeping_begin(revisions, target, must);
+    }
+    return raising_begin(revisions, target);
 }
 
 /* ---- Writing keys with their original revisions ---- */
@@ -321,10 +336,13 @@ int revisions_begin(struct revisions *revisions, struct target *target)
 static int numbered_send(struct revisions *revisions, struct target *target, json_t *step,
                          uint64_t *ret_revision)
 {
-    int status = revisions->is_in_doubt ? run_begin(revisions, target) : 0;
-    if (status != 0) {
-        json_decref(step);
-        return status;
+    int status;
+    if (revisions->is_in_doubt) {
+        status = run_begin(revisions, target);
+        if (status != 0) {
+            json_decref(step);
+            return status;
+        }
     }
     json_object_set_new(step, "run", json_integer((json_int_t)revisions->run));
     json_object_set_new(step, "number", json_integer((json_int_t)revisions->number + 1));
@@ -338,17 +356,21 @@ static int numbered_send(struct revisions *revisions, struct target *target, jso
 static json_t *key_json(const struct tierkv_operation *operation,
                         const struct key_revisions *of_key)
 {
-    const bool is_put = operation->change == TIERKV_CHANGE_PUT;
-    char *key = base64_string(operation->key, operation->key_len), lease[24];
-    char *value = is_put ? base64_string(operation->value, operation->value_len) : NULL;
-    snprintf(lease, sizeof(lease), "%" PRIu64, operation->lease);
-    json_t *object = is_put ? json_pack("{ss ss sI sI sI ss}", "key_base64", key, "value_base64",
-                                        value, "revision", (json_int_t)of_key->revision, "created",
-                                        (json_int_t)of_key->created, "version",
-                                        (json_int_t)of_key->version, "lease", lease)
-                            : json_pack("{ss}", "key_base64", key);
+    char *key = base64_string(operation->key, operation->key_len);
+    json_t *object;
+    if (operation->change == TIERKV_CHANGE_PUT) {
+        char *value = base64_string(operation->value, operation->value_len);
+        char lease[24];
+        snprintf(lease, sizeof(lease), "%" PRIu64, operation->lease);
+        object =
+            json_pack("{ss ss sI sI sI ss}", "key_base64", key, "value_base64", value, "revision",
+                      (json_int_t)of_key->revision, "created", (json_int_t)of_key->created,
+                      "version", (json_int_t)of_key->version, "lease", lease);
+        free(value);
+    } else {
+        object = json_pack("{ss}", "key_base64", key);
+    }
     free(key);
-    free(value);
     return object;
 }
 
@@ -394,16 +416,21 @@ int revisions_give_up(struct revisions *revisions, struct target *target)
         cli->client, NULL, json_pack("{ss sI}", "step", "abort", "run", (json_int_t)revisions->run),
         &revisions->kept_until);
     target->keeps_revisions = status != 0;
-    return status == 0 ? CLI_OK : cli_report(cli, status);
+    if (status != 0) {
+        return cli_report(cli, status);
+    }
+    return CLI_OK;
 }
 
 static int keeping_end(struct revisions *revisions, struct target *target, uint64_t head)
 {
     struct cli *cli = target->cli;
     const struct source *source = target->source;
-    const int code = source->is_gone ? CLI_OK : last_sweep(target);
-    if (code != CLI_OK) {
-        return code;
+    if (!source->is_gone) {
+        const int code = last_sweep(target);
+        if (code != CLI_OK) {
+            return code;
+        }
     }
     const int status = numbered_send(
         revisions, target, json_pack("{ss sI}", "step", "end", "revision", (json_int_t)head),
@@ -435,18 +462,17 @@ int revisions_end(struct revisions *revisions, struct target *target)
          * revision would cancel the watches of clients that have already moved. */
         return CLI_OK;
     }
-    const int status =
-        revisions->are_lost || copy_options.no_raise
-            ? 0
-            : step_send(cli->client, &target->retry,
-                        json_pack("{ss sI}", "step", "raise", "revision", (json_int_t)head),
-                        &revision);
-    const char *obstacle = status != 0 ? obstacle_find(cli->client) : NULL;
-    if (status != 0 && obstacle == NULL) {
-        return cli_report(cli, status);
-    }
-    if (obstacle != NULL) {
-        (void)revisions_lose(revisions, target, obstacle);
+    if (!revisions->are_lost && !copy_options.no_raise) {
+        const int status = step_send(
+            cli->client, &target->retry,
+            json_pack("{ss sI}", "step", "raise", "revision", (json_int_t)head), &revision);
+        if (status != 0) {
+            const char *obstacle = obstacle_find(cli->client);
+            if (obstacle == NULL) {
+                return cli_report(cli, status);
+            }
+            (void)revisions_lose(revisions, target, obstacle);
+        }
     }
     if (revisions->are_lost || copy_options.no_raise) {
         summary_note("revisions are neither kept nor raised");
@@ -465,8 +491,15 @@ int revisions_note(struct target *target, const char *name, uint64_t revision,
                   json_pack("{ss ss sI sI}", "step", "note", "source", name, "revision",
                             (json_int_t)revision, "other_revision", (json_int_t)other_revision),
                   NULL);
-    *ret_obstacle = status != 0 ? obstacle_find(cli->client) : NULL;
-    return status == 0 || *ret_obstacle != NULL ? CLI_OK : cli_report(cli, status);
+    if (status == 0) {
+        *ret_obstacle = NULL;
+        return CLI_OK;
+    }
+    *ret_obstacle = obstacle_find(cli->client);
+    if (*ret_obstacle == NULL) {
+        return cli_report(cli, status);
+    }
+    return CLI_OK;
 }
 
 void revisions_close(struct revisions *revisions, struct target *target)

@@ -55,7 +55,9 @@ static enum source_status lease_end_if_lost(struct hand *hand, void *context, si
     if (status == SOURCE_OK && row_number(found, "ID") == doubted->ids[i] &&
         row_number(found, "grantedTTL") == 0) {
         status = hand_ask(hand, SIDE_CLUSTER, "kv/lease/revoke", body, &ended);
-        status = status != SOURCE_OK && hand_says(hand, "lease not found") ? SOURCE_OK : status;
+        if (status != SOURCE_OK && hand_says(hand, "lease not found")) {
+            status = SOURCE_OK;
+        }
     }
     json_decref(found);
     json_decref(ended);
@@ -66,20 +68,25 @@ enum source_status stale_leases_end(struct crew *crew, bool is_last)
 {
     struct list here = {.side = SIDE_CLUSTER}, there = {.side = SIDE_ETCD};
     enum source_status status = crew_run(crew, 1, list_read, &here);
-    if (status == SOURCE_OK && here.n > 0) {
+    if (status != SOURCE_OK) {
+        goto done;
+    }
+    if (here.n > 0) {
         status = crew_run(crew, 1, list_read, &there);
-        status = status == SOURCE_REFUSED && is_last ? SOURCE_OK : status;
-    }
-    if (status == SOURCE_OK) {
-        size_t n = 0;
-        for (size_t i = 0; i < here.n; i++) {
-            if (there.n == 0 ||
-                bsearch(&here.ids[i], there.ids, there.n, sizeof(*there.ids), id_compare) == NULL) {
-                here.ids[n++] = here.ids[i];
-            }
+        const bool queries_each = status == SOURCE_REFUSED && is_last;
+        if (status != SOURCE_OK && !queries_each) {
+            goto done;
         }
-        status = crew_run(crew, n, lease_end_if_lost, &here);
     }
+    size_t n = 0;
+    for (size_t i = 0; i < here.n; i++) {
+        if (there.n == 0 ||
+            bsearch(&here.ids[i], there.ids, there.n, sizeof(*there.ids), id_compare) == NULL) {
+            here.ids[n++] = here.ids[i];
+        }
+    }
+    status = crew_run(crew, n, lease_end_if_lost, &here);
+done:
     free(here.ids);
     free(there.ids);
     return status;

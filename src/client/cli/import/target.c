@@ -144,11 +144,16 @@ int target_leases_take(struct target *target, uint64_t *ids, size_t n)
 
 int target_leases_tend(struct target *target, bool is_last)
 {
-    enum source_status status;
+    enum source_status status = SOURCE_OK;
     do {
-        status = target->source->is_gone ? SOURCE_OK : leases_tend(&target->leases, is_last);
+        if (!target->source->is_gone) {
+            status = leases_tend(&target->leases, is_last);
+        }
     } while (is_last && leases_again(target, status));
-    return status == SOURCE_AGAIN && !is_last ? CLI_OK : source_report(target->source, status);
+    if (status == SOURCE_AGAIN && !is_last) {
+        return CLI_OK;
+    }
+    return source_report(target->source, status);
 }
 
 /* ---- Puts and deletes ---- */

@@ -38,9 +38,10 @@ static struct outlook outlook_of(struct cli *cli, const char *prefix, const stru
     struct plan changes = {.copies_values = true};
     struct outlook outlook = {0};
     char *text = NULL;
-    json_t *lease = tierkv_lease_get(cli->client, stage->lease, &text) == 0
-                        ? row_json_load(text, strlen(text))
-                        : NULL;
+    json_t *lease = NULL;
+    if (tierkv_lease_get(cli->client, stage->lease, &text) == 0) {
+        lease = row_json_load(text, strlen(text));
+    }
     outlook.left_s = (uint64_t)json_number_value(json_object_get(lease, "left"));
     outlook.is_left_known = lease != NULL || tierkv_client_status(cli->client) == 404;
     outlook.is_overtaken = stage_changes(cli, prefix, stage, &changes) == 0 &&
@@ -54,10 +55,13 @@ static struct outlook outlook_of(struct cli *cli, const char *prefix, const stru
 
 static const char *state_of(const struct fleet_host *host, const json_t *plan)
 {
-    return row_says(plan, "id", host->rejected)    ? "failed"
-           : row_says(plan, "id", host->candidate) ? "candidate"
-           : stage_selects(plan, host->name)       ? "waiting"
-                                                   : "base";
+    if (row_says(plan, "id", host->rejected)) {
+        return "failed";
+    }
+    if (row_says(plan, "id", host->candidate)) {
+        return "candidate";
+    }
+    return stage_selects(plan, host->name) ? "waiting" : "base";
 }
 
 static bool is_behind(const struct fleet_host *host)
@@ -134,14 +138,22 @@ static int status_json_print(json_t *plan, const struct fleet *fleet, struct out
                                                                               : NULL,
                       "silent", fleet_host_is_silent(host)));
     }
-    json_t *root =
-        json_pack("{sO so sb so}", "plan", plan, "left_s",
-                  outlook.is_left_known ? json_integer((json_int_t)outlook.left_s) : json_null(),
-                  "overtaken", outlook.is_overtaken, "hosts", hosts);
-    char *text = root != NULL ? cli_json_text(root) : NULL;
-    const int code = text != NULL ? cli_print_text(text) : cli_no_memory();
-    free(text);
+    json_t *left_s = json_null();
+    if (outlook.is_left_known) {
+        left_s = json_integer((json_int_t)outlook.left_s);
+    }
+    json_t *root = json_pack("{sO so sb so}", "plan", plan, "left_s", left_s, "overtaken",
+                             outlook.is_overtaken, "hosts", hosts);
+    if (root == NULL) {
+        return cli_no_memory();
+    }
+    char *text = cli_json_text(root);
     json_decref(root);
+    if (text == NULL) {
+        return cli_no_memory();
+    }
+    const int code = cli_print_text(text);
+    free(text);
     return code;
 }
 
@@ -169,14 +181,15 @@ static int status_run(struct cli *cli, const char *prefix, const struct stage *s
         fprintf(stderr, "tierkv: warning: %s does not answer, so hosts may be missing\n",
                 fleet.silent);
     }
-    const struct outlook outlook =
-        status == 0 ? outlook_of(cli, prefix, stage) : (struct outlook){0};
-    if (status == 0 && !cli->json) {
-        status_print(prefix, stage->plan, &fleet, outlook);
+    int code;
+    if (status != 0) {
+        code = cli_report(cli, status);
+    } else if (cli->json) {
+        code = status_json_print(stage->plan, &fleet, outlook_of(cli, prefix, stage));
+    } else {
+        status_print(prefix, stage->plan, &fleet, outlook_of(cli, prefix, stage));
+        code = cli_print_finish();
     }
-    const int code = status != 0 ? cli_report(cli, status)
-                     : cli->json ? status_json_print(stage->plan, &fleet, outlook)
-                                 : cli_print_finish();
     fleet_free(&fleet);
     return code;
 }
@@ -226,8 +239,10 @@ static int evidence_await(struct cli *cli, const char *prefix, const json_t *pla
         const int status = hosts_look(&fleet, prefix, plan);
         const struct fleet_host *doubter = doubter_find(&fleet, plan);
         const bool has_failed = doubter != NULL && row_says(plan, "id", doubter->rejected);
-        if (status != 0 || (doubter == NULL && vouchers_count(&fleet, plan) >= n_needed)) {
-            code = status != 0 ? cli_report(cli, status) : CLI_OK;
+        if (status != 0) {
+            code = cli_report(cli, status);
+        } else if (doubter == NULL && vouchers_count(&fleet, plan) >= n_needed) {
+            code = CLI_OK;
         } else if (has_failed || cli_now_ms(CLOCK_MONOTONIC) >= until_ms) {
             fprintf(stderr, "tierkv: not promoted without --force: %s",
                     has_failed        ? "the change has failed on "
@@ -262,16 +277,18 @@ static int promote_run(struct cli *cli, const char *prefix, const struct stage *
         fputs("tierkv: this tierkv does not know the format of that rollout\n", stderr);
         return CLI_FAILED;
     }
-    const int code = cli->force || outlook_of(cli, prefix, stage).is_overtaken
-                         ? CLI_OK
-                         : evidence_await(cli, prefix, stage->plan);
-    if (code != CLI_OK) {
-        return code;
+    if (!cli->force && !outlook_of(cli, prefix, stage).is_overtaken) {
+        const int code = evidence_await(cli, prefix, stage->plan);
+        if (code != CLI_OK) {
+            return code;
+        }
     }
     identity_remarks_set(cli->client, row_text(stage->plan, "by"), row_text(stage->plan, "note"));
     identity_remarks_set(cli->client, cli_item(cli, "by"), cli_item(cli, "note"));
     int status = stage_changes(cli, prefix, stage, &plan);
-    status = status != 0 ? status : stage_promote(cli, prefix, stage, &plan, &changes.revision);
+    if (status == 0) {
+        status = stage_promote(cli, prefix, stage, &plan, &changes.revision);
+    }
     changes.cli = cli;
     changes.total = plan.n;
     plan_free(&plan);
@@ -300,8 +317,10 @@ static int abort_run(struct cli *cli, const char *prefix, const struct stage *st
         fputs("tierkv: the rollout has ended meanwhile, and may have been promoted\n", stderr);
         return CLI_NO;
     }
-    return status != 0 ? cli_report(cli, status)
-                       : cli_print_text(cli->json ? "{\"aborted\":true}" : "aborted");
+    if (status != 0) {
+        return cli_report(cli, status);
+    }
+    return cli_print_text(cli->json ? "{\"aborted\":true}" : "aborted");
 }
 
 /* Reports that the prefix has no rollout, and names a parent or child prefix that has one. A
@@ -367,12 +386,14 @@ static void aftermath_report(struct cli *cli, const char *prefix)
 static int plan_right_check(struct cli *cli, const char *prefix)
 {
     char *key = stage_key(prefix);
+    if (key == NULL) {
+        return 0;
+    }
     void *value = NULL;
     size_t value_len;
     uint64_t revision;
-    const int status = key != NULL ? tierkv_get(cli->client, key, strlen(key), TIERKV_LEVEL_DEFAULT,
-                                                &value, &value_len, &revision)
-                                   : 0;
+    const int status = tierkv_get(cli->client, key, strlen(key), TIERKV_LEVEL_DEFAULT, &value,
+                                  &value_len, &revision);
     free(value);
     free(key);
     return status == TIERKV_REFUSED ? status : 0;
@@ -380,14 +401,16 @@ static int plan_right_check(struct cli *cli, const char *prefix)
 
 int cli_run_rollout(struct cli *cli, char **arguments, int n)
 {
-    int (*const run)(struct cli *, const char *, const struct stage *) =
-        strcmp(arguments[0], "status") == 0    ? status_run
-        : strcmp(arguments[0], "promote") == 0 ? promote_run
-        : strcmp(arguments[0], "abort") == 0   ? abort_run
-                                               : NULL;
+    int (*run)(struct cli *, const char *, const struct stage *);
     struct stage stage = {0};
     (void)n;
-    if (run == NULL) {
+    if (strcmp(arguments[0], "status") == 0) {
+        run = status_run;
+    } else if (strcmp(arguments[0], "promote") == 0) {
+        run = promote_run;
+    } else if (strcmp(arguments[0], "abort") == 0) {
+        run = abort_run;
+    } else {
         return cli_usage_error("rollout takes status, promote or abort, not ", arguments[0]);
     }
     char *prefix = cli_folder(arguments[1]);
@@ -395,13 +418,19 @@ int cli_run_rollout(struct cli *cli, char **arguments, int n)
         return cli_no_memory();
     }
     int status = stage_read(cli->client, prefix, &stage);
-    if (status == 0 && stage.plan == NULL && (status = plan_right_check(cli, prefix)) == 0) {
+    if (status == 0 && stage.plan == NULL) {
+        status = plan_right_check(cli, prefix);
+    }
+    int code;
+    if (status != 0) {
+        code = cli_report(cli, status);
+    } else if (stage.plan == NULL) {
         absence_report(cli, prefix);
         aftermath_report(cli, prefix);
+        code = CLI_NO;
+    } else {
+        code = run(cli, prefix, &stage);
     }
-    const int code = status != 0          ? cli_report(cli, status)
-                     : stage.plan == NULL ? CLI_NO
-                                          : run(cli, prefix, &stage);
     if (code == CLI_REFUSED && tierkv_client_status(cli->client) == 403) {
         fprintf(stderr, "tierkv: " STAGE_RIGHTS "%s and on %s%s\n", prefix, prefix,
                 run == status_run ? "; its status needs only read on both" : "");

@@ -65,13 +65,25 @@ bool driver_gate_passes(struct driver *driver)
  * again only after its reload, so an idle host may still be reloading. */
 static const char *absence_of(const struct fleet_host *host)
 {
-    return host->failed > host->applied            ? host->failure
-           : host->has_left                        ? "it has stopped"
-           : fleet_host_is_silent(host)            ? "it is silent"
-           : host->idle_ms >= LOOK_MS              ? "it is still reloading, or silent"
-           : strcmp(host->health, "failing") == 0  ? "--health fails"
-           : strcmp(host->health, "starting") == 0 ? "--health has not succeeded yet"
-                                                   : NULL;
+    if (host->failed > host->applied) {
+        return host->failure;
+    }
+    if (host->has_left) {
+        return "it has stopped";
+    }
+    if (fleet_host_is_silent(host)) {
+        return "it is silent";
+    }
+    if (host->idle_ms >= LOOK_MS) {
+        return "it is still reloading, or silent";
+    }
+    if (strcmp(host->health, "failing") == 0) {
+        return "--health fails";
+    }
+    if (strcmp(host->health, "starting") == 0) {
+        return "--health has not succeeded yet";
+    }
+    return NULL;
 }
 
 struct returns {
@@ -249,16 +261,25 @@ static int stage_check(struct driver *driver)
      * would look like a direct change of the keys. */
     const int bases =
         call_txn(client, driver->changes->conditions, driver->changes->n, NULL, 0, CALL_DRY, NULL);
-    int status =
-        bases == 0 || bases == TIERKV_CHANGED ? stage_read(client, driver->prefix, &stored) : bases;
-    status = status != 0 ? status : stored.lease != driver->stage.lease ? TIERKV_NOT_FOUND : bases;
-    if (status == 0) {
-        driver->stage.revision = stored.revision;
-        status = json_equal(stored.plan, driver->stage.plan)
-                     ? 0
-                     : stage_update(client, driver->prefix, &driver->stage);
-        status = status == TIERKV_CHANGED ? TIERKV_UNAVAILABLE : status;
+    if (bases != 0 && bases != TIERKV_CHANGED) {
+        return bases;
     }
+    int status = stage_read(client, driver->prefix, &stored);
+    if (status != 0) {
+        goto done;
+    }
+    status = stored.lease != driver->stage.lease ? TIERKV_NOT_FOUND : bases;
+    if (status != 0) {
+        goto done;
+    }
+    driver->stage.revision = stored.revision;
+    if (!json_equal(stored.plan, driver->stage.plan)) {
+        status = stage_update(client, driver->prefix, &driver->stage);
+        if (status == TIERKV_CHANGED) {
+            status = TIERKV_UNAVAILABLE;
+        }
+    }
+done:
     stage_free(&stored);
     return status;
 }
@@ -319,7 +340,10 @@ static int step_end(struct driver *driver)
     }
     if (driver->step + 1 < driver->options->n_steps) {
         driver->step++;
-        return driver_step_choose(driver) ? RUNNING : abort_for(driver, "out of memory");
+        if (!driver_step_choose(driver)) {
+            return abort_for(driver, "out of memory");
+        }
+        return RUNNING;
     }
     if (!driver->may_be_promoted) {
         departures_print(driver);
@@ -330,11 +354,12 @@ static int step_end(struct driver *driver)
     if (status == 0) {
         /* A failure is harmless, because the lease has no keys left. */
         (void)tierkv_lease_end(driver->cli->client, driver->stage.lease);
+        return CLI_OK;
     }
-    return status == 0 ? CLI_OK
-           : status == TIERKV_REFUSED
-               ? abort_for(driver, tierkv_client_error_text(driver->cli->client))
-               : RUNNING;
+    if (status == TIERKV_REFUSED) {
+        return abort_for(driver, tierkv_client_error_text(driver->cli->client));
+    }
+    return RUNNING;
 }
 
 /* Runs one round, as described at the top of this file. Returns RUNNING or an exit code. */
@@ -348,10 +373,11 @@ static int round_run(struct driver *driver)
                              ? ending.cause
                              : "somebody has aborted the rollout, or its lease has run out");
     }
-    if (status == TIERKV_CHANGED || status == TIERKV_REFUSED) {
-        return abort_for(driver, status == TIERKV_CHANGED
-                                     ? "another client has changed one of the keys"
-                                     : tierkv_client_error_text(driver->cli->client));
+    if (status == TIERKV_CHANGED) {
+        return abort_for(driver, "another client has changed one of the keys");
+    }
+    if (status == TIERKV_REFUSED) {
+        return abort_for(driver, tierkv_client_error_text(driver->cli->client));
     }
     const bool is_served = status == 0 && fleet_look_staged(&driver->fleet, driver->prefix) == 0;
     const uint64_t ms = is_served && driver->looked_ms != 0 ? now_ms() - driver->looked_ms : 0;
@@ -374,9 +400,11 @@ static int round_run(struct driver *driver)
     if (has_passed && (was_gated || driver->options->gate == NULL)) {
         return step_end(driver);
     }
-    return (!has_passed && now_ms() - driver->gated_ms < GATE_MS) || driver_gate_passes(driver)
-               ? RUNNING
-               : abort_for(driver, "--gate has failed");
+    const bool is_gate_due = has_passed || now_ms() - driver->gated_ms >= GATE_MS;
+    if (is_gate_due && !driver_gate_passes(driver)) {
+        return abort_for(driver, "--gate has failed");
+    }
+    return RUNNING;
 }
 
 int driver_steps_run(struct driver *driver)
