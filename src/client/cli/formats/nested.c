@@ -346,7 +346,7 @@ static void value_write(const struct writer *writer, const struct setting *setti
  *
  * If `marks` is set, each such slash that is passed on the way is replaced by INNER_SLASH.
  */
-static bool name_bits_follow(const struct setting *setting, size_t offset, bool marks)
+static bool decode_name_bits(const struct setting *setting, size_t offset, bool marks)
 {
     uint32_t bits = setting->shape / SHAPE_NAME;
     char *name = setting->name;
@@ -378,7 +378,7 @@ static bool name_bits_follow(const struct setting *setting, size_t offset, bool 
 
 bool outline_opens_level(const struct setting *setting, size_t offset)
 {
-    return setting->name[offset] == '/' && !name_bits_follow(setting, offset, false);
+    return setting->name[offset] == '/' && !decode_name_bits(setting, offset, false);
 }
 
 /* Returns the end offset of the name's part that begins at `folder_len`: the next slash, or the end
@@ -394,7 +394,8 @@ static size_t name_end(const struct setting *setting, size_t folder_len, size_t 
 /* Lets a folder replace an empty value ({}, [] or null) of the same name in the output order. The
  * folder is the last of the `n` entries in `turns`, and its name ends at offset `end`. Returns
  * whether there was such a value. The caller then drops the last entry. */
-static bool vacancy_fill(const struct writer *writer, struct turn *turns, size_t n, size_t end)
+static bool replace_empty_value(const struct writer *writer, struct turn *turns, size_t n,
+                                size_t end)
 {
     struct turn folder = turns[n - 1];
     const struct setting *value = settings_find(writer->settings, folder.first->name, end);
@@ -414,8 +415,8 @@ static bool vacancy_fill(const struct writer *writer, struct turn *turns, size_t
 
 /* Fills `turns` with one entry for each direct child of the folder, in output order. Returns the
  * number of entries. */
-static size_t turns_find(const struct writer *writer, const struct turn *folder, size_t folder_len,
-                         size_t level, struct turn *turns)
+static size_t list_children(const struct writer *writer, const struct turn *folder,
+                            size_t folder_len, size_t level, struct turn *turns)
 {
     size_t n = 0;
 
@@ -433,7 +434,7 @@ static size_t turns_find(const struct writer *writer, const struct turn *folder,
             at++;
         } while (is_folder && at < last && at->name_len > end &&
                  memcmp(at->name, turn->first->name, end + 1) == 0);
-        if (is_folder && vacancy_fill(writer, turns, n, end)) {
+        if (is_folder && replace_empty_value(writer, turns, n, end)) {
             n--;
         }
     }
@@ -445,14 +446,14 @@ static bool folder_write(const struct writer *writer, const struct turn *folder,
                          size_t level);
 
 /* Writes one child of a folder: a name with its value, a subfolder, or a further YAML document. */
-static bool turn_write(const struct writer *writer, const struct turn *turn, size_t folder_len,
-                       size_t level)
+static bool write_child(const struct writer *writer, const struct turn *turn, size_t folder_len,
+                        size_t level)
 {
     const struct setting *first = turn->first;
     const size_t end = name_end(first, folder_len, level), n = end - folder_len;
     const char *name = first->name + folder_len;
     const struct setting *value = settings_find(writer->settings, first->name, end);
-    bool is_bare = value != NULL && name_bits_follow(value, folder_len, false);
+    bool is_bare = value != NULL && decode_name_bits(value, folder_len, false);
 
     if (turn->document != 0) {
         line_begin(writer, level);
@@ -460,7 +461,7 @@ static bool turn_write(const struct writer *writer, const struct turn *turn, siz
         return folder_write(writer, turn, end + 1, level);
     }
     for (size_t i = 0; i < turn->n && !is_bare; i++) {
-        is_bare = name_bits_follow(&first[i], folder_len, false);
+        is_bare = decode_name_bits(&first[i], folder_len, false);
     }
     name_write(writer, name, n, level, is_bare && hint_is_typed(name, n));
     if (end == first->name_len) {
@@ -486,12 +487,12 @@ static bool folder_write(const struct writer *writer, const struct turn *folder,
     if (turns == NULL) {
         return syntax_fail_memory(writer->error);
     }
-    const size_t n = turns_find(writer, folder, folder_len, level, turns);
+    const size_t n = list_children(writer, folder, folder_len, level, turns);
     for (size_t i = 0; ok && i < n; i++) {
         if (!writer->is_yaml) {
             text_add_string(writer->out, i > 0 ? "," : level > 1 ? " {" : "{");
         }
-        ok = turn_write(writer, &turns[i], folder_len, level);
+        ok = write_child(writer, &turns[i], folder_len, level);
     }
     if (!writer->is_yaml) {
         line_begin(writer, level - 1);
@@ -510,7 +511,7 @@ static bool slashes_mark(const struct settings *settings, struct settings *marke
         if (to == NULL) {
             return false;
         }
-        name_bits_follow(to, SIZE_MAX, true);
+        decode_name_bits(to, SIZE_MAX, true);
     }
     settings_sort(marked);
     return true;

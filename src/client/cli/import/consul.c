@@ -106,7 +106,7 @@ static enum source_status list_begin(struct consul *consul, uint64_t index)
 
 /* Checks the status and headers of a response with keys, and stores its X-Consul-Index in
  * *ret_index. Status 404 means an empty list. */
-static enum source_status head_judge(struct consul *consul, uint64_t *ret_index)
+static enum source_status check_response_headers(struct consul *consul, uint64_t *ret_index)
 {
     struct source *source = &consul->source;
     long status = fetch_status(consul->fetch);
@@ -176,7 +176,7 @@ static enum source_status behaviors_read(struct consul *consul)
 
 /* Handles a key that `session` has locked. Sets the row's `holder` if the import must skip the key.
  * Otherwise notes, once in a run, that locks are imported unlocked. */
-static enum source_status session_judge(struct consul *consul, const char *session)
+static enum source_status handle_locked_key(struct consul *consul, const char *session)
 {
     enum source_status status = SOURCE_OK;
     if (consul->omits_ephemeral && consul->behaviors == NULL) {
@@ -215,7 +215,7 @@ static enum source_status await_key_list(struct consul *consul, uint64_t *ret_in
             return source_unreachable(&consul->source, consul->fetch);
         }
     }
-    return head_judge(consul, ret_index);
+    return check_response_headers(consul, ret_index);
 }
 
 static enum source_status consul_scan(struct source *source)
@@ -278,7 +278,7 @@ static enum source_status entry_read(struct consul *consul, const char *text, si
         status = is_mangled(text, n) ? SOURCE_ILLEGIBLE : SOURCE_OK;
     }
     if (status == SOURCE_OK && *row_text(entry, "Session") != '\0') {
-        status = session_judge(consul, row_text(entry, "Session"));
+        status = handle_locked_key(consul, row_text(entry, "Session"));
     }
     json_decref(entry);
     return status;
@@ -346,7 +346,7 @@ static enum source_status consul_follow(struct source *source, uint64_t wait_ms,
     if (event == FETCH_FAILED) {
         status = source_unreachable(source, consul->fetch);
     } else {
-        status = head_judge(consul, &index);
+        status = check_response_headers(consul, &index);
     }
     source->attached = status == SOURCE_OK;
     if (status != SOURCE_OK || (known && index == source->revision)) {

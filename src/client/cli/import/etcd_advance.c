@@ -91,7 +91,7 @@ int etcd_advance_idle(struct target *target, bool *ret_more)
 
 /* Compacts etcd at `revision`. If etcd may hold keys outside the export, their history must not be
  * deleted, so the summary only advises the user to compact. */
-static int history_end(struct etcd_target *own, uint64_t revision)
+static int compact_etcd(struct etcd_target *own, uint64_t revision)
 {
     const struct target *target = &own->target;
     enum source_status status = SOURCE_REFUSED;
@@ -156,5 +156,5 @@ int etcd_advance_end(struct target *target)
     if (code != CLI_OK) {
         return code;
     }
-    return history_end(own, own->revision + gap_to(own, wanted));
+    return compact_etcd(own, own->revision + gap_to(own, wanted));
 }

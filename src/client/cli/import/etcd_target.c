@@ -35,7 +35,7 @@ static bool says(const struct etcd_target *own, const char *text)
     return strstr(own->etcd->source.error, text) != NULL;
 }
 
-static bool is_too_much(const struct etcd_target *own)
+static bool was_too_large(const struct etcd_target *own)
 {
     return says(own, "too large") || says(own, "larger than max") ||
            says(own, "too many operations");
@@ -60,7 +60,7 @@ static enum source_status ask(struct etcd_target *own, const char *path, const c
     bool is_long;
     do {
         status = etcd_ask(own->etcd, path, body, bytes_max, ret_root, &is_long);
-        if (status == SOURCE_AGAIN && (is_too_much(own) || says(own, "space exceeded"))) {
+        if (status == SOURCE_AGAIN && (was_too_large(own) || says(own, "space exceeded"))) {
             status = SOURCE_REFUSED;
         } else if (status == SOURCE_AGAIN && says(own, "lease not found")) {
             own->target.leases.n = own->timed = 0;
@@ -198,7 +198,7 @@ static int keys_look_up(struct target *target, const struct tierkv_row *changes,
         status =
             txn_ask(own, json_pack("{so}", "success", ranges), n > 1 ? ANSWER_BYTES_MAX : 0, &root);
         if (n > 1 && root == NULL &&
-            (status == SOURCE_OK || (status == SOURCE_REFUSED && is_too_much(own)))) {
+            (status == SOURCE_OK || (status == SOURCE_REFUSED && was_too_large(own)))) {
             most = n / 2;
             status = SOURCE_OK;
         } else if (status == SOURCE_OK) {
@@ -210,7 +210,7 @@ static int keys_look_up(struct target *target, const struct tierkv_row *changes,
     return etcd_target_report(own, status);
 }
 
-static int origin_tell(struct target *target, const struct tierkv_row *row, enum origin *ret_origin)
+static int find_origin(struct target *target, const struct tierkv_row *row, enum origin *ret_origin)
 {
     bool is_own =
         target->cli->delete || row->expires_ms != 0 || target_has_written(target, row->revision);
@@ -222,7 +222,7 @@ static int origin_tell(struct target *target, const struct tierkv_row *row, enum
     return code;
 }
 
-static int presence_tell(struct target *target, const struct tierkv_row *row, uint64_t revision,
+static int find_presence(struct target *target, const struct tierkv_row *row, uint64_t revision,
                          enum presence *ret_presence)
 {
     struct etcd_target *own = (struct etcd_target *)target;
@@ -293,14 +293,14 @@ static int changes_write(struct etcd_target *own, const struct etcd_change *chan
     const bool has_succeeded = json_is_true(json_object_get(root, "succeeded"));
     const uint64_t revision = row_number(json_object_get(root, "header"), "revision");
     json_decref(root);
-    if (status == SOURCE_REFUSED && is_too_much(own) && n > 1) {
+    if (status == SOURCE_REFUSED && was_too_large(own) && n > 1) {
         const int code = changes_write(own, changes, n / 2);
         if (code != CLI_OK) {
             return code;
         }
         return changes_write(own, changes + n / 2, n - n / 2);
     }
-    if (status == SOURCE_REFUSED && is_too_much(own)) {
+    if (status == SOURCE_REFUSED && was_too_large(own)) {
         char why[128];
         snprintf(why, sizeof(why), "has a value of %zu bytes, above etcd's --max-request-bytes",
                  changes->row.value_len);
@@ -372,7 +372,7 @@ static int change_add(struct etcd_target *own, struct tierkv_row row, uint64_t p
     return CLI_OK;
 }
 
-static int timed_grant(struct etcd_target *own, uint64_t lease, uint64_t left_ms)
+static int grant_ttl_lease(struct etcd_target *own, uint64_t lease, uint64_t left_ms)
 {
     char body[80];
     if (lease == own->timed || own->target.cli->dry_run) {
@@ -401,7 +401,7 @@ static int key_put(struct target *target, const struct tierkv_row *row, uint64_t
     struct tierkv_row put = *row;
     if (row->expires_ms != 0) {
         put.lease = TIMED_MARK | (row->expires_ms / 1000 & TIMED_SECONDS);
-        const int code = timed_grant(own, put.lease, transient_left_ms(row) + 1);
+        const int code = grant_ttl_lease(own, put.lease, transient_left_ms(row) + 1);
         if (code != CLI_OK) {
             return code;
         }
@@ -426,8 +426,8 @@ static const struct target_type type = {.name = "etcd",
                                         .scan = keys_scan,
                                         .next = key_next,
                                         .look_up = keys_look_up,
-                                        .origin_find = origin_tell,
-                                        .presence_find = presence_tell,
+                                        .origin_find = find_origin,
+                                        .presence_find = find_presence,
                                         .put = key_put,
                                         .delete = key_delete,
                                         .flush = changes_flush,

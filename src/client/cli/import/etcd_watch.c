@@ -130,7 +130,7 @@ static enum source_status message_take(struct etcd *etcd, const json_t *root)
 
 /* Reads the body of a watch request that failed with an HTTP error, and translates it into a
  * status. */
-static enum source_status answer_judge(struct etcd *etcd)
+static enum source_status read_error_response(struct etcd *etcd)
 {
     size_t n;
     while (fetch_wait(etcd->watch, 200) == FETCH_BYTES) {
@@ -175,7 +175,7 @@ enum source_status etcd_follow(struct source *source, uint64_t wait_ms,
         }
         event = fetch_wait(etcd->watch, wait_ms);
         if (event != FETCH_FAILED && fetch_status(etcd->watch) >= 300) {
-            status = answer_judge(etcd);
+            status = read_error_response(etcd);
         }
     }
     if (status == SOURCE_OK && etcd->n_rows == 0 &&

@@ -111,7 +111,7 @@ static int target_end(struct copy *copy)
 
 /* Ends a copy whose source is unreachable. The target is complete up to source->revision. Returns
  * CLI_UNAVAILABLE, unless the user has passed --source-gone. */
-static int gone_end(struct copy *copy)
+static int finish_without_source(struct copy *copy)
 {
     struct source *source = copy->source;
     const bool exports = copy_options.to_etcd != NULL;
@@ -139,7 +139,7 @@ static int gone_end(struct copy *copy)
 /* After the source has become unreachable, writes the changes that were already received, as far as
  * possible. An import then records the revision that it reached, for a later run with
  * --source-gone. */
-static int remains_take(struct copy *copy)
+static int write_received_changes(struct copy *copy)
 {
     struct source *source = copy->source;
     const struct tierkv_row *rows = NULL;
@@ -199,7 +199,7 @@ int finish_earlier(struct copy *copy)
     if (code != CLI_OK) {
         return code;
     }
-    return gone_end(copy);
+    return finish_without_source(copy);
 }
 
 /* ---- Catching up with the source's latest revision ---- */
@@ -288,7 +288,7 @@ static int revisions_compare(struct copy *copy)
 
 /* Sets copy->spared if other clients may have written to the target since its last scan. The final
  * comparison then keeps their writes, so that clients that have moved early lose nothing. */
-static int writes_spare(struct copy *copy)
+static int protect_client_writes(struct copy *copy)
 {
     struct target *target = copy->target;
     const struct tierkv_row *row;
@@ -321,7 +321,7 @@ static int keys_compare(struct copy *copy)
         }
     } else if (!copy->target->keeps_revisions && !copy_options.overwrite &&
                copy_options.from_consul == NULL) {
-        const int code = writes_spare(copy);
+        const int code = protect_client_writes(copy);
         if (code != CLI_OK && code != TARGET_ANEW) {
             return code;
         }
@@ -391,7 +391,7 @@ static int writers_refuse(struct copy *copy, uint64_t asked)
 
 /* Warns if the source has moved past the copied revision. With a prefix there is no warning,
  * because the newer changes may concern other keys. */
-static int stillness_check(struct copy *copy)
+static int warn_of_later_changes(struct copy *copy)
 {
     const struct source *source = copy->source;
     if (source->type->head_read != NULL && !copy->cli->dry_run) {
@@ -417,14 +417,14 @@ static int stillness_check(struct copy *copy)
 
 /* Finishes the copy according to `code`, the result of the final checks. Handles success and an
  * unreachable source, and returns any other error unchanged. */
-static int proof_end(struct copy *copy, int code)
+static int finish_after_checks(struct copy *copy, int code)
 {
     if (code == CLI_UNAVAILABLE && copy->is_cut_off) {
-        code = remains_take(copy);
+        code = write_received_changes(copy);
         if (code != CLI_OK) {
             return code;
         }
-        return gone_end(copy);
+        return finish_without_source(copy);
     }
     if (code != CLI_OK) {
         return code;
@@ -434,7 +434,7 @@ static int proof_end(struct copy *copy, int code)
 
 int finish_copy(struct copy *copy)
 {
-    return proof_end(copy, stillness_check(copy));
+    return finish_after_checks(copy, warn_of_later_changes(copy));
 }
 
 /* Copies the source's last changes, compares all keys, and checks for remaining writers. */
@@ -459,7 +459,7 @@ static int catch_up_and_verify(struct copy *copy)
     if (copy->target->keeps_revisions && !copy_options.source_gone) {
         return writers_refuse(copy, asked);
     }
-    return stillness_check(copy);
+    return warn_of_later_changes(copy);
 }
 
 int finish_follow(struct copy *copy)
@@ -472,7 +472,7 @@ int finish_follow(struct copy *copy)
     if (code == TARGET_ANEW) {
         code = source_report(copy->source, SOURCE_REFUSED);
     }
-    return proof_end(copy, code);
+    return finish_after_checks(copy, code);
 }
 
 void extras_copy(struct cli *cli, struct source *source, bool is_last)

@@ -55,7 +55,7 @@ struct comparison {
 };
 
 /* Advances to the source's next key, with retries. Fails if the keys are not in ascending order. */
-static int there_next(struct copy *copy, struct comparison *comparison)
+static int next_source_key(struct copy *copy, struct comparison *comparison)
 {
     enum source_status status;
     const struct tierkv_row *row = comparison->there;
@@ -110,7 +110,7 @@ static int key_step(struct copy *copy, struct comparison *comparison)
         }
     }
     if (order <= 0) {
-        code = there_next(copy, comparison);
+        code = next_source_key(copy, comparison);
         if (code != CLI_OK) {
             return code;
         }
@@ -200,7 +200,7 @@ static int start_comparison(struct copy *copy, struct comparison *comparison)
     if (code != CLI_OK) {
         return code;
     }
-    code = there_next(copy, comparison);
+    code = next_source_key(copy, comparison);
     if (code != CLI_OK) {
         return code;
     }

@@ -113,7 +113,7 @@ static void misplaced_mark(struct leased *leased)
     }
 }
 
-static int all_take(const struct leased *leased, struct target *target)
+static int copy_leases(const struct leased *leased, struct target *target)
 {
     uint64_t *ids = calloc(leased->n, sizeof(*ids));
     if (ids == NULL) {
@@ -165,7 +165,7 @@ int leased_write(struct leased *leased, struct target *target)
     }
     qsort(leased->keys, leased->n, sizeof(*leased->keys), by_creation);
     uint64_t created = 0;
-    int code = all_take(leased, target);
+    int code = copy_leases(leased, target);
     for (size_t i = 0; i < leased->n && code == CLI_OK && !import_is_ended(); i++) {
         progress_show(i, leased->n, "key %zu of %zu with a lease", i + 1, leased->n);
         code = key_write(target, &leased->keys[i], &created);

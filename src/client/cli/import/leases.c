@@ -114,7 +114,7 @@ static enum source_status lease_call(struct hand *hand, enum side side, const ch
 }
 
 /* A job for crew_run(): reads the granted TTL of the batch's lease `i` from the source. */
-static enum source_status time_read(struct hand *hand, void *context, size_t i)
+static enum source_status read_ttl(struct hand *hand, void *context, size_t i)
 {
     const struct batch *batch = context;
     struct terms terms = {.id = batch->list[i].id};
@@ -128,7 +128,7 @@ enum source_status leases_ask(struct leases *leases, uint64_t id, bool *ret_live
 {
     struct lease lease = {.id = id};
     const enum source_status status =
-        crew_run(leases->crew, 1, time_read, &(struct batch){.leases = leases, .list = &lease});
+        crew_run(leases->crew, 1, read_ttl, &(struct batch){.leases = leases, .list = &lease});
     *ret_lives = lease.seconds > 0;
     return status;
 }
@@ -181,7 +181,7 @@ static bool is_listed(const struct leases *leases, uint64_t id)
 
 /* A job for crew_run(): renews up to RENEW_N leases in the target with one request. A lease that
  * the response does not confirm gets a request of its own. */
-static enum source_status some_renew(struct hand *hand, void *context, size_t job)
+static enum source_status renew_group(struct hand *hand, void *context, size_t job)
 {
     struct batch *batch = context;
     struct lease *list = &batch->list[job * RENEW_N];
@@ -241,7 +241,7 @@ static void batch_return(struct leases *leases, const struct batch *batch)
 
 /* Removes ended leases from the list, and recomputes the time of the next renewal. The source
  * reports the deletion of their keys separately. */
-static void list_tidy(struct leases *leases)
+static void drop_ended_leases(struct leases *leases)
 {
     size_t kept = 0;
     leases->due_ms = UINT64_MAX;
@@ -264,7 +264,7 @@ static enum source_status check_and_renew(struct leases *leases, struct batch *b
         return status;
     }
     due_collect(batch, now_ms, true);
-    status = crew_run(leases->crew, batch->n, time_read, batch);
+    status = crew_run(leases->crew, batch->n, read_ttl, batch);
     batch_return(leases, batch);
     if (status != SOURCE_OK) {
         return status;
@@ -274,7 +274,7 @@ static enum source_status check_and_renew(struct leases *leases, struct batch *b
         due_set(&batch->list[i], now_ms);
     }
     const size_t n_jobs = *leases->never_expire ? 0 : (batch->n + RENEW_N - 1) / RENEW_N;
-    status = crew_run(leases->crew, n_jobs, some_renew, batch);
+    status = crew_run(leases->crew, n_jobs, renew_group, batch);
     batch_return(leases, batch);
     return status;
 }
@@ -291,7 +291,7 @@ static enum source_status due_renew(struct leases *leases)
     }
     const enum source_status status = check_and_renew(leases, &batch, now_ms);
     free(batch.list);
-    list_tidy(leases);
+    drop_ended_leases(leases);
     if (status == SOURCE_AGAIN) {
         leases->due_ms = cli_now_ms(CLOCK_MONOTONIC) + AGAIN_MS;
     }
@@ -305,7 +305,7 @@ static enum source_status due_renew(struct leases *leases)
 
 /* Finds out which TTL the store really grants when asked for *seconds, by granting and revoking a
  * temporary lease. Stores the result in *seconds. */
-static enum source_status time_try(struct hand *hand, enum side side, uint64_t *seconds)
+static enum source_status probe_granted_ttl(struct hand *hand, enum side side, uint64_t *seconds)
 {
     struct terms trial = {.seconds = *seconds};
     const enum source_status status = lease_call(hand, side, "lease/grant", &trial);
@@ -326,7 +326,7 @@ static enum source_status lease_adopt(struct hand *hand, const struct leases *le
     uint64_t seconds = lease->seconds;
     enum source_status status = lease_call(hand, leases->to, "kv/lease/timetolive", &found);
     if (status == SOURCE_OK && found.seconds > seconds && !leases->is_dry) {
-        status = time_try(hand, leases->to, &seconds);
+        status = probe_granted_ttl(hand, leases->to, &seconds);
     } else if (found.seconds > seconds && found.seconds <= RAISED_SECONDS_USUAL) {
         seconds = found.seconds;
     }
@@ -355,7 +355,7 @@ static enum source_status lease_copy(struct hand *hand, void *context, size_t i)
     const struct batch *batch = context;
     const struct leases *leases = batch->leases;
     struct lease *lease = &batch->list[i];
-    enum source_status status = time_read(hand, context, i);
+    enum source_status status = read_ttl(hand, context, i);
     if (status != SOURCE_OK || lease->seconds == 0) {
         return status;
     }
@@ -392,7 +392,7 @@ static enum source_status batch_take(struct leases *leases, struct batch *batch)
         }
     }
     leases->n += batch->n;
-    list_tidy(leases);
+    drop_ended_leases(leases);
     return status;
 }
 

@@ -70,7 +70,7 @@ static int transient_skip(struct target *target, const struct tierkv_row *here, 
 
 /* Decides whether a key that the source lacks may be deleted from the target. Returns CLI_REFUSED
  * if that would undo a client's write. */
-static int delete_judge(struct copy *copy, const struct tierkv_row *here, bool *ret_may)
+static int check_delete(struct copy *copy, const struct tierkv_row *here, bool *ret_may)
 {
     struct target *target = copy->target;
     bool is_own = true;
@@ -96,7 +96,7 @@ static int key_delete(struct copy *copy, const struct tierkv_row *here)
 {
     struct target *target = copy->target;
     bool may = true;
-    int code = delete_judge(copy, here, &may);
+    int code = check_delete(copy, here, &may);
     if (code != CLI_OK) {
         return code;
     }
@@ -117,7 +117,7 @@ static int key_delete(struct copy *copy, const struct tierkv_row *here)
 
 /* Decides whether the source's row may be written to the target. If not, reports the key as
  * skipped, or fails the run. */
-static int put_judge(struct copy *copy, const struct tierkv_row *there,
+static int check_put(struct copy *copy, const struct tierkv_row *there,
                      const struct tierkv_row *here, bool *ret_may)
 {
     *ret_may = there->holder == 0;
@@ -148,7 +148,7 @@ int mend_survey(struct copy *copy, const struct tierkv_row *there, const struct 
         if (!copy->deletes) {
             return CLI_OK;
         }
-        return delete_judge(copy, here, &may);
+        return check_delete(copy, here, &may);
     }
     return baselines_judge(&copy->baselines, copy->target, there, here,
                            here != NULL && is_equal(copy, there, here));
@@ -190,7 +190,7 @@ int mend_key(struct copy *copy, const struct tierkv_row *there, const struct tie
     const bool has_it = there->holder == 0 && here != NULL && is_equal(copy, there, here);
     if (!has_it) {
         bool may = true;
-        const int code = put_judge(copy, there, here, &may);
+        const int code = check_put(copy, there, here, &may);
         if (code != CLI_OK || !may) {
             return code;
         }
@@ -215,7 +215,7 @@ int mend_key(struct copy *copy, const struct tierkv_row *there, const struct tie
 static int key_put(struct copy *copy, const struct tierkv_row *there, const struct tierkv_row *here)
 {
     bool may = true;
-    int code = put_judge(copy, there, here, &may);
+    int code = check_put(copy, there, here, &may);
     if (code != CLI_OK || !may) {
         return code;
     }

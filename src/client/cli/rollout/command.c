@@ -197,7 +197,7 @@ static int status_run(struct cli *cli, const char *prefix, const struct stage *s
 /* Returns a host that blocks the promotion, or NULL. A host that has rejected the candidate is
  * preferred. Otherwise it is a selected host that has not confirmed that it is healthy with the
  * candidate. */
-static const struct fleet_host *doubter_find(const struct fleet *fleet, const json_t *plan)
+static const struct fleet_host *find_blocking_host(const struct fleet *fleet, const json_t *plan)
 {
     const struct fleet_host *found = NULL;
     for (const struct fleet_host *host = fleet->hosts; host < fleet->hosts + fleet->n; host++) {
@@ -215,7 +215,7 @@ static const struct fleet_host *doubter_find(const struct fleet *fleet, const js
     return found;
 }
 
-static size_t vouchers_count(const struct fleet *fleet, const json_t *plan)
+static size_t count_confirming_hosts(const struct fleet *fleet, const json_t *plan)
 {
     size_t n = 0;
     for (size_t i = 0; i < fleet->n; i++) {
@@ -237,20 +237,20 @@ static int evidence_await(struct cli *cli, const char *prefix, const json_t *pla
     int code = -1;
     while (code < 0) {
         const int status = hosts_look(&fleet, prefix, plan);
-        const struct fleet_host *doubter = doubter_find(&fleet, plan);
-        const bool has_failed = doubter != NULL && row_says(plan, "id", doubter->rejected);
+        const struct fleet_host *blocker = find_blocking_host(&fleet, plan);
+        const bool has_failed = blocker != NULL && row_says(plan, "id", blocker->rejected);
         if (status != 0) {
             code = cli_report(cli, status);
-        } else if (doubter == NULL && vouchers_count(&fleet, plan) >= n_needed) {
+        } else if (blocker == NULL && count_confirming_hosts(&fleet, plan) >= n_needed) {
             code = CLI_OK;
         } else if (has_failed || cli_now_ms(CLOCK_MONOTONIC) >= until_ms) {
             fprintf(stderr, "tierkv: not promoted without --force: %s",
                     has_failed        ? "the change has failed on "
-                    : doubter != NULL ? ""
+                    : blocker != NULL ? ""
                                       : "a chosen host is gone or unhealthy\n");
-            if (doubter != NULL) {
-                fleet_host_print(stderr, doubter,
-                                 has_failed ? doubter->failure
+            if (blocker != NULL) {
+                fleet_host_print(stderr, blocker,
+                                 has_failed ? blocker->failure
                                             : "it is not healthy with the change");
             }
             code = CLI_NO;
@@ -330,7 +330,7 @@ static int abort_run(struct cli *cli, const char *prefix, const struct stage *st
  * To find a plan, it lists STAGE_FOLDER. A plan's key ends with a separator such as a slash, and
  * sorts before the keys of its candidate values.
  */
-static void absence_report(struct cli *cli, const char *prefix)
+static void report_no_rollout(struct cli *cli, const char *prefix)
 {
     const size_t skip = strlen(STAGE_FOLDER);
     const struct tierkv_row *row = NULL;
@@ -355,7 +355,7 @@ static void absence_report(struct cli *cli, const char *prefix)
 
 /* Prints how the prefix's last rollout ended, and which hosts are failing now. Neither is
  * essential, so failures are ignored. */
-static void aftermath_report(struct cli *cli, const char *prefix)
+static void report_last_rollout(struct cli *cli, const char *prefix)
 {
     const struct ending ending = ending_read(cli->client, prefix);
     struct fleet fleet = {.client = cli->client};
@@ -425,8 +425,8 @@ int cli_run_rollout(struct cli *cli, char **arguments, int n)
     if (status != 0) {
         code = cli_report(cli, status);
     } else if (stage.plan == NULL) {
-        absence_report(cli, prefix);
-        aftermath_report(cli, prefix);
+        report_no_rollout(cli, prefix);
+        report_last_rollout(cli, prefix);
         code = CLI_NO;
     } else {
         code = run(cli, prefix, &stage);

@@ -63,7 +63,7 @@ bool driver_gate_passes(struct driver *driver)
 
 /* Returns why the host does not count as recovered after an abort, or NULL if it does. A host polls
  * again only after its reload, so an idle host may still be reloading. */
-static const char *absence_of(const struct fleet_host *host)
+static const char *why_not_recovered(const struct fleet_host *host)
 {
     if (host->failed > host->applied) {
         return host->failure;
@@ -106,7 +106,7 @@ static struct returns returns_count(struct driver *driver, bool prints)
              ((host->has_left && !judged->is_suspect) || judged->effect == JUDGE_EFFECT_NONE))) {
             continue;
         }
-        const char *absence = absence_of(host);
+        const char *absence = why_not_recovered(host);
         absence = absence == NULL && has_candidate ? "it still has the change" : absence;
         returns.n++;
         returns.n_back += absence == NULL;
@@ -208,7 +208,8 @@ static bool hosts_are_back(const struct fleet *fleet)
 {
     for (size_t i = 0; i < fleet->n; i++) {
         const struct fleet_host *host = &fleet->hosts[i];
-        if (!fleet_host_is_silent(host) && (*host->candidate != '\0' || absence_of(host) != NULL)) {
+        if (!fleet_host_is_silent(host) &&
+            (*host->candidate != '\0' || why_not_recovered(host) != NULL)) {
             return false;
         }
     }
