@@ -24,7 +24,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The most revisions that the export makes up for. Each revision costs etcd one write. */
+/* The export raises etcd's revision by at most this much. Each revision costs etcd one write. */
 #define GAP_MAX 100000
 /* During --follow, etcd may fall this many revisions behind before its revision is raised. */
 #define GAP_LEFT 200

@@ -61,8 +61,8 @@ static int complete_target(struct copy *copy)
     if (code != CLI_OK) {
         return code;
     }
-    /* Record the copy in the cluster before end() runs. From then on clients may write to the
-     * target, even if this process dies. */
+    /* Record the copy in the cluster first. Clients may write to the target as soon as end() has
+     * taken effect, even if this process then dies. */
     if (!is_gone) {
         code = baselines_note(&copy->baselines, target, true);
         if (code != CLI_OK) {

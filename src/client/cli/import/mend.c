@@ -55,8 +55,8 @@ static int change_forecast(struct copy *copy, const struct tierkv_row *before,
     return forecast_add(&copy->forecast, copy->cli, before, after);
 }
 
-/* Skips a key because of its state in the target, with the reason "`before` in TARGET`after`". If
- * `may_stay` is false, the run fails instead, unless the user has passed --skip. */
+/* Skips a key because of its state in the target. The printed reason has the target's name between
+ * `before` and `after`. If `may_stay` is false, the run fails unless the user has passed --skip. */
 static int transient_skip(struct target *target, const struct tierkv_row *here, const char *before,
                           const char *after, bool may_stay)
 {
