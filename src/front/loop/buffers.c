@@ -1,13 +1,15 @@
-/* See buffers.h. */
+/* Charges the responses of one event loop to the server's memory budget. See buffers.h. */
 #include "front/loop/buffers.h"
 
 #include "base/clock.h"
 #include "runtime/log.h"
 #include "runtime/metrics.h"
 
-#define LOOK_AGAIN_MS 2 /* If an answer finds no room */
+/* The shortest interval between two measurements of the connections by buffers_recount(). */
+#define LOOK_AGAIN_MS 2
 #define CUT_WARN_MS   60000
-/* A loop counts answers in such steps, so that few of them touch the shared budget. */
+/* A loop reserves memory for responses in steps of at least this size, so that few responses touch
+ * the shared budget. */
 #define STEP_BYTES (32u << 10)
 
 size_t buffers_weight_of(const struct connection *connection)
@@ -52,7 +54,8 @@ bool buffers_are_crowded(const struct http_server *server)
     return server->rooms.standing > buffers_held_bytes_max(server) / 4 * 3;
 }
 
-/* Makes sure that the loop has counted so many bytes for new answers. */
+/* Makes sure that the loop has at least `bytes` reserved for new responses. Returns false if the
+ * budget is full. With `forces`, exceeds the budget instead. */
 static bool spare_fill(struct loop *loop, size_t bytes, bool forces)
 {
     const size_t more = bytes > STEP_BYTES ? bytes : STEP_BYTES;
@@ -81,7 +84,9 @@ void buffers_count(struct loop *loop, size_t bytes)
 bool buffers_admit(struct loop *loop, size_t bytes)
 {
     if (!spare_fill(loop, bytes, false)) {
-        buffers_recount(loop); /* Most of the earlier answers may have left since the last check */
+        /* Measure again and retry: most earlier responses may have been sent since the last
+         * measurement. */
+        buffers_recount(loop);
         if (!spare_fill(loop, bytes, false)) {
             loop->server->buffers.refused_ms = clock_now_ms();
             return false;
@@ -91,7 +96,8 @@ bool buffers_admit(struct loop *loop, size_t bytes)
     return true;
 }
 
-/* They take half of the room that is left, and always get a little. */
+/* Lets streams use half of the budget that was free at the last measurement, and at least
+ * BUFFERS_LARGE_BYTES. It is half because budget_used() already includes made_bytes. */
 bool buffers_stream_admit(struct loop *loop)
 {
     const struct budget *budget = loop->server->budget;
@@ -100,6 +106,8 @@ bool buffers_stream_admit(struct loop *loop)
         budget_used(budget) + loop->buffers.made_bytes < budget_max(budget)) {
         return true;
     }
-    loop->buffers.check_ms = 0; /* At the end of this turn, when the kernel has taken its part */
+    /* Measure again at the end of this loop iteration, after the kernel has accepted some output.
+     */
+    loop->buffers.check_ms = 0;
     return false;
 }

@@ -1,32 +1,38 @@
-/* Counts answers and messages in the memory budget (runtime/budget.h) before they are made. The next measurement of the
- * loop's connections replaces that count by what is left of them. Runs on the loop's thread. */
+/* Charges responses and stream messages to the memory budget (runtime/budget.h) before they are
+ * built. Each event loop periodically measures its connections, and then replaces these charges by
+ * the bytes that are still unsent. Runs on the loop's thread. */
 #ifndef TIERKV_FRONT_LOOP_BUFFERS_H
 #define TIERKV_FRONT_LOOP_BUFFERS_H
 
 #include "front/loop/loop.h"
 
-/* Smaller answers need no buffers_admit(). */
+/* Responses below this size need not call buffers_admit(). */
 #define BUFFERS_LARGE_BYTES 4096
 
-/* Whether there is room (room.h) for another answer of this size. If so, it is counted. */
+/* Charges a response of this size to the budget. Returns false, and charges nothing, if the budget
+ * has no room for it (see room.h). */
 bool buffers_admit(struct loop *loop, size_t bytes);
-/* Counts an answer or a message in any case. */
+/* Charges a response or a message to the budget, even if that exceeds the limit. */
 void buffers_count(struct loop *loop, size_t bytes);
-/* Whether open requests fill most of the budget, so that no more should begin to wait for changes. */
+/* Returns whether open requests fill most of the budget. If so, no further request should start to
+ * wait for changes. */
 bool buffers_are_crowded(const struct http_server *server);
 
-/* Counts a connection that the loop closes because of its peer, and sometimes logs one. */
+/* Records that the loop closes a connection because its client misbehaves: sets connection->cut,
+ * increments a metric, and logs a rate-limited warning. */
 void buffers_tell_cut(struct connection *connection, const char *reason);
 
-/* All that would come free with the connection, unless others share its blobs. */
+/* Returns the bytes that closing the connection would free, assuming that no other connection
+ * shares its buffers. */
 size_t buffers_weight_of(const struct connection *connection);
-/* The most that all connections may hold. */
+/* Returns the limit on the bytes that all connections together may hold. */
 size_t buffers_held_bytes_max(const struct http_server *server);
-/* Returns the room of answers that have left, earlier than the next check would. */
+/* Measures the connections ahead of schedule, to release the budget of responses that have been
+ * sent. */
 void buffers_recount(struct loop *loop);
 
-/* For streams that can wait, since one change may be copied for thousands of them: whether they may send more
- * before the next check. */
+/* Returns whether streams that are able to wait may send more before the next measurement. They
+ * need a limit because one change may be copied to thousands of streams. */
 bool buffers_stream_admit(struct loop *loop);
 
 #endif

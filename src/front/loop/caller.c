@@ -1,4 +1,5 @@
-/* See caller.h. */
+/* Identifies the sender of a request by token or client certificate, and checks the sender's
+ * rights. Each connection caches its last valid credentials. */
 #include "front/loop/caller.h"
 
 #include "base/clock.h"
@@ -14,7 +15,7 @@
 struct remembered_caller {
     struct client_identity identity;
     uint64_t until_ms;
-    uint64_t version; /* Of the grants in which the identity holds */
+    uint64_t version; /* The version of users and roles at which the identity was last verified */
     size_t n;
     char credentials[];
 };
@@ -44,7 +45,8 @@ void caller_remember(struct connection *connection, h2o_iovec_t credentials,
     }
 }
 
-/* A proxy sends the requests of many clients over one connection. So the time tells nothing. */
+/* Looks up the cached credentials with a constant-time comparison. A proxy sends the requests of
+ * many clients over one connection, so timing must not reveal another client's credentials. */
 bool caller_recall(struct connection *connection, h2o_iovec_t credentials,
                    struct caller *ret_caller)
 {
@@ -62,7 +64,8 @@ bool caller_recall(struct connection *connection, h2o_iovec_t credentials,
     return true;
 }
 
-/* The first of its names that is a user's; else its first. */
+/* Derives an identity from a client certificate. Uses the first name in the certificate that
+ * belongs to a known user, or else its first name. */
 static void certificate_identify(const struct grants *grants, const struct tls_names *names,
                                  struct client_identity *identity)
 {

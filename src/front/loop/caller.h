@@ -1,6 +1,9 @@
-/* Who has sent a request, and whether they may do what it asks. authenticate.h has found the caller before an
- * endpoint runs, and has checked the right of the route. The endpoint checks the keys that it touches,
- * before it looks whether they exist. Runs on the loop's thread. */
+/* Identifies the sender of a request (the caller), and checks the caller's rights.
+ *
+ * Before an endpoint runs, authenticate.h has identified the caller and checked the right that the
+ * route requires. The endpoint must check the rights on the keys that it touches, before it looks
+ * whether they exist. Runs on the loop's thread.
+ */
 #ifndef TIERKV_FRONT_LOOP_CALLER_H
 #define TIERKV_FRONT_LOOP_CALLER_H
 
@@ -15,28 +18,32 @@ struct caller {
     struct source source;
 };
 
-/* The present grants. Valid until the next call of a function of this file, or of one that answers. */
+/* Returns the current users and roles ("grants"). The pointer is valid until the next call of a
+ * function in this file, or of a function that sends a response. */
 static inline const struct grants *loop_grants(struct loop *loop)
 {
     return grants_registry_renew(loop->server->options.grants, &loop->grants);
 }
 
-/* The same for the rules by prefix. Valid until the next call, or one of a function that answers or submits. */
+/* Returns the current rules for key prefixes. The pointer is valid until the next call of this
+ * function, or of a function that sends a response or submits an operation. */
 static inline const struct rules *loop_rules(struct loop *loop)
 {
     return rules_renew(loop->server->options.rules, &loop->rules);
 }
 
-/* For an operation that the loop's last grants and these rules allow: see replica_operation.allowed_by. */
+/* Returns the value for replica_operation.allowed_by. It records which versions of the users, roles
+ * and rules an operation was checked against. */
 static inline uint64_t loop_allowed_by(struct loop *loop, const struct rules *rules)
 {
     return loop_grants(loop)->version + rules->version + 1;
 }
 
-/* Asks authorize(), and counts a refusal and writes it to the audit trail. */
+/* Checks the caller's rights with authorize(). A refusal is counted in the metrics and written to
+ * the audit trail. */
 enum verdict caller_authorize(struct loop *loop, const struct caller *caller, unsigned rights,
                               struct scope scope);
-/* The same, but shorter for a caller whom authorize() would allow everything. */
+/* Like caller_authorize(), with a fast path for callers who are allowed everything. */
 static inline enum verdict caller_check(struct loop *loop, const struct caller *caller,
                                         unsigned rights, struct scope scope)
 {
@@ -44,27 +51,30 @@ static inline enum verdict caller_check(struct loop *loop, const struct caller *
                ? caller_authorize(loop, caller, rights, scope)
                : VERDICT_ALLOWED;
 }
-/* Without counting: for what a list leaves out. */
+/* Returns whether the caller has the rights, without counting or auditing a refusal. Used to filter
+ * the entries of a list. */
 static inline bool caller_has(struct loop *loop, const struct caller *caller, unsigned rights,
                               struct scope scope)
 {
     return authorize(loop_grants(loop), &caller->identity, rights, scope) == VERDICT_ALLOWED;
 }
 
-/* The caller on a connection: by a token or a login if `token` has bytes, else by its certificate. */
+/* Identifies the caller by `token`, which is an API token or a session token. If `token` is empty,
+ * uses the connection's client certificate. */
 void caller_identify(struct connection *connection, h2o_iovec_t token, struct caller *ret_caller);
 
-/* Lets a write name its caller, for the history and the audit trail. False: out of memory. */
+/* Adds the caller's name and address to a write, for the history and the audit trail. Returns false
+ * if out of memory. */
 bool caller_sign(struct loop *loop, const struct caller *caller,
                  struct replica_operation *operation);
 
-/* ---- For the server ---- */
+/* ---- A connection's cached credentials ---- */
 
-/* A connection remembers its last credentials, so that most requests need no digest. False: these are
- * others, or they no longer hold. */
+/* Identifies the caller from the connection's cached credentials, so that most requests need not
+ * compute a hash. Returns false if the cached credentials differ or are no longer valid. */
 bool caller_recall(struct connection *connection, h2o_iovec_t credentials,
                    struct caller *ret_caller);
-/* `until_ms` is Unix time. */
+/* Caches verified credentials on the connection until the Unix time `until_ms`. */
 void caller_remember(struct connection *connection, h2o_iovec_t credentials,
                      const struct client_identity *identity, uint64_t until_ms);
 void caller_forget(struct connection *connection);

@@ -1,21 +1,24 @@
-/* See cold_turn.h. */
+/* Schedules the list requests that read the cold disk. A "lane" is a queue of lists of similar
+ * cost, and a "turn" is one list's permission to read. cold_turn.h describes the policy. */
 #include "front/loop/cold_turn.h"
 
 #include <pthread.h>
 #include <stdlib.h>
 
-/* A slower page shows that the disk has enough to do. */
+/* If reading a page takes at least this long, the disk is saturated, and the lane reduces its
+ * concurrency. */
 #define PAGE_QUICK_MS 100
-/* Lanes get further turns only while each turn has so much of the budget. */
+/* The memory budget required for each concurrent turn. A lane's first turn is granted regardless.
+ */
 #define TURN_BYTES (8u << 20)
 
 static const size_t lane_seeks_max[] = {32, 256, 2048, SIZE_MAX};
 #define LANES (sizeof(lane_seeks_max) / sizeof(*lane_seeks_max))
 
 struct cold_lane {
-    h2o_linklist_t waiting; /* The oldest first */
+    h2o_linklist_t waiting; /* The turns that are not granted yet, oldest first */
     size_t n_taken;
-    size_t n_further; /* Turns that it may have beside its first one */
+    size_t n_further; /* How many concurrent turns the lane may grant in addition to its first */
 };
 
 struct cold_turns {
@@ -53,6 +56,7 @@ static struct cold_turn *turn_at(h2o_linklist_t *link)
     return (void *)((char *)link - offsetof(struct cold_turn, in_lane));
 }
 
+/* Moves the newest waiting turn to the front of the lane. */
 static void newest_advance(struct cold_lane *lane)
 {
     h2o_linklist_t *newest = lane->waiting.prev;
@@ -64,6 +68,7 @@ static void newest_advance(struct cold_lane *lane)
     }
 }
 
+/* Grants as many waiting turns as the limits allow. The caller holds the mutex. */
 static void lane_serve(struct cold_turns *turns, struct cold_lane *lane)
 {
     while (!h2o_linklist_is_empty(&lane->waiting) && lane->n_taken <= lane->n_further &&
@@ -75,7 +80,7 @@ static void lane_serve(struct cold_turns *turns, struct cold_lane *lane)
         turn->has_come = true;
         turns->came(turn);
     }
-    /* Unused turns lapse: the next crowd may be one that seeks. */
+    /* Drop unused concurrency, because the next burst of lists may need many more seeks. */
     lane->n_further = lane->n_further < lane->n_taken ? lane->n_further : lane->n_taken;
 }
 

@@ -1,13 +1,16 @@
-/* Turns of lists at the cold disk, for all loops of a server. Any thread.
+/* Makes list requests take turns at the cold disk, across all event loops of a server. Thread-safe.
  *
- * Lists that share a hard disk evenly all end late. So they wait in lanes, by their cost, and each lane serves one
- * at a time, in the order of arrival. The lanes share the disk, so that long and short lists never starve each other.
- * While pages come back quickly, as from an SSD, a lane serves more lists at a time.
+ * If many lists share a hard disk evenly, all of them finish late. So lists are sorted by cost into
+ * queues, called lanes. Each lane serves one list at a time, in the order of arrival. The lanes run
+ * in parallel, so long and short lists never starve each other. While pages are read quickly, as
+ * from an SSD, a lane serves more lists at a time.
  *
- * In a long lane the oldest list has the least time left, so that none might ever finish. So after one that was given up
- * in its turn, the newest comes next, and then the oldest again.
+ * In a long queue the oldest list is closest to its timeout, so in strict order every list might
+ * time out. Therefore, after a list is abandoned during its turn, the newest list goes next, and
+ * then the oldest again.
  *
- * A turn belongs to a request, so requests_in_flight_max and request_timeout bound the lanes. */
+ * Each turn belongs to a request, so requests_in_flight_max and request_timeout bound the lanes.
+ */
 #ifndef TIERKV_FRONT_LOOP_COLD_TURN_H
 #define TIERKV_FRONT_LOOP_COLD_TURN_H
 
@@ -18,24 +21,26 @@
 
 #include <h2o/linklist.h>
 
-/* Part of a larger struct. Begins as zeros. */
+/* One list's place in a lane. The owner embeds this struct and initializes it with zeros. */
 struct cold_turn {
     atomic_bool has_come;
     bool has_overtaken;
-    struct cold_lane *lane; /* NULL: it is not asked for */
+    struct cold_lane *lane; /* NULL if no turn is requested or held */
     h2o_linklist_t in_lane;
 };
 
-/* `budget_bytes`: the memory for requests. `came` tells of each turn that has come: on any thread, and under a lock.
- * NULL: out of memory. */
+/* Creates the scheduler, or returns NULL if out of memory. `budget_bytes` is the memory budget for
+ * requests. The callback `came` reports each granted turn; it may run on any thread, with the
+ * scheduler's mutex held. */
 struct cold_turns *cold_turns_new(size_t budget_bytes, void (*came)(struct cold_turn *turn));
 void cold_turns_free(struct cold_turns *turns);
 
-/* For a list that needs at most about so many seeks. */
+/* Requests a turn for a list. `seeks` is a rough upper bound of its disk seeks, and selects the
+ * lane. */
 void cold_turn_ask(struct cold_turns *turns, struct cold_turn *turn, size_t seeks);
-/* A page of this turn has read the disk, and has taken so long. */
+/* Adjusts the lane's concurrency after the turn's list has read one page from disk in `page_ms`. */
 void cold_turn_pace(struct cold_turns *turns, const struct cold_turn *turn, uint64_t page_ms);
-/* Ends the turn, or the wait for it. */
+/* Releases the turn, or stops waiting for it. `is_given_up` means that the list was abandoned. */
 void cold_turn_leave(struct cold_turns *turns, struct cold_turn *turn, bool is_given_up);
 
 #endif

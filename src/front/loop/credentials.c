@@ -1,11 +1,12 @@
-/* See credentials.h. */
+/* Parses the Bearer and Basic schemes of the Authorization header. */
 #include "front/loop/credentials.h"
 
 #include "base/base64.h"
 
 #include <string.h>
 
-/* Leaves out the scheme and the blanks after it, if the value begins so. */
+/* Advances `value` past the scheme name and the blanks after it. Returns false if the value does
+ * not begin with this scheme. */
 static bool scheme_skip(h2o_iovec_t *value, const char *scheme)
 {
     size_t n = strlen(scheme);

@@ -7,11 +7,11 @@
 
 #include <stdbool.h>
 
-/* Splits the value of the field Authorization into a user and a password, which lie in the pool. False:
- * it is not of the scheme Basic. If it is, but malformed, the name is empty. */
+/* Decodes a value of the Basic scheme into a user name and a password, both allocated from `pool`.
+ * Returns false if the value has another scheme. A malformed Basic value yields an empty name. */
 bool credentials_basic_read(h2o_mem_pool_t *pool, h2o_iovec_t value, h2o_iovec_t *ret_name,
                             h2o_iovec_t *ret_password);
-/* The token in such a value. */
+/* Returns the token in an Authorization value, without the optional "Bearer" prefix. */
 h2o_iovec_t credentials_bearer_read(h2o_iovec_t value);
 
 #endif

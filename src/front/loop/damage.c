@@ -1,4 +1,4 @@
-/* See damage.h. */
+/* Chooses the error message for a read that has hit damaged data. */
 #include "front/loop/damage.h"
 
 #include "cluster/replica/status.h"

@@ -1,4 +1,4 @@
-/* What a client is told of a read that has met damage which this node cannot repair now. Any thread. */
+/* Error messages for a read that has hit damage which this node cannot repair now. Thread-safe. */
 #ifndef TIERKV_FRONT_LOOP_DAMAGE_H
 #define TIERKV_FRONT_LOOP_DAMAGE_H
 
@@ -13,7 +13,7 @@ enum damage_cause {
     DAMAGE_CAUSE_REBUILDS
 };
 
-/* After TIERS_CORRUPT. */
+/* Determines why the damage is not repaired. Call this after a read has returned TIERS_CORRUPT. */
 enum damage_cause damage_cause(const struct tiers *tiers, const struct replica *replica);
 const char *damage_cause_text(enum damage_cause cause);
 

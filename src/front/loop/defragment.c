@@ -1,10 +1,10 @@
-/* See defragment.h. The engine calls nobody back, so each call asks ten times a second. Nothing refers
- * to a call, which may therefore end at any time. */
+/* Starts a defragmentation and waits for its end. The engine offers no callback, so each call polls
+ * ten times a second. The engine holds no pointer to a call, so a call may end at any time. */
 #include "front/loop/defragment.h"
 
 #include "tiers/defragment.h"
 
-/* call->context. */
+/* The state of one defragment call, stored in call->context. */
 struct defragmenting {
     uint64_t ticket;
     kv_resume *ended;
@@ -30,7 +30,8 @@ static enum kv_step look(struct kv_call *call)
         call->revision = kv_applied(call);
         return work->ended(call);
     }
-    if (atomic_load(&runner->loop->stopping)) { /* It would hold up the stop for drain_timeout */
+    if (atomic_load(&runner->loop->stopping)) {
+        /* Give up at shutdown. Waiting on would delay the shutdown by drain_timeout. */
         return kv_fail_with(call, KV_REPLICA, REPLICA_SHUTDOWN);
     }
     if (request_is_abandoned(runner->request)) {

@@ -1,5 +1,5 @@
-/* A call that has this node's engine give back unused disk space, and waits for the end. It needs no
- * leader. Runs on the loop's thread. */
+/* Serves a defragment request: asks this node's storage engine to release unused disk space, and
+ * waits until it has finished. No leader is needed. Runs on the loop's thread. */
 #ifndef TIERKV_FRONT_LOOP_DEFRAGMENT_H
 #define TIERKV_FRONT_LOOP_DEFRAGMENT_H
 
@@ -12,9 +12,10 @@ struct disk_usage {
 
 struct disk_usage disk_usage_of(struct tiers *tiers);
 
-/* Begins a call that has a runner. `ended` finds the result of tiers_defragment_status() in call->status.
- * There is no timeout. If the client goes away or the server stops, the call fails with KV_REPLICA, and
- * the engine goes on for as long as it is open. */
+/* Starts the defragmentation for `call`, which must belong to a runner (runner.h). At the end,
+ * `ended` is called with the result of tiers_defragment_status() in call->status. There is no
+ * timeout. If the client disconnects or the server stops, the call fails with KV_REPLICA, but the
+ * engine keeps defragmenting until it is closed. */
 void defragment_begin(struct kv_call *call, kv_resume *ended);
 
 #endif

@@ -1,4 +1,19 @@
-/* See form_checker.h. */
+/* Checks the values of a write against the format and the schema that the rules demand.
+ *
+ * - form_checker_survey() finds out whether a rule applies. A "light" job has only a little JSON
+ *   and no schema, and is checked at once on the caller's thread.
+ * - Any other job waits in a queue, called a lane. Each rule has one lane for small writes and one
+ *   for large writes.
+ * - The checker thread picks the lane that has used the least time, and works on its first job for
+ *   one time slice, called a turn.
+ * - The operation of a finished job returns to its sender with a status.
+ *
+ * A key is either a "file", which holds a whole document, or a "field", which holds one value of a
+ * document (base/form/rule.h). If its kind is unclear, the stored version and nearby keys decide.
+ *
+ * A job fails with REPLICA_BUSY if its lane is full, its deadline has passed, or the store could
+ * not be read.
+ */
 #include "front/loop/form_checker.h"
 
 #include "base/clock.h"
@@ -12,15 +27,17 @@
 
 #define LIGHT_BYTES_MAX 2048
 #define SMALL_BYTES_MAX 16384
-/* After so long, a write with many values lets other lanes have their turn. */
+/* The length of a time slice. After it, a write with many values yields to the other lanes. */
 #define TURN_US 2000
-/* The parts of the budget that one lane may fill, and all together. */
+/* One lane may fill 1/LANE_SHARE of the memory budget, and all lanes together 1/ALL_SHARE. */
 #define LANE_SHARE 8
 #define ALL_SHARE  2
-/* So many puts of a write may count as neighbours. */
+/* The most puts of the same write that are examined to decide whether a key is a file or a field.
+ */
 #define FELLOWS_MAX 64
 
-/* It exists while it has jobs. The job that is being checked is still its first. */
+/* The queue of jobs for one rule and size class. A lane exists only while it has jobs. A job stays
+ * at the front of its lane while it is being checked. */
 struct lane {
     const struct rule *rule;
     bool is_large;
@@ -30,24 +47,26 @@ struct lane {
     struct lane *next;
 };
 
-/* Compiled when they are first needed. */
+/* A cache of compiled schemas, indexed like rules->items. Each is compiled on first use. */
 struct schemas {
-    const struct rules *rules; /* Retained, so that the address of a rule stands for its schema */
+    /* A reference is held, so that a rule's address identifies its schema. */
+    const struct rules *rules;
     struct form_schema *items[RULES_MAX];
 };
 
 struct form_checker {
-    struct thread thread; /* Its lock guards the lanes and the two sums */
+    struct thread thread; /* The thread's lock guards `lanes`, `bytes` and `served_us` */
     struct budget *budget;
     size_t lane_jobs_max;
-    struct lane *lanes; /* The oldest first */
+    struct lane *lanes; /* Linked list, oldest lane first */
     size_t bytes;
-    uint64_t served_us;      /* Of the lane that was chosen last. A new lane begins there */
-    struct schemas schemas;  /* The thread's own */
-    struct form_store store; /* The same */
+    /* Time used by the lane that was chosen last; a new lane starts with this value. */
+    uint64_t served_us;
+    struct schemas schemas;  /* Used only by the checker thread */
+    struct form_store store; /* Used only by the checker thread */
 };
 
-/* ---- Which values a rule is about ---- */
+/* ---- Which rules apply to a put ---- */
 
 static struct form_key key_of(const struct command_op *put)
 {
@@ -63,7 +82,7 @@ static struct form_key key_of(const struct command_op *put)
                              .holder = locks ? put->lease : 0};
 }
 
-/* Without its schema. */
+/* Converts a rule for form_rule_check(). The schema is left NULL; rule_check() adds it. */
 static struct form_rule form_of(const struct form_job *job, const struct rule *rule)
 {
     return (struct form_rule){.syntax = rule->syntax,
@@ -73,8 +92,10 @@ static struct form_rule form_of(const struct form_job *job, const struct rule *r
                               .takes_files = job->takes_files};
 }
 
-/* Markers are no documents, unless a suffix says so. Most keys beside a rule's files are no fields, and need not
- * wait for the thread. */
+/* Returns whether the key must be checked against a rule that matches its prefix. Marker keys, such
+ * as locks, hold no document, and are checked only if they have the rule's explicit suffix. A key
+ * without the suffix is checked only if the schema may name it as a field. Most such keys are not
+ * fields, and so need not wait for the checker thread. */
 static bool concerns(const struct form_job *job, const struct rule *rule,
                      const struct form_key *key)
 {
@@ -87,7 +108,8 @@ static bool concerns(const struct form_job *job, const struct rule *rule,
            form_rule_may_name(rule->schema, key->key + at, key->key_len - at);
 }
 
-/* A lock can always be released. */
+/* Collects the rules that a put must satisfy, and returns their number. An unlock without a value
+ * has no rules, so that a lock can always be released. */
 static size_t rules_of(const struct form_job *job, const struct command_op *put,
                        const struct rule *ret_rules[static RULES_MAX])
 {
@@ -112,7 +134,9 @@ struct survey {
     size_t bytes;
 };
 
-/* A few bytes of YAML can expand to many nodes, and a schema can take many steps. */
+/* Updates the job's `rule`, `is_light` and `has_quota` for one put. Only short JSON without a
+ * schema is light: a few bytes of YAML can expand to many nodes, and a schema can take many steps.
+ * Returns false if the remaining puts need not be visited. */
 static bool put_survey(void *context, const struct command_op *put)
 {
     struct survey *survey = context;
@@ -141,7 +165,7 @@ void form_checker_survey(struct form_job *job)
 
 /* ---- Schemas ---- */
 
-/* rules->n: it is none of them. */
+/* Returns the index of `rule` in `rules`, or rules->n if it is not there. */
 static size_t place_of(const struct rules *rules, const struct rule *rule)
 {
     size_t i = 0;
@@ -152,7 +176,8 @@ static size_t place_of(const struct rules *rules, const struct rule *rule)
     return i;
 }
 
-/* Keeps the schemas of the rules that have not changed. `rules` NULL: frees all. */
+/* Switches the cache to a new set of rules. Keeps the schemas of unchanged rules, and frees the
+ * others. If `rules` is NULL, frees all schemas. */
 static void schemas_follow(struct schemas *schemas, const struct rules *rules)
 {
     if (schemas->rules == rules) {
@@ -171,6 +196,7 @@ static void schemas_follow(struct schemas *schemas, const struct rules *rules)
     *schemas = next;
 }
 
+/* Checks one put against one rule. Compiles the rule's schema if it is not cached yet. */
 static enum form_result rule_check(struct schemas *schemas, struct form_rule form,
                                    const struct rule *rule, const struct command_op *put,
                                    struct form_fault *ret_fault)
@@ -194,18 +220,21 @@ static enum form_result rule_check(struct schemas *schemas, struct form_rule for
 
 /* ---- Checking ---- */
 
-/* One go at a job. */
+/* The state of one time slice of work on a job. */
 struct turn {
     struct form_job *job;
-    struct schemas *schemas; /* NULL: the job is light, and is checked to its end */
+    struct schemas *schemas; /* NULL for a light job, which is checked without a time limit */
     struct form_store *store;
     uint64_t until_us;
     size_t n_seen;
     bool is_cut_short;
-    bool needs_cold; /* The value may be a file, and a cold value was skipped */
+    /* The put may be a file, and a stored value that could confirm this was skipped because it is
+     * cold. */
+    bool needs_cold;
     int status;
 };
 
+/* Collects whether the other puts of the same write are files or fields. */
 struct fellows {
     const struct form_rule *rule;
     const char *except;
@@ -225,7 +254,9 @@ static bool fellow_ask(void *context, const struct command_op *put)
     return ++fellows->n < FELLOWS_MAX && fellows->kind != FORM_SETTING;
 }
 
-/* The neighbours are the keys of its folder, else those of the rule, else those of the same write. */
+/* Returns whether the keys near `key` are files or fields. Tries the stored keys of its folder,
+ * then those of the rule's folder, then the other puts of the same write. The job caches the last
+ * result. */
 static enum form_kind neighbours_ask(const struct form_rule *rule, const struct form_key *key)
 {
     const struct turn *turn = rule->store;
@@ -267,7 +298,9 @@ static enum form_kind store_ask(const struct form_rule *rule, const struct form_
     return kind;
 }
 
-/* A plain value that fits does not wait for the cold disk. Any other is judged again, if cold values may matter. */
+/* Checks one put against one rule, and avoids the cold disk if possible. The first check skips cold
+ * values. If it skipped any, and the put was refused or may be a file, a second check reads them.
+ */
 static enum form_result put_judge(struct turn *turn, const struct rule *rule,
                                   const struct command_op *put, struct form_fault *ret_fault)
 {
@@ -307,6 +340,8 @@ static int refuse(struct replica_operation *operation, const struct rule *rule,
     return REPLICA_BREAKS_RULE;
 }
 
+/* Checks one put against all its rules, unless an earlier turn has done so. Returns false to stop
+ * the visit, after a failure or at the end of the time slice. */
 static bool put_check(void *context, const struct command_op *put)
 {
     struct turn *turn = context;
@@ -341,7 +376,8 @@ int form_checker_check_now(struct form_job *job)
     return turn.status;
 }
 
-/* True: the job is over, and its operation has a status. */
+/* Works on a job for one time slice. Returns true if the job is finished; the result is then in the
+ * operation's status. */
 static bool job_go_on(struct form_checker *checker, struct form_job *job, uint64_t now_us)
 {
     struct turn turn = {.job = job,
@@ -374,7 +410,8 @@ static struct lane **lane_find(struct form_checker *checker, const struct rule *
     return link;
 }
 
-/* Looks only at what already waits, so that a write of any size can get in. */
+/* Returns whether a new job must be refused. Only the jobs that are already queued count, so that a
+ * write of any size can be admitted. `lane` is NULL if the job's lane does not exist yet. */
 static bool lane_is_full(const struct form_checker *checker, const struct lane *lane, bool is_large)
 {
     const size_t most = budget_max(checker->budget);
@@ -433,7 +470,8 @@ static void lane_remove_first(struct form_checker *checker, struct lane *lane)
     }
 }
 
-/* Waits for a job. NULL: the thread is to stop, and none is left. */
+/* Waits for a job, and returns the lane that has used the least time. Returns NULL if the thread
+ * must stop and no job is left. */
 static struct lane *lane_choose(struct form_checker *checker)
 {
     while (checker->lanes == NULL && !atomic_load(&checker->thread.stopping)) {

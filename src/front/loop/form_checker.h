@@ -1,8 +1,11 @@
-/* The thread that checks the values of writes against the rules of form. Any thread may submit.
+/* A thread that checks the values of writes against the rules that demand a format or a schema. Any
+ * thread may submit a write.
  *
- * Writes wait in lanes: one for the small writes of each rule, and one for its large ones. The lane that has had the
- * least of the thread's time goes next, so a write waits for about one value of each other lane. A lane takes a
- * limited number of writes and bytes, and then refuses more. */
+ * Writes wait in queues, called lanes. Each rule has one lane for small writes and one for large
+ * writes. The lane that has used the least of the thread's time goes next, so a write waits for
+ * about one value from each other lane. A lane holds a limited number of writes and bytes, and
+ * refuses further writes.
+ */
 #ifndef TIERKV_FRONT_LOOP_FORM_CHECKER_H
 #define TIERKV_FRONT_LOOP_FORM_CHECKER_H
 
@@ -12,40 +15,49 @@
 #include "state/rules/rules.h"
 #include "tiers/tiers.h"
 
-/* Begins as a light job without a rule. From form_checker_submit() until the operation returns, both belong to the checker. */
+/* The check of one write. Initialize it with `is_light` true and `rule` NULL. From
+ * form_checker_submit() until the operation returns, the checker owns the job and the operation. */
 struct form_job {
-    /* Returns through its `reply`, with a `status` as of form_checker_check_now(), REPLICA_BUSY or REPLICA_SHUTDOWN */
+    /* The write. The checker returns it through its `reply` inbox. Its `status` is then a result of
+     * form_checker_check_now(), or REPLICA_BUSY or REPLICA_SHUTDOWN. */
     struct replica_operation *operation;
-    const struct rules *rules;   /* Borrowed */
-    uint64_t until_ms;           /* Monotonic. Later nobody needs the result */
-    bool is_former, takes_files; /* As in struct form_rule */
+    const struct rules *rules; /* The rules to check against; borrowed */
+    uint64_t until_ms;         /* Deadline of the check, on the monotonic clock */
+    /* Passed on to the fields of the same names in struct form_rule (base/form/rule.h). */
+    bool is_former, takes_files;
 
-    /* From form_checker_survey() */
-    const struct rule *rule; /* That the first value must keep. NULL: there is nothing to check */
-    bool is_light;           /* Checking costs less than the way to the thread and back */
-    bool has_quota;          /* A rule of room matches one of the keys */
+    /* Set by form_checker_survey(): */
+    const struct rule *rule; /* The rule that selects the lane; NULL if no rule applies */
+    bool is_light;           /* The check is cheaper than a round trip to the checker thread */
+    bool has_quota;          /* A rule with a quota matches one of the keys */
 
-    /* For form_checker.c */
-    size_t n_checked; /* Of the puts */
+    /* Private to form_checker.c: */
+    size_t n_checked; /* The number of puts that have been checked */
     struct form_job *next;
-    /* The last answer about neighbours, for further puts in that folder */
+    /* Caches the last lookup of whether a folder's keys hold whole documents or single fields.
+     * Further puts into the same folder reuse it. */
     const char *asked_prefix, *asked_folder;
     uint32_t asked_len;
     enum form_kind answer;
     bool answer_has_skipped;
 };
 
-/* What waits counts in the budget. Borrows both. NULL: out of memory or threads. */
+/* Starts the checker thread. Queued writes are charged to `budget`. Borrows `tiers` and `budget`.
+ * Returns NULL if memory or the thread cannot be allocated. */
 struct form_checker *form_checker_start(struct tiers *tiers, struct budget *budget,
                                         size_t lane_jobs_max);
-/* Returns all operations that wait. Nobody submits any more. `checker` may be NULL. */
+/* Stops and frees the checker, which may be NULL. Queued operations return with REPLICA_SHUTDOWN.
+ * No thread may submit any more. */
 void form_checker_stop(struct form_checker *checker);
 
-/* Finds out what the job's operation needs. Quotas are only looked for in a dry run. */
+/* Determines which checks the write needs, and sets the job's `rule`, `is_light` and `has_quota`.
+ * Quotas are looked up only for a dry run. */
 void form_checker_survey(struct form_job *job);
-/* Checks a light job on this thread. 0, REPLICA_NO_MEMORY, or REPLICA_BREAKS_RULE and the operation's `refusal`. */
+/* Checks a job with `is_light` on the calling thread. Returns 0, REPLICA_NO_MEMORY or
+ * REPLICA_BREAKS_RULE. In the last case, the operation's `refusal` has the details. */
 int form_checker_check_now(struct form_job *job);
-/* For a job that has a rule. 0, REPLICA_BUSY or REPLICA_NO_MEMORY. */
+/* Queues a job for the checker thread. job->rule must be set. Returns 0, REPLICA_BUSY or
+ * REPLICA_NO_MEMORY. */
 int form_checker_submit(struct form_checker *checker, struct form_job *job);
 
 #endif

@@ -1,4 +1,5 @@
-/* See form_store.h. A damaged value says nothing, so that a put can replace it. */
+/* Reads stored keys to find out whether they are files (whole documents) or fields (single values
+ * of a document). A damaged value gives FORM_UNKNOWN and no error, so that a put can replace it. */
 #include "front/loop/form_store.h"
 
 #include "base/clock.h"
@@ -8,7 +9,8 @@
 
 #define PAGE_KEYS  32
 #define PAGE_BYTES 65536
-#define WAIT_MS    2000 /* The checks of other rules wait meanwhile */
+/* The timeout of one read. While the read waits, it also blocks the checks of all other rules. */
+#define WAIT_MS 2000
 
 struct question {
     const struct form_rule *rule;
@@ -27,7 +29,8 @@ static bool reader_is_ready(struct form_store *store)
     return !store->has_failed;
 }
 
-/* False: the read is still in progress, and the caller must cancel it. */
+/* Waits up to WAIT_MS for a read to complete, and updates store->has_failed. Returns false if the
+ * read is still in progress; the caller must then cancel it. */
 static bool answer_await(struct form_store *store, const struct question *question)
 {
     const uint64_t until_ms = clock_now_ms() + WAIT_MS;
@@ -43,6 +46,8 @@ static bool answer_await(struct form_store *store, const struct question *questi
     return question->status != TIERS_PENDING;
 }
 
+/* Completion callback of a range read: combines the kinds of the folder's keys in question->kind.
+ */
 static void page_done(struct tiers_range *page, int status)
 {
     struct question *question = page->owner;
@@ -125,7 +130,8 @@ static void record_done(struct tiers_read *read, int status, const struct tiers_
     tiers_record_release(record);
 }
 
-/* Most puts of a field ask this. Unlike a page, a single key in memory needs no other thread. */
+/* Reads the stored version of the key, and returns its kind. Most puts of a field get here, so this
+ * uses a single-key read. Unlike a range read, it needs no other thread if the key is in memory. */
 enum form_kind form_store_own_kind(struct form_store *store, const struct form_rule *rule,
                                    const struct form_key *key)
 {
@@ -137,7 +143,7 @@ enum form_kind form_store_own_kind(struct form_store *store, const struct form_r
     if (!reader_is_ready(store)) {
         return FORM_UNKNOWN;
     }
-    /* Format flags spare the cold disk a read. */
+    /* If the key's flags mark it as a field, its value need not be read from the cold disk. */
     if (tiers_reader_peek_meta(store->reader, TIERS_SPACE_USER, key->key, key->key_len, &meta) ==
             0 &&
         form_key_has_hint(&(struct form_key){.flags = meta.flags})) {

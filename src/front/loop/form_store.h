@@ -1,5 +1,6 @@
-/* Tells a rule whether this node's store has files or fields at a key and near it. It waits for the disks, so only
- * the checker's thread asks. Reads count as no access. */
+/* Finds out whether keys stored on this node are files (whole documents) or fields (single values
+ * of a document), as a rule's check needs to know. The functions block on disk reads, so only the
+ * thread of form_checker.h calls them. Their reads do not count as accesses for placement. */
 #ifndef TIERKV_FRONT_LOOP_FORM_STORE_H
 #define TIERKV_FRONT_LOOP_FORM_STORE_H
 
@@ -8,15 +9,17 @@
 
 struct form_store {
     struct tiers *tiers;
-    struct tiers_reader *reader; /* Opened for the first question */
-    bool has_failed;  /* An answer is void, but a later try may succeed. The owner resets it */
-    bool reads_cold;  /* The owner allows a wait for the cold disk */
-    bool has_skipped; /* A cold value might have changed an answer. The owner resets it */
+    struct tiers_reader *reader; /* Opened on first use */
+    /* A read failed, so the result is invalid; a retry may succeed. The owner resets this flag. */
+    bool has_failed;
+    bool reads_cold; /* Set by the owner to allow reads from the cold disk */
+    /* A cold value was skipped that might have changed the result. The owner resets this flag. */
+    bool has_skipped;
 };
 
 enum form_kind form_store_own_kind(struct form_store *store, const struct form_rule *rule,
                                    const struct form_key *key);
-/* By the first few keys that begin with the folder. */
+/* Returns the kind of the keys in a folder, judged by its first few keys. */
 enum form_kind form_store_folder_kind(struct form_store *store, const struct form_rule *rule,
                                       const char *folder, size_t n);
 void form_store_close(struct form_store *store);

@@ -1,12 +1,21 @@
-/* See gate.h. Most writes need no passage: they have no rule or a light check, and nothing is ahead of them.
+/* Holds a client's write back until it has passed the rules, and keeps the writes of a connection
+ * in order.
  *
- *   stage     the operation is                      then
- *   CHECKED   with the checker                      READY
- *   READY     behind others of its connection       proposed, refused, TRIED or RECALLED
- *   TRIED     a dry run, with the leader's quotas   its guards are proposed, or it is refused
- *   RECALLED  replaced by replica_recall_new()      the earlier result, or it is refused
+ * Most writes go straight to the replica: they need no check or only a quick one, and no earlier
+ * write of their connection is waiting. Any other write gets a struct passage, which tracks it
+ * through these stages:
  *
- * Results always return through the loop's inbox, so nothing here calls an API back. */
+ *   stage     the write                               next
+ *   CHECKED   is with the checker thread              READY
+ *   READY     waits for its connection's earlier      proposed, refused, TRIED or RECALLED
+ *             writes
+ *   TRIED     is a dry run, and the leader checks     its guards (conditions) are proposed,
+ *             the quotas                              or it is refused
+ *   RECALLED  broke a rule, and the replica looks     the earlier result, or it is refused
+ *             for an earlier result of its id
+ *
+ * Results always return through the loop's inbox, so no function here calls back into an API.
+ */
 #include "front/loop/gate.h"
 
 #include "base/clock.h"
@@ -22,19 +31,22 @@
 enum stage { STAGE_CHECKED, STAGE_READY, STAGE_TRIED, STAGE_RECALLED };
 
 struct passage {
-    h2o_linklist_t link; /* While it is CHECKED or READY */
+    h2o_linklist_t link; /* Link in gate.lines, in the stages CHECKED and READY */
     const void *client;
     enum stage stage;
     struct form_job job;
-    struct replica_operation *guards; /* Of a dry run */
-    struct rule_refusal *refusal;     /* Of RECALLED */
-    uint32_t unknown_at;              /* The same */
+    struct replica_operation *guards; /* For a dry run: a write with only its conditions */
+    struct rule_refusal *refusal;     /* In stage RECALLED: why the rule refused the write */
+    /* In stage RECALLED: the value of `refused_at` which means that the id has no earlier result.
+     */
+    uint32_t unknown_at;
 };
 
-/* Made for the first write that must wait. */
+/* The waiting writes of one event loop. Allocated when the first write has to wait. */
 struct gate {
     size_t n_lined_up;
-    h2o_linklist_t lines[1 << LINE_BITS]; /* By a hash of the connection; the oldest first */
+    /* Queues of passages, oldest first, indexed by a hash of the connection. */
+    h2o_linklist_t lines[1 << LINE_BITS];
 };
 
 /* ---- The order of a connection's writes ---- */
@@ -72,9 +84,10 @@ void gate_free(struct loop *loop)
     free(loop->gate);
 }
 
-/* ---- On to the replica ---- */
+/* ---- Sending to the replica ---- */
 
-/* With a status other than 0, or if the replica refuses it, the operation returns as a result does. */
+/* Sends the operation to the replica if `status` is 0. Otherwise, or if the replica refuses it,
+ * puts the operation with the error into the loop's inbox, like any other result. */
 static void send_or_return(struct loop *loop, struct replica_operation *operation, int status)
 {
     operation->item.next = NULL;
@@ -87,7 +100,8 @@ static void send_or_return(struct loop *loop, struct replica_operation *operatio
     }
 }
 
-/* Passes NULL on. */
+/* Copies the owner, the reply inbox and the routing fields of `write` to the operation that
+ * replaces it. Returns `stand_in`, which may be NULL. */
 static struct replica_operation *addressed(struct replica_operation *stand_in,
                                            const struct replica_operation *write)
 {
@@ -112,7 +126,8 @@ static void passage_end(struct request *request)
     free(passage);
 }
 
-/* Sends what the replica is to get, or returns the write with this status. */
+/* Frees the passage, and sends the write to the replica; for a dry run, sends only its conditions.
+ * If `status` is not 0, fails the write with that status instead. */
 static void passage_finish(struct request *request, struct replica_operation *operation, int status)
 {
     struct passage *passage = request->passage;
@@ -126,7 +141,8 @@ static void passage_finish(struct request *request, struct replica_operation *op
     send_or_return(request->loop, operation, status);
 }
 
-/* The write has been checked, and it is its turn. */
+/* Takes the next step for a write that has been checked and is first in its connection's queue.
+ * Drops the write if its request has ended. */
 static void passage_go_on(struct passage *passage)
 {
     struct replica_operation *operation = passage->job.operation, *recall;
@@ -151,6 +167,7 @@ static void passage_go_on(struct passage *passage)
     }
 }
 
+/* Releases a connection's writes in order, up to the first that is still being checked. */
 static void line_serve(struct gate *gate, const void *client)
 {
     for (struct passage *first;
@@ -186,9 +203,10 @@ bool gate_returned(struct request *request, struct replica_operation *operation)
     return true;
 }
 
-/* ---- The entrance ---- */
+/* ---- Submitting writes ---- */
 
-/* Looked up here, so that only a write which goes to the checker pays for it. */
+/* Returns whether the request has the header "tierkv-values: files". The header is looked up only
+ * here, so that writes which skip the checker thread do not pay for it. */
 static bool declares_files(const h2o_req_t *req)
 {
     const ssize_t at =
@@ -198,6 +216,8 @@ static bool declares_files(const h2o_req_t *req)
                                 req->headers.entries[at].value.len, H2O_STRLIT("files"));
 }
 
+/* Creates the write's passage, submits the write to the checker thread if needed, and queues it
+ * behind the earlier writes of its connection. Returns 0 or a REPLICA_ code. */
 static int passage_begin(struct request *request, const struct form_job *job)
 {
     struct loop *loop = request->loop;

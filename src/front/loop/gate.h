@@ -1,28 +1,36 @@
-/* Every client's write passes here on its way to the replica. It is proposed only if its values keep the rules of form.
- * Runs on the loop's thread; form_checker.h does the work.
+/* The gate checks every client write on its way to the replica. A write is proposed only if its
+ * values have the format and schema that the rules demand. The gate runs on the loop's thread, and
+ * uses form_checker.h for the checks.
  *
- * - The writes of one connection reach the replica in their order, also if only some must wait for a check.
- * - A write whose request has ended meanwhile is dropped.
- * - A refused write with a client's id may repeat one that was carried out. It then gets that result.
- * - A dry run is never proposed. If the rules accept its changes, a write of its guards alone takes its place. */
+ * - The writes of one connection reach the replica in order, even if only some must wait for a
+ *   check.
+ * - A write is dropped if its request ends while it waits.
+ * - A refused write with a client's request id may be the retry of a write that was applied. It
+ *   then gets the earlier result.
+ * - A dry run is never proposed. If the rules accept its changes, a write with only its conditions
+ *   is proposed instead.
+ */
 #ifndef TIERKV_FRONT_LOOP_GATE_H
 #define TIERKV_FRONT_LOOP_GATE_H
 
 #include "front/loop/request.h"
 
-/* For a write that has its id and its signature. 0: the gate has taken it over, and the request is to be held until a
- * result returns. Otherwise a REPLICA_ code. */
+/* Submits a write, to which the request id and the caller's name have already been added. Returns 0
+ * if the gate has taken ownership; the request must then stay alive until the result returns.
+ * Otherwise returns a REPLICA_ code. */
 int gate_submit(struct request *request, struct replica_operation *operation);
-/* For a write that has come to the loop's inbox while its request has a `passage`. True: the operation has the write's
- * result. False: the gate has taken it over. */
+/* Handles a write that arrives in the loop's inbox while request->passage is set. Returns true if
+ * the operation holds the final result, or false if the gate has taken ownership of it again. */
 bool gate_returned(struct request *request, struct replica_operation *operation);
 
-/* Whether a rule may refuse writes. */
+/* Returns whether any rule exists that can refuse a write: a format, a schema or a quota. */
 bool gate_has_rules(struct loop *loop);
-/* The length of a byte-order mark that a rule would refuse, or 0. A write that is made of a stored value drops it. */
+/* Returns the length of the byte-order mark at the start of `value` if a format rule applies to the
+ * key, and otherwise 0. A write that is derived from a stored value strips these bytes, because the
+ * rule would refuse them. */
 size_t gate_mark_bytes(struct loop *loop, const void *key, size_t key_len, const void *value,
                        size_t n);
-/* When all operations have returned. */
+/* Frees the loop's gate. All operations must have returned. */
 void gate_free(struct loop *loop);
 
 #endif

@@ -1,15 +1,20 @@
-/* What the subscribers of a loop ask the history: changes that the hub no longer has, and the versions that
- * keys had before.
+/* Queries the history on behalf of the watches of one event loop. There are two kinds of query:
  *
- * The hub has those versions only if they were in memory. Otherwise a page for a subscriber that wants them is read
- * from the history, once for all subscribers of the same keys at the same revision. Meanwhile nothing is kept for
- * them.
+ * - for changes that the watch hub (core/watch/hub.h) no longer has in memory;
+ * - for the version that each key had before its change (struct former).
  *
- * A question first waits for room in the memory budget, for the answer and its text. If the answer would be larger,
- * the history tells only its size, and is asked again with more room.
+ * The hub knows a previous version only if it was in memory. If a subscriber wants versions that
+ * the hub lacks, the whole page of events is read again from the history. Subscribers of the same
+ * keys at the same revision share one query. No events are buffered for them meanwhile.
  *
- * Failure: without a history, the page comes without earlier versions. A revision counts as compacted if the history
- * lacks one of them, or if it can never have room: clients then list the keys again, and go on after it. */
+ * A query first waits for room in the memory budget, for its result and the encoded response. If
+ * the result would be larger, the history reports only its size, and the query is repeated with
+ * more room.
+ *
+ * Failures: on a node without a history, the page is delivered without previous versions. A
+ * revision is reported as compacted if the history lacks one of these versions, or if the revision
+ * can never fit in the budget. Clients then list the keys again, and resume after that revision.
+ */
 #include "front/loop/watching_private.h"
 
 #include "base/key.h"
@@ -19,18 +24,19 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* An answer of the history ends at a 256th of the budget, within these limits. */
+/* The result of one query is limited to 1/256 of the memory budget, clamped to this range. */
 #define READ_BYTES_MIN (64u << 10)
 #define READ_BYTES_MAX (1u << 20)
-/* Questions for earlier versions at one time. The others wait. */
+/* The most concurrent queries for previous versions. Further queries wait. */
 #define FORMERS_SENT_MAX 4
 
-/* ---- What the history has found ---- */
+/* ---- Converting results to watch events ---- */
 
-/* A page, and the versions before its events. */
+/* A page of events from the history, with each key's version before its event. */
 struct told {
     struct watch_page page;
-    struct watch_event *events, *previous; /* NULL: they were not asked */
+    /* `previous` is NULL if previous versions were not requested. */
+    struct watch_event *events, *previous;
 };
 
 static struct watch_event event_of(const struct history_change *change)
@@ -48,7 +54,8 @@ static struct watch_event event_of(const struct history_change *change)
                                 .claims = &change->claims};
 }
 
-/* Takes changes up to that revision. The events borrow them. False: out of memory. */
+/* Builds a page from the changes up to the revision `upto`. The events point into `changes`.
+ * Returns false if out of memory. */
 static bool told_make(struct told *told, const struct history_changes *changes, uint64_t upto)
 {
     *told = (struct told){.events = calloc(2 * (changes->n + 1), sizeof(*told->events))};
@@ -78,21 +85,23 @@ static void told_free(struct told *told)
     free(told->events);
 }
 
-/* ---- Questions ---- */
+/* ---- Queries ---- */
 
-/* Part of a larger struct. */
+/* The state that both kinds of query share. Each kind embeds it as its first field. */
 struct asking {
-    struct question question; /* First */
+    struct question question; /* Must be the first field, for casts */
     struct room room;
     struct watching *watching;
-    struct replica_operation *operation; /* To be sent; NULL: it was */
-    /* Called once. `changes` may be NULL unless the status is 0 or HUB_COMPACTED. Frees the larger struct. */
+    struct replica_operation *operation; /* The operation to send; NULL once it has been sent */
+    /* Completion callback, called once. It frees the enclosing struct. `changes` may be NULL unless
+     * the status is 0 or HUB_COMPACTED. */
     void (*done)(struct asking *asking, int status, const struct history_changes *changes);
-    /* Whether somebody still wants the answer. */
+    /* Returns whether any watcher still waits for the result. */
     bool (*is_wanted)(struct asking *asking);
 };
 
-/* NULL: out of memory. */
+/* Creates an operation that reads the changes of `keys` after the revision `after`. Returns NULL if
+ * out of memory. */
 static struct replica_operation *operation_new(const struct watching *watching,
                                                const struct range_keys *keys, uint64_t after,
                                                bool with_previous)
@@ -112,7 +121,8 @@ static struct replica_operation *operation_new(const struct watching *watching,
     return operation;
 }
 
-/* For an answer of this size, its events and its text in base64. */
+/* Returns the memory to reserve for a result of `held_bytes`, plus its events and its base64
+ * encoding. */
 static size_t room_for(size_t held_bytes)
 {
     return 2 * held_bytes + held_bytes / 2;
@@ -123,7 +133,9 @@ static void asking_end(struct asking *asking, int status, const struct history_c
     struct watching *watching = asking->watching;
     const size_t bytes = asking->room.is_granted ? asking->room.bytes : 0;
 
-    room_force(watching->loop->server, bytes); /* It outlasts the struct */
+    /* Keep the bytes charged to the budget while `done` runs, which frees the struct and its
+     * `room`. */
+    room_force(watching->loop->server, bytes);
     room_leave(&asking->room);
     replica_operation_free(asking->operation);
     asking->operation = NULL;
@@ -133,6 +145,8 @@ static void asking_end(struct asking *asking, int status, const struct history_c
     room_give(watching->loop->server, bytes);
 }
 
+/* Sends the query when the wait for memory has ended. Fails it with REPLICA_BUSY if the memory was
+ * refused or no watcher is left. */
 static void room_found(struct room *room, bool is_granted)
 {
     struct asking *asking = H2O_STRUCT_FROM_MEMBER(struct asking, room, room);
@@ -160,6 +174,8 @@ static void asking_send(struct asking *asking)
     }
 }
 
+/* Handles the history's reply. If the result did not fit in the reserved memory, repeats the query
+ * with the size that the history has reported. */
 static void asking_answered(struct watching *watching, struct question *question,
                             const struct replica_operation *operation)
 {
@@ -190,7 +206,7 @@ static void asking_answered(struct watching *watching, struct question *question
 /* ---- Reading for the hub ---- */
 
 struct reading_question {
-    struct asking asking; /* First */
+    struct asking asking; /* Must be the first field, for casts */
     struct hub_reading *reading;
 };
 
@@ -199,6 +215,8 @@ static bool reading_is_wanted(struct asking *asking)
     return ((struct reading_question *)asking)->reading->watcher != NULL;
 }
 
+/* Passes the result of a query to the hub. If the history begins after the watcher's position,
+ * quiet_watch_read() decides whether the watch can continue. */
 static void reading_done(struct asking *asking, int status, const struct history_changes *changes)
 {
     struct hub_reading *reading = ((struct reading_question *)asking)->reading;
@@ -244,16 +262,16 @@ void history_read(struct watching *watching, struct hub_reading *reading)
     asking_send(&question->asking);
 }
 
-/* ---- Earlier versions ---- */
+/* ---- Reading previous versions ---- */
 
-/* A question for the changes of a page, with the versions before them. */
+/* A query that reads the changes of a page again, with the previous version of each key. */
 struct former {
-    struct asking asking; /* First */
-    h2o_linklist_t link;  /* Of all, the oldest first */
+    struct asking asking; /* Must be the first field, for casts */
+    h2o_linklist_t link;  /* Link in watching->formers, which has the oldest query first */
     const struct subject *subject;
     uint64_t after, upto;
     bool is_sent;
-    h2o_linklist_t waiting; /* Subscribers */
+    h2o_linklist_t waiting; /* The subscribers that wait for the result */
 };
 
 static struct former *former_at(h2o_linklist_t *link)
@@ -279,7 +297,9 @@ static struct subscriber *waiting_next(struct former *former)
     return subscriber;
 }
 
-/* What is done with one subscriber may remove others, also from this list. */
+/* Releases all subscribers that still wait for the query. Depending on `status`, each continues
+ * without previous versions, retries, or fails. They are unlinked one at a time, because the
+ * callback of one subscriber may remove others from the list. */
 static void former_fail(struct former *former, int status, uint64_t oldest)
 {
     struct subscriber *subscriber;
@@ -288,7 +308,7 @@ static void former_fail(struct former *former, int status, uint64_t oldest)
         if (status == 0 || status == REPLICA_NO_HISTORY) {
             subscriber->plain = true;
             subscriber_ready(subscriber);
-        } else if (status == REPLICA_BUSY) { /* It asks again */
+        } else if (status == REPLICA_BUSY) { /* The subscriber will repeat the query */
             subscriber_ready(subscriber);
         } else {
             subscriber->type->failed(subscriber, status, oldest);
@@ -311,7 +331,9 @@ static void former_deliver(struct watching *watching, struct former *former,
         watcher_pause(&subscriber->watcher);
         subscriber_deliver(subscriber, &told.page, told.previous);
     }
-    former_fail(former, 0, 0); /* None is left, unless the history lacks the page */
+    /* Subscribers remain only if the history lacks the page. They get it without previous versions.
+     */
+    former_fail(former, 0, 0);
     told_free(&told);
 } /* NOLINT(clang-analyzer-unix.Malloc): told_free() has freed the events */
 
@@ -355,7 +377,8 @@ static int keys_compare(const struct watch_event *a, const struct watch_event *b
     return key_compare(a->key, a->key_len, b->key, b->key_len);
 }
 
-/* NULL: out of memory. */
+/* Creates and queues a query for the revisions of a page, over the smallest range that covers its
+ * keys. Returns NULL if out of memory. */
 static struct former *former_new(struct watching *watching, const struct watcher *watcher,
                                  const struct watch_page *page)
 {
@@ -387,7 +410,8 @@ static struct former *former_new(struct watching *watching, const struct watcher
     return former;
 }
 
-/* Those who get the same page come one after the other. NULL: the newest question is for another page. */
+/* Returns the pending query for this page, or NULL. Only the newest query is examined, because the
+ * hub delivers a page to all its subscribers in a row. */
 static struct former *former_find(struct watching *watching, const struct watcher *watcher,
                                   const struct watch_page *page)
 {

@@ -1,16 +1,19 @@
-/* Carries a watch of one key over an import that has kept the revisions of its source, but not its history.
+/* Lets a watch of a single key resume after a migration. The import has kept the revision numbers
+ * of the source store, up to the revision `kept`, but not its history.
  *
- * If the version that the key had at the import's end is no newer than the watcher's position, the watcher has missed
- * nothing: any change, also a delete and a new put, would have left a later revision. So it goes on from that end. The
- * engine has this version, or the history has it if it was replaced since. No value is read into the answer.
+ * This file looks up the version that the key had at `kept`. If that version is no newer than the
+ * watcher's position, the watcher has missed nothing: any change, even a delete followed by a put,
+ * would have left a later revision. The watch then continues from `kept`. The version comes from
+ * the engine, or from the history if it has been replaced since. The query returns no value bytes.
  *
- * Failure: in all other cases the position counts as compacted. */
+ * In all other cases the watch fails as compacted.
+ */
 #include "front/loop/watching_private.h"
 
 #include <stdlib.h>
 
 struct kept_question {
-    struct question question; /* First */
+    struct question question; /* Must be the first field, for casts */
     struct hub_reading *reading;
     uint64_t kept;
     bool is_repeated;
@@ -19,6 +22,7 @@ struct kept_question {
 static void answered(struct watching *watching, struct question *question,
                      const struct replica_operation *operation);
 
+/* Asks the replica for the version that the watched key had at the end of the import. */
 static void kept_ask(struct watching *watching, struct hub_reading *reading, bool is_repeated)
 {
     const uint64_t kept = watcher_kept(reading->watcher);
@@ -40,7 +44,8 @@ static void kept_ask(struct watching *watching, struct hub_reading *reading, boo
     }
 }
 
-/* The revision of the key's version at the import's end. 0: it was absent, or that is not known. */
+/* Returns the revision of the version that the key had at the end of the import. Returns 0 if the
+ * key did not exist then, or if the version is unknown. */
 static uint64_t revision_found(const struct history_versions *found, uint64_t kept)
 {
     if (found->present != 0 && found->present <= kept) {
@@ -49,6 +54,7 @@ static uint64_t revision_found(const struct history_versions *found, uint64_t ke
     return found->n > 0 && !found->versions[0].deleted ? found->versions[0].revision : 0;
 }
 
+/* Handles the replica's reply: resumes the watch, repeats the query once, or fails the watch. */
 static void answered(struct watching *watching, struct question *question,
                      const struct replica_operation *operation)
 {
@@ -64,7 +70,9 @@ static void answered(struct watching *watching, struct question *question,
     } else if (revision != 0 && revision <= reading->after) {
         hub_read_done(reading, &(struct watch_page){.revision = asked.kept});
     } else if (status == 0 && revision == 0 && !asked.is_repeated && reading->watcher != NULL) {
-        kept_ask(watching, reading, true); /* The engine may have been ahead of the history */
+        /* Retry once, because the engine may have replaced the version before the history had
+         * stored it. */
+        kept_ask(watching, reading, true);
     } else {
         hub_read_failed(reading, HUB_COMPACTED, asked.kept + 1);
     }

@@ -1,5 +1,8 @@
-/* See key_turn.h. Only its own loop may touch a runner. So a turn that has come is put on a list of that loop,
- * which starts the call, and ends the turn if the request is given up. */
+/* Serializes read-modify-write calls on the same key across all event loops; key_turn.h says why.
+ *
+ * A call's runner may be touched only by its own loop. So when a call's turn comes, the turn is put
+ * on a list of that loop. The loop starts the call, and ends the turn if the request is abandoned.
+ */
 #include "front/loop/key_turn.h"
 
 #include "front/loop/runner_private.h"
@@ -8,10 +11,11 @@
 
 #define LINES 256
 
-/* For all links of turns. */
+/* Guards the `in_line` and `in_loop` links of all turns. */
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 
-/* In the order of arrival. Keys may share a line, but do not wait for each other. */
+/* Returns the queue for a key's hash, which holds turns in the order of arrival. Different keys may
+ * share a queue, but do not wait for each other. */
 static h2o_linklist_t *line_of(uint64_t hash)
 {
     static h2o_linklist_t lines[LINES];
@@ -23,6 +27,8 @@ static h2o_linklist_t *line_of(uint64_t hash)
     return line;
 }
 
+/* Grants the turn to the oldest call with this key hash, and wakes its loop. The caller holds the
+ * mutex. */
 static void turn_offer(uint64_t hash)
 {
     const h2o_linklist_t *line = line_of(hash);

@@ -1,6 +1,9 @@
-/* Lets the calls of all loops that rewrite the same key run one after the other. At the same time, only one of N
- * would succeed in each round, and the log would get N * N / 2 commands. Correctness does not depend on it.
- * The limits of runner.h bound the queue. Runs on the loop's thread. */
+/* Makes read-modify-write calls on the same key take turns, across all event loops.
+ *
+ * If N such calls ran concurrently, only one would succeed in each round of retries, and the log
+ * would get N * N / 2 commands. This is only an optimization. The limits in runner.h bound the
+ * queue. Call these functions on the thread of the runner's loop.
+ */
 #ifndef TIERKV_FRONT_LOOP_KEY_TURN_H
 #define TIERKV_FRONT_LOOP_KEY_TURN_H
 
@@ -8,15 +11,18 @@
 
 struct key_turn {
     h2o_linklist_t in_line;
-    h2o_linklist_t in_loop; /* Linked once the turn has come */
+    /* Link in the loop's list of granted turns; unlinked while the call waits. */
+    h2o_linklist_t in_loop;
     struct runner *runner;
     uint64_t hash;
     bool has_begun;
 };
 
-/* In place of the first runner_run(). */
+/* Queues the runner, which starts when it is first in line for `key`. Call this instead of the
+ * first runner_run(). */
 void key_turn_await(struct key_turn *turn, struct runner *runner, struct kv_bytes key);
-/* When the call is done, and at the latest when its runner is closed. May be called again. */
+/* Releases the turn, or stops waiting for it. Call this when the call is done, at the latest when
+ * its runner is closed. Calling it twice is harmless. */
 void key_turn_end(struct key_turn *turn);
 
 #endif

@@ -1,4 +1,5 @@
-/* See loop.h. */
+/* Helpers for an event loop: its cached copy of the replica's status, and polling of extra
+ * descriptors. */
 #include "front/loop/loop.h"
 
 #include "base/clock.h"
@@ -7,10 +8,11 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-/* How long a loop goes by what it knows about the age of the state. */
+/* How long loop_state_age_ms() uses its cached value before it asks the replica again. */
 #define AGE_RENEW_MS 5
 
-/* Not inlined, so that the usual call needs no room for the status. */
+/* Copies the replica's status into loop->view. Not inlined, so that the fast path of
+ * loop_view_renew() needs no stack space for the status. */
 __attribute__((noinline)) static void view_read(struct loop *loop)
 {
     const struct replica *replica = loop->server->options.replica;

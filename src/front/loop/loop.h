@@ -1,5 +1,9 @@
-/* One front loop: a thread with an h2o event loop, connections, an inbox for replies, and a reader
- * of the engine. Only that thread may touch it, except for the members marked "any thread". */
+/* The state of the client-facing server, of its event loops, and of their connections.
+ *
+ * A front loop is a thread with a libh2o event loop, its connections, an inbox for the replica's
+ * replies, and a reader of the storage engine. Only that thread may touch a loop, except for the
+ * fields marked "any thread".
+ */
 #ifndef TIERKV_FRONT_LOOP_LOOP_H
 #define TIERKV_FRONT_LOOP_LOOP_H
 
@@ -28,39 +32,43 @@ struct grpc_session;
 struct watching;
 
 struct http_server {
-    struct http_server_options options; /* The loop owns copies of the texts */
+    /* The server owns copies of the strings that are not borrowed. */
+    struct http_server_options options;
     h2o_globalconf_t config;
-    uint16_t port, etcd_port; /* etcd_port 0: there is none */
+    uint16_t port, etcd_port; /* etcd_port is 0 without etcd_listen */
     uint64_t started_ms;
-    struct budget *budget; /* Of buffers_bytes_max */
+    struct budget *budget; /* The memory budget for requests; its limit is buffers_bytes_max */
     struct rooms_shared rooms;
-    struct {                                              /* For buffers.c */
-        _Atomic size_t held_bytes;                        /* By the connections of all loops */
-        _Atomic size_t request_bytes;                     /* The same, without answers */
-        _Atomic uint64_t refused_ms;                      /* When an answer last found no room */
-        void (*look)(struct loop *loop, uint64_t now_ms); /* Measures what its connections hold */
+    struct {                          /* Memory accounting, used by buffers.c and patrol.c */
+        _Atomic size_t held_bytes;    /* Memory held by the connections of all loops */
+        _Atomic size_t request_bytes; /* held_bytes without the responses */
+        _Atomic uint64_t refused_ms;  /* When a response was last refused memory */
+        /* Measures the memory that a loop's connections hold. */
+        void (*look)(struct loop *loop, uint64_t now_ms);
     } buffers;
-    struct cold_turns *cold_turns;   /* For runner.h */
-    struct range_cache *range_cache; /* The same */
-    struct list_sizes *list_sizes;   /* The same */
-    _Atomic unsigned scans;          /* The same */
+    struct cold_turns *cold_turns;   /* Schedules the lists that read the cold disk */
+    struct range_cache *range_cache; /* Caches the encoded results of lists */
+    struct list_sizes *list_sizes;   /* The sizes of recent long lists */
+    _Atomic unsigned scans;          /* The number of searches and usage scans in progress */
     _Atomic uint32_t connections;
-    _Atomic uint32_t waiters; /* Requests that wait for changes: waiting_client.h */
+    _Atomic uint32_t waiters; /* The number of requests that wait for changes (waiting_client.h) */
     pthread_mutex_t watching_mutex;
-    int watching_loops;                /* Those that want the feed of changes */
-    struct audience *audience;         /* Who watches */
-    struct logins *logins;             /* The thread for passwords */
-    struct form_checker *form_checker; /* The thread for the forms of values */
-    struct {                           /* For handshake.c */
+    int watching_loops;        /* The number of loops that need the feed of changes */
+    struct audience *audience; /* Records which clients watch which keys */
+    struct logins *logins;     /* The thread that hashes and verifies passwords */
+    /* The thread that checks values against formats and schemas. */
+    struct form_checker *form_checker;
+    struct { /* The rate limit for TLS handshakes (handshake.c) */
         pthread_mutex_t mutex;
-        struct throttle *throttle; /* NULL: there is no limit */
+        struct throttle *throttle; /* NULL if there is no limit */
     } handshakes;
-    struct metrics_port *metrics_port; /* NULL: there is none */
+    struct metrics_port *metrics_port; /* NULL without metrics_listen */
     size_t n_loops;
     struct loop *loops;
 };
 
-/* The kernel's counters of a connection at some time. */
+/* A sample of a connection's TCP counters at the time `ms`: the bytes received, and the bytes that
+ * the client has acknowledged (`taken`). */
 struct connection_mark {
     uint64_t ms, received, taken;
 };
@@ -70,36 +78,43 @@ struct connection {
     h2o_socket_t *socket;
     struct connection *next, **link;
     bool surplus;                /* Opened beyond connections_max */
-    bool takes_grpc;             /* It has come to etcd_listen */
-    struct handshake *handshake; /* NULL: it is over, or the port has no TLS */
-    struct tls_socket *tls;      /* NULL: it has no TLS, or not yet */
-    bool is_encrypted;           /* It has TLS, or relays a stream of a connection that has */
+    bool takes_grpc;             /* Accepted on etcd_listen, so the client may speak gRPC */
+    struct handshake *handshake; /* The TLS handshake in progress, or NULL */
+    struct tls_socket *tls;      /* NULL until a TLS handshake has completed */
+    bool is_encrypted;           /* Uses TLS, or relays a stream of a TLS connection */
     struct source source;
-    bool is_local;                 /* The client is on this machine */
-    struct tls_names *certificate; /* Whom it names, from malloc; NULL: the client has shown none */
-    struct remembered_caller *remembered; /* For caller.c */
+    bool is_local; /* The client is on this machine */
+    /* The names in the client certificate, from malloc; NULL without a certificate. */
+    struct tls_names *certificate;
+    struct remembered_caller *remembered; /* The cached credentials (caller.c), or NULL */
     struct repeated_field *repeated_field;
-    bool unknown;                /* Its first bytes have yet to say whether it is gRPC's */
-    struct grpc_session *grpc;   /* NULL: libh2o's */
-    struct websocket *websocket; /* NULL: it has not become one */
-    int lingering_fd; /* For linger.c: a copy of the descriptor, which outlives this one; or -1 */
-    /* For waiter.c */
-    bool quiet; /* The HTTP/1 request waits for changes */
-    size_t
-        pinned_bytes; /* Of the blobs that its responses keep. Blobs count in the budget themselves */
-    /* For room.c: what its bodies were granted, and how many wait */
+    bool unknown;                /* The protocol, gRPC or HTTP, is not known yet */
+    struct grpc_session *grpc;   /* NULL unless the connection speaks gRPC */
+    struct websocket *websocket; /* NULL unless the connection was upgraded to a WebSocket */
+    /* A duplicate descriptor that keeps the socket open after the close (linger.c), or -1. */
+    int lingering_fd;
+    bool quiet; /* The HTTP/1 request is idle because it waits for changes (waiter.c) */
+    /* The size of the shared buffers (blobs) that this connection's responses refer to. A blob is
+     * charged to the budget separately. */
+    size_t pinned_bytes;
+    /* The memory reserved for this connection's request bodies, and the number of bodies that wait
+     * for memory (room.c). */
     size_t granted_bytes, n_bodies_waiting;
-    /* The rest is for patrol.c, as of its last check. */
-    size_t held_bytes, answer_bytes; /* For its requests; for their answers, without blobs */
-    bool receiving, answering;       /* Of at least one request */
-    bool waiting;                    /* For an HTTP/1 request */
-    bool cut;                        /* It closes as soon as libh2o notices */
-    uint64_t busy_ms; /* Since when every check found it receiving or answering; or 0 */
+    /* patrol.c updates the remaining fields each time it checks the connections. */
+    size_t held_bytes, answer_bytes; /* Memory for requests; for responses, without blobs */
+    /* At least one request is arriving; at least one response is being sent. */
+    bool receiving, answering;
+    bool waiting; /* The connection waits for the next HTTP/1 request */
+    bool cut;     /* The server has aborted the connection; it closes as soon as libh2o notices */
+    /* Since when the connection has been receiving or sending at every check, or 0. */
+    uint64_t busy_ms;
     struct connection_mark stall_mark, pace_mark;
-    bool sends_slowly, reads_slowly; /* In the last second or so */
-    uint64_t lead_bytes;             /* How far its reading is ahead of the slowest rate allowed */
-    uint64_t reading_ms; /* When it was last found to have read answers for a second; or 0 */
-    uint64_t waiting_ms; /* Since when it waits, and what had been sent then */
+    /* The client was below the minimum rate in about the last second. */
+    bool sends_slowly, reads_slowly;
+    uint64_t lead_bytes; /* How far the client's reading is ahead of the minimum rate */
+    uint64_t reading_ms; /* When the client last read responses fast enough, or 0 */
+    /* When the connection became idle. written_mark holds the bytes sent until then. */
+    uint64_t waiting_ms;
     size_t written_mark;
 };
 
@@ -108,68 +123,76 @@ struct loop {
     h2o_context_t context;
     h2o_accept_ctx_t accept;
     struct thread thread;
-    /* One for each address. Those behind the first `n_http_listeners` take gRPC, too. */
+    /* One listening socket for each address. The sockets from index `n_http_listeners` on also
+     * accept gRPC. */
     h2o_socket_t *listeners[2 * LISTENERS_MAX];
     size_t n_listeners, n_http_listeners;
     uint64_t accept_again_ms;   /* When to accept connections again after a failure; or 0 */
-    uint64_t accept_warned_ms;  /* Last log line about such a failure */
-    uint64_t surplus_warned_ms; /* Last log line about too many connections */
+    uint64_t accept_warned_ms;  /* When a failed accept was last logged */
+    uint64_t surplus_warned_ms; /* When an excess of connections was last logged */
     h2o_socket_t *inbox_socket;
     h2o_socket_t *reader_socket;
-    h2o_socket_t *questions_socket; /* Of other members. Only the first loop has it */
-    struct inbox *inbox;            /* Replies of the replica */
-    uint64_t replies_us;            /* When the current replies were taken from the inbox */
+    /* Signals queries from other members; set only in the first loop. */
+    h2o_socket_t *questions_socket;
+    struct inbox *inbox; /* Replies of the replica */
+    uint64_t replies_us; /* When the current replies were taken from the inbox */
     h2o_socket_t *passwords_socket;
-    struct inbox *passwords;             /* For passwords.c */
-    struct grants *grants;               /* See loop_grants() */
-    const struct rules *rules;           /* See loop_rules() */
-    struct schema_checks *schema_checks; /* For schema_check.c; may be NULL */
+    struct inbox *passwords;   /* Results from the password thread (passwords.c) */
+    struct grants *grants;     /* Cached users and roles; read them with loop_grants() */
+    const struct rules *rules; /* Cached rules for prefixes; read them with loop_rules() */
+    struct schema_checks *schema_checks; /* The state of schema_check.c; NULL until first used */
     struct tiers_reader *reader;
     struct access_lane *trace; /* NULL: reads are not traced */
-    unsigned reads_begun;      /* May overflow */
+    unsigned reads_begun;      /* Counts reads, to sample their latency; may wrap around */
     struct connection *connections;
     struct {
         struct lingering *oldest, *newest;
         size_t n;
-    } lingering;      /* For linger.c */
-    size_t n_waiting; /* Unfinished operations and disk reads, also of vanished requests */
+    } lingering; /* Closed connections whose input is still being discarded (linger.c) */
+    /* Unfinished operations and disk reads, including those whose clients have disconnected. */
+    size_t n_waiting;
     struct busy_reads {
         struct request *first, *last;
-    } busy_warm, busy_cold;         /* Reads for which the engine had no room, by their disk */
-    struct request *waiting_oldest; /* Waiting requests by age, for the timeout */
+    } busy_warm, busy_cold;         /* Reads to retry after TIERS_BUSY, for each disk */
+    struct request *waiting_oldest; /* List of waiting requests by age, for timeouts */
     struct request *waiting_newest;
-    uint64_t look_us;         /* When to look next whether their clients are there */
-    uint64_t cut_off_look_us; /* When to ask next whether the node is cut off */
-    struct replica_operation *outgoing_first, *outgoing_last; /* Submitted in this round */
-    struct {                                                  /* For buffers.c */
-        uint64_t check_ms;                                    /* When the next check is due */
-        uint64_t looked_ms;                                   /* Time of the last check */
-        size_t standing_bytes, answer_bytes; /* What it has counted in the budget */
-        size_t held_bytes, request_bytes;    /* Its parts of the server's */
-        size_t small_bytes;                  /* Of answer_bytes: its part of rooms.granted */
-        size_t spare_bytes;                  /* Of answer_bytes: for the next answers */
-        size_t made_bytes;                   /* Answers and messages since the last check */
-        /* Any thread: the most that one of its connections holds; the same without answers */
+    uint64_t look_us;         /* When to check next for disconnected clients */
+    uint64_t cut_off_look_us; /* When to check next whether the node is cut off from the leader */
+    /* Operations to send to the replica at the end of this loop iteration. */
+    struct replica_operation *outgoing_first, *outgoing_last;
+    struct {                /* Memory accounting, used by buffers.c and patrol.c */
+        uint64_t check_ms;  /* When the connections are next measured */
+        uint64_t looked_ms; /* When the connections were last measured */
+        /* This loop's charges to the budget: for open requests, and for responses. */
+        size_t standing_bytes, answer_bytes;
+        /* This loop's contributions to the same fields of server->buffers. */
+        size_t held_bytes, request_bytes;
+        size_t small_bytes; /* The part of answer_bytes that also counts in server->rooms.granted */
+        size_t spare_bytes; /* The part of answer_bytes that is reserved for future responses */
+        size_t made_bytes;  /* Bytes of responses and messages built since the last measurement */
+        /* The most memory that a single connection of this loop holds, with and without its
+         * responses. Any thread may read these. */
         _Atomic size_t largest_bytes, largest_request_bytes;
-        uint64_t pressed_ms; /* Since when requests wait for memory; or 0 */
+        uint64_t pressed_ms; /* Since when requests have been waiting for memory, or 0 */
         uint64_t warned_ms;
     } buffers;
     struct rooms rooms;
-    struct {                          /* For handshake.c */
-        struct tls_socket_room *room; /* NULL: clients have no TLS */
-        size_t n_waiting;             /* For their turn */
+    struct {                          /* TLS state of this loop (handshake.c) */
+        struct tls_socket_room *room; /* Buffers shared by the TLS sockets; NULL if TLS is off */
+        size_t n_waiting;             /* Handshakes that the rate limit is delaying */
         uint64_t failure_warned_ms, flood_warned_ms;
     } handshakes;
-    h2o_linklist_t compressing; /* Responses that wait: see http/gzip.h */
+    h2o_linklist_t compressing; /* Responses that wait for gzip compression (http/gzip.h) */
     struct runners *runners;
     struct gate *gate;
     struct topics *topics;
-    size_t n_keyless_waiters;   /* Waiting clients that watch no keys, but need a leader, too */
-    struct watching *watching;  /* Requests that wait for changes */
-    struct grpc_front *grpc;    /* NULL: there is no listener for it */
-    struct request *spare;      /* For the next GET: most need one only for a moment */
+    size_t n_keyless_waiters;  /* Waiting clients that watch no keys, but need a leader, too */
+    struct watching *watching; /* The state of all watches on this loop (watching.h) */
+    struct grpc_front *grpc;   /* The gRPC state; NULL without etcd_listen */
+    /* Preallocated for the next GET, since most GETs need a request only for a moment. */
+    struct request *spare;
     struct request *consistent; /* Reads that the next read-index operation will serve */
-    struct {                    /* For every answer; renewed when the view's version changes */
+    struct { /* Cached replica status, needed for every response; see loop_view_renew() */
         uint64_t version;
         bool known;
         char leader[256];
@@ -178,15 +201,16 @@ struct loop {
         size_t term_len;
         enum replica_role role;
         uint64_t cluster_version;
-        bool is_removed; /* This node is no member any more */
+        bool is_removed; /* This node has been removed from the cluster */
     } view;
-    struct { /* For stale reads; renewed every few milliseconds */
+    /* The cached age of this node's state, for stale reads; refreshed every few milliseconds. */
+    struct {
         uint64_t renewed_ms;
-        uint64_t ms;         /* Of the state, at that time */
-        bool is_sole_leader; /* The only voter, whose state has no age */
+        uint64_t ms;         /* The age of the state at renewed_ms */
+        bool is_sole_leader; /* This node leads as the only voter, so its state is always current */
     } age;
-    _Atomic bool stopping;        /* Any thread */
-    _Atomic uint64_t drain_until; /* Any thread: monotonic ms */
+    _Atomic bool stopping;        /* Tells the loop to shut down; any thread */
+    _Atomic uint64_t drain_until; /* The shutdown deadline, in monotonic ms; any thread */
 };
 
 /* How long a connection without a request stays open. */
@@ -195,14 +219,16 @@ static inline uint32_t http_server_keepalive_ms(const struct http_server *server
     return server->options.idle_timeout_ms + server->options.idle_grace_ms;
 }
 
-/* Lets the loop watch a descriptor that someone else owns. NULL: there are no more descriptors. */
+/* Makes the loop call `callback` when `fd` is readable. The returned socket uses a duplicate, so
+ * the caller keeps ownership of `fd`. Returns NULL if no descriptor is available. */
 h2o_socket_t *loop_descriptor_watch(struct loop *loop, int fd, h2o_socket_cb callback);
-/* Updates the loop's view of the replica. */
+/* Refreshes loop->view if the replica's status has changed. */
 void loop_view_renew(struct loop *loop);
-/* See replica_status.state_age_ms. Never less than the true age. Ask before the read. */
+/* Returns an upper bound on how far this node's state lags behind the cluster, as in
+ * replica_status.state_age_ms. Call this before the read whose staleness matters. */
 uint64_t loop_state_age_ms(struct loop *loop);
-/* Whether this node has yet to get its first data from a cluster. It then cannot answer even a stale read: clients
- * would take its empty store for deleted keys. */
+/* Returns whether this node is joining a cluster and has received no data yet. Such a node must
+ * refuse even stale reads, because clients would conclude that their keys were deleted. */
 bool loop_lacks_state(struct loop *loop);
 
 #endif

@@ -1,4 +1,4 @@
-/* See newcomer.h. */
+/* Detects that this node is new in the cluster and has not caught up yet. See newcomer.h. */
 #include "front/loop/newcomer.h"
 
 #include "front/loop/loop.h"
@@ -11,7 +11,8 @@ bool newcomer_is(struct loop *loop)
     if (has_caught_up || replica_was_member(loop->server->options.replica)) {
         return false;
     }
-    /* A founder has the whole state before its first commit. */
+    /* A leader never counts as new: the node that founds a cluster has the whole state even before
+     * its first commit. */
     loop_view_renew(loop);
     return loop_state_age_ms(loop) == UINT64_MAX && loop->view.role != REPLICA_LEADER;
 }

@@ -1,4 +1,5 @@
-/* The settings of the front loops, and what they borrow from the rest of the node. */
+/* The settings of the client-facing server, and the components of the node that it uses. A
+ * "borrowed" pointer must stay valid for as long as the server exists. */
 #ifndef TIERKV_FRONT_LOOP_OPTIONS_H
 #define TIERKV_FRONT_LOOP_OPTIONS_H
 
@@ -21,58 +22,75 @@ struct replica;
 struct tiers;
 struct tls;
 
-/* Connections that are accepted beyond connections_max. They serve health checks, and tell other
- * clients that the node is busy. */
+/* The number of connections that are accepted beyond connections_max. They serve health checks, and
+ * tell other clients that the node is busy. */
 #define CONNECTIONS_SPARE 64
 
 struct http_server_options {
     const char *listen; /* host:port; IPv6 addresses in brackets; port 0: the system chooses */
-    const char
-        *metrics_listen; /* Only metrics and probes, for anybody; borrowed. NULL or empty: none */
-    const char *second_listen; /* Serves the same; borrowed. NULL or empty: none */
-    const char *etcd_listen;   /* For gRPC and HTTP/1, in the same form; NULL or empty: none */
-    unsigned loops;            /* Threads; at least 1 */
-    uint32_t connections_max;  /* Over all loops; more get 503 */
-    uint32_t streams_max;      /* Of one HTTP/2 connection, but for gRPC; less than 100 means 100 */
-    uint32_t requests_in_flight_max; /* Per loop, waiting for Raft or a disk; more get 503 */
-    uint32_t watches_max;            /* Requests that wait for changes, over all loops; then 429 */
-    uint32_t leaderless_ms_max;      /* Without a leader for this time, such requests end */
-    uint64_t max_value_bytes;        /* Of one value; larger ones get 413 */
-    uint64_t max_body_bytes;         /* Of a POST body; larger ones get 413 */
-    uint32_t request_timeout_ms;     /* Of a write or consistent read; then 503, outcome unknown */
+    /* Address that serves only metrics and health probes, without authentication. Borrowed; NULL or
+     * empty for none. */
+    const char *metrics_listen;
+    /* A second address that serves the same as `listen`. Borrowed; NULL or empty for none. */
+    const char *second_listen;
+    const char *etcd_listen;  /* host:port that serves gRPC and HTTP/1; NULL or empty for none */
+    unsigned loops;           /* The number of event loop threads; at least 1 */
+    uint32_t connections_max; /* Limit for all loops together; further clients get 503 */
+    /* Concurrent streams per HTTP/2 connection, except gRPC; values below 100 mean 100. */
+    uint32_t streams_max;
+    /* Limit per loop on requests that wait for Raft or a disk; further requests get 503. */
+    uint32_t requests_in_flight_max;
+    /* Limit on requests that wait for changes, for all loops together; further requests get 429. */
+    uint32_t watches_max;
+    /* Requests that wait for changes end after this time without a leader. */
+    uint32_t leaderless_ms_max;
+    uint64_t max_value_bytes; /* Size limit of one value; larger values get 413 */
+    uint64_t max_body_bytes;  /* Size limit of a POST body; larger bodies get 413 */
+    /* Timeout of a write or a consistent read; the client then gets 503 with an unknown outcome. */
+    uint32_t request_timeout_ms;
     /* A connection is closed after this time without a request, or without progress. */
     uint32_t idle_timeout_ms;
-    uint32_t idle_grace_ms; /* Added to that time for a connection between two requests */
-    /* Bodies and answers in progress, over all loops. Beyond it, requests wait. */
+    uint32_t idle_grace_ms; /* Added to idle_timeout_ms for a connection between two requests */
+    /* Memory limit for request bodies and responses in progress, for all loops together. When it is
+     * reached, requests wait. */
     uint64_t buffers_bytes_max;
-    bool forward;                    /* Ask the leader for clients instead of redirecting them */
-    bool console;                    /* Serve /ui/ */
-    const char *name;                /* Of this node, for answers */
-    const char *datacenter;          /* For Consul's clients; borrowed */
-    const char *allowed_origins;     /* Of web pages, separated by commas. "*": any; NULL: none */
-    const char *allowed_hosts;       /* For browsers, in the same form; borrowed */
-    const char *check_networks;      /* That health checks may call; borrowed, or NULL */
-    const char *address;             /* The host:port that clients are told; borrowed, or NULL */
-    const char *etcd_address;        /* The same for etcd_listen */
-    const char *etcd_version;        /* For etcd's clients: 3.MINOR.PATCH; borrowed */
-    const char *dns_listen;          /* For Consul's clients; borrowed. NULL or empty: no DNS */
-    const struct http_api *api;      /* Answers the requests: api/routes.h */
-    const struct grpc_api *grpc_api; /* Answers calls of gRPC; NULL: there are no methods */
+    bool forward;           /* Forward requests to the leader instead of redirecting clients */
+    bool console;           /* Serve the web console at /ui/ */
+    const char *name;       /* This node's name, as shown in responses */
+    const char *datacenter; /* The datacenter reported to Consul clients; borrowed */
+    /* Comma-separated CORS origins; "*" allows all, NULL allows none. */
+    const char *allowed_origins;
+    /* Comma-separated host names by which browsers may address this node; borrowed. */
+    const char *allowed_hosts;
+    /* The networks that health checks may connect to; borrowed, or NULL. */
+    const char *check_networks;
+    const char *address;      /* The host:port advertised to clients; borrowed, or NULL */
+    const char *etcd_address; /* The host:port advertised for etcd_listen; borrowed, or NULL */
+    const char *etcd_version; /* The version reported to etcd clients, as 3.MINOR.PATCH; borrowed */
+    /* The DNS address reported to Consul clients. Borrowed; NULL or empty without DNS. */
+    const char *dns_listen;
+    const struct http_api *api;      /* The HTTP handlers (api/routes.h) */
+    const struct grpc_api *grpc_api; /* The gRPC handlers, or NULL for none */
     struct tls *tls;                 /* Borrowed; NULL: no port has TLS */
-    uint32_t handshakes_per_second_max; /* Of one address; 0: no limit */
-    struct grants_registry *grants;     /* Borrowed; NULL: there are no users */
-    struct published *rules;            /* Borrowed; NULL: there are no rules */
-    bool trusts_all; /* Until there are users, clients on other machines may do everything, too */
+    /* Limit on TLS handshakes per client address; 0 for no limit. */
+    uint32_t handshakes_per_second_max;
+    struct grants_registry *grants; /* Users and roles; borrowed, or NULL for none */
+    struct published *rules;        /* Rules for prefixes; borrowed, or NULL for none */
+    /* While no users exist, give remote clients the same full access as local clients. */
+    bool trusts_all;
     uint64_t login_ttl_ms;
-    struct audit *audit;                    /* Borrowed; NULL: there is no trail */
-    struct access_trace *trace;             /* Borrowed; NULL: reads are not traced */
-    struct replica *replica;                /* Borrowed */
-    struct tiers *tiers;                    /* Borrowed */
-    struct feed *feed;                      /* Borrowed; with a port for each loop */
-    struct naming_registry *naming;         /* Borrowed; NULL: there are no services */
-    struct backups *backups;                /* Borrowed */
-    struct tiers_cost_tiers tier_prices;    /* Defaults of /tiers/cost: price per GB and month */
-    struct tiers_cost_tiers tier_latencies; /* and latency of a read in microseconds */
+    struct audit *audit;        /* The audit trail; borrowed, or NULL for none */
+    struct access_trace *trace; /* Borrowed; NULL: reads are not traced */
+    struct replica *replica;    /* This node's Raft replica; borrowed */
+    struct tiers *tiers;        /* The storage engine; borrowed */
+    /* Delivers applied changes to watches, through one port for each loop; borrowed. */
+    struct feed *feed;
+    struct naming_registry *naming; /* The service catalog; borrowed, or NULL for none */
+    struct backups *backups;        /* Borrowed */
+    /* Default price per GB and month of each tier, for /tiers/cost. */
+    struct tiers_cost_tiers tier_prices;
+    /* Default read latency of each tier in microseconds, for /tiers/cost. */
+    struct tiers_cost_tiers tier_latencies;
 };
 
 #endif

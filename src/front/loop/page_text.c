@@ -1,4 +1,4 @@
-/* See page_text.h. */
+/* Caches the reference-counted encodings of a page of watch events. See page_text.h. */
 #include "front/loop/page_text.h"
 
 #include <stdlib.h>
@@ -43,7 +43,7 @@ struct page_text *page_text_find(const struct watch_page *page, const void *form
 
 size_t page_text_bytes(const struct watch_page *page, const struct watch_event *previous)
 {
-    enum { EVENT_BYTES = 120 }; /* Names and numbers */
+    enum { EVENT_BYTES = 120 }; /* Estimate for the field names and numbers of one event */
     size_t bytes = 0;
 
     for (size_t i = 0; i < page->n; i++) {

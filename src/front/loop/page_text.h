@@ -1,12 +1,13 @@
-/* Pages of events as text. The text of a page is made once in each form, however many clients get it. One
- * thread. No I/O. */
+/* The encoded text of a page (a batch) of watch events. A page is encoded once for each output
+ * format ("form"), however many clients receive it. Not thread-safe. No I/O. */
 #ifndef TIERKV_FRONT_LOOP_PAGE_TEXT_H
 #define TIERKV_FRONT_LOOP_PAGE_TEXT_H
 
 #include "core/watch/hub.h"
 #include "runtime/blob.h"
 
-/* In a text, the events of this revision end at this offset, and others follow. */
+/* A boundary inside a text: the events of `revision` end at `offset`, and later revisions follow.
+ */
 struct page_cut {
     size_t offset;
     uint64_t revision;
@@ -16,21 +17,25 @@ struct page_text {
     unsigned references;
     size_t n;
     char *bytes;
-    struct blob *blob;     /* It owns the bytes, and counts them in the budget */
-    struct page_cut *cuts; /* Its maker may set them, from malloc */
+    struct blob *blob; /* Owns `bytes`, and charges them to the memory budget */
+    /* Optional array from malloc, set by the encoder and freed with the text. */
+    struct page_cut *cuts;
     size_t n_cuts;
 
     const void *form;
-    struct page_text *next; /* Another form of the same page */
+    struct page_text *next; /* The same page in another format */
 };
 
-/* The text that the page has in this form, with a reference for the caller. A form is known by its address.
- * NULL: there is none yet. */
+/* Returns the page's cached text in this format with a new reference, or NULL if there is none yet.
+ * `form` is any address that identifies the format. */
 struct page_text *page_text_find(const struct watch_page *page, const void *form);
-/* About the size of a page's text in any form. `previous`: see struct subscriber_type. */
+/* Estimates the size of a page's text in any format. `previous` has the key's version before each
+ * event, or is NULL. */
 size_t page_text_bytes(const struct watch_page *page, const struct watch_event *previous);
-/* Makes one, and takes over the bytes. The page keeps it, too, unless it is NULL. The caller has a reference.
- * It counts even beyond the budget's limit: subscriber.c has seen to the room. NULL: out of memory. */
+/* Creates a page text, takes ownership of the bytes of `text`, and gives the caller a reference.
+ * Unless `page` is NULL, the text is also cached in the page. The bytes are charged even beyond the
+ * budget's limit, because subscriber.c has already waited for the memory. Returns NULL if out of
+ * memory. */
 struct page_text *page_text_new(struct budget *budget, struct watch_page *page, const void *form,
                                 struct text *text);
 struct page_text *page_text_retain(const struct page_text *text);

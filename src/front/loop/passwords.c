@@ -1,4 +1,5 @@
-/* See passwords.h. */
+/* Sends passwords to the password thread to be verified or hashed, and passes the results to the
+ * waiting requests. */
 #include "front/loop/passwords.h"
 
 #include "base/clock.h"
@@ -9,13 +10,14 @@
 #include <assert.h>
 
 struct job {
-    struct login login; /* First */
+    struct login login; /* Must be the first field, for casts */
     struct request *request;
     password_done done;
-    struct client_identity identity; /* If the password is right */
+    /* The identity that the caller gets if the password is correct. */
+    struct client_identity identity;
 };
 
-/* NULL: out of memory, which `done` was told. */
+/* Allocates a job. If out of memory, calls `done` with LOGIN_FAILED and returns NULL. */
 static struct job *job_new(struct request *request, password_done done)
 {
     struct job *job = calloc(1, sizeof(*job));
@@ -50,7 +52,7 @@ void password_begin_check(struct request *request, h2o_iovec_t name, h2o_iovec_t
     if (grants_name_valid(name.base, name.len) && password.len <= PASSWORD_BYTES_MAX) {
         memcpy(job->login.name, name.base, name.len);
     } else {
-        password.len = 0; /* No user has the empty name */
+        password.len = 0; /* The name stays empty, which matches no user, so the check fails. */
     }
     const struct grants_user *user = grants_user(loop_grants(request->loop), job->login.name);
     if (user != NULL) {
@@ -72,7 +74,8 @@ void password_begin_hash(struct request *request, h2o_iovec_t password, password
     }
 }
 
-/* A name that is no user's may be a password in the wrong field. So the trail does not get it. */
+/* Records a password check in the metrics and the audit trail. An unknown user name is left out of
+ * the trail, because it may be a password that was typed into the wrong field. */
 static void check_count(struct loop *loop, const struct job *job)
 {
     static const enum metrics_counter counters[] = {[LOGIN_DONE] = METRIC_LOGINS_OK,

@@ -1,5 +1,5 @@
-/* Requests that wait while a password is checked or hashed: see security/logins.h. They have the timeout of
- * all requests. Runs on the loop's thread. */
+/* Lets a request wait while another thread verifies or hashes a password (security/logins.h). The
+ * usual request timeout applies. Runs on the loop's thread. */
 #ifndef TIERKV_FRONT_LOOP_PASSWORDS_H
 #define TIERKV_FRONT_LOOP_PASSWORDS_H
 
@@ -9,27 +9,32 @@
 
 struct password_answer {
     enum login_result result;
-    uint64_t wait_ms; /* LOGIN_SLOWED: until another try may be looked at */
-    const char *hash; /* Of password_begin_hash() */
-    struct client_identity
-        identity; /* Of password_begin_check(); IDENTITY_WRONG unless it is right */
+    uint64_t wait_ms; /* With LOGIN_SLOWED: the time until the rate limit allows another attempt */
+    const char *hash; /* The result of password_begin_hash() */
+    /* The result of password_begin_check(); IDENTITY_WRONG unless the password is correct. */
+    struct client_identity identity;
 };
 
-/* Called once, now or later, unless the request no longer waits. The answer is valid during the call. */
+/* Completion callback. It is called once, immediately or later, unless the request has ended by
+ * then. `answer` is valid only during the call. */
 typedef void (*password_done)(struct request *request, const struct password_answer *answer);
 
-/* Both take any bytes, and need request->caller. A check is counted and written to the audit trail. The
- * password to hash must have at most PASSWORD_BYTES_MAX bytes. */
+/* These functions start to verify or to hash a password. Both accept arbitrary bytes, and require
+ * request->caller. A check is recorded in the metrics and the audit trail. A password to hash must
+ * have at most PASSWORD_BYTES_MAX bytes. */
 void password_begin_check(struct request *request, h2o_iovec_t name, h2o_iovec_t password,
                           password_done done);
 void password_begin_hash(struct request *request, h2o_iovec_t password, password_done done);
 
-/* A login of login_ttl_ms for the identity of a check. `slides`: each use extends it. False: it no longer holds. */
+/* The buffer size for a session token. */
 #define PASSWORD_LOGIN_BYTES 256
+/* Creates a session token, valid for login_ttl_ms, for an identity from password_begin_check().
+ * With `slides`, each use extends the token's life. Returns false if the identity is no longer
+ * valid. */
 bool password_login(struct loop *loop, const struct client_identity *identity, bool slides,
                     char ret_login[static PASSWORD_LOGIN_BYTES]);
 
-/* For the loop: takes the answers. */
+/* Takes the finished jobs from the loop's inbox, and calls their callbacks. */
 void password_replies(struct loop *loop);
 
 #endif

@@ -1,6 +1,8 @@
-/* Carries a watch over revisions that the history has dropped, if its keys were quiet: see kv/gap.h.
+/* Lets a watch resume across revisions that the history has dropped, if it has missed no change in
+ * that gap. kv_gap() proves this (core/kv/gap.h).
  *
- * Failure: without a proof within request_timeout, the position counts as compacted. */
+ * If there is no proof within request_timeout, the watch fails as compacted.
+ */
 #include "core/kv/gap.h"
 #include "front/loop/row_event.h"
 #include "front/loop/runner.h"
@@ -10,11 +12,12 @@
 #include <string.h>
 
 struct crossing {
-    struct runner runner; /* First */
+    struct runner runner; /* Must be the first field, for casts */
     struct kv_gap gap;
     struct hub_reading *reading;
     uint64_t oldest;
-    char bounds[]; /* Of the gap's span, since the watcher may go */
+    /* A copy of the watched range's bounds, because the watcher may be removed meanwhile. */
+    char bounds[];
 };
 
 static void crossing_free(struct crossing *crossing)
@@ -38,6 +41,7 @@ static void refused(struct request *request, int status)
     crossing_fail((struct crossing *)request->runner, status);
 }
 
+/* Completion callback of kv_gap(): passes the reconstructed events to the watch, or fails it. */
 static void crossed(struct runner *runner)
 {
     struct crossing *crossing = (struct crossing *)runner;

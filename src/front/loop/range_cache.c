@@ -1,7 +1,20 @@
-/* See range_cache.h. A hit takes only the lock of its bucket, and moves nothing: eviction finds out later.
+/* Caches the encoded results of list requests; range_cache.h describes the policy. Terms in this
+ * file:
  *
- * Lock order: turn_mutex, mutex, and then a bucket's lock or tracked_mutex. A chain changes under both `mutex` and its
- * bucket's lock. The applier takes only tracked_mutex. */
+ * - A "question" is the encoded request, and the cache key. An "entry" holds its result.
+ * - A "share" is the eviction queue of one client's entries. Entries that were used only once are
+ *   in a common queue instead, `probation`.
+ * - A "ghost" is a small record of the recent uses of a question that is not cached. It lets the
+ *   cache recognize a repeated request.
+ * - The "loan" is memory borrowed from the hot tier.
+ *
+ * A hit takes only the lock of its bucket. It updates the entry's counters but moves nothing;
+ * eviction reorders the queues later.
+ *
+ * Lock order: turn_mutex, mutex, and then a bucket's lock or tracked_mutex. Changing a bucket's
+ * chain needs both `mutex` and the bucket's lock. The thread that applies writes takes only
+ * tracked_mutex.
+ */
 #include "front/loop/range_cache.h"
 
 #include "base/number.h"
@@ -16,38 +29,41 @@
 
 #define BUDGET_PART 8
 #define LOCKS       64
-/* For compressed forms. If those evicted answers, each would make room for the next newcomer. */
+/* Admission leaves 1/HEADROOM_PART of the capacity free for compressed copies, which are added
+ * later. Otherwise each copy would evict entries, and so let the next new entry in unchecked. */
 #define HEADROOM_PART 32
-/* Clients are hashed to so many shares. */
+/* The number of eviction queues. A client is assigned to one by its hash. */
 #define SHARES 256
-/* The table has a bucket for so much room. Tiny answers are limited by number, since one write may outdate them all. */
+/* The table has BUCKETS_MIN buckets, plus one for each BUCKET_ROOM_BYTES of capacity. The number of
+ * entries is limited in the same way, because one write may have to invalidate all of them. */
 #define BUCKET_ROOM_BYTES (16u << 10)
 #define BUCKETS_MIN       1024
 #define ENTRY_ROOM_BYTES  (16u << 10)
 #define ENTRIES_MIN       32768
 #define GHOST_WAYS        7
 #define USES_MAX          4
-/* After so long without use, an answer loses the protection of its share, or goes if it was used once. */
+/* After this time without use, an entry may be evicted in favour of any client. An entry that was
+ * used only once is dropped. */
 #define IDLE_MS   30000
 #define EXPIRY_MS 300000
 #define TICK_MS   100
-/* For a sweep of the whole table. */
+/* The number of ticks in which sweep() covers the whole table. */
 #define SWEEP_TICKS 64
-/* After requests have lacked memory, they keep their whole budget for so long. */
+/* After requests have run short of memory, the cache uses none of their budget for this time. */
 #define PRESSED_MS      2000
 #define LOAN_STEP_BYTES (256u << 10)
-/* Evictions in one go. */
+/* The most evictions in one call. */
 #define STEPS_MAX 4096
 
 struct share {
-    h2o_linklist_t entries; /* The next victim first */
+    h2o_linklist_t entries; /* The next candidate for eviction comes first */
     size_t bytes, n_ghosts;
 };
 
 struct cached_range {
-    h2o_linklist_t link; /* First. In `share` */
+    h2o_linklist_t link; /* Link in share->entries; must be the first field, for casts */
     struct share *share;
-    struct range range; /* In `tracked` until it is stale */
+    struct range range; /* The key range; registered in cache->tracked until the entry is stale */
     struct cached_range *next, *next_stale;
     uint64_t hash;
     _Atomic uint64_t used_ms;
@@ -55,17 +71,18 @@ struct cached_range {
     atomic_bool is_stale;
     uint8_t client;
     size_t bytes;
-    struct kv_page page; /* Its blobs are parked, and `next` is from malloc */
+    /* The result. blob_park() keeps its blobs alive, and page.next is from malloc. */
+    struct kv_page page;
     struct blob *deflated;
     size_t question_len;
-    char question[]; /* The bounds of the range follow */
+    char question[]; /* The cache key, followed by the bounds of the range */
 };
 
-/* A question whose answer is not cached. */
+/* Remembers the recent uses of a request whose result is not cached. */
 struct ghost {
     uint32_t used_ms;
     uint16_t tag;
-    uint8_t client, uses; /* uses 0: it is free */
+    uint8_t client, uses; /* The slot is free if `uses` is 0 */
 };
 
 struct bucket {
@@ -89,7 +106,7 @@ struct range_cache {
 
     pthread_mutex_t mutex;
     struct share shares[SHARES];
-    struct share probation; /* Answers that came with their first use */
+    struct share probation; /* Entries that were admitted on their first use */
     size_t n, hand, swept;
     size_t budget_room, loan_room;
     _Atomic size_t bytes, budget_bytes;
@@ -181,7 +198,8 @@ static pthread_mutex_t *lock_of(struct range_cache *cache, uint64_t hash)
     return &cache->locks[hash % cache->n_buckets % LOCKS].mutex;
 }
 
-/* The table has one entry for a hash. */
+/* Returns the link that points to the entry with this hash, or the NULL link at the end of its
+ * chain. The table has at most one entry for each hash. */
 static struct cached_range **place_of(const struct range_cache *cache, uint64_t hash)
 {
     struct cached_range **place = &cache->buckets[hash % cache->n_buckets].first;
@@ -195,7 +213,9 @@ static struct cached_range **place_of(const struct range_cache *cache, uint64_t 
 bool range_cache_get(struct range_cache *cache, uint64_t hash, struct kv_call *call,
                      uint64_t now_ms, struct kv_page *ret_page)
 {
-    const uint64_t applied = tiers_revision_applied(cache->tiers); /* Before is_stale */
+    /* Read the revision before is_stale: an entry that is still fresh then is valid at this
+     * revision. */
+    const uint64_t applied = tiers_revision_applied(cache->tiers);
     const char *next = NULL;
 
     pthread_mutex_lock(lock_of(cache, hash));
@@ -217,9 +237,10 @@ bool range_cache_get(struct range_cache *cache, uint64_t hash, struct kv_call *c
     return next != NULL;
 }
 
-/* ---- Ghosts ---- */
+/* ---- Ghosts: requests that are not cached ---- */
 
-/* Another loop's clock may be a little ahead. */
+/* Returns the time since `used_ms`. Clamps it to 0, because another loop may have stored a slightly
+ * later time. */
 static uint64_t age_ms(uint64_t used_ms, uint64_t now_ms)
 {
     const int32_t age = (int32_t)(uint32_t)(now_ms - used_ms);
@@ -250,7 +271,9 @@ static struct ghost ghost_take(struct range_cache *cache, uint64_t hash, uint64_
     return (struct ghost){0};
 }
 
-/* Replaces one of the client that has the most, so that a scanner replaces its own. */
+/* Records a ghost for an entry that is dropped or not admitted. In a full bucket it replaces a
+ * ghost of the client that has the most, so a client that scans many ranges displaces only its own.
+ */
 static void ghost_add(struct range_cache *cache, const struct cached_range *entry)
 {
     struct ghost *ghosts = cache->buckets[entry->hash % cache->n_buckets].ghosts, *chosen = ghosts;
@@ -271,7 +294,8 @@ static void ghost_add(struct range_cache *cache, const struct cached_range *entr
 
 /* ---- Eviction ---- */
 
-/* To the end of that share. NULL: out of its own. */
+/* Moves the entry to the end of `share`. If `share` is NULL, only removes it from its current
+ * share. */
 static void entry_move(struct cached_range *entry, struct share *share)
 {
     if (entry->share != NULL) {
@@ -295,7 +319,9 @@ static void entry_drop(struct range_cache *cache, struct cached_range *entry)
     cache->n--;
     ghost_add(cache, entry);
     if (entry->deflated != NULL) {
-        blob_unpark(blob_retain(entry->deflated)); /* The plain blob has its reference again */
+        /* Restore the uncompressed blob's reference to its compressed copy, which
+         * range_cache_deflated() released. */
+        blob_unpark(blob_retain(entry->deflated));
     }
     blob_unpark(entry->page.blob);
     blob_unpark(entry->page.keys);
@@ -307,7 +333,8 @@ static struct cached_range *first_of(const struct share *share)
     return share->bytes > 0 ? (struct cached_range *)share->entries.next : NULL;
 }
 
-/* The oldest answer that was used only once, or NULL. */
+/* Returns the oldest entry that was used only once, or NULL. Older entries that were used again
+ * move from `probation` to their client's share. */
 static struct cached_range *probation_first(struct range_cache *cache)
 {
     struct cached_range *entry;
@@ -318,7 +345,7 @@ static struct cached_range *probation_first(struct range_cache *cache)
     return entry;
 }
 
-/* `share`, unless another one has more than so many bytes. */
+/* Returns the largest share if it holds more than `bytes`, and otherwise `share`. */
 static struct share *share_largest(struct range_cache *cache, struct share *share, size_t bytes)
 {
     for (struct share *other = cache->shares; other < cache->shares + SHARES; other++) {
@@ -330,7 +357,8 @@ static struct share *share_largest(struct range_cache *cache, struct share *shar
     return share;
 }
 
-/* Each call looks at the next share. NULL: its next victim is in use. */
+/* Examines the first entry of the next non-empty share, in round-robin order. Returns the entry if
+ * it has been unused for IDLE_MS, and otherwise NULL. */
 static struct cached_range *idle_find(struct range_cache *cache, uint64_t now_ms)
 {
     struct cached_range *entry = NULL;
@@ -342,11 +370,13 @@ static struct cached_range *idle_find(struct range_cache *cache, uint64_t now_ms
         entry_move(entry, entry->share);
         return NULL;
     }
-    cache->hand--; /* It may have more */
+    cache->hand--; /* Visit this share again, since it may have more idle entries */
     return entry;
 }
 
-/* `interval_ms` lay between the newcomer's last two uses. NULL: it evicts nothing. */
+/* Chooses an entry to evict for the new `entry`, or returns NULL if the new entry is not worth an
+ * eviction. Prefers an entry that was used once, then an idle entry, then an entry of the largest
+ * share. `interval_ms` is the time between the last two uses of the new entry. */
 static struct cached_range *victim_choose(struct range_cache *cache,
                                           const struct cached_range *entry, uint64_t interval_ms)
 {
@@ -389,7 +419,8 @@ static bool room_make(struct range_cache *cache, const struct cached_range *entr
     return true;
 }
 
-/* Evicts what exceeds the room, counts the rest, and unlocks. */
+/* Evicts entries until the cache fits its capacity, updates its charge to the budget, and unlocks
+ * cache->mutex. */
 static void settle_unlock(struct range_cache *cache)
 {
     for (size_t steps = 0; steps < STEPS_MAX && cache->bytes > cache->budget_room; steps++) {
@@ -412,7 +443,7 @@ static void settle_unlock(struct range_cache *cache)
 
 /* ---- Admission ---- */
 
-/* False: out of memory. */
+/* Stores the page in the entry, and adds the entry to the table. Returns false if out of memory. */
 static bool entry_insert(struct range_cache *cache, struct cached_range *entry,
                          const struct kv_page *page)
 {
@@ -477,7 +508,9 @@ void range_cache_deflated(struct range_cache *cache, const struct blob *blob)
         entry->share->bytes += bytes;
         cache->bytes += bytes;
         blob_park(entry->deflated);
-        blob_release(entry->deflated); /* The plain blob's reference */
+        /* Release the reference that the uncompressed blob holds, so that the idle copy is charged
+         * only to the cache. */
+        blob_release(entry->deflated);
     }
     settle_unlock(cache);
 }

@@ -1,4 +1,4 @@
-/* See refusal.h. */
+/* Formats the error message for a write that a rule has refused. */
 #include "front/loop/refusal.h"
 
 #include "base/utf8.h"
@@ -8,7 +8,8 @@
 
 #define SHOWN_BYTES 256
 
-/* Writes control characters, and bytes that are no UTF-8, as \xNN. */
+/* Copies bytes into a printable string, and returns that string. Control characters and invalid
+ * UTF-8 become \xNN. Long input is truncated with "...". */
 static const char *show(const void *bytes, size_t n, char ret_text[static SHOWN_BYTES])
 {
     size_t used = 0, at = 0;

@@ -1,4 +1,5 @@
-/* Puts a rule's refusal into words, the same for all APIs. No I/O; any thread. */
+/* Formats the error message for a write that a rule has refused. All APIs use the same text. No
+ * I/O; thread-safe. */
 #ifndef TIERKV_FRONT_LOOP_REFUSAL_H
 #define TIERKV_FRONT_LOOP_REFUSAL_H
 
@@ -7,14 +8,15 @@
 
 #define REFUSAL_TEXT_BYTES 1152
 
-/* The refusal that belongs to this REPLICA_ code of the request's last operation, or NULL. Valid until the request is
- * answered. */
+/* Returns the details if a rule has refused the request's last operation, and otherwise NULL.
+ * `status` is that operation's REPLICA_ code. The result is valid until the request is answered. */
 static inline const struct rule_refusal *refusal_of(const struct request *request, int status)
 {
     return status == REPLICA_BREAKS_RULE || status == REPLICA_OVER_QUOTA ? request->refusal : NULL;
 }
 
-/* Names key, rule and place, in one line of UTF-8. A long key is cut. */
+/* Writes one line of UTF-8 that names the key, the rule and the position of the error. A long key
+ * is truncated. */
 void refusal_describe(const struct rule_refusal *refusal, char ret_text[static REFUSAL_TEXT_BYTES]);
 
 #endif

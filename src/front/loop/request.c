@@ -1,4 +1,6 @@
-/* See request.h. */
+/* Manages the requests of an event loop that wait for the replica or for a disk. It submits their
+ * operations, batches consistent reads, retries reads that found the engine busy, and enforces
+ * timeouts. request.h describes the life cycle of a request. */
 #include "front/loop/request.h"
 
 #include "base/clock.h"
@@ -110,7 +112,7 @@ void request_leave(struct request *request)
     request_release(request);
 }
 
-/* If true, no other operation or read may begin. */
+/* Returns whether the loop has reached its limit of operations and reads in flight. */
 static bool is_full(const struct loop *loop)
 {
     return loop->n_waiting >= loop->server->options.requests_in_flight_max;
@@ -182,8 +184,8 @@ void request_give_up(struct request *request, int status)
 
 /* ---- Operations ---- */
 
-/* Collects operations. They leave at the end of the loop's round, all at once, so that the Raft
- * loop wakes only once. */
+/* Queues an operation. All queued operations are sent together at the end of the loop iteration, so
+ * that the Raft thread wakes only once. */
 int request_outgoing_add(struct loop *loop, struct replica_operation *operation)
 {
     const int status = replica_admit(loop->server->options.replica, operation);
@@ -285,8 +287,8 @@ void request_submit_consistent(struct request *request,
     request->loop->consistent = request;
 }
 
-/* Announces the keys of the next reads to the engine, up to its limit. Returns the first read that
- * is not announced. */
+/* Prefetches the keys of up to TIERS_PREFETCH_MAX reads of a batch, starting at `request`. Returns
+ * the first read that was not covered, or NULL. */
 static const struct request *keys_announce(struct loop *loop, const struct request *request)
 {
     struct tiers_key keys[TIERS_PREFETCH_MAX];
@@ -336,7 +338,7 @@ void request_consistent_flush(struct loop *loop)
     operation = batch != NULL ? replica_read_index_new() : NULL;
     if (operation == NULL) {
         free(batch);
-        return; /* The reads wait for memory, or for their timeout */
+        return; /* The reads stay queued for the next attempt, or until they time out */
     }
     batch->requests = loop->consistent;
     loop->consistent = NULL;
@@ -351,7 +353,8 @@ void request_consistent_flush(struct loop *loop)
     }
 }
 
-/* The wait for a lock is no latency. */
+/* Passes a completed operation to the request's callback. Also records the latency of a write,
+ * unless the write was allowed to wait for a lock. */
 static void operation_replied(struct request *request, struct replica_operation *operation)
 {
     if (operation->type == REPLICA_WRITE && operation->wait_ms == 0) {
@@ -396,8 +399,8 @@ void request_replies(struct loop *loop)
 
 /* ---- Reads ---- */
 
-/* Measures one in 17 of the reads that need no disk. The number is a prime, because requests may
- * come in a regular pattern. */
+/* The latency of reads that need no disk is sampled once in this many reads. The number is prime,
+ * because requests may come in a regular pattern. */
 #define TIMED_STRIDE 17
 
 static enum metrics_histogram latency_of(const struct loop *loop)
@@ -411,7 +414,8 @@ static enum metrics_histogram latency_of(const struct loop *loop)
     return histograms[tiers_reader_tier(loop->reader)];
 }
 
-/* Every read of one key ends here, once, whichever API has asked. A read that failed is no access. */
+/* Adds a hit or a miss to the access trace. Every single-key read of every API is traced here
+ * exactly once. Peeks and failed reads are not traced. */
 static void read_trace(const struct request *request, int status, const struct tiers_record *record)
 {
     if (request->peeks) {
@@ -424,13 +428,14 @@ static void read_trace(const struct request *request, int status, const struct t
     }
 }
 
-/* Where a read waits that the engine has just refused. */
+/* Returns the retry queue, warm or cold, for the read that has just got TIERS_BUSY. */
 static struct busy_reads *busy_of(struct loop *loop)
 {
     return tiers_reader_tier(loop->reader) == TIERS_TIER_COLD ? &loop->busy_cold : &loop->busy_warm;
 }
 
-/* Reads that queue for the cold disk leave a quarter of the limit to other requests. */
+/* Returns whether the read that has just got TIERS_BUSY must be refused instead of queued. Reads
+ * for the cold disk must leave a quarter of requests_in_flight_max to other requests. */
 static bool busy_is_full(struct loop *loop)
 {
     const size_t most = loop->server->options.requests_in_flight_max;
@@ -552,7 +557,8 @@ int request_get(struct loop *loop, const char *key, size_t key_len, bool peeks,
     return status == TIERS_BUSY ? TIERS_PENDING : status;
 }
 
-/* So a read that needs no disk is answered even if too many requests wait. */
+/* Turns the loop's spare request into a waiting one. The limit on waiting requests is checked only
+ * here, so a read that needs no disk succeeds even at that limit. */
 struct request *request_get_wait(struct loop *loop, void (*refused)(struct request *, int status))
 {
     struct request *request = loop->spare;
@@ -590,7 +596,7 @@ void request_abandon(struct request *request)
     give_up(request, REPLICA_UNKNOWN, "the client has ended its side of the connection");
 }
 
-/* Ends the requests that must know of it, if their clients are gone. */
+/* Ends each request whose client has disconnected, if the request has a `vanished` callback. */
 static void vanished_look(struct loop *loop)
 {
     struct request *request = loop->waiting_oldest, *next;
@@ -603,7 +609,8 @@ static void vanished_look(struct loop *loop)
     }
 }
 
-/* The cold disk is the likely cause if it hangs. */
+/* Fails a request that has timed out. If the cold disk hangs, the error names it as the likely
+ * cause. */
 static void time_out(struct request *request)
 {
     struct replica_status status;
@@ -633,8 +640,15 @@ static const char *cut_off_cause(const struct loop *loop)
     return "this node lags behind the leader";
 }
 
-/* A renewal that is carried out all the same does no harm. Requests that watch keys end with their watches.
- * A node that only lags ends just the renewals that it has held up for long. */
+/* Fails requests early if this node has lost contact with the leader, so that their clients can try
+ * another node.
+ *
+ * - A node that is cut off fails lease renewals and requests with `needs_leader`.
+ * - A node that only lags fails just the renewals that have waited for long.
+ *
+ * It is harmless if a failed renewal is still applied. Requests that watch keys are skipped here,
+ * and end with their watches.
+ */
 static void cut_off_end(struct loop *loop, uint64_t now_us)
 {
     const bool is_cut_off = waiting_is_cut_off(loop, now_us / 1000);
@@ -650,7 +664,8 @@ static void cut_off_end(struct loop *loop, uint64_t now_us)
                             : !is_cut_off || !request->needs_leader || request->no_timeout) {
             continue;
         }
-        if (next != NULL) { /* The answer may end other requests of its connection */
+        if (next != NULL) {
+            /* Keep `next` alive: the response may end other requests of the connection. */
             request_retain(next);
         }
         if (!is_cut_off) {
@@ -691,7 +706,8 @@ void request_expire(struct loop *loop)
     for (request = loop->waiting_oldest; request != NULL && now - request->began_us >= limit;
          request = loop->waiting_oldest) {
         if (request->no_timeout || waits_behind_answers(request)) {
-            /* The request moves to the end of the list, so that it does not hide younger ones. */
+            /* Restart the timeout. The request moves to the end of the list, so that younger
+             * requests are checked too. */
             request_unlist(request);
             request->began_us = now;
             request_list(request);

@@ -1,17 +1,19 @@
 /* A request that waits for Raft or for a disk.
  *
- * A client may go away at any time. So a waiting request has a struct of its own, whatever its protocol.
- * http/request.h ties it to a request of libh2o.
+ * A client may disconnect at any time. So a waiting request has a struct of its own, independent of
+ * the protocol. http/request.h ties it to a request of libh2o.
  *
- * References: the pool or the caller has one, and so has each unfinished operation or read. The last one
- * frees the struct. Do not touch the h2o_req_t after an answer is sent, because sending may free it.
+ * The struct is reference-counted. Its creator (or libh2o's memory pool) holds one reference, and
+ * each unfinished operation or read holds another. Do not touch the h2o_req_t after a response is
+ * sent, because sending may free it.
  *
  * States:
  *
- * - waiting -> answered (by a reply or a timeout) -> freed
- * - waiting -> vanished -> freed when the operation returns; its result is dropped
+ * - waiting -> answered (after a reply or a timeout) -> freed
+ * - waiting -> vanished (the client has disconnected) -> freed when the operation returns; its
+ *   result is dropped
  *
- * At a shutdown the operation may return after the loop's thread has ended.
+ * At shutdown, an operation may return after the loop's thread has ended.
  */
 #ifndef TIERKV_FRONT_LOOP_REQUEST_H
 #define TIERKV_FRONT_LOOP_REQUEST_H
@@ -19,55 +21,69 @@
 #include "front/loop/loop.h"
 
 struct request {
-    bool waits;     /* Neither answered nor vanished */
-    h2o_req_t *req; /* For HTTP only; the gate reads one header. NULL once it does not wait */
-    /* Answers a request that the server gives up, for the reason of a REPLICA_ code. It no longer waits. */
+    bool waits; /* The request is not answered yet, and its client is still connected */
+    /* libh2o's request, from which gate.c reads one header. NULL for other protocols, and once the
+     * request has stopped waiting. */
+    h2o_req_t *req;
+    /* Callback that sends an error response when the server gives the request up. `status` is a
+     * REPLICA_ code. `waits` is already false. */
     void (*refused)(struct request *request, int status);
-    const char *
-        cause; /* During `refused`: why its waiting ends. NULL: the replica did not admit its operation */
-    /* Whether the client is to be sent to the leader. NULL: this node always asks the leader for it */
+    /* An error message, valid during `refused`. NULL if `status` is the only explanation, as when
+     * the replica did not admit the operation. */
+    const char *cause;
+    /* Returns whether to redirect the client to the leader. If NULL, this node always forwards the
+     * operation. */
     bool (*redirects)(const struct request *request);
-    /* For a protocol that does not notice a client's end by itself. After true, the connection closes with the
-     * answer. May be NULL */
+    /* Returns whether the client has disconnected, for protocols that do not report this by
+     * themselves. If it returns true, the connection closes after the response. May be NULL. */
     bool (*is_abandoned)(struct request *request);
     struct loop *loop;
-    /* Signs its writes. Valid while it waits. Its protocol sets it; NULL: nobody */
+    /* The sender, who is recorded as the author of writes; may be NULL. The protocol sets it. Valid
+     * while the request waits. */
     const struct caller *caller;
-    /* The id that its client has given it, valid while `req` is not NULL; or NULL. Its writes then happen once */
+    /* The client's request id, which makes the writes idempotent; or NULL. Valid while `req` is not
+     * NULL. */
     const unsigned char *id;
-    unsigned n_refused; /* Of these writes */
-    bool id_is_added;   /* To the operation that is under way */
-    /* Of its last operation, or NULL. Freed with the request */
+    unsigned n_refused; /* How many writes with this id have ended with REPLICA_REFUSED */
+    bool id_is_added;   /* The operation in flight carries `id` */
+    /* Why a rule refused the last operation, or NULL. Freed with the request. */
     struct rule_refusal *refusal;
-    struct passage *passage; /* For gate.c. NULL: the gate has no write of this request */
-    /* Stands for its connection, whose writes keep their order. Never read through. May be NULL */
+    /* The state of a write that gate.c holds back for rule checks, or NULL. */
+    struct passage *passage;
+    /* Identifies the connection, to keep its writes in order. Never dereferenced. May be NULL. */
     const void *client;
-    bool outlasts; /* See runner_new_lasting() */
+    /* A wait for a lock may continue after the client disconnects; see runner_new_lasting(). */
+    bool outlasts;
     unsigned references;
     bool listed;
     bool reading;       /* `read` has not finished */
-    bool peeks;         /* `read` counts as no access, and moves no value */
-    bool takes_busy;    /* `read_replied` gets TIERS_BUSY; otherwise the read waits for its turn */
-    bool outcome_known; /* After a timeout it is certain that nothing was applied */
-    /* Set once it may wait for memory. Its time then begins anew while this connection reads earlier answers */
+    bool peeks;         /* `read` does not count as an access, and moves no value between tiers */
+    bool takes_busy;    /* Pass TIERS_BUSY to `read_replied`, instead of retrying the read */
+    bool outcome_known; /* Nothing has been submitted that could still be applied after a timeout */
+    /* The client's connection, set once the request may wait for memory. The timeout restarts for
+     * as long as the client is reading earlier responses. */
     const struct connection *reader;
-    bool no_timeout; /* The replica has its own timeout for this request */
-    /* With either, it fails once the node is cut off, so that its client can go elsewhere in time */
+    /* request_timeout does not apply, for example because the replica has its own timeout. */
+    bool no_timeout;
+    /* The client demands a leader; the request renews a lease. With either flag, the request fails
+     * as soon as the node is cut off from the leader, so that the client can try another node in
+     * time. */
     bool needs_leader, renews;
     uint64_t began_us;
     uint64_t read_us;              /* When `read` began to wait */
-    struct request *older, *newer; /* In the list of waiting requests */
-    struct request *next;          /* In a batch of consistent reads, or among the busy ones */
+    struct request *older, *newer; /* Links in the loop's list of waiting requests */
+    struct request *next; /* Link in a batch of consistent reads, or in a queue of reads to retry */
     struct tiers_read read;
     void (*replied)(struct request *request, const struct replica_operation *operation);
-    void *lent;      /* From malloc, for an operation that borrows it. Freed with the request */
-    const char *key; /* In the request's pool: valid while `req` is not NULL */
+    void *lent; /* Memory from malloc that an operation points to; freed with the request */
+    /* The key to read. It is in libh2o's memory pool, and valid while `req` is not NULL. */
+    const char *key;
     size_t key_len;
-    /* Takes the result of request_read(), and the reference to the record. */
+    /* Callback for the result of request_read(). It takes over the reference to the record. */
     void (*read_replied)(struct request *request, int status, const struct tiers_record *record);
-    struct runner *runner; /* That works for it, or did so last */
-    void *own;             /* For the front and the short path; in the request's pool */
-    /* The client has gone away. `own` is still valid. May be NULL */
+    struct runner *runner; /* The runner (runner.h) that works on this request, or did so last */
+    void *own;             /* Private data of the request's handler, in libh2o's memory pool */
+    /* Called when the client has disconnected, while `own` is still valid. May be NULL. */
     void (*vanished)(struct request *request);
 };
 
@@ -75,24 +91,29 @@ struct request {
  * After TIERS_PENDING call request_get_wait() at once. */
 int request_get(struct loop *loop, const char *key, size_t key_len, bool peeks,
                 const struct tiers_record **ret_record);
-/* As request_new_call(), for that read. The caller sets `read_replied`. NULL: too many requests wait. */
+/* Creates the waiting request for a request_get() that has returned TIERS_PENDING. Ownership is as
+ * for request_new_call(). The caller must set `read_replied`. Returns NULL if too many requests
+ * wait. */
 struct request *request_get_wait(struct loop *loop, void (*refused)(struct request *, int status));
 
-/* Submits the operation and waits for `replied`. Takes over the operation. If the replica refuses
- * it at once, this function answers the request. A write gets the request's id and its caller's signature,
- * passes the gate, and its latency is recorded. */
+/* Submits an operation to the replica, and takes ownership of it. `replied` is called later with
+ * the result. If the replica refuses the operation at once, this function answers the request. A
+ * write is tagged with the request's id and caller, and checked against the rules (gate.h); its
+ * latency is recorded. */
 void request_submit(struct request *request, struct replica_operation *operation,
                     void (*replied)(struct request *, const struct replica_operation *));
-/* The same, but a refusal is returned as a REPLICA_ code, and the request still waits. */
+/* Like request_submit(), but returns an immediate refusal as a REPLICA_ code, and leaves the
+ * request waiting. Returns 0 on success. */
 int request_try_submit(struct request *request, struct replica_operation *operation,
                        void (*replied)(struct request *, const struct replica_operation *));
-/* Submits an operation whose result nobody waits for. Takes it over. It passes no gate, so it must put no key. */
+/* Submits an operation whose result is ignored, and takes ownership of it. The operation bypasses
+ * the rule checks, so it must not put a key. */
 void request_send_off(struct loop *loop, struct replica_operation *operation);
-/* Waits for the next read-index operation, which many reads share. Then records the latency, and calls
- * `replied`. */
+/* Adds the request to the next Raft read-index operation, which many reads share. When that
+ * completes, the latency is recorded and `replied` is called. */
 void request_submit_consistent(struct request *request,
                                void (*replied)(struct request *, const struct replica_operation *));
-/* Starts a read of the engine. The request is answered now or later. */
+/* Reads request->key from the engine. `read_replied` is called immediately or later. */
 void request_read(struct request *request);
 
 static inline bool request_is_abandoned(struct request *request)
@@ -100,39 +121,43 @@ static inline bool request_is_abandoned(struct request *request)
     return request->waits && request->is_abandoned != NULL && request->is_abandoned(request);
 }
 
-/* Ends a request that is abandoned. */
+/* Ends a request whose client has disconnected, as found by request_is_abandoned(). */
 void request_abandon(struct request *request);
 
-/* Call this before an answer is sent: the request then no longer waits. Returns the h2o_req_t. */
+/* Marks the request as answered, and returns its h2o_req_t. Call this before sending the response.
+ */
 h2o_req_t *request_take(struct request *request);
 
-/* Makes a waiting request. Its owner answers it, and calls request_leave() at the end.
- * NULL: *ret_status says why there is no room for it, a REPLICA_ code. */
+/* Creates a waiting request. Its owner must answer it, and finally call request_leave(). On
+ * failure, returns NULL and sets *ret_status to REPLICA_BUSY or REPLICA_NO_MEMORY. */
 struct request *request_new_call(struct loop *loop, void (*refused)(struct request *, int status),
                                  int *ret_status);
-/* The caller is gone. It may still wait. */
+/* Releases the owner's reference, and cancels a read in progress. If the request is still waiting,
+ * its client counts as disconnected. */
 void request_leave(struct request *request);
 
-/* Its timeout begins anew. */
+/* Restarts the request's timeout, and clears `no_timeout`. */
 void request_restart(struct request *request);
-/* Answers a waiting request with this error of the replica. */
+/* Fails a waiting request with a REPLICA_ code. */
 void request_give_up(struct request *request, int status);
-/* Take and give back a reference. */
+/* Acquire and release a reference. */
 void request_retain(struct request *request);
 void request_release(struct request *request);
 
-/* Something else than an operation or a read is under way for it, or has ended. */
+/* Like request_retain() and request_release(), but the reference also counts towards
+ * requests_in_flight_max. Use these around background work for the request. */
 void request_hold(struct request *request);
 void request_let_go(struct request *request);
 
 /* ---- Called by the loop ---- */
 void request_replies(struct loop *loop);
-/* Begins the reads that the engine has refused, in their order, while it takes them. */
+/* Retries the reads that got TIERS_BUSY, in order, until the engine is busy again. */
 void request_busy_retry(struct loop *loop);
 void request_consistent_flush(struct loop *loop);
-/* Takes over an operation, if the replica admits it. 0, or a REPLICA_ code. */
+/* Queues an operation for request_outgoing_flush(). Returns 0 and takes ownership if the replica
+ * admits the operation, and otherwise a REPLICA_ code. */
 int request_outgoing_add(struct loop *loop, struct replica_operation *operation);
-/* Submits the operations of this round. */
+/* Sends the operations of this loop iteration to the replica. */
 void request_outgoing_flush(struct loop *loop);
 void request_expire(struct loop *loop);
 /* Answers all waiting requests with 503. Their operations still return later. */

@@ -1,4 +1,10 @@
-/* See room.h. A body or a read of the history first waits for its share, and then for the budget like everything else. */
+/* Reserves memory in the server's budget, and queues the reservations ("rooms") that do not fit.
+ * room.h lists the limits.
+ *
+ * Request bodies and history reads each have a smaller budget of their own, called a share. Such a
+ * room waits twice: first for its share, and then for the server's budget like any other room. A
+ * room is refused if its wait times out or the server stops.
+ */
 #include "front/loop/room.h"
 
 #include "base/clock.h"
@@ -8,7 +14,8 @@
 #include <assert.h>
 
 #define SHARE_BYTES_MIN (64u << 10)
-/* In one turn, smaller rooms may pass so many that do not fit. */
+/* How many rooms at the front of a queue are tried, so that small rooms can overtake rooms that do
+ * not fit. */
 #define PASSED_MAX 16
 
 /* ---- Counting ---- */
@@ -35,6 +42,9 @@ void room_give(struct http_server *server, size_t bytes)
     budget_give(server->budget, bytes);
 }
 
+/* Charges `bytes` to the budget without waiting, or returns false. Succeeds if the bytes fit
+ * normally, or fit in the eighth that is kept for small rooms, or if the budget holds little
+ * besides open requests and bodies. The last case does not apply to small bodies. */
 static bool take(struct http_server *server, size_t bytes, bool is_body)
 {
     struct budget *budget = server->budget;
@@ -67,7 +77,8 @@ size_t room_bytes_max(const struct http_server *server)
     return most > bodies ? most : bodies;
 }
 
-/* A larger room takes all that the budget can give, and exceeds it. */
+/* Clamps a size to the most that one request can get from `budget`. A larger room waits only for
+ * this amount, and then exceeds the budget. */
 static size_t within(const struct budget *budget, size_t bytes)
 {
     return bytes < budget_request_max(budget) ? bytes : budget_request_max(budget);
@@ -128,7 +139,8 @@ static void queue_leave(struct room *room)
     }
 }
 
-/* Counts the room in the budget for which it waits, if it fits or has its turn. */
+/* Tries to charge the room to the budget that it needs next: its share, or the server's budget.
+ * Returns true if the room fits, or if its turn in the queue has come. */
 static bool queue_pass(struct room *room)
 {
     struct http_server *server = room->loop->server;
@@ -141,7 +153,7 @@ static bool queue_pass(struct room *room)
         return for_share ? budget_take(account->budget, bytes)
                          : take(server, room->bytes, room->sender != NULL);
     }
-    account->counted = 0; /* The room takes it over */
+    account->counted = 0; /* The room takes over the bytes that the queue has reserved */
     if (!for_share) {
         budget_force(server->budget, room->bytes - bytes);
         server->rooms.granted += room_small_bytes(server, room->bytes);
@@ -149,7 +161,8 @@ static bool queue_pass(struct room *room)
     return true;
 }
 
-/* Returns whether the room is granted. Else it waits in the queue that has stopped it. */
+/* Acquires the room's share, if it needs one, and then the server's budget. Returns true if the
+ * room is granted. Otherwise leaves it in the queue of the budget that is full. */
 static bool room_advance(struct room *room)
 {
     while (!room->is_granted && queue_pass(room)) {
@@ -210,7 +223,8 @@ static void room_refuse(struct room *room)
     room->ended(room, false);
 }
 
-/* The room's time is over. If its client has been reading earlier answers, it waits again, behind all others. */
+/* Refuses a room whose wait has timed out. If its client has been reading earlier responses
+ * meanwhile, the room instead waits again at the end of the queue. */
 static void room_expire(struct room *room, uint64_t now_ms)
 {
     const uint32_t timeout_ms = room->loop->server->options.request_timeout_ms;
@@ -224,7 +238,8 @@ static void room_expire(struct room *room, uint64_t now_ms)
     queue_join(room);
 }
 
-/* An owner may remove other rooms. So the search begins anew after each. Returns whether a wait has ended. */
+/* Grants or expires at most one room of the queue, and returns whether it did. It stops after one
+ * because the room's callback may remove other rooms from the queue. */
 static bool queue_serve_one(struct room_queue *queue, uint64_t now_ms)
 {
     h2o_linklist_t *link = queue->waiting.next, *next;
@@ -244,7 +259,8 @@ static bool queue_serve_one(struct room_queue *queue, uint64_t now_ms)
     return false;
 }
 
-/* Patient rooms at the front may hide others whose time is over. */
+/* Returns the first room that has a timeout if that timeout has passed, and otherwise NULL.
+ * queue_serve_one() can miss such a room behind many rooms without a timeout. */
 static struct room *overdue_find(struct room_queue *queue, uint64_t now_ms)
 {
     h2o_linklist_t *link = queue->waiting.next;
@@ -278,7 +294,8 @@ void rooms_turn(struct loop *loop)
     while ((overdue = overdue_find(&queues[ROOMS_FOR_BUDGET], now_ms)) != NULL) {
         room_expire(overdue, now_ms);
     }
-    h2o_timeout__do_post_callback(loop->context.loop); /* See watching_turn() */
+    /* Run libh2o's pending write callbacks before it polls again; watching_turn() explains why. */
+    h2o_timeout__do_post_callback(loop->context.loop);
 }
 
 void rooms_end(struct loop *loop)

@@ -1,10 +1,16 @@
-/* Room in the memory budget (runtime/budget.h) for what the front end is about to hold: a body, an answer, a page of
- * events. Without room the owner waits, and holds nothing meanwhile. Runs on the loop's thread.
+/* A "room" is a reservation in the memory budget (runtime/budget.h) for a request body, a response
+ * or a page of watch events. If the budget is full, the owner waits without holding the memory.
+ * Runs on the loop's thread.
  *
- * - Bodies together get a quarter of the budget, so that their requests can always go on.
- * - Reads of the history get an eighth. One thread serves them, so that more of them would only wait there.
- * - An eighth of the budget is open to small things, even while a large request waits for all the rest.
- * - There is always room for one thing, if the budget holds little but open requests and bodies. */
+ * - Request bodies together get at most a quarter of the budget, so that memory remains to process
+ *   them.
+ * - History reads get at most an eighth. A single thread serves them, so further reads would only
+ *   wait there.
+ * - An eighth of the budget stays available to small reservations, even while a large request waits
+ *   for all the rest.
+ * - If the budget holds little besides open requests and bodies, one reservation of any size is
+ *   granted.
+ */
 #ifndef TIERKV_FRONT_LOOP_ROOM_H
 #define TIERKV_FRONT_LOOP_ROOM_H
 
@@ -19,17 +25,18 @@ struct connection;
 struct http_server;
 struct loop;
 
-/* Part of a larger struct. Begins as zeros. */
+/* One reservation. The owner embeds this struct and initializes it with zeros. */
 struct room {
-    /* Set these four before room_ask() */
-    struct connection *sender; /* The room is for a body from this connection; else NULL */
-    /* The room is for an answer to this connection, or NULL. It waits on while the client reads earlier answers */
+    /* The owner sets the next four fields before room_ask(). */
+    struct connection *sender; /* The sender of the request body; NULL if not for a body */
+    /* For a response, the connection that will receive it; or NULL. The wait does not time out
+     * while the client is reading earlier responses. */
     const struct connection *reader;
     bool is_for_history;
-    bool is_patient; /* request_timeout does not end the waiting */
+    bool is_patient; /* Wait without a timeout */
 
-    /* For room.c */
-    bool is_granted, has_share; /* Of the budget; of the share of its kind */
+    /* Private to room.c: */
+    bool is_granted, has_share; /* Charged to the main budget; to the body or history budget */
     struct loop *loop;
     size_t bytes;
     uint64_t until_ms;
@@ -37,11 +44,12 @@ struct room {
     void (*ended)(struct room *room, bool is_granted);
 };
 
-/* True: the bytes are counted until room_leave(). False: it waits, and `ended` comes in a later turn. The room is
- * not granted if the time is over or the server stops. */
+/* Reserves `bytes` until room_leave(). Returns true if they are granted at once. Otherwise the room
+ * waits, and `ended` is called in a later loop iteration. `is_granted` is false there after a
+ * timeout or at shutdown. */
 bool room_ask(struct room *room, struct loop *loop, size_t bytes,
               void (*ended)(struct room *room, bool is_granted));
-/* Ends the waiting, or gives the bytes back. The room may then be asked again. */
+/* Cancels the wait, or releases the reserved bytes. The struct can then be used again. */
 void room_leave(struct room *room);
 
 static inline bool room_waits(const struct room *room)
@@ -49,26 +57,32 @@ static inline bool room_waits(const struct room *room)
     return room->link.next != NULL;
 }
 
-/* As room_ask(), but without waiting, for owners that remember the size themselves. */
+/* Reserve and release memory without a struct room and without waiting; the caller remembers the
+ * size. If the budget is full, room_take() returns false, and room_force() exceeds it. */
 bool room_take(struct http_server *server, size_t bytes);
 void room_force(struct http_server *server, size_t bytes);
 void room_give(struct http_server *server, size_t bytes);
 
-/* What a room of this size adds to `granted`: nothing, if it is large. */
+/* Returns `bytes` if a reservation of this size counts as small, and otherwise 0. This is its
+ * contribution to rooms_shared.granted. */
 size_t room_small_bytes(const struct http_server *server, size_t bytes);
-/* The most that anybody should ask for. Two bodies of the largest size always fit. */
+/* Returns the largest size that a caller should reserve. It is at least twice the largest request
+ * body. */
 size_t room_bytes_max(const struct http_server *server);
 
 /* ---- For the server and its loops ---- */
 
-/* Any thread. */
+/* The state that all loops share. Any thread may use it. */
 struct rooms_shared {
-    struct budget *bodies, *history; /* Their shares. They count in the server's budget, too */
-    _Atomic size_t granted;          /* To small things */
-    _Atomic size_t standing; /* In the budget, but waiting does not free it: open requests */
+    /* The limits for request bodies and history reads. Their bytes are also charged to the server's
+     * budget. */
+    struct budget *bodies, *history;
+    _Atomic size_t granted;  /* Bytes in small reservations */
+    _Atomic size_t standing; /* Bytes charged for open requests; waiting does not free them */
 };
 
-/* Only the first room of a loop's queue waits in the budget's queue. */
+/* The waiting rooms of one loop for one budget. Only the first room takes part in the budget's own
+ * queue, through `account`. */
 struct room_queue {
     h2o_linklist_t waiting;
     struct account account;
@@ -80,14 +94,15 @@ struct rooms {
     struct room_queue queues[ROOMS_QUEUES];
 };
 
-/* Makes the server's budget, of buffers_bytes_max. False: out of memory. */
+/* Creates the server's budgets from buffers_bytes_max. Returns false if out of memory. */
 bool rooms_shared_open(struct http_server *server);
 void rooms_shared_close(struct http_server *server);
 void rooms_open(struct loop *loop);
 bool rooms_wait(const struct loop *loop);
-/* Nobody is woken when memory comes free. So while rooms wait, the loop calls this every few milliseconds. */
+/* Grants the waiting rooms that now fit, and handles timeouts. Freeing memory wakes no thread, so
+ * the loop must call this every few milliseconds while rooms wait. */
 void rooms_turn(struct loop *loop);
-/* Ends all waiting. */
+/* Refuses all waiting rooms. */
 void rooms_end(struct loop *loop);
 
 #endif

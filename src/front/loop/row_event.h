@@ -1,4 +1,4 @@
-/* A row that was read, as an event for watchers. The event borrows from the row. */
+/* Converts a row from a read into a watch event. The event points into the row. */
 #ifndef TIERKV_FRONT_LOOP_ROW_EVENT_H
 #define TIERKV_FRONT_LOOP_ROW_EVENT_H
 

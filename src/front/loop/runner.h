@@ -1,9 +1,10 @@
-/* Carries out the steps of a call (kv/call.h) on a front loop, whatever protocol it came by. Runs on the
- * loop's thread.
+/* A runner carries out the steps of a call, the state machine of one request (core/kv/call.h). It
+ * works the same for every protocol, and runs on the thread of its event loop.
  *
- * A call waits for its turn at the engine, and for memory. Its request bounds that: the server gives it up
- * after request_timeout, and admits no more than requests_in_flight_max. The server then answers the request
- * itself, and `done` is not called. */
+ * A call may wait for the engine and for memory. The server admits at most requests_in_flight_max
+ * waiting requests, and gives each up after request_timeout. It then answers the request itself,
+ * and the `done` callback is not called.
+ */
 #ifndef TIERKV_FRONT_LOOP_RUNNER_H
 #define TIERKV_FRONT_LOOP_RUNNER_H
 
@@ -12,50 +13,62 @@
 #include "front/loop/request.h"
 
 struct runner;
-/* The call is done: call.error, or the answer. The request still waits. The call may be begun and run again. */
+/* Called when the call has finished, with call.error or its result. The request is not answered
+ * yet. The callback may start and run the call again. */
 typedef void runner_done(struct runner *runner);
 
-/* Part of a larger struct, which begins as zeros. */
+/* The owner embeds this struct and initializes it with zeros. */
 struct runner {
-    struct kv_call call;     /* First */
-    struct request *request; /* Borrowed */
+    struct kv_call call;     /* Must be the first field, for runner_of() */
+    struct request *request; /* The request that the call serves; the runner holds a reference */
     struct loop *loop;
     runner_done *done;
-    struct room
-        room; /* For the answer. The owner may set its reader, if that outlives the runner */
+    /* The memory reservation for the response. The owner may set room.reader if that connection
+     * outlives the runner. */
+    struct room room;
 
-    /* The rest is for the runner's own files. */
-    enum kv_step step;     /* That is being carried out */
-    bool going, replied;   /* For reads that are answered at once */
-    bool page_is_borrowed; /* From the budget's reserve */
-    bool has_cold_turn;    /* Its pages may wait for the cold disk */
-    bool scans;            /* See runner_scan_admit() */
-    size_t page_bytes;     /* Taken while call.range is being read; else 0 */
-    h2o_linklist_t queued; /* In a queue of the loop, or at a shared range */
+    /* The remaining fields are private to the files that implement the runner. */
+    enum kv_step step; /* The step in progress */
+    /* Detect a read that completes at once: request_read() is running; its callback has run. */
+    bool going, replied;
+    bool page_is_borrowed; /* page_bytes was taken from the budget's reserve */
+    bool has_cold_turn;    /* The call may now read pages from the cold disk */
+    bool scans;            /* The call holds a slot from runner_scan_admit() */
+    size_t page_bytes;     /* Memory reserved while call.range is being read; otherwise 0 */
+    /* Link in a queue of the loop, or among the calls that wait for a shared list. */
+    h2o_linklist_t queued;
     uint64_t queued_ms;
-    struct runner_watch *watch;   /* NULL: it waits for no change */
-    struct shared_range *reading; /* Which it reads for others, too */
+    struct runner_watch *watch;   /* NULL unless the call waits for a change */
+    struct shared_range *reading; /* The list that this runner reads for other calls too, or NULL */
     struct {
         struct cold_turn turn;
         h2o_linklist_t in_loop;
-        uint64_t asked_ms, page_ms; /* When it has asked for the turn, and for the present page */
+        /* When the turn at the cold disk was requested; when the read of the current page began. */
+        uint64_t asked_ms, page_ms;
     } cold;
     h2o_timeout_entry_t timer;
 };
 
-/* The request has its caller. The runner is to be closed before the request is left. */
+/* Initializes a runner for a request, whose `caller` must be set. Call runner_close() before
+ * request_leave(). */
 void runner_open(struct runner *runner, struct request *request, runner_done *done);
 void runner_close(struct runner *runner);
-/* After a function that begins the call, and after KV_STEP_OUTSIDE. `done` comes now or later. */
+/* Runs the call's steps. Call this after starting the call with a function of kv.h, and to resume
+ * after KV_STEP_OUTSIDE. `done` is called immediately or later. */
 void runner_run(struct runner *runner);
-/* For `done` of a read, whose answer will have this size. True: runner.room holds the bytes, unless they are few.
- * False: the call frees its result, waits for the room and reads again, and `done` comes once more. A call that
- * kv_call_rewind() cannot rewind must be begun again by the caller, but not run. */
+/* Reserves memory for a read's response; call it from `done`. Returns true if runner.room now holds
+ * `bytes`, or if the response is too small to need that.
+ *
+ * Otherwise the call frees its result, waits for the memory and reads again, and `done` is called
+ * once more. If kv_call_rewind() cannot rewind the call, the caller must start it again, but not
+ * run it.
+ */
 bool runner_room_find(struct runner *runner, size_t bytes);
-/* The same for an answer that is sent at once. True: it is counted, as by buffers_admit(). */
+/* Like runner_room_find(), for a response that is sent immediately. If it returns true, the bytes
+ * are charged as by buffers_admit(). */
 bool runner_answer_admit(struct runner *runner, size_t bytes);
-/* Before a call of kv_scan() is run: takes one of the node's places for scans, until the call is done. False: none is
- * free. */
+/* Takes one of the node's slots for scans, until the call is done. Call this before running a
+ * kv_scan() call. Returns false if no slot is free. */
 bool runner_scan_admit(struct runner *runner);
 #define RUNNER_SCANS_BUSY "this node runs two searches or usage scans already: try again"
 
@@ -64,18 +77,19 @@ static inline struct runner *runner_of(struct kv_call *call)
     return (struct runner *)call;
 }
 
-/* For cold_turns_new(). */
+/* The callback for cold_turns_new(): wakes the loop of a runner that may now read the cold disk. */
 void runner_cold_came(struct cold_turn *turn);
 
 /* ---- Called by the loop ---- */
 
-/* False: out of memory. */
+/* Creates the loop's queues of runners. Returns false if out of memory. */
 bool runners_open(struct loop *loop);
-/* In each round, after watching_turn(). */
+/* Resumes the queued runners that can continue. Call this in each loop iteration, after
+ * watching_turn(). */
 void runners_turn(struct loop *loop);
-/* How long the loop may sleep, at most `ms`. */
+/* Returns how long the loop may sleep without delaying a runner, at most `ms`. */
 int runners_sleep_ms(const struct loop *loop, int ms);
-/* Before watching_close(), when no runner is left. */
+/* Frees the queues. Call this when no runner is left, before watching_close(). */
 void runners_close(struct loop *loop);
 
 #endif

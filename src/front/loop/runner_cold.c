@@ -1,12 +1,16 @@
-/* A runner's turn at the cold disk (cold_turn.h), on the side of its loop.
+/* Makes a runner wait for its turn to read a list from the cold disk. cold_turn.h schedules the
+ * turns; this file is the event loop's side.
  *
- * A call waits for its turn without memory, and keeps the turn until it has its answer, but not while that is sent. So
- * cold lists fill neither the budget nor the engine's places for pages. */
+ * A call frees its memory before it waits. It keeps the turn until its result is complete, but not
+ * while the response is sent. So cold lists exhaust neither the memory budget nor the engine's
+ * slots for page reads.
+ */
 #include "front/loop/runner_private.h"
 
 #include "base/clock.h"
 
-/* An HTTP/1 client that has only ended its sending looks like one that has gone. It is served for so long. */
+/* The grace period before a client counts as disconnected. An HTTP/1 client that has only closed
+ * its sending side looks the same as one that has gone. */
 #define HALF_CLOSED_MS 1000
 
 void runner_cold_came(struct cold_turn *turn)

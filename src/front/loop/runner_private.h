@@ -1,4 +1,5 @@
-/* What runner.c, runner_cold.c, runner_watch.c, key_turn.c and shared_ranges.c need of each other. */
+/* Internal declarations shared by runner.c, runner_cold.c, runner_watch.c, key_turn.c and
+ * shared_ranges.c. */
 #ifndef TIERKV_FRONT_LOOP_RUNNER_PRIVATE_H
 #define TIERKV_FRONT_LOOP_RUNNER_PRIVATE_H
 
@@ -6,29 +7,29 @@
 #include "front/loop/runner.h"
 
 #define SHARED_BUCKETS 1024
-/* So often a loop looks whether the clients of its cold lists are still there. */
+/* The interval at which a loop checks whether the clients of its cold lists are still connected. */
 #define COLD_LOOK_MS 100
 
 struct runners {
-    /* Queues, the oldest first */
-    h2o_linklist_t ready;      /* Their step is done */
-    h2o_linklist_t asking;     /* They begin their KV_STEP_SHARE again in the next turn */
-    h2o_linklist_t pages;      /* For the engine */
-    h2o_linklist_t cold_pages; /* The same, of runners that have a turn at the cold disk */
-    h2o_linklist_t deserted;   /* Their clients have gone */
-    h2o_linklist_t room;       /* For memory */
-    uint64_t room_ms;          /* When those were last looked at */
+    /* Queues of runners, oldest first: */
+    h2o_linklist_t ready;      /* Runners whose step is complete */
+    h2o_linklist_t asking;     /* Runners that repeat KV_STEP_SHARE in the next loop iteration */
+    h2o_linklist_t pages;      /* Runners that wait until the engine can read their page */
+    h2o_linklist_t cold_pages; /* Like `pages`, for runners that may read the cold disk */
+    h2o_linklist_t deserted;   /* Runners whose clients have disconnected */
+    h2o_linklist_t room;       /* Runners that wait for memory */
+    uint64_t room_ms;          /* When the `room` queue was last served */
 
-    /* runner_cold.c */
-    h2o_linklist_t cold;       /* All that have a turn at the cold disk, or wait for one */
-    atomic_bool cold_has_come; /* Any thread: one of these turns */
+    /* Used by runner_cold.c: */
+    h2o_linklist_t cold;       /* Runners that have a turn at the cold disk, or wait for one */
+    atomic_bool cold_has_come; /* Set by any thread when a runner in `cold` gets its turn */
     uint64_t cold_looked_ms;
 
-    /* key_turn.c */
-    h2o_linklist_t key_turns; /* Those that have come. Other loops add to it */
-    size_t n_key_turns;       /* With those that have not */
+    /* Used by key_turn.c: */
+    h2o_linklist_t key_turns; /* Calls that may now update their key; any loop adds to it */
+    size_t n_key_turns;       /* Calls that are in key_turns, or still wait for their key */
 
-    /* shared_ranges.c */
+    /* Hash table of the lists that are being read (shared_ranges.c). */
     struct shared_range *buckets[SHARED_BUCKETS];
 };
 
@@ -38,32 +39,35 @@ static inline struct range_keys span_keys(struct kv_bytes from, struct kv_bytes 
                                to.n};
 }
 
-/* Moves it to the end of that queue. */
+/* Moves the runner to the end of `queue`. */
 void runner_queue(struct runner *runner, h2o_linklist_t *queue);
 
-/* Of a call that is given up: ends its page, and its turn at the cold disk. */
+/* Cancels the page read of an abandoned call, and releases its turn at the cold disk. */
 void runner_reading_end(struct runner *runner);
 
-/* After TIERS_PENDING. In its turn the call goes on with its page, or begins its reading again. */
+/* Requests a turn at the cold disk, after a page read has returned TIERS_PENDING. When the turn
+ * comes, the call retries the page or restarts its reads. */
 void runner_cold_await(struct runner *runner, size_t seeks);
-/* After any other page. */
+/* Reports the duration of a completed page read to the scheduler, if the page had cold values. */
 void runner_cold_pace(struct runner *runner);
 void runner_cold_end(struct runner *runner, bool is_given_up);
-/* Queues the calls whose turn has come, and those whose clients have gone. */
+/* Queues the runners whose turn at the cold disk has come, and those whose clients have
+ * disconnected. */
 void runners_cold_serve(struct runners *runners);
 
-/* Makes the calls ready whose turn at a key has come. */
+/* Moves the runners whose turn to update a key has come to the `ready` queue. */
 void key_turns_serve(struct runners *runners);
 
-/* KV_STEP_WATCH. False: it has failed at once. */
+/* Starts KV_STEP_WATCH, the wait for a change. Returns false if the step has failed at once. */
 bool runner_watch_begin(struct runner *runner);
 void runner_watch_end(struct runner *runner);
 
-/* KV_STEP_SHARE. False: the runner is queued. */
+/* Starts KV_STEP_SHARE, which looks for a list's result in the cache or in another call. Returns
+ * false if the runner now waits for that other call. */
 bool shared_range_ask(struct runner *runner);
-/* KV_STEP_PUBLISH. */
+/* Carries out KV_STEP_PUBLISH: passes the runner's result to the waiting calls and to the cache. */
 void shared_range_publish(struct runner *runner);
-/* If the runner reads for others, it gives that up. */
+/* Stops reading a list on behalf of other calls, if the runner does so. One of them takes over. */
 void shared_range_leave(struct runner *runner);
 
 #endif

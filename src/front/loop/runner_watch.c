@@ -1,5 +1,6 @@
-/* KV_STEP_WATCH: see runner.h. The call counts for watches_max while it waits, and request_timeout does not
- * end it. It gets the whole of that time anew when it wakes. */
+/* Carries out KV_STEP_WATCH: suspends a call until one of its keys changes. While it waits, the
+ * call counts towards watches_max, and request_timeout does not apply. The timeout restarts when
+ * the call wakes. */
 #include "front/loop/runner_private.h"
 
 #include "base/clock.h"
@@ -8,15 +9,16 @@
 
 #include <stdlib.h>
 
-/* The present must not wait for the cold disk: after this time the call goes on without the history's answer. */
+/* After this time a call continues without the history's reply, so that a slow cold disk cannot
+ * block reads of current values. */
 #define HISTORY_WAIT_MS 2000
 
 struct runner_watch {
-    struct subscriber subscriber; /* First */
+    struct subscriber subscriber; /* Must be the first field, for casts */
     struct waiting_client client;
     struct runner *runner;
-    uint64_t ahead_ms;   /* See subscriber_is_ahead() */
-    uint64_t reading_ms; /* Since when it has waited for the history. 0: it does not */
+    uint64_t ahead_ms;   /* Since when the client's revision has been ahead of this node, or 0 */
+    uint64_t reading_ms; /* Since when the watch has been waiting for the history, or 0 */
     bool is_woken;
 };
 
@@ -94,6 +96,8 @@ static void failed(struct subscriber *subscriber, int reason, uint64_t oldest)
     }
 }
 
+/* Periodic check: ends the wait if the caller's session or rights have changed, the client has
+ * gone, the history is too slow, the node lags, or the deadline has passed. */
 static void look(struct waiting_client *client, uint64_t now_ms)
 {
     struct runner_watch *watch = H2O_STRUCT_FROM_MEMBER(struct runner_watch, client, client);

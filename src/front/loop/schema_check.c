@@ -1,4 +1,4 @@
-/* See schema_check.h. */
+/* Compiles the schema of a new rule on a worker thread, to find out whether it is valid. */
 #include "front/loop/schema_check.h"
 
 #include "base/clock.h"
@@ -16,12 +16,12 @@ struct schema_checks {
 };
 
 struct check {
-    struct worker_job job; /* First */
+    struct worker_job job; /* Must be the first field, for casts */
     struct inbox_item item;
     struct inbox *reply;
     struct request *request;
     schema_check_done done;
-    uint64_t until_ms; /* Later nobody needs the result */
+    uint64_t until_ms; /* The request's deadline; after it, the schema is not compiled */
     enum form_result result;
     struct form_fault fault;
     char schema[];
@@ -62,7 +62,8 @@ static void on_replies(h2o_socket_t *socket, const char *error)
     replies_take(loop->schema_checks->replies);
 }
 
-/* After a failure, the next call goes on with what is missing. */
+/* Creates the loop's worker and its inbox on first use. Returns false on failure; the next call
+ * then creates the parts that are still missing. */
 static bool checks_open(struct loop *loop)
 {
     if (loop->schema_checks == NULL) {

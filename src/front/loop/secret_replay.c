@@ -1,4 +1,5 @@
-/* See secret_replay.h. */
+/* Removes the earlier values of secret keys from a page of watch events. secret_replay.h has the
+ * rules. */
 #include "front/loop/secret_replay.h"
 
 #include "base/key.h"
@@ -24,7 +25,8 @@ static bool has_value(const struct watch_event *event)
     return !event->deleted && event->value_len > 0;
 }
 
-/* By the keys in memory. False: they cannot tell. */
+/* Finds out, without waiting for a disk, whether the event's version of its key has been replaced
+ * or deleted. Returns false if that cannot be determined. */
 static bool replaced_ask(struct loop *loop, const struct watch_event *event, bool *ret_is_replaced)
 {
     struct tiers_read read = {0};
@@ -41,8 +43,9 @@ static bool replaced_ask(struct loop *loop, const struct watch_event *event, boo
     return status == 0 || status == TIERS_NOT_FOUND;
 }
 
-/* `secret` has the page's `n` replayed events of secret keys. Marks those to leave out, by their places in the
- * page. False: the subscriber cannot go on. */
+/* Decides which events to hide, and sets their flags in `ret_hidden`, which is indexed like the
+ * page. `secret` points to the page's `n` replayed events of secret keys. Returns false if the page
+ * cannot be filtered safely, so that the watch must fail. */
 static bool hidden_find(const struct subscriber *subscriber, const struct watch_page *page,
                         const struct watch_event *previous, const struct watch_event **secret,
                         size_t n, bool *ret_hidden)
@@ -68,7 +71,8 @@ static bool hidden_find(const struct subscriber *subscriber, const struct watch_
     return true;
 }
 
-/* False: out of memory. */
+/* Copies the events that are not hidden into a new array. If none is hidden, leaves the outputs
+ * unchanged. Returns false if out of memory. */
 static bool rest_copy(const struct watch_page *page, const bool *hidden,
                       struct watch_event **ret_events, size_t *ret_n)
 {

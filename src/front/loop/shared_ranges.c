@@ -1,10 +1,16 @@
-/* KV_STEP_SHARE and KV_STEP_PUBLISH: the calls of one loop that ask the same question share one reading and one
- * encoded answer. The question includes the caller's view, so that no rights are decided here.
+/* Lets concurrent identical list requests on one event loop share a single read and its encoded
+ * result. This implements KV_STEP_SHARE and KV_STEP_PUBLISH.
  *
- * A call names the revision that this node had applied once its read level was met. It takes no older answer.
- * So a shared answer is as new as a reading of its own would have been.
+ * Requests are identical if they have the same call->question. That includes the key ranges which
+ * the caller may see, so this file checks no rights.
  *
- * The answer then goes to the cache of all loops: see range_cache.h. */
+ * A call first tries the cache of all loops (range_cache.h). On a miss, it waits for a call that is
+ * already reading the list, or else becomes that reader. The reader passes its result to the
+ * waiting calls and to the cache. If it fails, one of the waiting calls takes over.
+ *
+ * Each call notes the revision that this node had applied when its read level was satisfied, and
+ * accepts no older result. So a shared result is as fresh as the call's own read would be.
+ */
 #include "front/loop/runner_private.h"
 
 #include "base/clock.h"
@@ -16,13 +22,13 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
-/* A reading in progress. */
+/* A list that one runner is reading, and that others may wait for. */
 struct shared_range {
-    struct shared_range *next; /* In its bucket */
+    struct shared_range *next; /* The next list in the same hash bucket */
     uint64_t hash;
     struct runner *reader;
-    h2o_linklist_t waiting;     /* For the reader */
-    struct cached_range *entry; /* NULL: the answer is not for the cache */
+    h2o_linklist_t waiting;     /* The runners that wait for the result */
+    struct cached_range *entry; /* NULL if the result will not be cached */
     size_t question_len;
     char question[];
 };
@@ -41,13 +47,14 @@ static struct shared_range **place_of(struct runners *runners, uint64_t hash,
     return place;
 }
 
-/* With the cache's entry, which has the question and the bounds once more. */
+/* Estimates the memory of a shared_range plus its cache entry, which holds copies of the question
+ * and of the range's bounds. */
 static size_t range_bytes(size_t question_len)
 {
     return 3 * (sizeof(struct shared_range) + question_len);
 }
 
-/* Gives the call the page, if that is new enough. */
+/* Makes `page` the call's result. Returns false if the page is too old, or if out of memory. */
 static bool page_give(struct kv_call *call, const struct kv_page *page, uint64_t now_ms)
 {
     const bool is_past = call->page.revision != 0;
@@ -84,7 +91,8 @@ static bool cached_give(struct range_cache *cache, uint64_t hash, struct kv_call
     return is_given;
 }
 
-/* A client is a user at an address. Only their connections tell anonymous clients on this machine apart. */
+/* Returns a hash that identifies the client, for fairness in the cache. A client is a user at a
+ * network address. Anonymous local clients can be told apart only by their connections. */
 static uint64_t client_of(const struct request *request)
 {
     const struct caller *caller = request->caller;
@@ -99,6 +107,8 @@ static uint64_t client_of(const struct request *request)
     return XXH3_64bits_withSeed(&network, sizeof(network), seed);
 }
 
+/* Registers the runner as the reader of its list. If out of memory, the runner just reads without
+ * sharing. */
 static void reading_begin(struct runner *runner, uint64_t hash)
 {
     const struct http_server *server = runner->loop->server;
@@ -114,7 +124,9 @@ static void reading_begin(struct runner *runner, uint64_t hash)
     memcpy(range->question, call->question.at, call->question.n);
     h2o_linklist_init_anchor(&range->waiting);
     budget_force(server->budget, range_bytes(range->question_len));
-    if (call->page.revision == 0) { /* The history may drop a revision of the past at any time */
+    if (call->page.revision == 0) {
+        /* Cache only reads of the current state, because the history may drop a past revision at
+         * any time. */
         range->entry =
             range_cache_begin(server->range_cache, hash, call, client_of(runner->request));
     }
@@ -129,11 +141,13 @@ bool shared_range_ask(struct runner *runner)
     struct shared_range *range = *place_of(runner->loop->runners, hash, call->question);
 
     if (range != NULL && !range->reader->request->waits) {
-        shared_range_leave(range->reader); /* Its time is over */
+        /* The reader's request has ended, so replace the reader. */
+        shared_range_leave(range->reader);
         range = NULL;
     }
     const bool is_given = cached_give(cache, hash, call);
-    if (!is_given && range != NULL && range->reader == runner) { /* It has waited for memory */
+    if (!is_given && range != NULL && range->reader == runner) {
+        /* This runner is already the reader, and has restarted after a wait for memory. */
         return true;
     }
     shared_range_leave(runner);
@@ -148,7 +162,9 @@ bool shared_range_ask(struct runner *runner)
     return true;
 }
 
-/* Those that cannot use the reader's outcome ask again, and one of them reads. `page` NULL: there is none. */
+/* Ends a shared read, and passes `page` to the waiting calls and to the cache. `page` is NULL if
+ * the reader has no result. Calls that cannot use the outcome try again, and one of them becomes
+ * the next reader. */
 static void reading_end(struct runner *reader, const struct kv_page *page)
 {
     const struct http_server *server = reader->loop->server;

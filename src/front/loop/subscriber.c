@@ -1,4 +1,6 @@
-/* See subscriber.h. history_reads.c asks the history. */
+/* Passes pages of watch events from the loop's hub (core/watch/hub.h) to a subscriber. For each
+ * page it checks the caller's rights, fetches previous versions if needed (history_reads.c), hides
+ * earlier secret values, and waits for memory to encode the page. */
 #include "front/loop/subscriber.h"
 
 #include "base/clock.h"
@@ -18,7 +20,9 @@ static struct hub *hub_of(const struct subscriber *subscriber)
     return subscriber->loop->watching->hub;
 }
 
-/* The range of a longest key ends with the next key, and so behind a grant of that key. */
+/* Converts a watched range to the scope of a permission check. A single key of maximum length is a
+ * special case: its range ends at the next possible key, and so would exceed a right on just that
+ * key. */
 struct scope subscriber_scope(const struct range_keys *keys)
 {
     unsigned char end[TIERS_LONG_KEY_BYTES_MAX + 1];
@@ -51,7 +55,9 @@ static void room_found(struct room *room, bool is_granted)
 {
     struct subscriber *subscriber = H2O_STRUCT_FROM_MEMBER(struct subscriber, room, room);
 
-    if (is_granted) { /* Until the next check. The page may have to wait for the history, and holds nothing then */
+    if (is_granted) {
+        /* Turn the reservation into a charge that lasts only until the loop next measures its
+         * memory. The page may still have to wait for the history, and must hold no memory then. */
         buffers_count(subscriber->loop, room->bytes);
         room_leave(room);
         subscriber->has_room = true;
@@ -59,7 +65,8 @@ static void room_found(struct room *room, bool is_granted)
     }
 }
 
-/* False: the page comes again when its text has room. */
+/* Checks that the memory budget has room to encode the page. If not, returns false; the page is
+ * delivered again when memory is available. */
 static bool text_admit(struct subscriber *subscriber, const struct watch_page *page,
                        const struct watch_event *previous)
 {
@@ -118,6 +125,8 @@ void subscriber_deliver(struct subscriber *subscriber, struct watch_page *page,
     free(events);
 }
 
+/* The hub's callback for a page. Checks the caller's rights, and delivers the page, unless its
+ * previous versions must first be read from the history. */
 static void delivered(struct watcher *watcher, struct watch_page *page)
 {
     struct subscriber *subscriber = (struct subscriber *)watcher;
@@ -173,7 +182,8 @@ static void announced(struct watching *watching, struct question *question,
     (void)operation;
 }
 
-/* A question for replaced values makes the engine keep them in memory. So the first page needs no history either. */
+/* Sends an empty query for previous versions, which makes the engine start to keep replaced values
+ * in memory. Then even the subscriber's first page needs no read of the history. */
 static void previous_announce(struct watching *watching)
 {
     static struct question question = {announced};
@@ -195,7 +205,9 @@ bool subscriber_add(struct subscriber *subscriber, struct loop *loop,
     subscriber->type = type;
     subscriber->loop = loop;
     subscriber->allowed_version = 0;
-    watching_subscribe(loop->watching); /* First: the feed must have what follows the position */
+    /* Start the feed before reading the applied revision, so that the feed has all later changes.
+     */
+    watching_subscribe(loop->watching);
     if (subscriber->wants_previous) {
         previous_announce(loop->watching);
     }
@@ -235,7 +247,8 @@ void subscriber_remove(struct subscriber *subscriber)
 
 void subscriber_ready(struct subscriber *subscriber)
 {
-    /* Else the history brings that page, or the room does. */
+    /* Do nothing while the subscriber waits for the history or for memory: the end of that wait
+     * resumes delivery. */
     if (!h2o_linklist_is_linked(&subscriber->former) && !room_waits(&subscriber->room)) {
         watcher_ready(hub_of(subscriber), &subscriber->watcher);
     }
@@ -291,14 +304,15 @@ uint64_t subscriber_applied(const struct loop *loop)
 /* ---- Catching up ---- */
 
 struct catch_up {
-    struct question question; /* First */
-    h2o_linklist_t link;      /* Once the replica has answered */
+    struct question question; /* Must be the first field, for casts */
+    h2o_linklist_t link;      /* Link in watching->catch_ups, once the replica has replied */
     bool (*look)(void *owner, uint64_t revision);
-    void *owner; /* NULL: gone */
+    void *owner; /* NULL after catch_up_cancel() */
     uint64_t revision;
 };
 
-/* The hub has everything up to the revision of the answer. */
+/* Stores the revision that the replica reports, and queues the catch_up for polling. The hub has
+ * already received all changes up to that revision. */
 static void catch_up_answered(struct watching *watching, struct question *question,
                               const struct replica_operation *operation)
 {

@@ -1,6 +1,7 @@
-/* Gets the changes of a range of keys, for somebody who waits for them on a front loop. It stands between
- * them and the loop's hub (watch/hub.h, which says what comes when), and asks the history for the versions
- * that keys had before. All functions run on the loop's thread. */
+/* A subscriber receives the changes of a key range on behalf of one client, in batches called
+ * pages. It wraps a watcher of the loop's hub; core/watch/hub.h describes the delivery guarantees.
+ * The subscriber adds permission checks, and reads previous versions from the history. All
+ * functions run on the loop's thread. */
 #ifndef TIERKV_FRONT_LOOP_SUBSCRIBER_H
 #define TIERKV_FRONT_LOOP_SUBSCRIBER_H
 
@@ -8,89 +9,111 @@
 #include "core/watch/hub.h"
 #include "front/loop/caller.h"
 
-/* Reasons of a failure, beside HUB_COMPACTED: the caller no longer has its identity, or its right. */
+/* Failure reasons in addition to HUB_COMPACTED: the caller's credentials are no longer valid, or
+ * the caller has lost the right to watch. */
 #define SUBSCRIBER_UNKNOWN 2
 #define SUBSCRIBER_DENIED  3
 
 struct subscriber;
 
 struct subscriber_type {
-    /* There is at least one event. `previous`: if they are wanted, the version before each event. Its
-     * revision is 0 if there was none. NULL: all are like that, or the node keeps no history. */
+    /* Delivers a page with at least one event. With `wants_previous`, `previous` has the key's
+     * version before each event; its revision is 0 if the key did not exist. `previous` may be NULL
+     * if none of the keys existed, or if the node keeps no history. */
     void (*deliver)(struct subscriber *subscriber, struct watch_page *page,
                     const struct watch_event *previous);
-    /* Nothing more comes. The reason is one of those above, or a REPLICA_ code. `oldest` may be 0: not known. */
+    /* Reports that no more pages will come. `reason` is HUB_COMPACTED, SUBSCRIBER_UNKNOWN,
+     * SUBSCRIBER_DENIED or a REPLICA_ code. `oldest` is the first available revision, or 0 if
+     * unknown. */
     void (*failed)(struct subscriber *subscriber, int reason, uint64_t oldest);
 };
 
-/* Part of a larger struct. Begins as zeros. */
+/* The owner embeds this struct and initializes it with zeros. It sets the fields from
+ * `wants_previous` to `kept` before subscriber_add(). */
 struct subscriber {
-    struct watcher watcher; /* First */
+    struct watcher watcher; /* Must be the first field, for casts */
     const struct subscriber_type *type;
     struct loop *loop;
-    bool wants_previous; /* Set these eight before subscriber_add() */
+    bool wants_previous; /* Deliver the key's previous version with each event */
     bool omits_values;
-    bool crosses_gaps; /* Its position may be older than the history: see kv/gap.h */
-    /* What it makes of a page. A large page waits until that has room in the memory budget */
+    /* May resume from before the start of the history, if no change was missed (core/kv/gap.h). */
+    bool crosses_gaps;
+    /* How the owner encodes a page: not at all, once for all subscribers, or separately. A large
+     * page waits until the memory budget has room for its encoding. */
     enum { SUBSCRIBER_NO_TEXT, SUBSCRIBER_SHARED_TEXT, SUBSCRIBER_OWN_TEXT } text;
-    /* It gets changes only while the caller has one of these rights on all its keys. The caller is borrowed;
-     * NULL: the owner sees to that */
+    /* The subscriber gets changes only while `caller` has one of `rights` on the whole range.
+     * `caller` is borrowed. If it is NULL, the owner checks the rights itself. */
     const struct caller *caller;
     unsigned rights;
-    uint64_t until_ms; /* When the caller's login ends, in Unix time; 0: never */
-    /* Only for one key, whose position is from the source of an import: replica_kept_revision(). Else 0. It goes on
-     * from there if the key has not changed in between */
+    uint64_t until_ms; /* When the caller's session token expires, in Unix time; 0 for never */
+    /* Normally 0. For a watch of a single key whose start revision is from the store that this
+     * cluster was imported from, set it to replica_kept_revision(). The watch then continues from
+     * that revision if the key has not changed in between. */
     uint64_t kept;
 
-    /* For subscriber.c */
-    bool plain; /* The next page comes without earlier versions: the history has none */
-    uint64_t allowed_version; /* Of the grants that allow it, plus 1 */
-    uint64_t began;           /* What this node had applied then: see secret_replay.h */
+    /* Private to subscriber.c: */
+    bool plain; /* Deliver the next page without previous versions, because the history has none */
+    /* 1 + the version of users and roles at the last successful permission check. */
+    uint64_t allowed_version;
+    uint64_t began; /* The applied revision at subscriber_add(); used by secret_replay.h */
     h2o_linklist_t former;
-    struct seat *seat; /* NULL: it is not listed */
-    struct room room;  /* For the text of its next page */
-    bool has_room;     /* It has waited for that */
+    struct seat *seat; /* The entry in the node's list of watchers, or NULL */
+    struct room room;  /* The memory reservation for encoding the next page */
+    bool has_room;     /* Memory for the next page was granted after a wait */
 };
 
-/* It gets the changes after that revision; UINT64_MAX: from now on. The keys are copied. It is not ready.
- * False: out of memory. */
+/* Subscribes to the changes of `keys` after the revision `after`; UINT64_MAX means from now on.
+ * Copies the keys. No page is delivered before subscriber_ready(). Returns false if out of memory.
+ */
 bool subscriber_add(struct subscriber *subscriber, struct loop *loop,
                     const struct subscriber_type *type, const struct range_keys *keys,
                     uint64_t after);
-/* After subscriber_add(), for one that has a caller: lists it among the node's watchers. Copies the name, and the
- * report, which may be NULL. */
+/* Adds the subscriber to the node's list of watchers. Call this after subscriber_add(); `caller`
+ * must be set. Copies `client` and `delivery`, which may be NULL. */
 void subscriber_list(struct subscriber *subscriber, const char *client, enum audience_api api,
                      bool polls, const struct delivery_report *delivery);
 void subscriber_remove(struct subscriber *subscriber);
-/* The scope on which a subscriber of these keys needs its right. It points to their bounds. */
+/* Returns the scope on which a caller needs the right to watch `keys`. The result points to the
+ * bounds in `keys`. */
 struct scope subscriber_scope(const struct range_keys *keys);
-/* 0, SUBSCRIBER_UNKNOWN or SUBSCRIBER_DENIED. This is asked before each page. The owner asks now and then,
- * so that a quiet watch ends, too. */
+/* Checks that the caller may still watch. Returns 0, SUBSCRIBER_UNKNOWN or SUBSCRIBER_DENIED. The
+ * check runs automatically before each page. The owner must also call it periodically, so that a
+ * watch without events ends too. */
 int subscriber_check(struct subscriber *subscriber);
-/* It takes the next page. Calling this again before the page has come changes nothing. */
+/* Marks the subscriber as ready for its next page. Further calls before that page have no effect.
+ */
 void subscriber_ready(struct subscriber *subscriber);
-/* Inside `deliver`: it cannot take this page. The page comes again after subscriber_ready(). */
+/* Rejects a page from inside the `deliver` callback. The page is delivered again after
+ * subscriber_ready(). */
 void subscriber_refuse(struct subscriber *subscriber, const struct watch_page *page);
-/* The revision up to which it has seen everything. */
+/* Returns the revision up to which the subscriber has seen all changes. */
 uint64_t subscriber_revision(const struct subscriber *subscriber);
-/* Whether it has seen everything up to that revision, which a catch_up has told. */
+/* Returns whether the subscriber has seen all changes up to `revision`, which must come from the
+ * callback of catch_up_new(). */
 bool subscriber_has_seen(const struct subscriber *subscriber, uint64_t revision);
-/* Whether this node has lacked its revision for some seconds. Then the node lags behind the one that the client
- * asked before. Or the revision is from another cluster, or from before the state was restored. *since_ms is 0
- * while the node has the revision. Otherwise the time of a wait is not over: an empty answer would send the
- * client back again and again. */
+/* Returns whether the subscriber's revision has been ahead of this node's for several seconds.
+ * Either this node lags behind the node that the client used before, or the revision is from
+ * another cluster or from before a restore.
+ *
+ * The function keeps the start of this condition in *since_ms, or 0 while the node has the
+ * revision. While *since_ms is not 0, the owner must not let the wait time out: after an empty
+ * response the client would retry forever.
+ */
 bool subscriber_is_ahead(const struct subscriber *subscriber, uint64_t now_ms, uint64_t *since_ms);
-/* Whether a wait until then is over. It first gets what has changed before. */
+/* Returns whether a wait with the deadline `until_ms` should end. A subscriber that has not yet
+ * seen all earlier changes gets up to request_timeout more. */
 bool subscriber_is_over(const struct subscriber *subscriber, uint64_t until_ms, uint64_t now_ms);
-/* What this node has applied. */
+/* Returns the revision that this node has applied. */
 uint64_t subscriber_applied(const struct loop *loop);
 
-/* Tells somebody with any number of subscribers when they have seen all that this node had applied when it
- * was asked. `look` is called in each turn until it returns true. Revision 0: the replica is too busy to
- * tell. NULL: it is so at once, or there is no memory. */
+/* Lets the owner of any number of subscribers wait until they have seen everything that this node
+ * has applied by now. Asks the replica for that revision, and then calls `look` with it in each
+ * loop iteration until `look` returns true. The revision is 0 if the replica was too busy to report
+ * it. Returns NULL if the replica refuses the query at once, or if out of memory. */
 struct catch_up *catch_up_new(struct loop *loop, bool (*look)(void *owner, uint64_t revision),
                               void *owner);
-/* The owner no longer waits. Not after `look` has returned true. */
+/* Cancels the wait. Do not call this after `look` has returned true, because the catch_up is then
+ * already freed. */
 void catch_up_cancel(struct catch_up *catch_up);
 
 #endif

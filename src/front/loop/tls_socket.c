@@ -1,5 +1,10 @@
-/* See tls_socket.h. OpenSSL reads from the room's input and writes to the room's output. Both are empty again
- * before any callback runs. OpenSSL keeps the start of an incomplete record itself. */
+/* Encrypts and decrypts a client connection with OpenSSL; tls_socket.h says why libh2o's TLS is not
+ * used.
+ *
+ * OpenSSL never touches the socket. It reads from and writes to buffers in a struct
+ * tls_socket_room, which all TLS sockets of a loop share. Both buffers are empty again before any
+ * callback runs. OpenSSL itself keeps the start of an incomplete record.
+ */
 #include "front/loop/tls_socket.h"
 
 #include "base/text.h"
@@ -10,12 +15,14 @@
 
 #define RECORD_BYTES 16384
 #define INPUT_BYTES  (128u << 10)
-/* Plain bytes for one call of the kernel, and calls in one turn, so that other connections get theirs. */
+/* The bytes to encrypt for one send(), and the most such batches per loop iteration, so that other
+ * connections are served too. */
 #define BATCH_BYTES (64u << 10)
 #define BATCHES_MAX 16
-/* From the client. An ordinary handshake has 2 KiB. */
+/* The most bytes that a client may send during the handshake. An ordinary handshake has 2 KiB. */
 #define HANDSHAKE_BYTES_MAX (64u << 10)
-/* What OpenSSL may write while it reads, between two writes of the server. */
+/* The most output that OpenSSL may generate by itself while it reads, between two writes of the
+ * server. */
 #define UNASKED_BYTES_MAX 1024
 
 struct tls_socket_room {
@@ -23,7 +30,7 @@ struct tls_socket_room {
     struct text output;
     size_t input_at, input_n;
     char input[INPUT_BYTES];
-    char record[RECORD_BYTES]; /* Small pieces are gathered here */
+    char record[RECORD_BYTES]; /* Small buffers are combined here into one TLS record */
 };
 
 struct tls_socket {
@@ -32,16 +39,16 @@ struct tls_socket {
     SSL *ssl;
     int fd;
     bool is_broken;
-    bool owes_byte;          /* tls_socket_send() has taken one byte more than it has said */
-    const char *input_error; /* Why no more input comes; or NULL */
+    bool owes_byte;          /* tls_socket_send() has consumed one byte more than it has reported */
+    const char *input_error; /* Why the input has ended, or NULL */
     size_t handshake_bytes, unasked_bytes;
     h2o_socket_cb on_written;
     struct text unsent;
     size_t unsent_at;
     struct {
-        h2o_iovec_t *own; /* A copy of the list if the write has to wait; or NULL */
+        h2o_iovec_t *own; /* A copy of the caller's buffer list if the write has to wait, or NULL */
         const h2o_iovec_t *next;
-        size_t n, at; /* Pieces left, and bytes of the next one that are done */
+        size_t n, at; /* The number of buffers left, and the offset in the next buffer */
     } pieces;
 };
 
@@ -77,7 +84,8 @@ static long on_bio_control(BIO *bio, int command, long number, void *pointer)
     return command == BIO_CTRL_FLUSH;
 }
 
-/* Fills the room's input with what has come. Returns false if no more will come. */
+/* Receives the available bytes into the shared input buffer. Returns false at the end of the input,
+ * or on an error. */
 static bool input_receive(const struct tls_socket *tls, size_t bytes_max)
 {
     struct tls_socket_room *room = tls->room;
@@ -99,7 +107,7 @@ size_t tls_socket_unsent_bytes(const struct tls_socket *tls)
     return tls->unsent.n - tls->unsent_at;
 }
 
-/* Moves the room's output to the TLS socket, from `at` on. */
+/* Moves the shared output buffer, from offset `at` on, to this socket's `unsent` buffer. */
 static void output_keep(struct tls_socket *tls, size_t at)
 {
     struct text *output = &tls->room->output;
@@ -111,7 +119,8 @@ static void output_keep(struct tls_socket *tls, size_t at)
     output->failed = false;
 }
 
-/* Sends what waits, then the room's output. Returns whether the kernel has taken all. */
+/* Sends tls->unsent, and then the shared output buffer. Returns whether the kernel has accepted all
+ * bytes; the rest stays in tls->unsent. */
 static bool output_flush(struct tls_socket *tls)
 {
     const struct text *output = &tls->room->output;
@@ -131,7 +140,8 @@ static bool output_flush(struct tls_socket *tls)
 
 /* ---- Reading ---- */
 
-/* Decrypts the room's input into the socket's. Returns why no more will come, or NULL. */
+/* Decrypts the shared input buffer into libh2o's input buffer. Returns NULL, or the error that ends
+ * the input. */
 static const char *input_decrypt(struct tls_socket *tls)
 {
     const struct tls_socket_room *room = tls->room;
@@ -160,7 +170,8 @@ static void input_take(struct tls_socket *tls)
     struct tls_socket_room *room = tls->room;
     tls->input_error = input_decrypt(tls);
     room->input_at = room->input_n = 0;
-    /* In TLS 1.2 this is the refusal to negotiate again, which the client would wait for. */
+    /* Limit the output that OpenSSL generates while reading. In TLS 1.2 such output refuses a
+     * renegotiation. The client would keep waiting for it, so end the connection. */
     tls->unasked_bytes += room->output.n;
     if (room->output.n > 0 &&
         (SSL_version(tls->ssl) < TLS1_3_VERSION || tls->unasked_bytes > UNASKED_BYTES_MAX)) {
@@ -168,7 +179,8 @@ static void input_take(struct tls_socket *tls)
     }
     output_keep(tls, 0);
     if (tls->input_error != NULL) {
-        /* The socket stays readable, so that the reader learns of the end after the last bytes. */
+        /* After SHUT_RD the socket always polls as readable, so the read callback sees the error
+         * after the last bytes. */
         shutdown(tls->fd, SHUT_RD);
     }
 }
@@ -198,7 +210,7 @@ static void bytes_encrypt(struct tls_socket *tls, const void *bytes, size_t n)
     }
 }
 
-/* Takes bytes of the next piece. */
+/* Consumes and returns up to `bytes_max` bytes of the next buffer to write. */
 static h2o_iovec_t piece_take(struct tls_socket *tls, size_t bytes_max)
 {
     const h2o_iovec_t *piece = tls->pieces.next;
@@ -212,7 +224,8 @@ static h2o_iovec_t piece_take(struct tls_socket *tls, size_t bytes_max)
     return h2o_iovec_init(n > 0 ? piece->base + at : "", n);
 }
 
-/* A record has a fixed cost. So the head of an answer shares one with the body. */
+/* Encrypts one TLS record. Each record has a fixed cost, so small buffers are combined, such as a
+ * response's headers and its body. */
 static void record_encrypt(struct tls_socket *tls)
 {
     h2o_iovec_t record = piece_take(tls, RECORD_BYTES);
@@ -227,7 +240,8 @@ static void record_encrypt(struct tls_socket *tls)
     bytes_encrypt(tls, record.base, record.len);
 }
 
-/* Returns whether the write is over, well or badly. */
+/* Encrypts and sends pending buffers while the kernel accepts them, up to BATCHES_MAX batches.
+ * Returns true if the write has completed or failed. */
 static bool pieces_send(struct tls_socket *tls)
 {
     bool has_room = output_flush(tls);
@@ -283,7 +297,8 @@ h2o_socket_cb tls_socket_write(struct tls_socket *tls, const h2o_iovec_t *pieces
     return NULL;
 }
 
-/* While encrypted bytes wait, the last plain byte counts as not taken. So the caller comes back. */
+/* Encrypts and sends the bytes. While encrypted output is still unsent, the last plaintext byte is
+ * reported as not accepted, so that the caller calls again. */
 ssize_t tls_socket_send(struct tls_socket *tls, const void *bytes, size_t n)
 {
     if (!output_flush(tls) || n == 0) {
@@ -322,7 +337,7 @@ enum tls_socket_step tls_socket_shake(struct tls_socket *tls, const char **ret_c
             *ret_cause = tls->handshake_bytes == HANDSHAKE_BYTES_MAX ? "it is too large"
                                                                      : failure_cause(tls->ssl);
             room->input_at = room->input_n = 0;
-            output_flush(tls); /* The alert */
+            output_flush(tls); /* Send the TLS alert */
             return TLS_SOCKET_FAILED;
         }
     }
@@ -334,7 +349,7 @@ enum tls_socket_step tls_socket_shake(struct tls_socket *tls, const char **ret_c
                                                                       : TLS_SOCKET_WANTS_READ;
 }
 
-/* ---- Making and freeing ---- */
+/* ---- Creating and freeing ---- */
 
 struct tls_socket_room *tls_socket_room_new(void)
 {
@@ -386,7 +401,8 @@ SSL *tls_socket_ssl(const struct tls_socket *tls)
 
 void tls_socket_free(struct tls_socket *tls)
 {
-    /* Without close_notify a client can tell that the answer was cut off. */
+    /* Send close_notify only if all output was sent. Its absence tells the client that the response
+     * was truncated. */
     if (output_flush(tls) && tls->pieces.n == 0 && SSL_is_init_finished(tls->ssl)) {
         if (SSL_shutdown(tls->ssl) < 0) {
             ERR_clear_error();

@@ -1,4 +1,6 @@
-/* See waiting_client.h. Each client is in a wheel, in the slot of its next look. */
+/* Periodically checks the clients that wait for changes, and detects that this node has lost
+ * contact with the leader. The clients are kept in a timer wheel, each in the slot of its next
+ * check. */
 #include "front/loop/waiting_client.h"
 
 #include "base/clock.h"
@@ -9,9 +11,11 @@
 #define LOOK_MS         1000
 #define SLOT_MS         25
 #define LEADER_CHECK_MS 50
-/* A busy node lags for longer than short election timeouts. */
+/* The lower bound of the tolerated lag. A busy node can lag for longer than a short election
+ * timeout. */
 #define LAG_MS_LEAST 3000
-/* An election on a busy machine takes longer than those. */
+/* The shortest time before a node counts as cut off. On a busy machine, an election takes longer
+ * than a short election timeout. */
 #define CUT_OFF_MS_LEAST  2000
 #define VERSION_OF_PULSES 3
 
@@ -86,7 +90,8 @@ bool waiting_has_leader(const struct loop *loop)
     return true;
 }
 
-/* A node that is back serves at once. So bad news lasts only for this millisecond. */
+/* Refreshes the cached flags is_cut_off and is_hopeless if they have expired. The result "cut off"
+ * is cached for only a millisecond, so that a node serves again as soon as it is back. */
 static const struct watching *cut_off_look(const struct loop *loop, uint64_t now_ms)
 {
     struct watching *watching = loop->watching;
@@ -95,10 +100,12 @@ static const struct watching *cut_off_look(const struct loop *loop, uint64_t now
     if (now_ms >= watching->cut_off_look_ms) {
         replica_status(loop->server->options.replica, &status);
         const uint64_t age_ms = status.caught_up ? status.state_age_ms : status.adrift_ms;
-        /* Without pulses, only its lag shows that a node is not heard. */
+        /* Before VERSION_OF_PULSES, the leader does not confirm that it hears a member. Only lag
+         * then shows that this node is not heard. */
         const bool is_unheard =
             status.unheard || (status.lags && status.cluster_version < VERSION_OF_PULSES);
-        /* Where another leader is known, no election is left to wait for. */
+        /* Wait a third less if a leader exists but does not hear this node, because there is no
+         * election to wait for. */
         const uint64_t patience_ms =
             (uint64_t)loop->server->options.leaderless_ms_max * (status.unheard ? 2 : 3) / 3;
         watching->is_cut_off =
@@ -139,10 +146,10 @@ void waiting_count(struct loop *loop, int change)
     }
 }
 
-/* ---- The wheel ---- */
+/* ---- The timer wheel ---- */
 
-/* Takes the clients of a slot. What is done with one of them may end others, too: these then leave the
- * list. */
+/* Moves the clients of a slot to the list *ret_due. Their back links stay valid, because the
+ * callback of one client may end others, which then unlink themselves. */
 static void slot_take(struct waiting_client **slot, struct waiting_client **ret_due)
 {
     *ret_due = *slot;
@@ -152,7 +159,7 @@ static void slot_take(struct waiting_client **slot, struct waiting_client **ret_
     }
 }
 
-/* NULL: there are no more. */
+/* Removes and returns the first client of the list, or NULL if the list is empty. */
 static struct waiting_client *due_next(struct waiting_client **due)
 {
     struct waiting_client *client = *due;

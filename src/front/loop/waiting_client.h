@@ -1,19 +1,22 @@
-/* Clients that wait for changes of keys: a request, or a stream with several watches.
+/* Tracks the clients that wait for changes of keys. Such a client is a request, or a stream with
+ * several watches.
  *
- * A loop looks at each of them about once a second. It ends them if no leader was known for long, since
- * changes may then be missing, and when the server stops. watches_max limits what they wait for. All
- * functions run on the loop's thread. */
+ * A loop checks each client about once a second. It ends all of them when the server stops, or when
+ * no leader has been known for long, since changes may then be missing. watches_max limits the
+ * number of watches. All functions run on the loop's thread.
+ */
 #ifndef TIERKV_FRONT_LOOP_WAITING_CLIENT_H
 #define TIERKV_FRONT_LOOP_WAITING_CLIENT_H
 
 #include "front/loop/loop.h"
 
 enum waiter_end {
-    WAITER_TIME_OVER, /* Or the client has ended its side of the connection */
+    /* The deadline has passed, or the client has closed its side of the connection. */
+    WAITER_TIME_OVER,
     WAITER_STOPPING,  /* The server stops */
-    WAITER_NO_LEADER, /* See waiting_has_leader(): changes may be missing */
-    WAITER_COMPACTED, /* The changes after its revision are gone; waiter->oldest says more */
-    WAITER_AHEAD,     /* This node has not applied its revision, but the leader may have */
+    WAITER_NO_LEADER, /* waiting_has_leader() is false, so changes may be missing */
+    WAITER_COMPACTED, /* The changes after the client's revision were dropped; see waiter->oldest */
+    WAITER_AHEAD,     /* This node has not applied the client's revision, but the leader may have */
     WAITER_FAILED,    /* The history cannot be read; waiter->status is a REPLICA_ code */
     WAITER_DENIED,    /* The caller may no longer watch these keys: see waiter_refuse() */
 };
@@ -22,36 +25,43 @@ struct waiting_client;
 
 struct waiting_client_type {
     void (*look)(struct waiting_client *client, uint64_t now_ms);
-    /* WAITER_STOPPING or WAITER_NO_LEADER. False: it must first finish something, and is asked again. */
+    /* Ends the wait, with WAITER_STOPPING or WAITER_NO_LEADER. Returns false if the client must
+     * first finish some work; the callback is then called again later. */
     bool (*end)(struct waiting_client *client, enum waiter_end end);
 };
 
-/* Part of a larger struct. Begins as zeros. */
+/* The owner embeds this struct and initializes it with zeros. */
 struct waiting_client {
     const struct waiting_client_type *type;
-    struct waiting_client *next, **link; /* In a slot of the loop's wheel; link NULL: in none */
-    uint64_t until_ms;                   /* It also wants a look then; UINT64_MAX: never */
+    /* Links in a slot of the loop's timer wheel; `link` is NULL if not in the wheel. */
+    struct waiting_client *next, **link;
+    uint64_t until_ms; /* A deadline at which `look` is also called; UINT64_MAX for none */
 };
 
 void waiting_client_begin(struct loop *loop, struct waiting_client *client,
                           const struct waiting_client_type *type, uint64_t until_ms);
 void waiting_client_end(struct waiting_client *client);
 
-/* How far the state of a node that knows a leader may lag behind, before its watchers have to go elsewhere. */
+/* Returns how long this node may lag behind a known leader before it ends its watches. */
 uint64_t waiting_lag_ms_max(const struct loop *loop);
-/* False: this node has known no leader for leaderless_ms_max, or has lagged behind it for too long. */
+/* Returns false if this node has known no leader for leaderless_ms_max, or has lagged behind the
+ * leader for too long. */
 bool waiting_has_leader(const struct loop *loop);
-/* No leader has confirmed this node's state for leaderless_ms_max, and none is about to: the node knows none, is not
- * heard, or its disk hangs. A node that merely lags still serves renewals. A new leader that does not hear it
- * shortens the time by a third. */
+/* Returns whether this node is cut off: no leader has confirmed its state for leaderless_ms_max,
+ * and none is about to. That means that it knows no leader, the leader does not hear it, or its
+ * disk hangs. If a new leader does not hear it, two thirds of that time suffice. A node that merely
+ * lags is not cut off, and still serves lease renewals. */
 bool waiting_is_cut_off(const struct loop *loop, uint64_t now_ms);
-/* That, and for longer than an election takes. Streams that demand a leader then end. */
+/* Returns whether this node has been cut off for longer than an election takes. Streams that
+ * require a leader then end. */
 bool waiting_is_hopeless(const struct loop *loop, uint64_t now_ms);
-/* Whether one more may wait for changes: 0, REPLICA_NO_LEADER, REPLICA_IMPORTING or REPLICA_BUSY. */
+/* Checks whether one more watch may start. Returns 0, REPLICA_NO_LEADER, REPLICA_IMPORTING or
+ * REPLICA_BUSY. */
 int waiting_admit(const struct loop *loop);
-/* The same, with or without a leader. */
+/* Returns whether watches_max and the memory budget allow one more watch. Unlike waiting_admit(),
+ * it requires no leader. */
 bool waiting_has_room(const struct loop *loop);
-/* One more does so, or one less. */
+/* Adds `change`, which is 1 or -1, to the server's count of watches. */
 void waiting_count(struct loop *loop, int change);
 
 #endif

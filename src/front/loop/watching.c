@@ -1,5 +1,6 @@
-/* See watching.h. Connects the hub of the loop's watchers with the feed and the replica. waiting_client.c
- * looks after the clients. */
+/* Drives the watches of one event loop. The loop's "hub" (core/watch/hub.h) holds the watchers, and
+ * the "feed" (core/watch/feed.h) brings applied changes from the Raft thread. This file starts and
+ * stops the feed, moves its changes into the hub, and sends the hub's queries to the replica. */
 #include "front/loop/watching_private.h"
 
 #include "base/clock.h"
@@ -8,15 +9,17 @@
 
 #include <stdlib.h>
 
-/* After the last waiter has left, the feed goes on for this time: most clients come again. */
+/* After the last watch has ended, the feed keeps running for this time, because most clients come
+ * back. */
 #define LINGER_MS 10000
-/* If the replica is busy */
+/* The delay before begin_ask() is retried after the replica was busy. */
 #define BEGIN_AGAIN_MS 100
 #define SWEEP_MS       1000
 
 /* ---- The feed and the replica ---- */
 
-/* The feed runs as long as any loop wants it. */
+/* Subscribes this loop to the feed, or unsubscribes it. The feed runs as long as any loop is
+ * subscribed. */
 static void server_watch(const struct loop *loop, bool watch)
 {
     struct http_server *server = loop->server;
@@ -57,7 +60,8 @@ static void begin_answered(struct watching *watching, struct question *question,
     }
 }
 
-/* An operation for what comes after the last revision tells which one is applied. */
+/* Asks the replica for its applied revision, which is where the feed begins. A query for the
+ * changes after UINT64_MAX returns just that revision. */
 static void begin_ask(struct watching *watching)
 {
     struct replica_operation *operation = replica_changes_new(NULL, 0, NULL, 0, UINT64_MAX, 0);
@@ -110,7 +114,8 @@ static void feed_drain(struct watching *watching)
     hub_lose(watching->hub, lost);
 }
 
-/* What the feed brought before a reply must reach the hub first. */
+/* Passes the feed's changes to the hub, and then handles the replica's replies. The order matters:
+ * changes that were sent before a reply must reach the hub first. */
 static void inboxes_take(struct watching *watching, bool has_replies)
 {
     struct inbox_item *item = has_replies ? inbox_take(watching->replies) : NULL;
@@ -188,8 +193,9 @@ void watching_turn(struct loop *loop)
         now - watching->idle_ms >= LINGER_MS && watching->idle_ms <= now) {
         feed_end(watching);
     }
-    /* libh2o learns of what was sent here only after it has chosen what to poll for. It would then fail when
-     * a connection that waited for room becomes writable again. So what was sent ends here, too. */
+    /* Run libh2o's pending write callbacks now. Otherwise libh2o would learn of the writes above
+     * only after it has chosen which sockets to poll. It would then fail when a blocked connection
+     * becomes writable again. */
     h2o_timeout__do_post_callback(loop->context.loop);
 }
 

@@ -1,24 +1,27 @@
-/* What a loop does for all clients that wait for changes of keys, whatever their protocol: see subscriber.h and
- * waiting_client.h. Runs on the loop's thread. */
+/* The functions by which an event loop drives all its watches, whatever their protocol.
+ * subscriber.h and waiting_client.h are the interfaces for a single watch. Runs on the loop's
+ * thread. */
 #ifndef TIERKV_FRONT_LOOP_WATCHING_H
 #define TIERKV_FRONT_LOOP_WATCHING_H
 
 #include "front/loop/subscriber.h"
 #include "front/loop/waiting_client.h"
 
-/* 0, or -1: no memory or descriptors. */
+/* Creates the loop's watch state. Returns 0, or -1 if out of memory or descriptors. */
 int watching_open(struct loop *loop);
-/* In each round. */
+/* Delivers new changes, and checks the waiting clients. Call this in each loop iteration. */
 void watching_turn(struct loop *loop);
-/* Whether the next turn should not wait. */
+/* Returns whether watching_turn() has pending work, so that the loop must not sleep. */
 bool watching_is_due(const struct loop *loop);
-/* Whether this node had a later revision one to two seconds ago. */
+/* Returns whether this node had already applied a later revision than `revision` one to two seconds
+ * ago. */
 bool watching_is_outdated(const struct loop *loop, uint64_t revision);
-/* Ends all waiting requests, and later ones at once. */
+/* Ends all waiting clients at shutdown. Clients that start to wait later are ended at once. */
 void watching_stop(struct loop *loop);
-/* Before the loop ends. */
+/* Unsubscribes from changes, and closes the sockets. Call this before the event loop is destroyed.
+ */
 void watching_close(struct loop *loop);
-/* When all operations have returned. */
+/* Frees the watch state. The replica must have returned all operations. */
 void watching_free(struct loop *loop);
 
 #endif

@@ -1,5 +1,6 @@
-/* What the files need of each other that look after clients who wait for changes: watching.c,
- * waiting_client.c, subscriber.c and history_reads.c. */
+/* Internal declarations shared by the files that implement the watches of an event loop. The "hub"
+ * (core/watch/hub.h) holds the loop's watchers, and the "feed" (core/watch/feed.h) brings it the
+ * applied changes. */
 #ifndef TIERKV_FRONT_LOOP_WATCHING_PRIVATE_H
 #define TIERKV_FRONT_LOOP_WATCHING_PRIVATE_H
 
@@ -7,9 +8,10 @@
 
 #define WATCHING_SLOTS 64
 
-/* Of one of these files to the replica. */
+/* A pending query to the replica, sent with watching_ask(). */
 struct question {
-    /* Called once, also if the server has stopped meanwhile. Frees the question. */
+    /* Completion callback. It is called once, even if the server has stopped meanwhile, and must
+     * free an allocated query. */
     void (*answered)(struct watching *watching, struct question *question,
                      const struct replica_operation *operation);
 };
@@ -17,78 +19,87 @@ struct question {
 struct watching {
     struct loop *loop;
     struct hub *hub;
-    struct inbox *replies; /* Of the replica */
+    struct inbox *replies; /* Receives the replica's replies to queries */
     h2o_socket_t *replies_socket, *feed_socket;
-    bool woken;            /* Either of them is readable */
-    bool has_replies;      /* The first one is */
-    bool subscribed;       /* See server_watch() */
-    bool asking;           /* Where the feed begins. Then it must not end */
-    struct question begin; /* That question */
+    bool woken;            /* replies_socket or feed_socket is readable */
+    bool has_replies;      /* replies_socket is readable */
+    bool subscribed;       /* This loop receives changes from the feed */
+    bool asking;           /* The `begin` query is pending; the feed must not stop meanwhile */
+    struct question begin; /* The query for the revision at which the feed begins */
     bool stopping;
-    bool is_closed;    /* The loop runs no more */
-    uint64_t begin_ms; /* When to ask again where the feed begins; 0: no need */
-    uint64_t idle_ms;  /* Since when nobody waits */
-    uint64_t sweep_ms; /* When the next sweep is due */
-    uint64_t swept[2]; /* The applied revision at the last sweep, and at the one before */
+    bool is_closed;    /* watching_close() was called */
+    uint64_t begin_ms; /* When to retry the `begin` query; 0 if no retry is needed */
+    uint64_t idle_ms;  /* When a subscriber was last removed */
+    uint64_t sweep_ms; /* When `swept` is next updated */
+    uint64_t swept[2]; /* The last two samples of the applied revision, newest first */
 
-    /* waiting_client.c */
-    uint64_t tick; /* The last one that the wheel has done */
+    /* Used by waiting_client.c: */
+    uint64_t tick; /* The last tick that the timer wheel has processed */
     unsigned spread;
-    uint64_t led_until_ms;    /* Until then waiting_has_leader() holds without another look */
-    uint64_t cut_off_look_ms; /* Until then the next two hold */
+    uint64_t led_until_ms; /* Until this time, waiting_has_leader() returns true without checking */
+    uint64_t cut_off_look_ms; /* When the cached is_cut_off and is_hopeless expire */
     bool is_cut_off, is_hopeless;
     struct waiting_client *slots[WATCHING_SLOTS];
 
-    /* subscriber.c and history_reads.c */
-    const struct watch_page *told; /* The page that the history has told, while it is delivered */
-    const struct watch_event
-        *previous;          /* The versions before its events; NULL: they were not asked */
-    bool has_text_room;     /* Its reading has room for the first text that is made of it */
-    h2o_linklist_t formers; /* Questions for such versions */
+    /* Used by subscriber.c and history_reads.c: */
+    const struct watch_page *told; /* The history page being delivered now, or NULL */
+    /* The previous version for each event of `told`; NULL if not requested. */
+    const struct watch_event *previous;
+    /* Memory is already reserved for the first encoding of the page from the history. */
+    bool has_text_room;
+    h2o_linklist_t formers; /* Pending history queries for previous versions */
     unsigned n_formers_sent;
-    h2o_linklist_t catch_ups; /* Those that the replica has answered */
+    h2o_linklist_t catch_ups; /* The catch_ups (subscriber.h) for which the replica has replied */
 };
 
-/* Makes the feed run. On a node without a history it has every change that is not applied yet. */
+/* Subscribes the loop to the feed. Even on a node without a history, the feed then delivers every
+ * change that is not applied yet. */
 void watching_subscribe(struct watching *watching);
 
-/* Takes over the operation, which may be NULL. Returns 0, or a REPLICA_ code: the question stays with the
- * caller. */
+/* Sends `operation` to the replica; the reply goes to question->answered. Returns 0 and takes
+ * ownership of the operation. On failure returns a REPLICA_ code, and the caller keeps both the
+ * operation and the question. */
 int watching_ask(struct watching *watching, struct replica_operation *operation,
                  struct question *question);
 
-/* waiting_client.c: looks at the clients whose time has come. */
+/* Calls the `look` callback of each waiting client whose check is due. */
 void waiting_clients_look(struct watching *watching, uint64_t now);
-/* Ends all that have nothing to finish. */
+/* Ends all waiting clients, except those that must first finish some work. */
 void waiting_clients_end(struct watching *watching, enum waiter_end end);
 
-/* subscriber.c. Not every watcher is a subscriber. */
+/* Returns subscriber.wants_previous, or false if the watcher is not a subscriber. */
 bool watcher_wants_previous(const struct watcher *watcher);
-/* Gives the page to the owner, unless its text has to wait for room. */
+/* Hides earlier secret values, and passes the page to the subscriber's owner. If there is no memory
+ * to encode the page, it is delivered later. */
 void subscriber_deliver(struct subscriber *subscriber, struct watch_page *page,
                         const struct watch_event *previous);
-/* Tells those who have caught up. After the hub has delivered what it has. */
+/* Calls the `look` callback of each entry in `catch_ups`. Call this after hub_run(). */
 void catch_ups_look(struct watching *watching);
 
-/* kept_watch.c: takes the reading if its watcher is before subscriber.kept. */
+/* Handles a query of the hub that starts before subscriber.kept, the end of an import. Returns
+ * false, and does nothing, for any other query. */
 bool kept_watch_read(struct watching *watching, struct hub_reading *reading);
-/* subscriber.c: 0 for other watchers. */
+/* Returns subscriber.kept, or 0 if the watcher is not a subscriber. */
 uint64_t watcher_kept(const struct watcher *watcher);
 
-/* quiet_watch.c: takes a reading from before `oldest`, where the history begins. */
+/* Handles a query of the hub that starts before `oldest`, the first revision of the history. The
+ * watch continues only if it has provably missed nothing. */
 void quiet_watch_read(struct watching *watching, struct hub_reading *reading, uint64_t oldest);
-/* subscriber.c: false for other watchers. */
+/* Returns subscriber.crosses_gaps, or false if the watcher is not a subscriber. */
 bool watcher_crosses_gaps(const struct watcher *watcher);
 
-/* history_reads.c: reads changes for the hub. */
+/* Answers a query of the hub by reading changes from the history. */
 void history_read(struct watching *watching, struct hub_reading *reading);
-/* Whether a key was not made by its event, so that it had a version before. */
+/* Returns whether any event of the page changes or deletes an existing key, and so has a previous
+ * version. */
 bool former_is_needed(const struct watch_page *page);
-/* Inside `deliver` of the hub: the page comes again, with the versions before. */
+/* Rejects the page, and queues a history query that delivers it again with previous versions. Call
+ * this inside the hub's `deliver` callback. */
 void former_ask(struct subscriber *subscriber, const struct watch_page *page);
-/* In each turn. */
+/* Sends queued queries for previous versions. Call this in each loop iteration. */
 void formers_send(struct watching *watching);
-/* Nobody subscribes any more, and the replica has answered. */
+/* Frees the remaining queries for previous versions. No subscriber may be left, and the replica
+ * must have replied to all that were sent. */
 void formers_free(struct watching *watching);
 
 #endif

@@ -1,4 +1,12 @@
-/* See handshake.h. Nothing is read before the handshake's turn has come, so that waiting costs no memory. */
+/* Runs the TLS handshake of a new client connection:
+ *
+ * - Peek at the first byte, to tell TLS from plain HTTP.
+ * - Wait until the rate limit for the client's address allows a handshake (its "turn"). Nothing is
+ *   read before that, so waiting costs no memory.
+ * - Run the handshake, and pass the connection to connection_serve().
+ *
+ * The connection is closed if the wait would be too long, or if the handshake fails or times out.
+ */
 #include "front/server/handshake.h"
 
 #include "base/clock.h"
@@ -17,17 +25,17 @@
 #define HANDSHAKE_MS_MAX 10000
 #define WAIT_MS_MIN      50
 #define WAIT_MS_MAX      2000
-/* Connections that wait for their turn may be this part of connections_max. */
+/* At most 1/WAITING_SHARE of connections_max may wait for the rate limit. */
 #define WAITING_SHARE 16
-#define FAILURE_COST  4           /* Beyond the one that every handshake costs */
+#define FAILURE_COST  4           /* A failed handshake counts as this many additional handshakes */
 #define HELD_BYTES    (64u << 10) /* Estimate for OpenSSL's buffers and state */
 #define WARN_MS       60000
 
 struct handshake {
-    struct tls_socket *tls; /* NULL until its turn has come */
+    struct tls_socket *tls; /* NULL until the rate limit lets the handshake start */
     uint64_t until_ms;
-    uint64_t asked_ms; /* When it first had to wait; or 0 */
-    uint64_t turn_ms;  /* When it asks again; 0: it does not wait */
+    uint64_t asked_ms; /* When the rate limit first delayed the handshake, or 0 */
+    uint64_t turn_ms;  /* When to check the rate limit again; 0 if not waiting */
     uint64_t work_us;  /* Processor time so far */
 };
 
@@ -53,8 +61,9 @@ void handshakes_close(struct http_server *server)
     }
 }
 
-/* Counts `cost` handshakes for the connection's address. `may_refuse`: counts none if the address has to wait,
- * and returns for how long. */
+/* Charges `cost` handshakes to the rate limit of the client's address, and returns 0. With
+ * `may_refuse`, an address over its limit is not charged, and the result is the time to wait in ms.
+ */
 static uint64_t address_charge(const struct connection *connection, uint64_t cost, bool may_refuse)
 {
     struct http_server *server = connection->loop->server;
@@ -80,7 +89,9 @@ static uint64_t processor_us(void)
     return (uint64_t)used.tv_sec * 1000000 + (uint64_t)used.tv_nsec / 1000;
 }
 
-/* Up to 1,000 handshakes a second, one address gets half of a processor at most. A higher rate allows more. */
+/* Charges processor time to the client's address, as additional handshakes. With a limit of up to
+ * 1,000 handshakes a second, one address gets at most half a processor. A higher limit allows more.
+ */
 static void work_charge(struct connection *connection, uint64_t work_us)
 {
     const uint32_t rate = connection->loop->server->options.handshakes_per_second_max;
@@ -104,7 +115,7 @@ static void warn(const struct connection *connection, uint64_t *warned_ms, const
     }
 }
 
-/* ---- The end ---- */
+/* ---- Ending a handshake ---- */
 
 static void handshake_free(struct connection *connection)
 {
@@ -146,9 +157,10 @@ static void handshake_finish(struct connection *connection)
 
 /* ---- TLS ---- */
 
+/* Continues the handshake when the socket is ready, and acts on the result. */
 static void on_ready(h2o_socket_t *socket, const char *error)
 {
-    (void)error; /* The next step finds it, too */
+    (void)error; /* tls_socket_shake() detects the error too */
     struct connection *connection = socket->on_close.data;
     const char *cause;
     const uint64_t began_us = processor_us();
@@ -171,8 +183,9 @@ static void on_ready(h2o_socket_t *socket, const char *error)
     case TLS_SOCKET_FAILED:
         warn(connection, &connection->loop->handshakes.failure_warned_ms,
              "the TLS handshake of a client failed", cause);
-        linger_prepare(
-            connection); /* The client may have sent its request, and must still get the alert */
+        /* Close without a reset: the client may already have sent its request, and must still
+         * receive the alert. */
+        linger_prepare(connection);
         handshake_fail(connection, METRIC_HANDSHAKES_FAILED);
         break;
     }
@@ -196,7 +209,9 @@ static void turn_take(struct connection *connection)
     }
 }
 
-/* A handshake that has waited asks again, because those before it may have cost more than one. */
+/* Starts the handshake if the rate limit allows it. Otherwise delays it, or closes the connection.
+ * A delayed handshake comes here again, because earlier handshakes may have been charged extra
+ * meanwhile. */
 static void turn_ask(struct connection *connection)
 {
     struct loop *loop = connection->loop;
@@ -248,12 +263,14 @@ static void plain_take(struct connection *connection)
 
 static void on_first_byte(h2o_socket_t *socket, const char *error)
 {
-    (void)error; /* recv() finds it, too */
+    (void)error; /* recv() detects the error too */
     struct connection *connection = socket->on_close.data;
     unsigned char byte;
     const ssize_t n = recv(h2o_socket_get_fd(socket), &byte, 1, MSG_PEEK | MSG_DONTWAIT);
     if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR)) {
-        connection_close(connection); /* Such as a health check, which costs nothing */
+        /* The client closed without sending, as a TCP health check does. This does not count
+         * towards the rate limit. */
+        connection_close(connection);
     } else if (n > 0 && byte == SSL3_RT_HANDSHAKE) {
         turn_ask(connection);
     } else if (n > 0) {

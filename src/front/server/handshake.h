@@ -1,22 +1,25 @@
-/* The start of a connection on a port with TLS.
+/* Handles a new connection on a TLS port until its handshake is complete.
  *
- * The first byte tells TLS from plain HTTP. Each address may begin handshakes_per_second_max handshakes in a
- * second. Further ones wait for their turn, and are refused if that is far off. A handshake that fails or is
- * abandoned counts several times. So does one that takes much processor time, since the client chooses the
- * algorithms. Runs on the loop's thread. */
+ * The first byte distinguishes TLS from plain HTTP. Each client address may start
+ * handshakes_per_second_max handshakes in a second. Further handshakes are delayed, or refused if
+ * the delay would be long. A handshake that fails or is abandoned counts several times. So does one
+ * that takes much processor time, since the client chooses the algorithms. Runs on the loop's
+ * thread.
+ */
 #ifndef TIERKV_FRONT_SERVER_HANDSHAKE_H
 #define TIERKV_FRONT_SERVER_HANDSHAKE_H
 
 #include "front/loop/loop.h"
 
-/* Before the server's loops start. 0, or -1: out of memory. */
+/* Creates the rate limiter. Call this before the loops start. Returns 0, or -1 if out of memory. */
 int handshakes_open(struct http_server *server);
 void handshakes_close(struct http_server *server);
 
-/* Takes a new connection. Closes it, or passes it to connection_serve(). */
+/* Starts the handshake of a new connection. The connection is later closed, or passed to
+ * connection_serve(). */
 void handshake_begin(struct connection *connection);
-/* For server/patrol.c: says what the handshake holds. Lets it go on when its turn has come, and ends it when its
- * time is over. */
+/* The periodic check, called by server/patrol.c. Sets connection->held_bytes, resumes a delayed
+ * handshake that is due, and aborts one that has timed out. */
 void handshake_look(struct connection *connection, uint64_t now_ms);
 
 #endif

@@ -1,8 +1,13 @@
-/* See metrics_port.h. Its clients are anonymous, so they share nothing with those of the loops: the port has
- * its own thread, and a fixed number of connections. If all are in use, a new one replaces the oldest.
+/* A minimal HTTP/1 server for metrics and health probes.
  *
- * A connection serves one request, of which only the first line counts. After the response it discards its
- * input until the client closes: an earlier close would reset the connection, and cut the response. */
+ * Its clients are anonymous, so they share no resources with the main server: the port has its own
+ * thread, and a fixed number of connections. If all are in use, a new connection replaces the
+ * oldest.
+ *
+ * A connection serves one request, and only the request line is evaluated. After the response,
+ * input is discarded until the client closes. An earlier close would reset the connection, and
+ * truncate the response.
+ */
 #include "front/server/metrics_port.h"
 
 #include "base/bytes.h"
@@ -33,9 +38,9 @@
 #define LISTEN_BACKLOG 128
 #define ROUND_MS_MAX   1000
 #define DRAIN_ROUND_MS 10
-#define PAUSE_MS       100 /* Without descriptors */
+#define PAUSE_MS       100 /* Pause after accept4() has run out of descriptors or memory */
 
-#define TLS_HANDSHAKE 0x16 /* The first byte */
+#define TLS_HANDSHAKE 0x16 /* The first byte that a TLS client sends */
 
 #define HTTP2_PREFACE     "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 #define HTTP2_FRAME_BYTES 9
@@ -45,8 +50,8 @@ enum { HTTP2_END_STREAM = 1, HTTP2_END_HEADERS = 4 };
 struct client {
     enum { CLIENT_NONE, CLIENT_ASKS, CLIENT_RECEIVES, CLIENT_CLOSES, CLIENT_LINGERS } state;
     int fd;
-    SSL *ssl;             /* NULL: plain, or not known yet */
-    uint64_t accepted_ns; /* 0 with CLIENT_NONE */
+    SSL *ssl;             /* NULL for plain HTTP, or before the first byte */
+    uint64_t accepted_ns; /* 0 while the slot is unused */
     char *response;
     size_t head_bytes, response_bytes, sent_bytes;
     char head[HEAD_BYTES_MAX + 1];
@@ -56,7 +61,7 @@ struct metrics_port {
     struct metrics_port_pages pages;
     struct listeners listeners;
     int stop_fd;
-    _Atomic uint64_t drain_until; /* Monotonic ms */
+    _Atomic uint64_t drain_until; /* The shutdown deadline, in monotonic ms */
     struct thread thread;
     struct client clients[CLIENTS_MAX];
 };
@@ -81,7 +86,8 @@ static const char *reason_of(int status)
     }
 }
 
-/* Returns the status. Cuts `head` into words. */
+/* Parses the request line, writes the response body, and returns the HTTP status. Modifies `head`.
+ */
 static int page_write(const struct metrics_port_pages *pages, char *head, struct text *body)
 {
     char *line = strsep(&head, "\r\n");
@@ -113,8 +119,9 @@ static void frame_add(struct text *frames, uint8_t type, uint8_t flags, uint8_t 
     text_add(frames, payload, n);
 }
 
-/* Clients that begin with HTTP/2 must learn that nothing was done, so that they try another node. Refuses the first
- * request unread, once it has come. False: out of memory. */
+/* Prepares a 503 for an HTTP/2 client, so that it learns that nothing was done and tries another
+ * node. Does nothing until the first HEADERS frame begins, and does not decode that frame. Returns
+ * false if out of memory, or if the input buffer fills up first. */
 static bool http2_refuse(const struct metrics_port_pages *pages, struct client *client)
 {
     static const unsigned char last_stream[8] = {[3] = 1};
@@ -128,7 +135,8 @@ static bool http2_refuse(const struct metrics_port_pages *pages, struct client *
     }
     struct text body = {0}, frames = {0};
     pages->refusal(pages->context, &body);
-    /* HPACK: `:status` and `content-length`. Without the latter, a curl that still uploads drops the answer. */
+    /* The HPACK encoding of `:status` and `content-length`. Without the length, curl drops the
+     * response if it is still uploading. */
     char fields[32] = {0x08, 3, '5', '0', '3', 0x0f, 0x0d};
     const size_t length_at = strlen(fields);
     const int digits =
@@ -146,7 +154,8 @@ static bool http2_refuse(const struct metrics_port_pages *pages, struct client *
     return frames.bytes != NULL;
 }
 
-/* Makes the response once the head is complete, too long, or no HTTP. False: out of memory. */
+/* Prepares the response once the request's headers are complete or too long, or the input is not
+ * HTTP. Returns false if the connection must close, such as when out of memory. */
 static bool request_answer(const struct metrics_port_pages *pages, struct client *client)
 {
     char *head = client->head;
@@ -193,7 +202,8 @@ static void client_close(struct client *client)
     }
 }
 
-/* Gives a result of OpenSSL the form of that of recv. */
+/* Converts the result of SSL_read() or SSL_write() to the convention of recv(): a byte count, or -1
+ * with errno. */
 static ssize_t ssl_result(const struct client *client, int n)
 {
     if (n > 0) {
@@ -205,7 +215,8 @@ static ssize_t ssl_result(const struct client *client, int n)
     return -1;
 }
 
-/* As recv. The first byte tells whether the client speaks TLS. */
+/* Receives more of the request, and returns the same as recv(). Starts TLS if the connection's
+ * first byte begins a handshake. */
 static ssize_t head_receive(struct tls *tls, struct client *client)
 {
     char *to = client->head + client->head_bytes;
@@ -231,7 +242,7 @@ static ssize_t head_receive(struct tls *tls, struct client *client)
                                : recv(client->fd, to, room, 0);
 }
 
-/* Reads or writes once, without waiting. False: the connection is over. */
+/* Reads or writes once, without blocking. Returns false if the connection must be closed. */
 static bool client_advance(const struct metrics_port_pages *pages, struct client *client)
 {
     ssize_t n;
@@ -257,7 +268,8 @@ static bool client_advance(const struct metrics_port_pages *pages, struct client
         int unconfirmed_bytes = 0;
         if (n == 0 && ioctl(client->fd, SIOCOUTQ, &unconfirmed_bytes) == 0 &&
             unconfirmed_bytes > 0) {
-            client->state = CLIENT_LINGERS; /* It has closed only its half, and may still read */
+            /* The client may have closed only its sending side, and may still be reading. */
+            client->state = CLIENT_LINGERS;
             return true;
         }
     }
@@ -266,7 +278,7 @@ static bool client_advance(const struct metrics_port_pages *pages, struct client
 
 static void client_accept(struct metrics_port *port, int listener)
 {
-    /* With a reset, the kernel keeps no unread response after the close. */
+    /* Make close() reset the connection, so that the kernel keeps no unread response afterwards. */
     static const struct linger resets = {.l_onoff = 1};
     const int fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
     struct client *oldest = &port->clients[0];
@@ -287,7 +299,8 @@ static void client_accept(struct metrics_port *port, int listener)
     *oldest = (struct client){.state = CLIENT_ASKS, .fd = fd, .accepted_ns = clock_now_ns()};
 }
 
-/* False: the port is to stop. */
+/* Polls once, serves the ready clients, and accepts new ones. Returns false if `stop_fd` was
+ * signalled. */
 static bool port_turn(struct metrics_port *port, int stop_fd, int wait_ms)
 {
     struct pollfd fds[1 + CLIENTS_MAX + LISTENERS_MAX] = {{.fd = stop_fd, .events = POLLIN}};
@@ -319,7 +332,8 @@ static bool port_turn(struct metrics_port *port, int stop_fd, int wait_ms)
     return fds[0].revents == 0;
 }
 
-/* Closes the connections that are owed no response. Returns whether none is left. */
+/* At shutdown, closes the connections that have no response in transit. Returns true if no
+ * connection is left. */
 static bool clients_settle(struct metrics_port *port, uint64_t stopping_ms)
 {
     static const struct linger gently = {0};
@@ -363,7 +377,7 @@ static void port_free(struct metrics_port *port)
     free(port);
 }
 
-/* 0, or -1 with errno. */
+/* Starts listening, and starts the port's thread. Returns 0, or -1 with errno. */
 static int port_open(struct metrics_port *port, const struct listeners *reserved)
 {
     port->stop_fd = eventfd(0, EFD_CLOEXEC);
@@ -372,7 +386,8 @@ static int port_open(struct metrics_port *port, const struct listeners *reserved
                : thread_start(&port->thread, "metrics", port_run, port);
 }
 
-/* `server` may be NULL. */
+/* Binds the address and starts the port. If `server` is not NULL, the port number must differ from
+ * the server's. On failure, fills error_text and returns NULL. */
 static struct metrics_port *port_start(const char *listen, const struct metrics_port_pages *pages,
                                        const struct http_server *server, char *error_text,
                                        size_t error_text_size)
@@ -384,7 +399,8 @@ static struct metrics_port *port_start(const char *listen, const struct metrics_
     }
     struct metrics_port *port = NULL;
     const char *cause = "out of memory";
-    /* The kernel would allow it, and hand this port some of the clients. */
+    /* Refuse a port number of the main server. The kernel would allow sharing it, and send some of
+     * that server's clients here. */
     if (server != NULL && (reserved.port == server->port || reserved.port == server->etcd_port)) {
         cause = "metrics_listen needs a port of its own";
     } else if ((port = calloc(1, sizeof(*port))) != NULL) {

@@ -1,4 +1,5 @@
-/* The port of metrics_listen: the open pages of http/api.h, in plain HTTP/1 and for anybody. */
+/* Serves metrics and health probes on metrics_listen, over plain HTTP/1 and without authentication.
+ */
 #ifndef TIERKV_FRONT_SERVER_METRICS_PORT_H
 #define TIERKV_FRONT_SERVER_METRICS_PORT_H
 
@@ -11,27 +12,30 @@ struct metrics_port;
 struct text;
 struct tls;
 
-/* What a port of this kind serves. */
+/* The callbacks that produce a port's responses. */
 struct metrics_port_pages {
-    /* On the port's thread. Writes the body, and returns the status. */
+    /* Writes the response body for a path, and returns the HTTP status. Runs on the port's thread.
+     */
     int (*page)(void *context, const char *path, const char *query, struct text *body);
-    /* For a port that stands in for that of the clients: the body of the 503 for HTTP/2 and for other methods than
-     * GET and HEAD. May be NULL. */
+    /* Writes the body of a 503, which is sent for HTTP/2 and for methods other than GET and HEAD.
+     * Set it if the port stands in for the main client port; otherwise NULL. */
     void (*refusal)(void *context, struct text *body);
     void *context;
-    struct tls
-        *tls; /* Borrowed; NULL: none. Its context for clients offers no HTTP/2 from then on */
+    /* The TLS configuration; borrowed, or NULL without TLS. The port permanently disables HTTP/2
+     * (ALPN) in its context for clients. */
+    struct tls *tls;
 };
 
-/* Borrows the server. NULL: error_text says why. */
+/* Starts the metrics port of `server`, which must outlive it. On failure, fills error_text and
+ * returns NULL. */
 struct metrics_port *metrics_port_start(struct http_server *server, char *error_text,
                                         size_t error_text_size);
-/* The same without a server. */
+/* Like metrics_port_start(), but serves `pages` on the address `listen`, without a server. */
 struct metrics_port *metrics_port_start_with(const char *listen,
                                              const struct metrics_port_pages *pages,
                                              char *error_text, size_t error_text_size);
-/* Delivers the responses that are under way, at most until that monotonic time in ms. Then closes all connections and
- * frees the port, which may be NULL. */
+/* Finishes the responses in progress, at most until `drain_until` (monotonic ms). Then closes all
+ * connections and frees the port, which may be NULL. */
 void metrics_port_stop(struct metrics_port *port, uint64_t drain_until);
 
 #endif

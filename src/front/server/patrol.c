@@ -1,5 +1,14 @@
-/* See patrol.h. Reads libh2o's internal state of HTTP/2 streams, by a header of the library's
- * package. */
+/* Periodically checks all connections of an event loop. To "cut" a connection is to abort it. Each
+ * check:
+ *
+ * - measures the memory that each connection holds, and updates the memory budget;
+ * - cuts the largest connections while the budget is far exceeded;
+ * - cuts stalled connections, and closes idle ones;
+ * - cuts slow clients if other requests wait for memory.
+ *
+ * The measurement reads libh2o's internal state of HTTP/2 streams, through a header from the
+ * library's package.
+ */
 #include "front/server/patrol.h"
 
 #include "base/clock.h"
@@ -20,19 +29,23 @@
 #include <stddef.h>
 #include <sys/socket.h>
 
-/* Time between two checks. With many connections a check takes longer, so that they come less
- * often. */
+/* The interval between two checks. With many connections a check takes longer, so the interval is
+ * longer too. */
 #define CHECK_MS         20
 #define CHECK_MANY_MS    100
 #define MANY_CONNECTIONS 1000
-#define MOVED_PER_S_MIN  1024 /* Bytes. An occasional PING is no progress */
-/* After requests have waited for memory for this time, clients below that rate are cut. */
+/* Below this many bytes per second a connection is stalled, so an occasional PING does not count as
+ * progress. */
+#define MOVED_PER_S_MIN 1024
+/* Once requests have waited PRESSED_MS for memory, clients slower than SLOW_BYTES_PER_S are cut. */
 #define PRESSED_MS       1000
 #define SLOW_BYTES_PER_S (64u << 10)
-/* TCP and HTTP/2 open their windows in steps, so a steady reader seems to pause. A lead excuses such a pause. */
+/* The most credit that a client can earn by reading faster than SLOW_BYTES_PER_S. The credit covers
+ * pauses: TCP and HTTP/2 open their windows in steps, so even a steady reader seems to pause. */
 #define LEAD_BYTES_MAX (4 * (uint64_t)SLOW_BYTES_PER_S)
 
-/* Estimates. A request has libh2o's struct and pool, beside its body. */
+/* Estimated memory of one request (libh2o's struct and pool, without the body), of one TLS
+ * connection, and of one watch. */
 #define REQUEST_BYTES 6144
 #define TLS_BYTES     16384
 #define WAITER_BYTES  512
@@ -49,14 +62,16 @@ static size_t without(size_t whole, size_t part)
 
 /* ---- Measuring ---- */
 
-/* The part of an answer that has left is freed only with the rest. 0: its size is not known. */
+/* Returns the full size of the response, or 0 if it is unknown. Bytes that were already sent count
+ * too, because they are freed only with the rest. */
 static size_t answer_bytes(const h2o_req_t *req)
 {
     return req->res.status != 0 && req->res.content_length != SIZE_MAX ? req->res.content_length
                                                                        : 0;
 }
 
-/* For a request over HTTP/2, where the fields are copies. */
+/* Returns the memory of an HTTP/2 request's headers, which libh2o copies out of the input buffer.
+ */
 static size_t fields_bytes(const h2o_headers_t *fields)
 {
     size_t bytes = fields->capacity * sizeof(h2o_header_t);
@@ -87,7 +102,8 @@ static struct held held_http2(h2o_req_t *req)
     return held;
 }
 
-/* An HTTP/1 connection has one request at a time. Its body stays in the receive buffer. */
+/* Measures the single request of an HTTP/1 connection. Its body is counted with the receive buffer,
+ * where it stays. */
 static struct held held_http1(const h2o_req_t *req, const h2o_socket_t *socket)
 {
     const struct connection *connection = socket->on_close.data;
@@ -109,7 +125,9 @@ static int request_look(h2o_req_t *req, void *unused)
     struct held held;
 
     (void)unused;
-    if (socket == NULL) { /* Being upgraded; it still belongs to the HTTP/1 connection */
+    if (socket == NULL) {
+        /* The request is being upgraded to HTTP/2, and is still counted with its HTTP/1 connection.
+         */
         return 0;
     }
     connection = socket->on_close.data;
@@ -122,8 +140,8 @@ static int request_look(h2o_req_t *req, void *unused)
     return 0;
 }
 
-/* Adds what HTTP/2 connections hold outside of requests: input that the guard holds back until it
- * is complete, and frames that wait to be sent. */
+/* Adds the memory that HTTP/2 connections hold outside of requests: incomplete input frames, and
+ * frames that wait to be sent. */
 static void look_at_frames(const h2o_context_t *context)
 {
     const h2o_linklist_t *anchor = &context->http2._conns;
@@ -139,7 +157,8 @@ static void look_at_frames(const h2o_context_t *context)
     }
 }
 
-/* Memory of watches that belongs to no loop. The first loop counts it. */
+/* Returns the memory of watches that belongs to no particular loop. Only the first loop counts it;
+ * the others get 0. */
 static size_t other_bytes(const struct loop *loop)
 {
     const struct http_server *server = loop->server;
@@ -149,7 +168,8 @@ static size_t other_bytes(const struct loop *loop)
                : 0;
 }
 
-/* Replaces what the loop has counted in the budget by what its connections hold. */
+/* Replaces the loop's earlier charges to the memory budget by the amounts just measured, and
+ * updates the server's totals. */
 static void held_publish(struct loop *loop)
 {
     struct http_server *server = loop->server;
@@ -187,7 +207,8 @@ static void held_publish(struct loop *loop)
     loop->buffers.spare_bytes = loop->buffers.made_bytes = 0;
 }
 
-/* Blobs and the rooms of bodies are in the budget already. */
+/* Measures each connection. Shared buffers (pinned_bytes) and reservations for bodies
+ * (granted_bytes) are subtracted, because they are already charged to the budget. */
 void patrol_look(struct loop *loop, uint64_t now)
 {
     const h2o_globalconf_t *config = loop->context.globalconf;
@@ -216,7 +237,7 @@ void patrol_look(struct loop *loop, uint64_t now)
         if (connection->grpc == NULL) {
             connection->answer_bytes = without(connection->answer_bytes, connection->pinned_bytes);
         }
-        /* A client cannot send a body that the server holds back. */
+        /* Do not blame a client for sending slowly while its body waits for the server's memory. */
         connection->receiving &= connection->n_bodies_waiting == 0;
     }
     held_publish(loop);
@@ -225,9 +246,9 @@ void patrol_look(struct loop *loop, uint64_t now)
 
 /* ---- Progress ---- */
 
-/* Reads how many bytes the connection has received, and how many its peer has acknowledged. Returns
- * false if the kernel does not tell. libh2o cannot know: it hands an answer to the kernel all at
- * once. */
+/* Samples how many bytes the connection has received, and how many its peer has acknowledged.
+ * Returns false if the kernel does not report them. libh2o's counters are no use here, because it
+ * hands a response to the kernel all at once. */
 static bool mark_set(const struct connection *connection, struct connection_mark *mark,
                      uint64_t now)
 {
@@ -246,8 +267,8 @@ struct slowness {
     bool sends, reads;
 };
 
-/* Moves the mark. Returns whether the client has stayed below this rate since the mark, though it had data to
- * move. */
+/* Takes a new sample into `mark`. Returns, for each direction, whether the client had data to
+ * transfer but stayed below `bytes_per_s` since the previous sample. */
 static struct slowness mark_move(const struct connection *connection, struct connection_mark *mark,
                                  uint64_t now, uint64_t bytes_per_s)
 {
@@ -260,7 +281,8 @@ static struct slowness mark_move(const struct connection *connection, struct con
         .reads = tells && connection->answering && mark->taken - old.taken < least};
 }
 
-/* Compares what the client has moved since the last call with the slowest rate allowed. */
+/* Updates sends_slowly and reads_slowly, by comparing the client's rate since the last call with
+ * SLOW_BYTES_PER_S. */
 static void pace_judge(struct connection *connection, uint64_t now)
 {
     const struct connection_mark old = connection->pace_mark;
@@ -277,7 +299,8 @@ static void pace_judge(struct connection *connection, uint64_t now)
     }
 }
 
-/* Notes whether the client is slow. Returns whether it moved almost nothing during the idle timeout. */
+/* Returns whether the connection had data to transfer, but transferred almost none for
+ * idle_timeout. Also updates its flags for slowness. */
 static bool is_stalled(struct connection *connection, uint64_t now)
 {
     if (!connection->receiving && !connection->answering) {
@@ -316,7 +339,7 @@ static bool is_idle(struct connection *connection, uint64_t now)
            now - connection->waiting_ms >= http_server_keepalive_ms(connection->loop->server);
 }
 
-/* ---- Cutting ---- */
+/* ---- Aborting connections ---- */
 
 static void connection_cut(struct connection *connection, const char *reason)
 {
@@ -331,8 +354,9 @@ static void connection_cut(struct connection *connection, const char *reason)
 
 enum excess { EXCESS_NONE, EXCESS_REQUESTS, EXCESS_ANSWERS };
 
-/* Whether the budget, less `ignored_bytes`, is exceeded by over a quarter, and connections have a large part in that.
- * Answers that have asked for room never take so much. */
+/* Returns whether the used budget, less `ignored_bytes`, exceeds the limit by over a quarter, while
+ * connections hold over half of the limit. Responses that reserve their memory first never cause
+ * such an excess. */
 static bool is_overdrawn(const struct http_server *server, size_t ignored_bytes)
 {
     const size_t most = buffers_held_bytes_max(server);
@@ -341,8 +365,9 @@ static bool is_overdrawn(const struct http_server *server, size_t ignored_bytes)
            without(budget_used(server->budget), ignored_bytes) > most + most / 4;
 }
 
-/* Requests and the first bytes of bodies arrive without asking, also when admitted answers fill the budget. So they
- * have a limit of their own. Small answers do not ask either, and can overdraw the budget. */
+/* Returns whether requests or responses hold far too much memory. Requests and the first bytes of
+ * bodies arrive without a reservation, even when responses fill the budget, so they have a separate
+ * limit. Small responses make no reservation either, and so can overdraw the budget. */
 static enum excess excess_find(const struct http_server *server)
 {
     const size_t request_bytes = server->buffers.request_bytes;
@@ -353,7 +378,8 @@ static enum excess excess_find(const struct http_server *server)
     return is_overdrawn(server, request_bytes) ? EXCESS_ANSWERS : EXCESS_NONE;
 }
 
-/* Nobody is cut for its answers because others have sent too many requests. */
+/* Returns the connection's contribution to the excess. Its responses do not count for
+ * EXCESS_REQUESTS, so that it is not cut because others have sent too many requests. */
 static size_t blamed_bytes(const struct connection *connection, enum excess excess)
 {
     return connection->held_bytes + (excess == EXCESS_ANSWERS ? connection->answer_bytes : 0);
@@ -365,7 +391,8 @@ static size_t blamed_bytes_max(const struct loop *loop, enum excess excess)
                                     : loop->buffers.largest_request_bytes;
 }
 
-/* Another loop may have a far larger connection, and cuts that one. */
+/* Returns whether this loop should cut its largest connection. It should not if another loop has
+ * one of over twice the size, because that loop will cut it. */
 static bool has_largest(const struct loop *loop, enum excess excess)
 {
     const struct http_server *server = loop->server;
@@ -393,12 +420,14 @@ static void largest_cut(struct loop *loop)
         if (connection->cut) {
             held_publish(loop);
         } else {
-            patrol_look(loop, loop->buffers.looked_ms); /* It has lost some streams */
+            /* Only some streams were reset, so measure again. */
+            patrol_look(loop, loop->buffers.looked_ms);
         }
     }
 }
 
-/* The heaviest slow client. `readers`: those that read slowly count, too. */
+/* Returns the slow sender that holds the most memory, or NULL. With `readers`, slow readers are
+ * candidates too. */
 static struct connection *slow_find(const struct loop *loop, bool readers)
 {
     struct connection *found = NULL;
@@ -414,7 +443,8 @@ static struct connection *slow_find(const struct loop *loop, bool readers)
     return found;
 }
 
-/* While requests wait for memory or the budget is overdrawn, slow clients give way. */
+/* Cuts slow clients, largest first, once requests have waited for memory or the budget has been
+ * overdrawn for PRESSED_MS. */
 static void slow_cut(struct loop *loop, uint64_t now)
 {
     const struct http_server *server = loop->server;
@@ -452,8 +482,8 @@ void patrol_check(struct loop *loop)
         if (!connection->cut && is_stalled(connection, now)) {
             connection_cut(connection, "it sent or received almost nothing for idle_timeout");
         } else if (is_idle(connection, now)) {
-            /* libh2o closes it as if the peer had done so, and does not look for another
-             * request. */
+            /* Report the end of input, so that libh2o closes the idle connection without reading
+             * another request. */
             connection->socket->_cb.read(connection->socket, h2o_socket_error_closed);
         }
     }

@@ -1,14 +1,18 @@
-/* Counts what connections hold in the memory budget (runtime/budget.h): open requests, and answers that leave.
+/* Charges the memory of open requests and unsent responses to the budget (runtime/budget.h), and
+ * closes connections that are too slow or hold too much.
  *
- * libh2o does not tell when it frees memory, and waits forever for an HTTP/2 peer that does not accept its answers.
- * So each loop measures its connections many times a second. A large answer is counted before it is made, and the
- * next check replaces that by what is left of it. The loop closes:
+ * libh2o does not report when it frees memory, and waits forever for an HTTP/2 peer that does not
+ * read. So each loop measures its connections many times a second. A large response is charged
+ * before it is built, and the next measurement replaces that charge by the memory still held. The
+ * loop closes:
  *
- * - a connection that has data to move, but moved almost none during the idle timeout;
+ * - a connection that has data to transfer, but transferred almost none during the idle timeout;
  * - slow clients, once requests have waited for memory for a second;
- * - the connections that hold the most, if open requests alone exceed the budget, or all else does by a quarter.
+ * - the connections that hold the most, if open requests alone exceed the budget, or if all other
+ *   memory exceeds it by a quarter.
  *
- * An HTTP/2 connection with other requests loses only the streams that wait for the client (guard_cut()).
+ * An HTTP/2 connection that also has other requests loses only the streams that wait for the client
+ * (guard_cut()).
  *
  * Everything runs on the loop's thread.
  */
@@ -17,9 +21,10 @@
 
 #include "front/loop/loop.h"
 
-/* Called in each round of the loop. */
+/* Measures the connections and closes offenders, if a check is due. Call this in each loop
+ * iteration. */
 void patrol_check(struct loop *loop);
-/* Measures what all connections hold now. */
+/* Measures the memory that the loop's connections hold, and updates the budget. */
 void patrol_look(struct loop *loop, uint64_t now);
 
 #endif

@@ -1,4 +1,4 @@
-/* See server.h. Prepares what the loops share, and starts and stops them. */
+/* Creates the state that the server's event loops share, and starts and stops the loops. */
 #include "front/server/server.h"
 
 #include "base/clock.h"
@@ -27,7 +27,8 @@
 
 /* ---- Listening ---- */
 
-/* Adds the sockets of the second address to those of the first. */
+/* Binds the optional second address, and appends its sockets to `reserved`. Returns 0, or -1 with
+ * error_text. */
 static int second_bind(const char *listen, struct listeners *reserved, char *error_text,
                        size_t error_text_size)
 {
@@ -51,7 +52,8 @@ static int second_bind(const char *listen, struct listeners *reserved, char *err
     return 0;
 }
 
-/* Each loop has its own sockets. The kernel spreads the connections over them. */
+/* Binds the addresses and opens the event loops. Each loop gets its own listening sockets, and the
+ * kernel spreads the connections over them. Returns 0, or -1 with error_text. */
 static int open_loops(struct http_server *server, char *error_text, size_t error_text_size)
 {
     struct listeners reserved = {0}, etcd_reserved = {0}, listeners, etcd_listeners = {0};

@@ -1,4 +1,4 @@
-/* The server for clients: N front loops that speak HTTP/1.1, HTTP/2 and gRPC. */
+/* The server for clients: several event loop threads that speak HTTP/1.1, HTTP/2 and gRPC. */
 #ifndef TIERKV_FRONT_SERVER_SERVER_H
 #define TIERKV_FRONT_SERVER_SERVER_H
 
@@ -11,14 +11,14 @@ int http_server_start(const struct http_server_options *options, struct http_ser
                       char *error_text, size_t error_text_size);
 /* The port that the server listens on. */
 uint16_t http_server_port(const struct http_server *server);
-/* The same for etcd_listen. */
+/* The port of etcd_listen, or 0 if there is none. */
 uint16_t http_server_etcd_port(const struct http_server *server);
-/* Stops accepting connections. Waits at most `drain_ms` for requests in progress, and answers 503
- * to the rest. Then closes all connections and joins the threads. A peer that does not take its
- * answer can delay this by another second.
+/* Stops accepting connections. Waits at most `drain_ms` for requests in progress, and answers the
+ * rest with 503. Then closes all connections and joins the threads. A client that does not read its
+ * response can delay this by another second.
  *
- * The replica must still run, but need not answer: it may keep operations afterwards. The engine is
- * no longer read.
+ * The replica must still be running, but need not reply: it may still hold operations afterwards.
+ * After this call the server no longer reads the engine.
  */
 void http_server_stop(struct http_server *server, uint32_t drain_ms);
 /* Frees the server and the returned operations. Call it after the server and then the replica have

@@ -1,4 +1,5 @@
-/* See stand_by.h. */
+/* Answers health probes and clients while the node checks or rebuilds its state, and the real
+ * server does not run. */
 #include "front/server/stand_by.h"
 
 #include "base/clock.h"
@@ -13,7 +14,8 @@ static void error_write(const struct stand_by *stand_by, const char *code, struc
 {
     char reason[REASON_BYTES];
     stand_by->describe(stand_by->context, reason, sizeof(reason));
-    for (char *at = reason; *at != '\0'; at++) { /* It may have a path */
+    for (char *at = reason; *at != '\0'; at++) {
+        /* Replace characters that JSON would need escaped; the reason may contain a file path. */
         *at = *at < ' ' || *at > '~' || *at == '"' || *at == '\\' ? '?' : *at;
     }
     text_add_string(body, "{\"error\":{\"code\":\"");

@@ -1,6 +1,7 @@
-/* See thread.h. The loop alternates between a round of libh2o's event loop and its own work. It
- * submits the gathered consistent reads as one operation, and answers requests that waited too
- * long. At the end it drains the connections. */
+/* The thread of one event loop. It accepts connections, and alternates between one iteration of
+ * libh2o's event loop and the server's own work. That work includes delivering watch events,
+ * submitting operations to the replica, and enforcing timeouts. At shutdown the thread drains its
+ * connections. */
 #include "front/server/thread.h"
 
 #include "base/clock.h"
@@ -40,20 +41,22 @@
 #include <time.h>
 #include <unistd.h>
 
-/* Connections accepted per wake-up, so that open ones get their turn. */
+/* The most connections accepted per wake-up, so that open connections are served too. */
 #define ACCEPTS_MAX 16
-/* The longest sleep of a round. Timeouts are late by at most this time. */
+/* The longest sleep in one loop iteration. Timeouts fire late by at most this time. */
 #define ROUND_MS_MAX 50
-/* The same while something waits for memory. */
+/* The longest sleep while a reservation waits for memory. */
 #define ROOMS_MS 2
-/* After the last answer, connections get at least this time to deliver it, even beyond drain_timeout. */
+/* At shutdown, connections get at least this time to deliver their last responses, even beyond
+ * drain_timeout. */
 #define CLOSE_MS_MAX 1000
-/* At a shutdown idle connections stay open for this time, so that clients see the announcement
- * before they send more. */
+/* At shutdown, idle connections stay open for this time, so that clients see the GOAWAY before they
+ * send more. */
 #define GOAWAY_MS 100
-/* During this time HTTP/2 clients may still begin requests on open connections. */
+/* For this time after the start of a shutdown, HTTP/2 clients may still begin requests on open
+ * connections. */
 #define LAST_REQUESTS_MS 1000
-/* After a failure for want of descriptors or memory, the loop accepts no connection for this
+/* After accept() has run out of descriptors or memory, the loop accepts no connections for this
  * time. */
 #define ACCEPT_PAUSE_MS 100
 #define ACCEPT_WARN_MS  60000
@@ -90,8 +93,8 @@ static void surplus_tell(struct loop *loop)
                 LOG_U64("connections_max", loop->server->options.connections_max));
 }
 
-/* Closes the oldest surplus connection among the newest connections, so that idle ones do not keep
- * out health checks. */
+/* Closes the oldest connection that was accepted beyond connections_max, so that idle ones cannot
+ * lock out health checks. Searches only the newest connections. Returns false if it finds none. */
 static bool surplus_cut(struct loop *loop)
 {
     struct connection *oldest = NULL;
@@ -111,7 +114,8 @@ static bool surplus_cut(struct loop *loop)
     return true;
 }
 
-/* Whether one more connection fits if `open` are open. */
+/* Returns whether one more connection may be accepted when `open` connections exist. May close a
+ * surplus connection to make room. */
 static bool connection_fits(struct loop *loop, uint32_t open)
 {
     const uint32_t most = loop->server->options.connections_max;
@@ -138,7 +142,8 @@ void connection_serve(struct connection *connection, bool is_http2)
     }
 }
 
-/* NULL: there is no room for it, and the socket is closed. */
+/* Creates the connection for a socket, and adds it to the loop. If there are too many connections
+ * or no memory, closes the socket and returns NULL. */
 static struct connection *connection_new(struct loop *loop, h2o_socket_t *socket)
 {
     struct connection *connection = NULL;
@@ -168,7 +173,9 @@ static struct connection *connection_new(struct loop *loop, h2o_socket_t *socket
     return connection;
 }
 
-/* See grpc_adopt. */
+/* Serves HTTP on `fd`, through which the gRPC code relays a stream of `client` that is not gRPC.
+ * The new connection inherits the client's address and certificate. Returns false if it is refused.
+ */
 static bool connection_adopt(const struct connection *client, int fd)
 {
     struct loop *loop = client->loop;
@@ -189,8 +196,9 @@ static bool connection_adopt(const struct connection *client, int fd)
     return true;
 }
 
-/* Lets the kernel end a connection whose client's machine has been silent for so long, also if there is nothing to
- * send. A failure leaves only the other limits. */
+/* Enables TCP keep-alive, so that the kernel ends the connection after the client's machine has
+ * been silent for `ms`, even with nothing to send. Errors are ignored, because the other timeouts
+ * still apply. */
 static void silence_limit(int fd, unsigned ms)
 {
     enum { PROBES = 4, PAUSE_S_MAX = 3600 };
@@ -202,7 +210,8 @@ static void silence_limit(int fd, unsigned ms)
     (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &(int){1}, sizeof(int));
 }
 
-/* `any`: the connection may be gRPC's. */
+/* Sets up an accepted socket, and starts its TLS handshake or its protocol. With `any`, the client
+ * may also speak gRPC. */
 static void connection_opened(struct loop *loop, h2o_socket_t *socket, bool any)
 {
     struct connection *connection = connection_new(loop, socket);
@@ -221,8 +230,8 @@ static void connection_opened(struct loop *loop, h2o_socket_t *socket, bool any)
     }
 }
 
-/* Without free descriptors the listeners stay readable, and waiting for them would waste the
- * processor. */
+/* Stops accepting for ACCEPT_PAUSE_MS. Without free descriptors the listeners stay readable, so
+ * polling them would be a busy loop. */
 static void accept_pause(struct loop *loop, int error)
 {
     uint64_t now = clock_now_ms();
@@ -306,6 +315,8 @@ static void on_reader(h2o_socket_t *socket, const char *error)
 
 /* ---- The thread ---- */
 
+/* Runs one loop iteration: waits for socket events unless work is pending, and then lets each
+ * component do its work. */
 static void round_of(struct loop *loop)
 {
     h2o_evloop_run(loop->context.loop,
@@ -322,7 +333,9 @@ static void round_of(struct loop *loop)
     runners_turn(loop);
     if (gzip_is_due(loop)) {
         gzip_turn(loop);
-        h2o_timeout__do_post_callback(loop->context.loop); /* See watching_turn() */
+        /* Run libh2o's pending write callbacks before it polls again; watching_turn() explains why.
+         */
+        h2o_timeout__do_post_callback(loop->context.loop);
     }
     request_consistent_flush(loop);
     request_outgoing_flush(loop);
@@ -348,10 +361,11 @@ static void stop_listening(struct loop *loop)
 static int is_under_way(h2o_req_t *req, void *unused)
 {
     (void)unused;
-    return req->input.method.base != NULL; /* Set while there is a request */
+    return req->input.method.base != NULL; /* The method is set only while there is a request */
 }
 
-/* A loop that is busy, or short of processor time, has not read all requests that have arrived. */
+/* Returns whether any socket has unread input. A loop that is busy, or short of processor time, may
+ * not have read all requests that have arrived. */
 static bool any_unread(const struct loop *loop)
 {
     for (struct connection *connection = loop->connections; connection != NULL;
@@ -385,8 +399,9 @@ static void connections_cut(struct loop *loop)
     }
 }
 
-/* A connection closes when its input ends, but first sends what it has written. The kernel must not know of this
- * end: after SHUT_RD it answers further input with a reset. */
+/* Reports the end of input to each connection, which then sends its pending output and closes. The
+ * end is only simulated, because after SHUT_RD the kernel would answer further input with a reset.
+ * Unfinished handshakes are aborted. */
 static void inputs_end(struct loop *loop)
 {
     for (struct connection *connection = loop->connections, *next; connection != NULL;
@@ -422,15 +437,16 @@ static void requests_drain(struct loop *loop, uint64_t began, uint64_t until)
         }
     }
     waiting_end(loop);
-    guard_stop_go_on(loop); /* Clients learn which requests they may send again */
+    guard_stop_go_on(loop); /* GOAWAY tells clients which requests they may retry */
     grpc_stop_end(loop);
-    /* libh2o writes HTTP/2 answers at the end of a turn. A turn without need could accept another request. */
+    /* If the deadline has passed, run libh2o once more: it writes HTTP/2 responses at the end of an
+     * iteration. Otherwise skip this, since an iteration could accept another request. */
     if (clock_now_ms() >= until) {
         h2o_evloop_run(loop->context.loop, 0);
     }
 }
 
-static _Atomic size_t n_cut; /* By all loops */
+static _Atomic size_t n_cut; /* Connections that all loops together have aborted at shutdown */
 
 size_t loops_cut_take(void)
 {
@@ -450,18 +466,21 @@ static int connection_tally(h2o_req_t *req, void *context)
     return 0;
 }
 
-/* Closes all connections, once their clients have the answers. */
+/* Shuts the loop down gracefully: stops listening, lets requests finish, and closes each connection
+ * once its client has the responses. Aborts the connections that remain at the deadline. */
 static void connections_drain(struct loop *loop)
 {
     const uint64_t began = clock_now_ms(), until = atomic_load(&loop->drain_until);
 
-    /* The kernel resets the connections that a listener still has. Their clients may have sent requests. */
+    /* Accept the backlog first. Closing a listener resets those connections, and their clients may
+     * have sent requests. */
     for (size_t i = 0; i < loop->n_listeners; i++) {
         connections_accept(loop->listeners[i], i >= loop->n_http_listeners, SOMAXCONN);
     }
     stop_listening(loop);
     requests_drain(loop, began, until);
-    /* Answers that wait for a window of HTTP/2 end with the input. */
+    /* Count the connections whose HTTP/2 responses still wait for flow control as aborted, because
+     * inputs_end() drops these responses. */
     struct tally unfinished = {0};
     loop->context.globalconf->http2.callbacks.foreach_request(&loop->context, connection_tally,
                                                               &unfinished);
@@ -479,7 +498,8 @@ static void connections_drain(struct loop *loop)
     for (const struct connection *left = loop->connections; left != NULL; left = left->next) {
         n_left++;
     }
-    n_cut += n_left > unfinished.n ? n_left - unfinished.n : 0; /* These may be among them */
+    /* The remaining connections may include the unfinished ones, which were already counted. */
+    n_cut += n_left > unfinished.n ? n_left - unfinished.n : 0;
     while (loop->connections != NULL) {
         connections_cut(loop);
         round_of(loop);
@@ -495,10 +515,12 @@ static void loop_run(void *argument)
         round_of(loop);
     }
     connections_drain(loop);
-    /* Operations of the last turn go to the replica, too. loop_free() takes them back. */
+    /* Send the operations of the last iteration to the replica too. loop_free() frees them when
+     * they have returned. */
     request_consistent_flush(loop);
     request_outgoing_flush(loop);
-    /* A socket of libh2o points into the thread that made it, so it must not outlast that thread. */
+    /* Close these sockets here: a libh2o socket points to thread-local data, so it must not outlive
+     * the thread that created it. */
     schema_checks_close(loop);
     linger_end_all(loop);
 }

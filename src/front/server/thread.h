@@ -1,23 +1,26 @@
-/* The thread of a front loop: its listeners, its connections, and the order of the work in each round. It joins
- * the front with the protocols. */
+/* The thread of one event loop of the server. It owns the loop's listeners and connections, hands
+ * each connection to its protocol, and orders the work in each iteration. */
 #ifndef TIERKV_FRONT_SERVER_THREAD_H
 #define TIERKV_FRONT_SERVER_THREAD_H
 
 #include "front/loop/loop.h"
 
-/* Takes over the listening sockets, even if it fails. etcd_listeners: those that take gRPC, too; may be empty */
+/* Initializes a loop. Takes ownership of the listening sockets, even on failure. `etcd_listeners`
+ * also accept gRPC, and may be empty. Returns 0, or -1 with error_text. */
 int loop_open(struct loop *loop, struct http_server *server, const struct listeners *listeners,
               const struct listeners *etcd_listeners, char *error_text, size_t error_text_size);
-/* Call this when the thread has ended. Keeps only the inbox, for operations that have yet to
- * return. */
+/* Closes the loop's sockets and its reader. Call this when the thread has ended. The inboxes
+ * remain, for operations that have not returned yet. */
 void loop_close(struct loop *loop);
-/* Takes the operations that have returned, and frees the inbox. None may return afterwards. */
+/* Frees the operations that have returned, and the rest of the loop. No operation may return
+ * afterwards. */
 void loop_free(struct loop *loop);
 int loop_start(struct loop *loop);
-/* How many connections the loops have cut at a stop, since the last call. */
+/* Returns how many connections the loops have aborted at shutdown, and resets that count. */
 size_t loops_cut_take(void);
 
-/* Gives a new connection to libh2o or to gRPC. `is_http2`: ALPN has chosen it. */
+/* Hands a new connection to libh2o or to the gRPC code. `is_http2` means that ALPN has selected
+ * HTTP/2. */
 void connection_serve(struct connection *connection, bool is_http2);
 
 #endif

@@ -1,6 +1,10 @@
-/* See guard_http1.h. libh2o has a copy of picohttpparser, and calls two of its functions. This file
- * replaces the function for chunked bodies. It calls the original function for requests, and then
- * checks the result. The only state is the library's own state of a body. */
+/* Makes the HTTP/1 parser of libh2o stricter; guard_http1.h says why.
+ *
+ * libh2o contains a copy of picohttpparser, and calls two of its functions. This file overrides
+ * both. phr_decode_chunked() is a complete replacement. phr_parse_request() calls the original
+ * function, and then checks the result. The only state is the decoder struct that libh2o keeps for
+ * each body.
+ */
 #include "front/http/h2o/guard_http1.h"
 
 #include "base/number.h"
@@ -17,16 +21,17 @@
 
 enum { MALFORMED = -1, INCOMPLETE = -2 };
 
-/* The struct of picohttpparser. */
+/* A parsed header line. The layout must match picohttpparser's struct of this name. */
 struct phr_header {
-    const char *name; /* NULL: this line continues the one before */
+    const char *name; /* NULL if the line continues the previous header (line folding) */
     size_t name_len;
     const char *value;
     size_t value_len;
 };
 
+/* The part of a chunked body that the decoder expects next. */
 enum state {
-    LENGTH, /* Of a chunk, in hexadecimal digits */
+    LENGTH, /* Reading the length of a chunk, in hexadecimal digits */
     EXTENSION,
     LENGTH_END,
     DATA,
@@ -38,9 +43,10 @@ enum state {
     LAST_END,
 };
 
-/* Replaces picohttpparser's struct. The library has filled it with zeros, except for one flag. */
+/* The decoder's state, stored in the memory of picohttpparser's struct of this name. libh2o
+ * initializes that memory with zeros, except for `takes_trailer`. */
 struct phr_chunked_decoder {
-    size_t left; /* Rest of the current chunk */
+    size_t left; /* Data bytes that remain in the current chunk */
     char takes_trailer;
     uint8_t digits, state;
     uint16_t extra;
@@ -61,7 +67,8 @@ static bool is_blank(char c)
     return c == ' ' || c == '\t';
 }
 
-/* Removes blanks after values. Returns false if a line continues the one before it. */
+/* Trims trailing blanks from the header values. Returns false if a header is folded over several
+ * lines. */
 static bool headers_tidy(struct phr_header *headers, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
@@ -123,7 +130,7 @@ static int next_state(struct phr_chunked_decoder *decoder, char c)
 
 /* ---- Functions of libh2o that this program defines ---- */
 
-/* libh2o finds these functions only if they are visible. */
+/* libh2o calls the overrides below only if the program exports their symbols. */
 #pragma GCC visibility push(default)
 
 int phr_parse_request(const char *bytes, size_t n, const char **ret_method, size_t *ret_method_len,

@@ -1,4 +1,5 @@
-/* See guard_streams.h, and guard.h for the functions that the loop calls. */
+/* Admits and resets HTTP/2 streams, and closes HTTP/2 connections, by changing libh2o's internal
+ * state. The functions are declared in guard_streams.h and guard.h. */
 #include "front/http/h2o/guard_streams.h"
 
 #include "front/loop/buffers.h"
@@ -11,8 +12,9 @@ uint32_t guard_streams_max(const h2o_http2_conn_t *http2)
     return wanted > GUARD_LIBRARY_STREAMS_MAX ? wanted : GUARD_LIBRARY_STREAMS_MAX;
 }
 
-/* The library counts the client's streams and pushed ones apart. Its limit looks at the first
- * count, and all else at their sum. This server pushes nothing, so the second count is free. */
+/* Gets around libh2o's stream limit by counting the stream as a pushed one. libh2o has one counter
+ * for the client's streams and one for pushed streams. Its limit checks only the first, and all its
+ * other code uses their sum. This server pushes nothing, so the second counter is free. */
 void guard_streams_admit(h2o_http2_conn_t *http2, h2o_http2_stream_t *stream)
 {
     if (http2->num_streams.push.open < guard_streams_max(http2) - GUARD_LIBRARY_STREAMS_MAX) {
@@ -38,9 +40,10 @@ void guard_streams_reset(h2o_http2_conn_t *http2, uint32_t stream_id, int error)
     }
 }
 
-/* ---- The end of a connection ---- */
+/* ---- Closing connections ---- */
 
-/* A second GOAWAY must not name a later stream than the first. */
+/* Sends GOAWAY, and stops accepting requests. The last stream id is fixed at the first call,
+ * because a second GOAWAY must not name a later stream than the first. */
 static void goaway_send(h2o_http2_conn_t *http2, int error, const char *reason)
 {
     struct guard *guard = guard_of(http2->sock);
@@ -54,7 +57,8 @@ static void goaway_send(h2o_http2_conn_t *http2, int error, const char *reason)
     h2o_http2_conn_request_write(http2);
 }
 
-/* With any other code than NO_ERROR, Node's client would give up the accepted requests. */
+/* Sends GOAWAY with NO_ERROR. With any other code, the Node.js client would abandon the requests
+ * that the server has already accepted. */
 void guard_streams_drain(h2o_http2_conn_t *http2, const char *reason)
 {
     if (!guard_of(http2->sock)->takes_no_more) {
@@ -69,6 +73,8 @@ void guard_streams_abort(h2o_http2_conn_t *http2, int error, const char *reason)
     http2->state = H2O_HTTP2_CONN_STATE_IS_CLOSING;
 }
 
+/* Closes each HTTP/2 connection that accepts no more requests and has no open stream. With `stops`,
+ * also starts to drain all other connections. */
 static void connections_visit(struct loop *loop, bool stops)
 {
     const h2o_linklist_t *anchor = &loop->context.http2._conns;
@@ -106,7 +112,8 @@ void guard_stop_go_on(struct loop *loop)
 
 /* ---- Slow clients ---- */
 
-/* The stream in this place of the table, if its client owes it a body or a window. */
+/* Returns the stream in this slot of the hash table if it waits for its client, either for the
+ * request body or for flow-control window to send data. Otherwise returns NULL. */
 static const h2o_http2_stream_t *stuck_at(const h2o_http2_conn_t *http2, khiter_t place)
 {
     const h2o_http2_stream_t *stream =

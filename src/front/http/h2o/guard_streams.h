@@ -1,6 +1,9 @@
-/* Confines the fault of an HTTP/2 stream to that stream, and ends connections in order. Callers
- * and proxies share one connection, but libh2o closes it for most faults, and allows 100 streams.
- * Everything runs on the connection's loop. */
+/* Confines an error on an HTTP/2 stream to that stream, and closes connections gracefully.
+ *
+ * Many callers may share one connection, for example behind a proxy. libh2o by itself closes the
+ * whole connection on most errors, and allows only 100 streams. All functions run on the
+ * connection's event loop.
+ */
 #ifndef TIERKV_FRONT_HTTP_H2O_GUARD_STREAMS_H
 #define TIERKV_FRONT_HTTP_H2O_GUARD_STREAMS_H
 
@@ -8,7 +11,7 @@
 
 #include <h2o/http2_internal.h>
 
-/* The limit that is compiled into libh2o. */
+/* The limit of concurrent streams per connection that is compiled into libh2o. */
 #define GUARD_LIBRARY_STREAMS_MAX 100
 
 static inline struct guard *guard_of(const h2o_socket_t *socket)
@@ -19,18 +22,19 @@ static inline struct guard *guard_of(const h2o_socket_t *socket)
 /* The number of streams that a connection may have open. */
 uint32_t guard_streams_max(const h2o_http2_conn_t *http2);
 
-/* Keeps the library from refusing a new stream beyond its own limit, if ours allows it. */
+/* Prevents libh2o from refusing a new stream that exceeds its built-in limit but is within
+ * guard_streams_max(). */
 void guard_streams_admit(h2o_http2_conn_t *http2, h2o_http2_stream_t *stream);
 
 /* Sends RST_STREAM with one of the library's error codes, and ends the stream if it is open. */
 void guard_streams_reset(h2o_http2_conn_t *http2, uint32_t stream_id, int error);
 
-/* Sends GOAWAY, once. The connection takes no more requests, and guard_turn() closes it when the
- * accepted ones are answered. */
+/* Sends GOAWAY, unless it was already sent. The connection then accepts no more requests, and
+ * guard_turn() closes it once all accepted requests have been answered. */
 void guard_streams_drain(h2o_http2_conn_t *http2, const char *reason);
 
-/* Ends a connection at once: the library writes what waits, then GOAWAY with this error code of its
- * own, then closes. */
+/* Closes a connection without waiting for its requests. libh2o writes the buffered output, then
+ * GOAWAY, and then closes the socket. `error` is an H2O_HTTP2_ERROR_ code. */
 void guard_streams_abort(h2o_http2_conn_t *http2, int error, const char *reason);
 
 #endif

@@ -1,13 +1,13 @@
-/* See library_errors.h.
+/* Converts the error responses that libh2o generates itself from plain text to JSON.
  *
- * libh2o refuses some requests in plain text before a handler sees them: a body that is far too
- * large or broken, an unknown expectation, a header with forbidden bytes. A filter gives these
- * answers a JSON body.
+ * libh2o refuses some requests before a handler sees them: a body that is far too large or
+ * malformed, an unknown Expect header, a header with forbidden bytes. An output filter replaces the
+ * body of these responses.
  *
- * If libh2o cannot parse a request at all, no filter runs: it writes a fixed text to the socket. So
- * this file defines h2o_socket_write(), which the library calls instead of its own, and replaces
- * that text. libh2o's 100 passes there, too, so that some clients are redirected instead
- * (early_redirect.h). Writes of a connection with TLS go on to its TLS socket.
+ * If libh2o cannot parse a request at all, no filter runs: the library writes a fixed text to the
+ * socket. So this file overrides h2o_socket_write(), and replaces that text there. The override has
+ * two more jobs. It replaces "100 Continue" by a redirect for some clients (early_redirect.h), and
+ * it passes the writes of TLS connections to tls_socket_write().
  */
 #include "front/http/h2o/library_errors.h"
 
@@ -31,8 +31,8 @@ struct replaced_body {
     h2o_iovec_t text;
 };
 
-/* The text names both limits, because nobody knows yet whether the body is one value or an
- * object. */
+/* Returns the JSON body for status 413. The message names both size limits, because it is not known
+ * yet whether the request body is a single value or a JSON object. */
 static h2o_iovec_t too_large_text(h2o_req_t *req)
 {
     const struct loop *loop = H2O_STRUCT_FROM_MEMBER(struct loop, context, req->conn->ctx);
@@ -64,7 +64,7 @@ static h2o_iovec_t text_of(h2o_req_t *req)
     }
 }
 
-/* libh2o sends such a body in one piece. */
+/* Sends the JSON text instead of libh2o's error body, which always arrives in a single call. */
 static void send_replaced(h2o_ostream_t *stream, h2o_req_t *req, h2o_iovec_t *pieces,
                           size_t n_pieces, h2o_send_state_t state)
 {
@@ -104,7 +104,8 @@ void library_errors_as_json(h2o_pathconf_t *path)
 
 typedef void (*write_function)(h2o_socket_t *, h2o_iovec_t *, size_t, h2o_socket_cb);
 
-/* Only one answer of the library begins like this and comes in one piece. */
+/* The start of libh2o's response to a request that it cannot parse. No other response begins like
+ * this and is written as a single buffer. */
 static const char plain_refusal[] = "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain";
 static const char go_on[] = "HTTP/1.1 100 Continue";
 
@@ -115,6 +116,8 @@ static bool pieces_begin_with(const h2o_iovec_t *pieces, size_t n, const char *s
     return n == 1 && pieces->len >= length && memcmp(pieces->base, start, length) == 0;
 }
 
+/* Writes to the socket with libh2o's original h2o_socket_write(). On a TLS connection,
+ * tls_socket_write() sends the bytes, and an empty write makes libh2o schedule the callback. */
 static void socket_write(h2o_socket_t *socket, h2o_iovec_t *pieces, size_t n,
                          h2o_socket_cb on_written)
 {
@@ -138,7 +141,8 @@ static void socket_write(h2o_socket_t *socket, h2o_iovec_t *pieces, size_t n,
 
 #pragma GCC visibility push(default)
 
-/* The parameters have the library's names. */
+/* Overrides the function of libh2o, to intercept "100 Continue" and the plain-text 400 response.
+ * The parameter names match libh2o's declaration. */
 void h2o_socket_write(h2o_socket_t *sock, h2o_iovec_t *bufs, size_t bufcnt, h2o_socket_cb cb)
 {
     const char *answer;

@@ -1,4 +1,5 @@
-/* See linger.h. A second descriptor keeps the socket open after libh2o has closed its own. */
+/* Implements the lingering close that linger.h describes. A duplicate descriptor keeps the socket
+ * open after libh2o has closed its own. */
 #include "front/http/h2o/linger.h"
 
 #include "base/clock.h"
@@ -15,17 +16,19 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* Long enough for a large body, because some clients send everything before they read. */
+/* The longest time that a connection lingers. It must suffice to upload a large body, because some
+ * clients send everything before they read. */
 #define LINGER_MS_MAX 10000
-/* The loops share a limit, and each has a part between the other two numbers. Beyond it, the oldest one is closed.
- * node/capacity.c reserves the descriptors. */
+/* Limits on the number of lingering connections. Each event loop gets an equal part of
+ * LINGERING_SHARED, clamped to LINGERING_MIN..LINGERING_MAX. A loop that exceeds its part closes
+ * its oldest lingering connection. node/capacity.c reserves the descriptors. */
 #define LINGERING_SHARED 128
 #define LINGERING_MIN    8
 #define LINGERING_MAX    64
-/* A client that has received everything may still be reading it, and acknowledge that by frames. It counts as done
- * after this time without traffic. */
+/* At shutdown, a client counts as finished only after this time without traffic. A client that has
+ * received all bytes may still be reading them, and may send HTTP/2 frames in reply. */
 #define QUIET_MS 250
-/* Discarded in one turn, so that other connections get theirs. */
+/* The most input that is discarded per read event, so that other connections are served too. */
 #define DISCARD_BYTES_MAX (4u << 20)
 
 struct lingering {
@@ -54,8 +57,8 @@ static void lingering_end(struct loop *loop, struct lingering *linger)
     free(linger);
 }
 
-/* For TCP the kernel discards the bytes without a copy. A function of its own, because
- * tests/lib/sanitizer/tsan.supp names it. */
+/* Discards pending input; for TCP the kernel does so without a copy. Returns the result of recv().
+ * This is a separate function because tests/lib/sanitizer/tsan.supp names it. */
 static __attribute__((noinline)) ssize_t bytes_discard(int fd)
 {
     return recv(fd, NULL, DISCARD_BYTES_MAX, MSG_TRUNC | MSG_DONTWAIT);
@@ -68,7 +71,8 @@ static void on_readable(h2o_socket_t *socket, const char *error)
     if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR)) {
         struct lingering *linger = socket->data;
         if (atomic_load(&linger->loop->stopping)) {
-            linger->input_ended = true; /* It may have closed only its half, and still read */
+            /* The client may have closed only its sending side, and may still be reading. */
+            linger->input_ended = true;
             h2o_socket_read_stop(socket);
         } else {
             lingering_end(linger->loop, linger);

@@ -1,4 +1,5 @@
-/* See malformed.h. The parser says only that it failed. This file looks for the usual causes. */
+/* Chooses the error response for an HTTP/1 request that cannot be parsed. The parser reports only
+ * that it failed, so this file looks for the usual causes. */
 #include "front/http/h2o/malformed.h"
 
 #include <string.h>
@@ -13,7 +14,7 @@
 #define HEADER_TOO_LARGE(message)                                                                  \
     ANSWER("431 Request Header Fields Too Large", "header_too_large", message)
 
-/* Counts the lines after the first one, up to an empty line. */
+/* Counts the header lines: all lines between the request line and the first empty line. */
 static size_t field_lines_count(const char *head, const char *end)
 {
     size_t fields = 0;
@@ -28,7 +29,8 @@ static size_t field_lines_count(const char *head, const char *end)
     return fields;
 }
 
-/* If the request line has the form METHOD TARGET HTTP/1.1, a header field must be wrong. */
+/* Chooses the 400 response by examining the request line. If the line has the correct form, METHOD
+ * TARGET HTTP/1.1, the response blames a header. */
 static const char *line_answer(const char *line, size_t n)
 {
     const char *target = memchr(line, ' ', n), *end = line + n, *version = NULL;
@@ -54,7 +56,7 @@ const char *malformed_answer(const char *head, size_t n, size_t bytes_max, size_
         return BAD_REQUEST("this port speaks plain HTTP: use http:// instead of https://");
     }
     while (head < end && (*head == '\r' || *head == '\n')) {
-        head++; /* The parser skips an empty line, too */
+        head++; /* Skip leading empty lines, as the parser does */
     }
     line_end = memchr(head, '\n', (size_t)(end - head));
     if (n >= bytes_max && line_end == NULL) {

@@ -1,4 +1,5 @@
-/* See repeated_field.h, and RFC 7541, section 6.2, for the format. */
+/* Caches the last Authorization header of an HTTP/2 connection; repeated_field.h says why. RFC
+ * 7541, section 6.2, defines how HPACK encodes a header. */
 #include "front/http/h2o/repeated_field.h"
 
 #include "front/http/h2o/guard_frames.h"
@@ -9,10 +10,11 @@
 
 struct repeated_field {
     size_t encoded_n, value_n;
-    char bytes[]; /* The field as it was sent, then its value */
+    char bytes[]; /* The HPACK-encoded header, followed by its decoded value */
 };
 
-/* A proxy sends the requests of many clients over one connection. So the time tells nothing. */
+/* Compares the end of the block with the cached header in constant time. A proxy sends the requests
+ * of many clients over one connection, so timing must not reveal another client's token. */
 size_t repeated_field_find(const struct connection *connection, const uint8_t *block, size_t n)
 {
     const struct repeated_field *field = connection->repeated_field;
@@ -26,7 +28,8 @@ size_t repeated_field_find(const struct connection *connection, const uint8_t *b
                : n;
 }
 
-/* The name is the 23rd entry of the static table, and the field is "without indexing" or "never indexed". */
+/* Returns whether an encoded header is Authorization (entry 23 of HPACK's static table), sent as a
+ * literal "without indexing" or "never indexed". */
 static bool is_unindexed_authorization(const uint8_t *field, size_t n)
 {
     return n > 2 && (field[0] == 0x0f || field[0] == 0x1f) && field[1] == 23 - 15;

@@ -1,6 +1,6 @@
-/* Stands in for klib's khash.h. libh2o's header of HTTP/2 connections includes that file, but its
- * package lacks it. This version has the same table layout. It can only find a stream, by klib's
- * hash function and order of probes, and changes nothing. */
+/* A read-only substitute for klib's khash.h. libh2o's header for HTTP/2 connections includes that
+ * file, but the libh2o package does not ship it. This version has klib's table layout, hash
+ * function and probe order. It can only look up streams. */
 #ifndef TIERKV_FRONT_HTTP_H2O_INTERNAL_KHASH_H
 #define TIERKV_FRONT_HTTP_H2O_INTERNAL_KHASH_H
 
@@ -10,7 +10,8 @@
 
 typedef uint32_t khiter_t;
 
-/* `flags` has two bits for each place. Both are 0 if the place is in use; 2 means never used. */
+/* Defines the table type and its lookup function. `flags` has two bits for each bucket: 0 means in
+ * use, and 2 means never used. */
 #define KHASH_MAP_INIT_INT64(name, value)                                                          \
     struct kh_##name {                                                                             \
         uint32_t n_buckets, size, n_occupied, upper_bound;                                         \
