@@ -35,9 +35,10 @@ void caller_remember(struct connection *connection, h2o_iovec_t credentials,
                      const struct client_identity *identity, uint64_t until_ms)
 {
     caller_forget(connection);
-    struct remembered_caller *remembered = credentials.len <= REMEMBERED_BYTES_MAX
-                                               ? malloc(sizeof(*remembered) + credentials.len)
-                                               : NULL;
+    if (credentials.len > REMEMBERED_BYTES_MAX) {
+        return;
+    }
+    struct remembered_caller *remembered = malloc(sizeof(*remembered) + credentials.len);
     if (remembered != NULL) {
         *remembered = (struct remembered_caller){*identity, until_ms, UINT64_MAX, credentials.len};
         memcpy(remembered->credentials, credentials.base, credentials.len);

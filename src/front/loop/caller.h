@@ -47,9 +47,10 @@ enum verdict caller_authorize(struct loop *loop, const struct caller *caller, un
 static inline enum verdict caller_check(struct loop *loop, const struct caller *caller,
                                         unsigned rights, struct scope scope)
 {
-    return identity_is_checked(loop_grants(loop), &caller->identity)
-               ? caller_authorize(loop, caller, rights, scope)
-               : VERDICT_ALLOWED;
+    if (!identity_is_checked(loop_grants(loop), &caller->identity)) {
+        return VERDICT_ALLOWED;
+    }
+    return caller_authorize(loop, caller, rights, scope);
 }
 /* Returns whether the caller has the rights, without counting or auditing a refusal. Used to filter
  * the entries of a list. */

@@ -34,9 +34,10 @@ bool credentials_basic_read(h2o_mem_pool_t *pool, h2o_iovec_t value, h2o_iovec_t
         return false;
     }
     h2o_iovec_t text = h2o_strdup(pool, value.base, value.len);
-    const char *colon = base64_decode_in_place(text.base, text.len, &text.len)
-                            ? memchr(text.base, ':', text.len)
-                            : NULL;
+    const char *colon = NULL;
+    if (base64_decode_in_place(text.base, text.len, &text.len)) {
+        colon = memchr(text.base, ':', text.len);
+    }
     const size_t name_len = colon != NULL ? (size_t)(colon - text.base) : 0;
     *ret_name = h2o_iovec_init(text.base, name_len);
     *ret_password =

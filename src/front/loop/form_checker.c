@@ -183,7 +183,10 @@ static void schemas_follow(struct schemas *schemas, const struct rules *rules)
     if (schemas->rules == rules) {
         return;
     }
-    struct schemas next = {.rules = rules != NULL ? rules_retain(rules) : NULL};
+    struct schemas next = {0};
+    if (rules != NULL) {
+        next.rules = rules_retain(rules);
+    }
     for (size_t i = 0; schemas->rules != NULL && i < schemas->rules->n; i++) {
         const size_t place = rules != NULL ? place_of(rules, schemas->rules->items[i]) : 0;
         if (rules != NULL && place < rules->n) {
@@ -207,12 +210,13 @@ static enum form_result rule_check(struct schemas *schemas, struct form_rule for
         return form_rule_check(&form, &key, ret_fault);
     }
     struct form_schema **schema = &schemas->items[place_of(schemas->rules, rule)];
-    const enum form_result result =
-        *schema == NULL ? form_schema_new(rule->schema, strlen(rule->schema), schema, ret_fault)
-                        : FORM_FITS;
-    if (result != FORM_FITS) {
-        *ret_fault = (struct form_fault){.message = "this node cannot use the rule's schema"};
-        return result;
+    if (*schema == NULL) {
+        const enum form_result result =
+            form_schema_new(rule->schema, strlen(rule->schema), schema, ret_fault);
+        if (result != FORM_FITS) {
+            *ret_fault = (struct form_fault){.message = "this node cannot use the rule's schema"};
+            return result;
+        }
     }
     form.schema = *schema;
     return form_rule_check(&form, &key, ret_fault);
@@ -291,9 +295,13 @@ static enum form_kind store_ask(const struct form_rule *rule, const struct form_
                                 bool of_neighbours)
 {
     struct turn *turn = rule->store;
-    const enum form_kind kind =
-        of_neighbours ? neighbours_ask(rule, key) : form_store_own_kind(turn->store, rule, key);
+    enum form_kind kind;
 
+    if (of_neighbours) {
+        kind = neighbours_ask(rule, key);
+    } else {
+        kind = form_store_own_kind(turn->store, rule, key);
+    }
     turn->needs_cold = turn->store->has_skipped && !form_rule_is_plain(rule, key);
     return kind;
 }
@@ -358,10 +366,13 @@ static bool put_check(void *context, const struct command_op *put)
     const size_t n = rules_of(job, put, rules);
     for (size_t i = 0; i < n && turn->status == 0; i++) {
         const enum form_result result = put_judge(turn, rules[i], put, &fault);
-        turn->status = turn->store != NULL && turn->store->has_failed ? REPLICA_BUSY
-                       : result == FORM_FITS                          ? 0
-                       : result == FORM_BROKEN ? refuse(job->operation, rules[i], put, &fault)
-                                               : REPLICA_NO_MEMORY;
+        if (turn->store != NULL && turn->store->has_failed) {
+            turn->status = REPLICA_BUSY;
+        } else if (result == FORM_BROKEN) {
+            turn->status = refuse(job->operation, rules[i], put, &fault);
+        } else if (result != FORM_FITS) {
+            turn->status = REPLICA_NO_MEMORY;
+        }
     }
     job->n_checked++;
     turn->is_cut_short = turn->schemas != NULL && clock_now_us() >= turn->until_us;

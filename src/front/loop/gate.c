@@ -92,7 +92,9 @@ static void send_or_return(struct loop *loop, struct replica_operation *operatio
 {
     operation->item.next = NULL;
     operation->status = 0;
-    status = status == 0 ? request_outgoing_add(loop, operation) : status;
+    if (status == 0) {
+        status = request_outgoing_add(loop, operation);
+    }
     if (status != 0) {
         metrics_add(METRIC_REFUSED_BUSY, status == REPLICA_BUSY);
         operation->status = status;
@@ -222,9 +224,12 @@ static int passage_begin(struct request *request, const struct form_job *job)
 {
     struct loop *loop = request->loop;
     struct replica_operation *operation = job->operation;
-    struct passage *passage = gate_open(loop) ? malloc(sizeof(*passage)) : NULL;
     int status = 0;
 
+    if (!gate_open(loop)) {
+        return REPLICA_NO_MEMORY;
+    }
+    struct passage *passage = malloc(sizeof(*passage));
     if (passage == NULL) {
         return REPLICA_NO_MEMORY;
     }
@@ -268,12 +273,17 @@ int gate_submit(struct request *request, struct replica_operation *operation)
         loop_view_renew(request->loop);
         job.is_former = request->loop->view.cluster_version < RULES_SETTINGS_CLUSTER_VERSION;
         form_checker_survey(&job);
-        operation->status = job.rule != NULL && job.is_light ? form_checker_check_now(&job) : 0;
+        if (job.rule != NULL && job.is_light) {
+            operation->status = form_checker_check_now(&job);
+        } else {
+            operation->status = 0;
+        }
     }
-    return operation->status == 0 && job.is_light && !operation->is_dry &&
-                   !is_behind_others(request)
-               ? request_outgoing_add(request->loop, operation)
-               : passage_begin(request, &job);
+    if (operation->status == 0 && job.is_light && !operation->is_dry &&
+        !is_behind_others(request)) {
+        return request_outgoing_add(request->loop, operation);
+    }
+    return passage_begin(request, &job);
 }
 
 size_t gate_mark_bytes(struct loop *loop, const void *key, size_t key_len, const void *value,

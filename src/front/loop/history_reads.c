@@ -150,15 +150,16 @@ static void asking_end(struct asking *asking, int status, const struct history_c
 static void room_found(struct room *room, bool is_granted)
 {
     struct asking *asking = H2O_STRUCT_FROM_MEMBER(struct asking, room, room);
-    const int status = is_granted && asking->is_wanted(asking)
-                           ? watching_ask(asking->watching, asking->operation, &asking->question)
-                           : REPLICA_BUSY;
-
-    if (status == 0) {
-        asking->operation = NULL;
-    } else {
-        asking_end(asking, status, NULL);
+    if (!is_granted || !asking->is_wanted(asking)) {
+        asking_end(asking, REPLICA_BUSY, NULL);
+        return;
     }
+    const int status = watching_ask(asking->watching, asking->operation, &asking->question);
+    if (status != 0) {
+        asking_end(asking, status, NULL);
+        return;
+    }
+    asking->operation = NULL;
 }
 
 static void asking_send(struct asking *asking)

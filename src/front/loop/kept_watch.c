@@ -34,8 +34,11 @@ static void kept_ask(struct watching *watching, struct hub_reading *reading, boo
     if (question != NULL && operation != NULL) {
         *question = (struct kept_question){{answered}, reading, kept, is_repeated};
         operation->history->asks_engine = true;
-        status = watching->is_closed ? REPLICA_SHUTDOWN
-                                     : watching_ask(watching, operation, &question->question);
+        if (watching->is_closed) {
+            status = REPLICA_SHUTDOWN;
+        } else {
+            status = watching_ask(watching, operation, &question->question);
+        }
     }
     if (status != 0) {
         free(question);
@@ -61,9 +64,11 @@ static void answered(struct watching *watching, struct question *question,
     const struct kept_question asked = *(struct kept_question *)question;
     struct hub_reading *reading = asked.reading;
     const int status = operation->status;
-    const uint64_t revision =
-        status == 0 ? revision_found(&operation->history->versions, asked.kept) : 0;
+    uint64_t revision = 0;
 
+    if (status == 0) {
+        revision = revision_found(&operation->history->versions, asked.kept);
+    }
     free(question);
     if (status != 0 && status != REPLICA_NO_HISTORY) {
         hub_read_failed(reading, status, 0);

@@ -38,7 +38,10 @@ struct page_text *page_text_find(const struct watch_page *page, const void *form
     while (text != NULL && text->form != form) {
         text = text->next;
     }
-    return text != NULL ? page_text_retain(text) : NULL;
+    if (text == NULL) {
+        return NULL;
+    }
+    return page_text_retain(text);
 }
 
 size_t page_text_bytes(const struct watch_page *page, const struct watch_event *previous)
@@ -60,9 +63,12 @@ struct page_text *page_text_new(struct budget *budget, struct watch_page *page, 
 {
     struct account account = {.budget = budget, .forces = true};
     struct page_text *made = malloc(sizeof(*made));
-    struct blob *blob = made != NULL ? blob_new(&account) : NULL;
-    const bool is_whole = blob != NULL && blob_add(blob, text);
+    struct blob *blob = NULL;
 
+    if (made != NULL) {
+        blob = blob_new(&account);
+    }
+    const bool is_whole = blob != NULL && blob_add(blob, text);
     if (is_whole) {
         blob_complete(blob);
     } else {

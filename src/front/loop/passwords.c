@@ -122,6 +122,8 @@ bool password_login(struct loop *loop, const struct client_identity *identity, b
     }
     const struct grants_user *user = grants_user(grants, identity->name);
     const uint64_t until_ms = clock_wall_ms() + loop->server->options.login_ttl_ms;
-    return slides ? token_make_sliding_login(user, until_ms, ret_login)
-                  : token_make_login(user, until_ms, ret_login);
+    if (slides) {
+        return token_make_sliding_login(user, until_ms, ret_login);
+    }
+    return token_make_login(user, until_ms, ret_login);
 }

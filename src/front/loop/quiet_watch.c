@@ -46,8 +46,11 @@ static void crossed(struct runner *runner)
 {
     struct crossing *crossing = (struct crossing *)runner;
     const struct kv_rows *changes = &crossing->gap.changes;
-    struct watch_event *events =
-        runner->call.error == KV_OK ? calloc(changes->n + 1, sizeof(*events)) : NULL;
+    struct watch_event *events = NULL;
+
+    if (runner->call.error == KV_OK) {
+        events = calloc(changes->n + 1, sizeof(*events));
+    }
     struct watch_page page = {.events = events, .n = changes->n, .revision = crossing->gap.upto};
 
     request_take(runner->request);
@@ -88,9 +91,12 @@ void quiet_watch_read(struct watching *watching, struct hub_reading *reading, ui
     }
     const struct range_keys *keys = reading->keys;
     struct crossing *crossing = calloc(1, sizeof(*crossing) + keys->from_len + keys->to_len);
+    if (crossing == NULL) {
+        hub_read_failed(reading, REPLICA_NO_MEMORY, 0);
+        return;
+    }
     int status = REPLICA_NO_MEMORY;
-    struct request *request =
-        crossing != NULL ? request_new_call(watching->loop, refused, &status) : NULL;
+    struct request *request = request_new_call(watching->loop, refused, &status);
     if (request == NULL) {
         free(crossing);
         hub_read_failed(reading, status, 0);

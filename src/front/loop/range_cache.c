@@ -408,9 +408,10 @@ static bool room_make(struct range_cache *cache, const struct cached_range *entr
     for (size_t steps = 0;
          cache->bytes + entry->bytes > room || cache->n >= ENTRIES_MIN + room / ENTRY_ROOM_BYTES;
          steps++) {
-        struct cached_range *victim = entry->uses > 1 && entry->bytes <= room && steps < STEPS_MAX
-                                          ? victim_choose(cache, entry, interval_ms)
-                                          : NULL;
+        if (entry->uses <= 1 || entry->bytes > room || steps >= STEPS_MAX) {
+            return false;
+        }
+        struct cached_range *victim = victim_choose(cache, entry, interval_ms);
         if (victim == NULL) {
             return false;
         }
@@ -580,8 +581,10 @@ struct range_cache *range_cache_new(struct tiers *tiers, struct budget *budget)
     const size_t room = budget_max(budget) / BUDGET_PART + tiers_hot_loan_max(tiers);
     const size_t n_buckets = BUCKETS_MIN + room / BUCKET_ROOM_BYTES;
     struct range_cache *cache = aligned_alloc(_Alignof(struct range_cache), sizeof(*cache));
-    struct bucket *buckets = cache != NULL ? calloc(n_buckets, sizeof(*buckets)) : NULL;
-
+    if (cache == NULL) {
+        return NULL;
+    }
+    struct bucket *buckets = calloc(n_buckets, sizeof(*buckets));
     if (buckets == NULL) {
         free(cache);
         return NULL;

@@ -37,9 +37,11 @@ void refusal_describe(const struct rule_refusal *refusal, char ret_text[static R
     char key[SHOWN_BYTES], rule[SHOWN_BYTES], more[SHOWN_BYTES], place[SHOWN_BYTES + 8] = "";
 
     if (fault->has_pointer) {
-        snprintf(place, sizeof(place), " at %s",
-                 fault->pointer[0] != '\0' ? show(fault->pointer, strlen(fault->pointer), more)
-                                           : "the top level");
+        const char *pointer = "the top level";
+        if (fault->pointer[0] != '\0') {
+            pointer = show(fault->pointer, strlen(fault->pointer), more);
+        }
+        snprintf(place, sizeof(place), " at %s", pointer);
     } else if (fault->line != 0 && fault->column != 0) {
         snprintf(place, sizeof(place), " at line %zu, column %zu", fault->line, fault->column);
     } else if (fault->line != 0) {

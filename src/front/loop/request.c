@@ -218,6 +218,28 @@ static void request_refuse(struct request *request, int status)
     give_up(request, status, NULL);
 }
 
+/* Adds the request's id and caller to a write, and hands the operation to the gate or the replica.
+ * Returns 0 or a REPLICA_ code. On failure the caller still owns the operation. */
+static int tag_and_queue(struct request *request, struct replica_operation *operation)
+{
+    int added = 0;
+
+    if (request->id != NULL && operation->type == REPLICA_WRITE) {
+        added = replica_operation_id_add(operation, request->id, request->n_refused);
+    }
+    request->id_is_added = added > 0;
+    if (added < 0) {
+        return REPLICA_NO_MEMORY;
+    }
+    if (request->caller != NULL && !caller_sign(request->loop, request->caller, operation)) {
+        return REPLICA_NO_MEMORY;
+    }
+    if (operation->type == REPLICA_WRITE) {
+        return gate_submit(request, operation);
+    }
+    return request_outgoing_add(request->loop, operation);
+}
+
 int request_try_submit(struct request *request, struct replica_operation *operation,
                        void (*replied)(struct request *, const struct replica_operation *))
 {
@@ -230,16 +252,7 @@ int request_try_submit(struct request *request, struct replica_operation *operat
     request->outcome_known = false;
     request->renews = operation->type == REPLICA_LEASE_RENEW ||
                       (operation->type == REPLICA_LEASE_GET && request->renews);
-    const int added = request->id != NULL && operation->type == REPLICA_WRITE
-                          ? replica_operation_id_add(operation, request->id, request->n_refused)
-                          : 0;
-    request->id_is_added = added > 0;
-    int status = REPLICA_NO_MEMORY;
-    if (added >= 0 &&
-        (request->caller == NULL || caller_sign(request->loop, request->caller, operation))) {
-        status = operation->type == REPLICA_WRITE ? gate_submit(request, operation)
-                                                  : request_outgoing_add(request->loop, operation);
-    }
+    const int status = tag_and_queue(request, operation);
     if (status != 0) {
         replica_operation_free(operation);
         return status;
@@ -251,9 +264,11 @@ int request_try_submit(struct request *request, struct replica_operation *operat
 void request_submit(struct request *request, struct replica_operation *operation,
                     void (*replied)(struct request *, const struct replica_operation *))
 {
-    int status =
-        operation != NULL ? request_try_submit(request, operation, replied) : REPLICA_NO_MEMORY;
-
+    if (operation == NULL) {
+        request_refuse(request, REPLICA_NO_MEMORY);
+        return;
+    }
+    const int status = request_try_submit(request, operation, replied);
     if (status != 0) {
         request_refuse(request, status);
     }
@@ -261,21 +276,24 @@ void request_submit(struct request *request, struct replica_operation *operation
 
 void request_send_off(struct loop *loop, struct replica_operation *operation)
 {
-    struct request *request = operation != NULL ? request_allocate(loop) : NULL;
-
-    if (request == NULL) {
-        replica_operation_free(operation);
+    if (operation == NULL) {
         return;
+    }
+    struct request *request = request_allocate(loop);
+    if (request == NULL) {
+        goto fail;
     }
     operation->owner = request;
     operation->reply = loop->inbox;
     if (request_outgoing_add(loop, operation) != 0) {
-        replica_operation_free(operation);
-        free(request);
-        return;
+        goto fail;
     }
     request->references = 1;
     loop->n_waiting++;
+    return;
+fail:
+    replica_operation_free(operation);
+    free(request);
 }
 
 void request_submit_consistent(struct request *request,
@@ -334,11 +352,15 @@ void request_consistent_flush(struct loop *loop)
     if (loop->consistent == NULL) {
         return;
     }
+    /* If memory runs out, the reads stay queued for the next attempt, or until they time out. */
     batch = malloc(sizeof(*batch));
-    operation = batch != NULL ? replica_read_index_new() : NULL;
+    if (batch == NULL) {
+        return;
+    }
+    operation = replica_read_index_new();
     if (operation == NULL) {
         free(batch);
-        return; /* The reads stay queued for the next attempt, or until they time out */
+        return;
     }
     batch->requests = loop->consistent;
     loop->consistent = NULL;
@@ -497,8 +519,13 @@ static int read_start(struct request *request, const struct tiers_record **ret_r
     int status;
 
     request->read = (struct tiers_read){.done = read_done, .owner = request};
-    status = (request->peeks ? tiers_reader_peek : tiers_reader_get)(
-        loop->reader, TIERS_SPACE_USER, request->key, request->key_len, &request->read, ret_record);
+    if (request->peeks) {
+        status = tiers_reader_peek(loop->reader, TIERS_SPACE_USER, request->key, request->key_len,
+                                   &request->read, ret_record);
+    } else {
+        status = tiers_reader_get(loop->reader, TIERS_SPACE_USER, request->key, request->key_len,
+                                  &request->read, ret_record);
+    }
     if (timed && status == 0 && !request->peeks) {
         metrics_observe_many(latency_of(loop), clock_now_us() - began_us, TIMED_STRIDE);
     }
@@ -524,7 +551,10 @@ static void busy_retry(struct loop *loop, struct busy_reads *busy)
 {
     for (struct request *request; (request = busy->first) != NULL; request_let_go(request)) {
         const struct tiers_record *record = NULL;
-        const int status = request->waits ? read_start(request, &record) : 0;
+        int status = 0;
+        if (request->waits) {
+            status = read_start(request, &record);
+        }
         if (status == TIERS_BUSY && busy_of(loop) == busy) {
             return;
         }

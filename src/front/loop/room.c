@@ -150,8 +150,10 @@ static bool queue_pass(struct room *room)
     const size_t bytes = within(account->budget, room->bytes);
 
     if (queue->waiting.next != &room->link || !account_has_turn(account, false)) {
-        return for_share ? budget_take(account->budget, bytes)
-                         : take(server, room->bytes, room->sender != NULL);
+        if (for_share) {
+            return budget_take(account->budget, bytes);
+        }
+        return take(server, room->bytes, room->sender != NULL);
     }
     account->counted = 0; /* The room takes over the bytes that the queue has reserved */
     if (!for_share) {

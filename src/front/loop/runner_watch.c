@@ -145,18 +145,18 @@ bool runner_watch_begin(struct runner *runner)
     const struct kv_view *view = call->watch.view;
     const struct range_keys keys = span_keys(view->parts[0].from, view->parts[view->n - 1].to);
     const int status = waiting_admit(runner->loop);
-    struct runner_watch *watch = status == 0 ? calloc(1, sizeof(*watch)) : NULL;
+    struct runner_watch *watch = NULL;
 
-    if (watch != NULL) {
-        watch->subscriber.until_ms = call->login_end_ms;
+    if (status != 0) {
+        goto fail;
     }
-    if (watch == NULL ||
-        !subscriber_add(&watch->subscriber, runner->loop, &changes, &keys, call->watch.after)) {
-        free(watch);
-        call->error = status == REPLICA_BUSY ? KV_TOO_MANY_WAITERS : KV_REPLICA;
-        call->cause = status != 0 ? status : REPLICA_NO_MEMORY;
-        call->watch.end = KV_WATCH_FAILED;
-        return false;
+    watch = calloc(1, sizeof(*watch));
+    if (watch == NULL) {
+        goto fail;
+    }
+    watch->subscriber.until_ms = call->login_end_ms;
+    if (!subscriber_add(&watch->subscriber, runner->loop, &changes, &keys, call->watch.after)) {
+        goto fail;
     }
     watch->runner = runner;
     runner->watch = watch;
@@ -165,4 +165,10 @@ bool runner_watch_begin(struct runner *runner)
     waiting_client_begin(runner->loop, &watch->client, &client, call->watch.until_ms);
     subscriber_ready(&watch->subscriber);
     return true;
+fail:
+    free(watch);
+    call->error = status == REPLICA_BUSY ? KV_TOO_MANY_WAITERS : KV_REPLICA;
+    call->cause = status != 0 ? status : REPLICA_NO_MEMORY;
+    call->watch.end = KV_WATCH_FAILED;
+    return false;
 }

@@ -32,10 +32,12 @@ static int check_run(struct worker_job *job)
     struct check *check = (struct check *)job;
     struct form_schema *schema = NULL;
 
-    check->result =
-        clock_now_ms() < check->until_ms
-            ? form_schema_new(check->schema, strlen(check->schema), &schema, &check->fault)
-            : FORM_NO_MEMORY;
+    if (clock_now_ms() < check->until_ms) {
+        check->result =
+            form_schema_new(check->schema, strlen(check->schema), &schema, &check->fault);
+    } else {
+        check->result = FORM_NO_MEMORY;
+    }
     form_schema_free(schema);
     inbox_put_chain(check->reply, &check->item, &check->item);
     return 0;
@@ -86,8 +88,10 @@ bool schema_check_begin(struct request *request, const char *schema, schema_chec
 {
     struct loop *loop = request->loop;
     const size_t bytes = strlen(schema) + 1;
-    struct check *check = checks_open(loop) ? malloc(sizeof(*check) + bytes) : NULL;
-
+    if (!checks_open(loop)) {
+        return false;
+    }
+    struct check *check = malloc(sizeof(*check) + bytes);
     if (check == NULL) {
         return false;
     }

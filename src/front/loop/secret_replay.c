@@ -112,17 +112,23 @@ int secret_replay_filter(const struct subscriber *subscriber, const struct watch
     const struct watch_event **secret = calloc(page->n, sizeof(const struct watch_event *));
     bool *hidden = calloc(page->n, sizeof(*hidden));
     int status = REPLICA_NO_MEMORY;
-    if (secret != NULL && hidden != NULL) {
-        size_t n = 0;
-        for (size_t i = 0; i < page->n && page->events[i].revision <= subscriber->began; i++) {
-            if (rules_is_secret(rules, page->events[i].key, page->events[i].key_len)) {
-                secret[n++] = &page->events[i];
-            }
-        }
-        status = !hidden_find(subscriber, page, previous, secret, n, hidden) ? HUB_COMPACTED
-                 : rest_copy(page, hidden, ret_events, ret_n)                ? 0
-                                                                             : REPLICA_NO_MEMORY;
+    size_t n = 0;
+    if (secret == NULL || hidden == NULL) {
+        goto done;
     }
+    for (size_t i = 0; i < page->n && page->events[i].revision <= subscriber->began; i++) {
+        if (rules_is_secret(rules, page->events[i].key, page->events[i].key_len)) {
+            secret[n++] = &page->events[i];
+        }
+    }
+    if (!hidden_find(subscriber, page, previous, secret, n, hidden)) {
+        status = HUB_COMPACTED;
+        goto done;
+    }
+    if (rest_copy(page, hidden, ret_events, ret_n)) {
+        status = 0;
+    }
+done:
     free(secret);
     free(hidden);
     return status;

@@ -59,10 +59,10 @@ static bool page_give(struct kv_call *call, const struct kv_page *page, uint64_t
 {
     const bool is_past = call->page.revision != 0;
     const uint64_t least = call->page.present;
-    const char *next = is_past || page->revision >= least
-                           ? arena_copy(&call->arena, page->next.at, page->next.n)
-                           : NULL;
-
+    if (!is_past && page->revision < least) {
+        return false;
+    }
+    const char *next = arena_copy(&call->arena, page->next.at, page->next.n);
     if (next == NULL) {
         return false;
     }
@@ -169,6 +169,7 @@ static void reading_end(struct runner *reader, const struct kv_page *page)
 {
     const struct http_server *server = reader->loop->server;
     const enum kv_error error = reader->call.error;
+    const bool fails_all = error == KV_ANSWER_TOO_LARGE || error == KV_NO_ROOM;
     struct runners *runners = reader->loop->runners;
     struct shared_range *range = reader->reading;
 
@@ -178,7 +179,7 @@ static void reading_end(struct runner *reader, const struct kv_page *page)
     const uint64_t now_ms = clock_now_ms();
     while (!h2o_linklist_is_empty(&range->waiting)) {
         struct runner *runner = H2O_STRUCT_FROM_MEMBER(struct runner, queued, range->waiting.next);
-        runner->call.error = error == KV_ANSWER_TOO_LARGE || error == KV_NO_ROOM ? error : KV_OK;
+        runner->call.error = fails_all ? error : KV_OK;
         const bool is_done =
             runner->call.error != KV_OK || (page != NULL && page_give(&runner->call, page, now_ms));
         runner_queue(runner, is_done ? &runners->ready : &runners->asking);

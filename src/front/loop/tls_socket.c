@@ -133,8 +133,11 @@ static bool output_flush(struct tls_socket *tls)
             tls->unsent_at = tls->unasked_bytes = 0;
         }
     }
-    const bool is_next = output->n > 0 && tls->unsent.n == 0 && !tls->is_broken;
-    output_keep(tls, is_next ? bytes_send(tls, output->bytes, output->n) : 0);
+    size_t sent = 0;
+    if (output->n > 0 && tls->unsent.n == 0 && !tls->is_broken) {
+        sent = bytes_send(tls, output->bytes, output->n);
+    }
+    output_keep(tls, sent);
     return tls->unsent.n == 0 && !tls->is_broken;
 }
 
@@ -334,8 +337,11 @@ enum tls_socket_step tls_socket_shake(struct tls_socket *tls, const char **ret_c
             input_take(tls);
         } else if (SSL_get_error(tls->ssl, result) != SSL_ERROR_WANT_READ ||
                    tls->handshake_bytes == HANDSHAKE_BYTES_MAX) {
-            *ret_cause = tls->handshake_bytes == HANDSHAKE_BYTES_MAX ? "it is too large"
-                                                                     : failure_cause(tls->ssl);
+            if (tls->handshake_bytes == HANDSHAKE_BYTES_MAX) {
+                *ret_cause = "it is too large";
+            } else {
+                *ret_cause = failure_cause(tls->ssl);
+            }
             room->input_at = room->input_n = 0;
             output_flush(tls); /* Send the TLS alert */
             return TLS_SOCKET_FAILED;

@@ -118,8 +118,11 @@ static void feed_drain(struct watching *watching)
  * changes that were sent before a reply must reach the hub first. */
 static void inboxes_take(struct watching *watching, bool has_replies)
 {
-    struct inbox_item *item = has_replies ? inbox_take(watching->replies) : NULL;
+    struct inbox_item *item = NULL;
 
+    if (has_replies) {
+        item = inbox_take(watching->replies);
+    }
     watching->woken = watching->has_replies = false;
     feed_drain(watching);
     while (item != NULL) {

@@ -74,7 +74,10 @@ static uint64_t address_charge(const struct connection *connection, uint64_t cos
     const struct source key = source_network(&connection->source);
     const uint64_t now_us = clock_now_us();
     pthread_mutex_lock(&server->handshakes.mutex);
-    const uint64_t wait_us = may_refuse ? throttle_wait_us(throttle, &key, sizeof(key), now_us) : 0;
+    uint64_t wait_us = 0;
+    if (may_refuse) {
+        wait_us = throttle_wait_us(throttle, &key, sizeof(key), now_us);
+    }
     for (uint64_t i = 0; i < cost && wait_us == 0; i++) {
         throttle_count(throttle, &key, sizeof(key), now_us);
     }

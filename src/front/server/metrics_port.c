@@ -238,8 +238,10 @@ static ssize_t head_receive(struct tls *tls, struct client *client)
             SSL_set_accept_state(client->ssl);
         }
     }
-    return client->ssl != NULL ? ssl_result(client, SSL_read(client->ssl, to, (int)room))
-                               : recv(client->fd, to, room, 0);
+    if (client->ssl != NULL) {
+        return ssl_result(client, SSL_read(client->ssl, to, (int)room));
+    }
+    return recv(client->fd, to, room, 0);
 }
 
 /* Reads or writes once, without blocking. Returns false if the connection must be closed. */
@@ -256,8 +258,11 @@ static bool client_advance(const struct metrics_port_pages *pages, struct client
     } else if (client->state == CLIENT_RECEIVES) {
         const char *rest = client->response + client->sent_bytes;
         const size_t rest_bytes = client->response_bytes - client->sent_bytes;
-        n = client->ssl != NULL ? ssl_result(client, SSL_write(client->ssl, rest, (int)rest_bytes))
-                                : send(client->fd, rest, rest_bytes, MSG_NOSIGNAL);
+        if (client->ssl != NULL) {
+            n = ssl_result(client, SSL_write(client->ssl, rest, (int)rest_bytes));
+        } else {
+            n = send(client->fd, rest, rest_bytes, MSG_NOSIGNAL);
+        }
         client->sent_bytes += n > 0 ? (size_t)n : 0;
         if (client->sent_bytes == client->response_bytes) {
             shutdown(client->fd, SHUT_WR);
@@ -381,9 +386,13 @@ static void port_free(struct metrics_port *port)
 static int port_open(struct metrics_port *port, const struct listeners *reserved)
 {
     port->stop_fd = eventfd(0, EFD_CLOEXEC);
-    return port->stop_fd < 0 || listeners_listen(reserved, LISTEN_BACKLOG, &port->listeners) != 0
-               ? -1
-               : thread_start(&port->thread, "metrics", port_run, port);
+    if (port->stop_fd < 0) {
+        return -1;
+    }
+    if (listeners_listen(reserved, LISTEN_BACKLOG, &port->listeners) != 0) {
+        return -1;
+    }
+    return thread_start(&port->thread, "metrics", port_run, port);
 }
 
 /* Binds the address and starts the port. If `server` is not NULL, the port number must differ from

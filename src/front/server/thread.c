@@ -319,11 +319,13 @@ static void on_reader(h2o_socket_t *socket, const char *error)
  * component do its work. */
 static void round_of(struct loop *loop)
 {
-    h2o_evloop_run(loop->context.loop,
-                   watching_is_due(loop) || topics_are_due(loop) || grpc_is_due(loop) ||
-                           gzip_is_due(loop)
-                       ? 0
-                       : runners_sleep_ms(loop, rooms_wait(loop) ? ROOMS_MS : ROUND_MS_MAX));
+    int sleep_ms = 0;
+
+    if (!watching_is_due(loop) && !topics_are_due(loop) && !grpc_is_due(loop) &&
+        !gzip_is_due(loop)) {
+        sleep_ms = runners_sleep_ms(loop, rooms_wait(loop) ? ROOMS_MS : ROUND_MS_MAX);
+    }
+    h2o_evloop_run(loop->context.loop, sleep_ms);
     if (rooms_wait(loop)) {
         buffers_recount(loop);
         rooms_turn(loop);

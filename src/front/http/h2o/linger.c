@@ -66,8 +66,11 @@ static __attribute__((noinline)) ssize_t bytes_discard(int fd)
 
 static void on_readable(h2o_socket_t *socket, const char *error)
 {
-    ssize_t n = error != NULL ? 0 : bytes_discard(h2o_socket_get_fd(socket));
+    ssize_t n = 0;
 
+    if (error == NULL) {
+        n = bytes_discard(h2o_socket_get_fd(socket));
+    }
     if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR)) {
         struct lingering *linger = socket->data;
         if (atomic_load(&linger->loop->stopping)) {
