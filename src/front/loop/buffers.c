@@ -56,7 +56,7 @@ bool buffers_are_crowded(const struct http_server *server)
 
 /* Makes sure that the loop has at least `bytes` reserved for new responses. Returns false if the
  * budget is full. With `forces`, exceeds the budget instead. */
-static bool spare_fill(struct loop *loop, size_t bytes, bool forces)
+static bool reserve_ahead(struct loop *loop, size_t bytes, bool forces)
 {
     const size_t more = bytes > STEP_BYTES ? bytes : STEP_BYTES;
 
@@ -76,18 +76,18 @@ static bool spare_fill(struct loop *loop, size_t bytes, bool forces)
 
 void buffers_count(struct loop *loop, size_t bytes)
 {
-    spare_fill(loop, bytes, true);
+    reserve_ahead(loop, bytes, true);
     loop->buffers.spare_bytes -= bytes;
     loop->buffers.made_bytes += bytes;
 }
 
 bool buffers_admit(struct loop *loop, size_t bytes)
 {
-    if (!spare_fill(loop, bytes, false)) {
+    if (!reserve_ahead(loop, bytes, false)) {
         /* Measure again and retry: most earlier responses may have been sent since the last
          * measurement. */
         buffers_recount(loop);
-        if (!spare_fill(loop, bytes, false)) {
+        if (!reserve_ahead(loop, bytes, false)) {
             loop->server->buffers.refused_ms = clock_now_ms();
             return false;
         }

@@ -34,7 +34,7 @@
 #define ALL_SHARE  2
 /* The most puts of the same write that are examined to decide whether a key is a file or a field.
  */
-#define FELLOWS_MAX 64
+#define SIBLINGS_MAX 64
 
 /* The queue of jobs for one rule and size class. A lane exists only while it has jobs. A job stays
  * at the front of its lane while it is being checked. */
@@ -96,8 +96,8 @@ static struct form_rule form_of(const struct form_job *job, const struct rule *r
  * as locks, hold no document, and are checked only if they have the rule's explicit suffix. A key
  * without the suffix is checked only if the schema may name it as a field. Most such keys are not
  * fields, and so need not wait for the checker thread. */
-static bool concerns(const struct form_job *job, const struct rule *rule,
-                     const struct form_key *key)
+static bool rule_applies(const struct form_job *job, const struct rule *rule,
+                         const struct form_key *key)
 {
     if (rule_has_suffix(rule, key->key, key->key_len)) {
         return rule->suffix_len > 0 || !form_key_is_marker(key);
@@ -122,7 +122,7 @@ static size_t rules_of(const struct form_job *job, const struct command_op *put,
         return 0;
     }
     for (size_t i = 0; i < n_matches; i++) {
-        if (concerns(job, ret_rules[i], &key)) {
+        if (rule_applies(job, ret_rules[i], &key)) {
             ret_rules[n++] = ret_rules[i];
         }
     }
@@ -178,7 +178,7 @@ static size_t place_of(const struct rules *rules, const struct rule *rule)
 
 /* Switches the cache to a new set of rules. Keeps the schemas of unchanged rules, and frees the
  * others. If `rules` is NULL, frees all schemas. */
-static void schemas_follow(struct schemas *schemas, const struct rules *rules)
+static void schemas_switch_rules(struct schemas *schemas, const struct rules *rules)
 {
     if (schemas->rules == rules) {
         return;
@@ -239,23 +239,23 @@ struct turn {
 };
 
 /* Collects whether the other puts of the same write are files or fields. */
-struct fellows {
+struct siblings {
     const struct form_rule *rule;
     const char *except;
     size_t n;
     enum form_kind kind;
 };
 
-static bool fellow_ask(void *context, const struct command_op *put)
+static bool classify_sibling(void *context, const struct command_op *put)
 {
-    struct fellows *fellows = context;
+    struct siblings *siblings = context;
     const struct form_key key = key_of(put);
 
-    if (key.key != fellows->except && text_begins(key.key, key.key_len, fellows->rule->prefix)) {
-        const enum form_kind kind = form_rule_shown_kind(fellows->rule, &key);
-        fellows->kind = kind > fellows->kind ? kind : fellows->kind;
+    if (key.key != siblings->except && text_begins(key.key, key.key_len, siblings->rule->prefix)) {
+        const enum form_kind kind = form_rule_shown_kind(siblings->rule, &key);
+        siblings->kind = kind > siblings->kind ? kind : siblings->kind;
     }
-    return ++fellows->n < FELLOWS_MAX && fellows->kind != FORM_SETTING;
+    return ++siblings->n < SIBLINGS_MAX && siblings->kind != FORM_SETTING;
 }
 
 /* Returns whether the keys near `key` are files or fields. Tries the stored keys of its folder,
@@ -275,20 +275,20 @@ static enum form_kind neighbours_ask(const struct form_rule *rule, const struct 
         turn->store->has_skipped |= job->answer_has_skipped;
         return job->answer;
     }
-    struct fellows fellows = {.rule = rule,
-                              .except = key->key,
-                              .kind = form_store_folder_kind(turn->store, rule, key->key, n)};
-    if (fellows.kind == FORM_UNKNOWN && root < n) {
-        fellows.kind = form_store_folder_kind(turn->store, rule, key->key, root);
+    struct siblings siblings = {.rule = rule,
+                                .except = key->key,
+                                .kind = form_store_folder_kind(turn->store, rule, key->key, n)};
+    if (siblings.kind == FORM_UNKNOWN && root < n) {
+        siblings.kind = form_store_folder_kind(turn->store, rule, key->key, root);
     }
-    if (fellows.kind == FORM_UNKNOWN) {
-        replica_operation_puts_visit(job->operation, fellow_ask, &fellows);
+    if (siblings.kind == FORM_UNKNOWN) {
+        replica_operation_puts_visit(job->operation, classify_sibling, &siblings);
     }
     job->asked_prefix = rule->prefix;
     job->asked_folder = key->key;
     job->asked_len = (uint32_t)n;
     job->answer_has_skipped = turn->store->has_skipped;
-    return job->answer = fellows.kind;
+    return job->answer = siblings.kind;
 }
 
 static enum form_kind store_ask(const struct form_rule *rule, const struct form_key *key,
@@ -309,8 +309,9 @@ static enum form_kind store_ask(const struct form_rule *rule, const struct form_
 /* Checks one put against one rule, and avoids the cold disk if possible. The first check skips cold
  * values. If it skipped any, and the put was refused or may be a file, a second check reads them.
  */
-static enum form_result put_judge(struct turn *turn, const struct rule *rule,
-                                  const struct command_op *put, struct form_fault *ret_fault)
+static enum form_result check_put_warm_first(struct turn *turn, const struct rule *rule,
+                                             const struct command_op *put,
+                                             struct form_fault *ret_fault)
 {
     struct form_store *store = turn->store;
     struct form_rule form = form_of(turn->job, rule);
@@ -365,7 +366,7 @@ static bool put_check(void *context, const struct command_op *put)
     }
     const size_t n = rules_of(job, put, rules);
     for (size_t i = 0; i < n && turn->status == 0; i++) {
-        const enum form_result result = put_judge(turn, rules[i], put, &fault);
+        const enum form_result result = check_put_warm_first(turn, rules[i], put, &fault);
         if (turn->store != NULL && turn->store->has_failed) {
             turn->status = REPLICA_BUSY;
         } else if (result == FORM_BROKEN) {
@@ -389,7 +390,7 @@ int form_checker_check_now(struct form_job *job)
 
 /* Works on a job for one time slice. Returns true if the job is finished; the result is then in the
  * operation's status. */
-static bool job_go_on(struct form_checker *checker, struct form_job *job, uint64_t now_us)
+static bool run_time_slice(struct form_checker *checker, struct form_job *job, uint64_t now_us)
 {
     struct turn turn = {.job = job,
                         .schemas = &checker->schemas,
@@ -402,7 +403,7 @@ static bool job_go_on(struct form_checker *checker, struct form_job *job, uint64
         turn.status = REPLICA_BUSY;
     } else {
         checker->store.has_failed = false;
-        schemas_follow(&checker->schemas, job->rules);
+        schemas_switch_rules(&checker->schemas, job->rules);
         replica_operation_puts_visit(job->operation, put_check, &turn);
     }
     job->operation->status = turn.status;
@@ -508,7 +509,7 @@ static void checker_run(void *context)
         checker->served_us = lane->served_us;
         thread_unlock(&checker->thread);
         const uint64_t began_us = clock_now_us();
-        const bool is_over = job_go_on(checker, job, began_us);
+        const bool is_over = run_time_slice(checker, job, began_us);
         const uint64_t took_us = clock_now_us() - began_us + 1;
         thread_lock(&checker->thread);
         lane->served_us += took_us;
@@ -520,7 +521,7 @@ static void checker_run(void *context)
         }
     }
     thread_unlock(&checker->thread);
-    schemas_follow(&checker->schemas, NULL);
+    schemas_switch_rules(&checker->schemas, NULL);
     form_store_close(&checker->store);
 }
 

@@ -104,8 +104,8 @@ static void send_or_return(struct loop *loop, struct replica_operation *operatio
 
 /* Copies the owner, the reply inbox and the routing fields of `write` to the operation that
  * replaces it. Returns `stand_in`, which may be NULL. */
-static struct replica_operation *addressed(struct replica_operation *stand_in,
-                                           const struct replica_operation *write)
+static struct replica_operation *copy_routing(struct replica_operation *stand_in,
+                                              const struct replica_operation *write)
 {
     if (stand_in != NULL) {
         stand_in->owner = write->owner;
@@ -145,7 +145,7 @@ static void passage_finish(struct request *request, struct replica_operation *op
 
 /* Takes the next step for a write that has been checked and is first in its connection's queue.
  * Drops the write if its request has ended. */
-static void passage_go_on(struct passage *passage)
+static void passage_advance(struct passage *passage)
 {
     struct replica_operation *operation = passage->job.operation, *recall;
     struct request *request = operation->owner;
@@ -162,7 +162,7 @@ static void passage_go_on(struct passage *passage)
         passage->stage = STAGE_RECALLED;
         passage->refusal = operation->refusal;
         operation->refusal = NULL;
-        send_or_return(request->loop, addressed(recall, operation), 0);
+        send_or_return(request->loop, copy_routing(recall, operation), 0);
         replica_operation_free(operation);
     } else {
         passage_finish(request, operation, operation->status);
@@ -176,7 +176,7 @@ static void line_serve(struct gate *gate, const void *client)
          (first = line_first(gate, client)) != NULL && first->stage == STAGE_READY;) {
         h2o_linklist_unlink(&first->link);
         gate->n_lined_up--;
-        passage_go_on(first);
+        passage_advance(first);
     }
 }
 
@@ -239,7 +239,7 @@ static int passage_begin(struct request *request, const struct form_job *job)
     request->passage = passage;
     (void)rules_retain(job->rules);
     if (operation->is_dry &&
-        (passage->guards = addressed(replica_guards_new(operation), operation)) == NULL) {
+        (passage->guards = copy_routing(replica_guards_new(operation), operation)) == NULL) {
         status = REPLICA_NO_MEMORY;
     } else if (!job->is_light) {
         passage->job.takes_files = declares_files(request->req);

@@ -56,7 +56,7 @@ static struct watch_event event_of(const struct history_change *change)
 
 /* Builds a page from the changes up to the revision `upto`. The events point into `changes`.
  * Returns false if out of memory. */
-static bool told_make(struct told *told, const struct history_changes *changes, uint64_t upto)
+static bool build_page(struct told *told, const struct history_changes *changes, uint64_t upto)
 {
     *told = (struct told){.events = calloc(2 * (changes->n + 1), sizeof(*told->events))};
     if (told->events == NULL) {
@@ -77,7 +77,7 @@ static bool told_make(struct told *told, const struct history_changes *changes, 
     return true;
 }
 
-static void told_free(struct told *told)
+static void free_page(struct told *told)
 {
     if (told->page.made != NULL) {
         told->page.made_free(told->page.made);
@@ -88,16 +88,16 @@ static void told_free(struct told *told)
 /* ---- Queries ---- */
 
 /* The state that both kinds of query share. Each kind embeds it as its first field. */
-struct asking {
+struct query {
     struct question question; /* Must be the first field, for casts */
     struct room room;
     struct watching *watching;
     struct replica_operation *operation; /* The operation to send; NULL once it has been sent */
     /* Completion callback, called once. It frees the enclosing struct. `changes` may be NULL unless
      * the status is 0 or HUB_COMPACTED. */
-    void (*done)(struct asking *asking, int status, const struct history_changes *changes);
+    void (*done)(struct query *query, int status, const struct history_changes *changes);
     /* Returns whether any watcher still waits for the result. */
-    bool (*is_wanted)(struct asking *asking);
+    bool (*is_wanted)(struct query *query);
 };
 
 /* Creates an operation that reads the changes of `keys` after the revision `after`. Returns NULL if
@@ -128,19 +128,19 @@ static size_t room_for(size_t held_bytes)
     return 2 * held_bytes + held_bytes / 2;
 }
 
-static void asking_end(struct asking *asking, int status, const struct history_changes *changes)
+static void query_end(struct query *query, int status, const struct history_changes *changes)
 {
-    struct watching *watching = asking->watching;
-    const size_t bytes = asking->room.is_granted ? asking->room.bytes : 0;
+    struct watching *watching = query->watching;
+    const size_t bytes = query->room.is_granted ? query->room.bytes : 0;
 
     /* Keep the bytes charged to the budget while `done` runs, which frees the struct and its
      * `room`. */
     room_force(watching->loop->server, bytes);
-    room_leave(&asking->room);
-    replica_operation_free(asking->operation);
-    asking->operation = NULL;
+    room_leave(&query->room);
+    replica_operation_free(query->operation);
+    query->operation = NULL;
     watching->has_text_room = status == 0;
-    asking->done(asking, status, changes);
+    query->done(query, status, changes);
     watching->has_text_room = false;
     room_give(watching->loop->server, bytes);
 }
@@ -149,38 +149,38 @@ static void asking_end(struct asking *asking, int status, const struct history_c
  * refused or no watcher is left. */
 static void room_found(struct room *room, bool is_granted)
 {
-    struct asking *asking = H2O_STRUCT_FROM_MEMBER(struct asking, room, room);
-    if (!is_granted || !asking->is_wanted(asking)) {
-        asking_end(asking, REPLICA_BUSY, NULL);
+    struct query *query = H2O_STRUCT_FROM_MEMBER(struct query, room, room);
+    if (!is_granted || !query->is_wanted(query)) {
+        query_end(query, REPLICA_BUSY, NULL);
         return;
     }
-    const int status = watching_ask(asking->watching, asking->operation, &asking->question);
+    const int status = watching_ask(query->watching, query->operation, &query->question);
     if (status != 0) {
-        asking_end(asking, status, NULL);
+        query_end(query, status, NULL);
         return;
     }
-    asking->operation = NULL;
+    query->operation = NULL;
 }
 
-static void asking_send(struct asking *asking)
+static void query_send(struct query *query)
 {
-    asking->room.is_patient = asking->room.is_for_history = true;
-    if (asking->operation == NULL) {
-        asking_end(asking, REPLICA_NO_MEMORY, NULL);
-    } else if (asking->watching->is_closed) {
-        asking_end(asking, REPLICA_SHUTDOWN, NULL);
-    } else if (room_ask(&asking->room, asking->watching->loop,
-                        room_for(asking->operation->changes->held_bytes_max), room_found)) {
-        room_found(&asking->room, true);
+    query->room.is_patient = query->room.is_for_history = true;
+    if (query->operation == NULL) {
+        query_end(query, REPLICA_NO_MEMORY, NULL);
+    } else if (query->watching->is_closed) {
+        query_end(query, REPLICA_SHUTDOWN, NULL);
+    } else if (room_ask(&query->room, query->watching->loop,
+                        room_for(query->operation->changes->held_bytes_max), room_found)) {
+        room_found(&query->room, true);
     }
 }
 
 /* Handles the history's reply. If the result did not fit in the reserved memory, repeats the query
  * with the size that the history has reported. */
-static void asking_answered(struct watching *watching, struct question *question,
-                            const struct replica_operation *operation)
+static void query_answered(struct watching *watching, struct question *question,
+                           const struct replica_operation *operation)
 {
-    struct asking *asking = (struct asking *)question;
+    struct query *query = (struct query *)question;
     const struct history_changes *changes = operation->changes;
     const struct range_keys keys = {.from = changes->from,
                                     .from_len = changes->from_len,
@@ -188,57 +188,57 @@ static void asking_answered(struct watching *watching, struct question *question
                                     .to_len = changes->to_len};
 
     if (operation->status != 0 || changes->lacked_bytes == 0) {
-        asking_end(asking, operation->status, changes);
+        query_end(query, operation->status, changes);
     } else if (room_for(changes->lacked_bytes) > room_bytes_max(watching->loop->server)) {
         log_warning("a watch was canceled: a revision is too large for buffers_bytes_max",
                     LOG_U64("revision", changes->upto),
                     LOG_U64("needed_bytes", room_for(changes->lacked_bytes)));
-        asking_end(asking, HUB_COMPACTED, changes);
+        query_end(query, HUB_COMPACTED, changes);
     } else {
-        room_leave(&asking->room);
-        asking->operation = operation_new(watching, &keys, changes->after, changes->with_previous);
-        if (asking->operation != NULL) {
-            asking->operation->changes->held_bytes_max = changes->lacked_bytes;
+        room_leave(&query->room);
+        query->operation = operation_new(watching, &keys, changes->after, changes->with_previous);
+        if (query->operation != NULL) {
+            query->operation->changes->held_bytes_max = changes->lacked_bytes;
         }
-        asking_send(asking);
+        query_send(query);
     }
 }
 
 /* ---- Reading for the hub ---- */
 
 struct reading_question {
-    struct asking asking; /* Must be the first field, for casts */
+    struct query query; /* Must be the first field, for casts */
     struct hub_reading *reading;
 };
 
-static bool reading_is_wanted(struct asking *asking)
+static bool reading_is_wanted(struct query *query)
 {
-    return ((struct reading_question *)asking)->reading->watcher != NULL;
+    return ((struct reading_question *)query)->reading->watcher != NULL;
 }
 
 /* Passes the result of a query to the hub. If the history begins after the watcher's position,
  * quiet_watch_read() decides whether the watch can continue. */
-static void reading_done(struct asking *asking, int status, const struct history_changes *changes)
+static void reading_done(struct query *query, int status, const struct history_changes *changes)
 {
-    struct hub_reading *reading = ((struct reading_question *)asking)->reading;
-    struct watching *watching = asking->watching;
+    struct hub_reading *reading = ((struct reading_question *)query)->reading;
+    struct watching *watching = query->watching;
     struct told told;
 
-    free(asking);
+    free(query);
     if (status == REPLICA_NO_HISTORY) {
         hub_read_failed(reading, HUB_COMPACTED, 0);
     } else if (status != 0) {
         hub_read_failed(reading, status, status == HUB_COMPACTED ? changes->upto + 1 : 0);
     } else if (changes->oldest > reading->after + 1) {
         quiet_watch_read(watching, reading, changes->oldest);
-    } else if (!told_make(&told, changes, UINT64_MAX)) {
+    } else if (!build_page(&told, changes, UINT64_MAX)) {
         hub_read_failed(reading, REPLICA_NO_MEMORY, 0);
     } else {
         watching->told = &told.page;
         watching->previous = told.previous;
         hub_read_done(reading, &told.page);
         watching->told = NULL;
-        told_free(&told);
+        free_page(&told);
     }
 }
 
@@ -253,22 +253,22 @@ void history_read(struct watching *watching, struct hub_reading *reading)
         return;
     }
     *question = (struct reading_question){
-        .asking = {.question = {asking_answered},
-                   .watching = watching,
-                   .operation =
-                       operation_new(watching, reading->keys, reading->after, with_previous),
-                   .done = reading_done,
-                   .is_wanted = reading_is_wanted},
+        .query = {.question = {query_answered},
+                  .watching = watching,
+                  .operation =
+                      operation_new(watching, reading->keys, reading->after, with_previous),
+                  .done = reading_done,
+                  .is_wanted = reading_is_wanted},
         .reading = reading};
-    asking_send(&question->asking);
+    query_send(&question->query);
 }
 
 /* ---- Reading previous versions ---- */
 
 /* A query that reads the changes of a page again, with the previous version of each key. */
 struct former {
-    struct asking asking; /* Must be the first field, for casts */
-    h2o_linklist_t link;  /* Link in watching->formers, which has the oldest query first */
+    struct query query;  /* Must be the first field, for casts */
+    h2o_linklist_t link; /* Link in watching->formers, which has the oldest query first */
     const struct subject *subject;
     uint64_t after, upto;
     bool is_sent;
@@ -283,7 +283,7 @@ static struct former *former_at(h2o_linklist_t *link)
 static void former_free(struct former *former)
 {
     h2o_linklist_unlink(&former->link);
-    replica_operation_free(former->asking.operation);
+    replica_operation_free(former->query.operation);
     free(former);
 }
 
@@ -323,7 +323,7 @@ static void former_deliver(struct watching *watching, struct former *former,
     struct subscriber *subscriber;
     struct told told;
 
-    if (!told_make(&told, changes, former->upto)) {
+    if (!build_page(&told, changes, former->upto)) {
         former_fail(former, REPLICA_NO_MEMORY, 0);
         return;
     }
@@ -335,25 +335,25 @@ static void former_deliver(struct watching *watching, struct former *former,
     /* Subscribers remain only if the history lacks the page. They get it without previous versions.
      */
     former_fail(former, 0, 0);
-    told_free(&told);
-} /* NOLINT(clang-analyzer-unix.Malloc): told_free() has freed the events */
+    free_page(&told);
+} /* NOLINT(clang-analyzer-unix.Malloc): free_page() has freed the events */
 
-static bool former_is_wanted(struct asking *asking)
+static bool former_is_wanted(struct query *query)
 {
-    return !h2o_linklist_is_empty(&((struct former *)asking)->waiting);
+    return !h2o_linklist_is_empty(&((struct former *)query)->waiting);
 }
 
-static void former_done(struct asking *asking, int status, const struct history_changes *changes)
+static void former_done(struct query *query, int status, const struct history_changes *changes)
 {
-    struct former *former = (struct former *)asking;
+    struct former *former = (struct former *)query;
 
-    asking->watching->n_formers_sent--;
+    query->watching->n_formers_sent--;
     if (status != 0) {
         former_fail(former, status, status == HUB_COMPACTED ? changes->upto + 1 : 0);
     } else if (changes->oldest > former->after + 1) {
         former_fail(former, HUB_COMPACTED, changes->oldest);
     } else {
-        former_deliver(asking->watching, former, changes);
+        former_deliver(query->watching, former, changes);
     }
     former_free(former);
 }
@@ -368,7 +368,7 @@ void formers_send(struct watching *watching)
         if (!former->is_sent) {
             former->is_sent = true;
             watching->n_formers_sent++;
-            asking_send(&former->asking);
+            query_send(&former->query);
         }
     }
 }
@@ -398,11 +398,11 @@ static struct former *former_new(struct watching *watching, const struct watcher
     if (former == NULL) {
         return NULL;
     }
-    *former = (struct former){.asking = {.question = {asking_answered},
-                                         .watching = watching,
-                                         .operation = operation_new(watching, &keys, after, true),
-                                         .done = former_done,
-                                         .is_wanted = former_is_wanted},
+    *former = (struct former){.query = {.question = {query_answered},
+                                        .watching = watching,
+                                        .operation = operation_new(watching, &keys, after, true),
+                                        .done = former_done,
+                                        .is_wanted = former_is_wanted},
                               .subject = watcher->subject,
                               .after = after,
                               .upto = page->revision};

@@ -76,7 +76,7 @@ void password_begin_hash(struct request *request, h2o_iovec_t password, password
 
 /* Records a password check in the metrics and the audit trail. An unknown user name is left out of
  * the trail, because it may be a password that was typed into the wrong field. */
-static void check_count(struct loop *loop, const struct job *job)
+static void record_check(struct loop *loop, const struct job *job)
 {
     static const enum metrics_counter counters[] = {[LOGIN_DONE] = METRIC_LOGINS_OK,
                                                     [LOGIN_WRONG] = METRIC_LOGINS_WRONG,
@@ -103,7 +103,7 @@ void password_replies(struct loop *loop)
                               ? job->identity
                               : (struct client_identity){.kind = IDENTITY_WRONG,
                                                          .trusted = job->identity.trusted};
-        check_count(loop, job);
+        record_check(loop, job);
         if (job->request->waits) {
             job->done(job->request, &answer);
         }

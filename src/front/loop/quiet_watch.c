@@ -42,7 +42,7 @@ static void refused(struct request *request, int status)
 }
 
 /* Completion callback of kv_gap(): passes the reconstructed events to the watch, or fails it. */
-static void crossed(struct runner *runner)
+static void on_gap_checked(struct runner *runner)
 {
     struct crossing *crossing = (struct crossing *)runner;
     const struct kv_rows *changes = &crossing->gap.changes;
@@ -112,7 +112,7 @@ void quiet_watch_read(struct watching *watching, struct hub_reading *reading, ui
     crossing->reading = reading;
     crossing->oldest = oldest;
     request->caller = &nobody;
-    runner_open(&crossing->runner, request, crossed);
+    runner_open(&crossing->runner, request, on_gap_checked);
     kv_gap(&crossing->runner.call, &crossing->gap);
     runner_run(&crossing->runner);
 }

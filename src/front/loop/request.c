@@ -307,7 +307,7 @@ void request_submit_consistent(struct request *request,
 
 /* Prefetches the keys of up to TIERS_PREFETCH_MAX reads of a batch, starting at `request`. Returns
  * the first read that was not covered, or NULL. */
-static const struct request *keys_announce(struct loop *loop, const struct request *request)
+static const struct request *prefetch_keys(struct loop *loop, const struct request *request)
 {
     struct tiers_key keys[TIERS_PREFETCH_MAX];
     size_t n = 0;
@@ -332,7 +332,7 @@ static void batch_replied(struct loop *loop, struct read_batch *batch,
     while (request != NULL) {
         struct request *next = request->next;
         if (request == announced && next != NULL && operation->status == 0) {
-            announced = keys_announce(loop, request);
+            announced = prefetch_keys(loop, request);
         }
         loop->n_waiting--;
         if (request->waits) {
@@ -627,7 +627,7 @@ void request_abandon(struct request *request)
 }
 
 /* Ends each request whose client has disconnected, if the request has a `vanished` callback. */
-static void vanished_look(struct loop *loop)
+static void end_disconnected(struct loop *loop)
 {
     struct request *request = loop->waiting_oldest, *next;
 
@@ -679,7 +679,7 @@ static const char *cut_off_cause(const struct loop *loop)
  * It is harmless if a failed renewal is still applied. Requests that watch keys are skipped here,
  * and end with their watches.
  */
-static void cut_off_end(struct loop *loop, uint64_t now_us)
+static void fail_if_cut_off(struct loop *loop, uint64_t now_us)
 {
     const bool is_cut_off = waiting_is_cut_off(loop, now_us / 1000);
 
@@ -727,11 +727,11 @@ void request_expire(struct loop *loop)
 
     if (now >= loop->look_us) {
         loop->look_us = now + LOOK_US;
-        vanished_look(loop);
+        end_disconnected(loop);
     }
     if (now >= loop->cut_off_look_us && loop->waiting_oldest != NULL) {
         loop->cut_off_look_us = now + CUT_OFF_LOOK_US;
-        cut_off_end(loop, now);
+        fail_if_cut_off(loop, now);
     }
     for (request = loop->waiting_oldest; request != NULL && now - request->began_us >= limit;
          request = loop->waiting_oldest) {

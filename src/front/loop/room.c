@@ -79,7 +79,7 @@ size_t room_bytes_max(const struct http_server *server)
 
 /* Clamps a size to the most that one request can get from `budget`. A larger room waits only for
  * this amount, and then exceeds the budget. */
-static size_t within(const struct budget *budget, size_t bytes)
+static size_t clamp_to_budget(const struct budget *budget, size_t bytes)
 {
     return bytes < budget_request_max(budget) ? bytes : budget_request_max(budget);
 }
@@ -103,12 +103,12 @@ static struct room_queue *queue_of(const struct room *room)
     return room->has_share ? &room->loop->rooms.queues[ROOMS_FOR_BUDGET] : share_queue_of(room);
 }
 
-static void first_announce(struct room_queue *queue)
+static void wait_for_first_room(struct room_queue *queue)
 {
     account_settle(&queue->account);
     if (!h2o_linklist_is_empty(&queue->waiting)) {
-        account_wait_for(&queue->account,
-                         within(queue->account.budget, room_at(queue->waiting.next)->bytes));
+        account_wait_for(&queue->account, clamp_to_budget(queue->account.budget,
+                                                          room_at(queue->waiting.next)->bytes));
     }
 }
 
@@ -121,7 +121,7 @@ static void queue_join(struct room *room)
         room->sender->n_bodies_waiting++;
     }
     if (queue->waiting.next == &room->link) {
-        first_announce(queue);
+        wait_for_first_room(queue);
     }
 }
 
@@ -135,19 +135,19 @@ static void queue_leave(struct room *room)
         room->sender->n_bodies_waiting--;
     }
     if (is_first) {
-        first_announce(queue);
+        wait_for_first_room(queue);
     }
 }
 
 /* Tries to charge the room to the budget that it needs next: its share, or the server's budget.
  * Returns true if the room fits, or if its turn in the queue has come. */
-static bool queue_pass(struct room *room)
+static bool try_charge(struct room *room)
 {
     struct http_server *server = room->loop->server;
     struct room_queue *queue = queue_of(room);
     struct account *account = &queue->account;
     const bool for_share = account->budget != server->budget;
-    const size_t bytes = within(account->budget, room->bytes);
+    const size_t bytes = clamp_to_budget(account->budget, room->bytes);
 
     if (queue->waiting.next != &room->link || !account_has_turn(account, false)) {
         if (for_share) {
@@ -167,7 +167,7 @@ static bool queue_pass(struct room *room)
  * room is granted. Otherwise leaves it in the queue of the budget that is full. */
 static bool room_advance(struct room *room)
 {
-    while (!room->is_granted && queue_pass(room)) {
+    while (!room->is_granted && try_charge(room)) {
         if (room_waits(room)) {
             queue_leave(room);
         }
@@ -205,7 +205,7 @@ void room_leave(struct room *room)
     }
     if (room->has_share) {
         struct budget *share = share_queue_of(room)->account.budget;
-        budget_give(share, within(share, room->bytes));
+        budget_give(share, clamp_to_budget(share, room->bytes));
     }
     if (room->is_granted) {
         room_give(room->loop->server, room->bytes);

@@ -27,7 +27,8 @@ static bool has_value(const struct watch_event *event)
 
 /* Finds out, without waiting for a disk, whether the event's version of its key has been replaced
  * or deleted. Returns false if that cannot be determined. */
-static bool replaced_ask(struct loop *loop, const struct watch_event *event, bool *ret_is_replaced)
+static bool check_replaced(struct loop *loop, const struct watch_event *event,
+                           bool *ret_is_replaced)
 {
     struct tiers_read read = {0};
     const struct tiers_record *record = NULL;
@@ -61,7 +62,7 @@ static bool hidden_find(const struct subscriber *subscriber, const struct watch_
         }
         ret_hidden[place] = i + 1 < n && key_order(secret[i], secret[i + 1]) == 0;
         if (!ret_hidden[place] && page->revision < subscriber->began &&
-            !replaced_ask(subscriber->loop, secret[i], &ret_hidden[place])) {
+            !check_replaced(subscriber->loop, secret[i], &ret_hidden[place])) {
             return false;
         }
         if (ret_hidden[place] && previous != NULL) {
@@ -73,8 +74,8 @@ static bool hidden_find(const struct subscriber *subscriber, const struct watch_
 
 /* Copies the events that are not hidden into a new array. If none is hidden, leaves the outputs
  * unchanged. Returns false if out of memory. */
-static bool rest_copy(const struct watch_page *page, const bool *hidden,
-                      struct watch_event **ret_events, size_t *ret_n)
+static bool copy_visible_events(const struct watch_page *page, const bool *hidden,
+                                struct watch_event **ret_events, size_t *ret_n)
 {
     if (memchr(hidden, 1, page->n) == NULL) {
         return true;
@@ -125,7 +126,7 @@ int secret_replay_filter(const struct subscriber *subscriber, const struct watch
         status = HUB_COMPACTED;
         goto done;
     }
-    if (rest_copy(page, hidden, ret_events, ret_n)) {
+    if (copy_visible_events(page, hidden, ret_events, ret_n)) {
         status = 0;
     }
 done:

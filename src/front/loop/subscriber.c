@@ -174,8 +174,8 @@ uint64_t watcher_kept(const struct watcher *watcher)
     return watcher->type == &watcher_type ? ((const struct subscriber *)watcher)->kept : 0;
 }
 
-static void announced(struct watching *watching, struct question *question,
-                      const struct replica_operation *operation)
+static void ignore_reply(struct watching *watching, struct question *question,
+                         const struct replica_operation *operation)
 {
     (void)watching;
     (void)question;
@@ -184,9 +184,9 @@ static void announced(struct watching *watching, struct question *question,
 
 /* Sends an empty query for previous versions, which makes the engine start to keep replaced values
  * in memory. Then even the subscriber's first page needs no read of the history. */
-static void previous_announce(struct watching *watching)
+static void enable_previous_versions(struct watching *watching)
 {
-    static struct question question = {announced};
+    static struct question question = {ignore_reply};
     struct replica_operation *operation = replica_changes_new(NULL, 0, NULL, 0, UINT64_MAX, 0);
 
     if (operation == NULL) {
@@ -209,7 +209,7 @@ bool subscriber_add(struct subscriber *subscriber, struct loop *loop,
      */
     watching_subscribe(loop->watching);
     if (subscriber->wants_previous) {
-        previous_announce(loop->watching);
+        enable_previous_versions(loop->watching);
     }
     subscriber->began = subscriber_applied(loop);
     return watcher_add(loop->watching->hub, &subscriber->watcher, &watcher_type, keys,

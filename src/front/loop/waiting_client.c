@@ -92,7 +92,7 @@ bool waiting_has_leader(const struct loop *loop)
 
 /* Refreshes the cached flags is_cut_off and is_hopeless if they have expired. The result "cut off"
  * is cached for only a millisecond, so that a node serves again as soon as it is back. */
-static const struct watching *cut_off_look(const struct loop *loop, uint64_t now_ms)
+static const struct watching *refresh_cut_off(const struct loop *loop, uint64_t now_ms)
 {
     struct watching *watching = loop->watching;
     struct replica_status status;
@@ -119,12 +119,12 @@ static const struct watching *cut_off_look(const struct loop *loop, uint64_t now
 
 bool waiting_is_cut_off(const struct loop *loop, uint64_t now_ms)
 {
-    return cut_off_look(loop, now_ms)->is_cut_off;
+    return refresh_cut_off(loop, now_ms)->is_cut_off;
 }
 
 bool waiting_is_hopeless(const struct loop *loop, uint64_t now_ms)
 {
-    return cut_off_look(loop, now_ms)->is_hopeless;
+    return refresh_cut_off(loop, now_ms)->is_hopeless;
 }
 
 int waiting_admit(const struct loop *loop)

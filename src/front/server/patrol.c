@@ -55,7 +55,7 @@ struct held {
     bool receiving, answering, waiting;
 };
 
-static size_t without(size_t whole, size_t part)
+static size_t subtract_or_zero(size_t whole, size_t part)
 {
     return whole > part ? whole - part : 0;
 }
@@ -117,7 +117,7 @@ static struct held held_http1(const h2o_req_t *req, const h2o_socket_t *socket)
                          .waiting = !handled && socket->input->size == 0};
 }
 
-static int request_look(h2o_req_t *req, void *unused)
+static int measure_request(h2o_req_t *req, void *unused)
 {
     h2o_socket_t *socket = req->conn->callbacks->get_socket(req->conn);
     bool is_http2 = req->version >= 0x200;
@@ -142,7 +142,7 @@ static int request_look(h2o_req_t *req, void *unused)
 
 /* Adds the memory that HTTP/2 connections hold outside of requests: incomplete input frames, and
  * frames that wait to be sent. */
-static void look_at_frames(const h2o_context_t *context)
+static void measure_frames(const h2o_context_t *context)
 {
     const h2o_linklist_t *anchor = &context->http2._conns;
 
@@ -189,11 +189,11 @@ static void held_publish(struct loop *loop)
         }
     }
     const size_t before = loop->buffers.standing_bytes, now = standing + other;
-    budget_force(server->budget, without(now, before));
-    budget_give(server->budget, without(before, now));
+    budget_force(server->budget, subtract_or_zero(now, before));
+    budget_give(server->budget, subtract_or_zero(before, now));
     server->rooms.standing += now - before;
-    budget_force(server->budget, without(answers, loop->buffers.answer_bytes));
-    budget_give(server->budget, without(loop->buffers.answer_bytes, answers));
+    budget_force(server->budget, subtract_or_zero(answers, loop->buffers.answer_bytes));
+    budget_give(server->budget, subtract_or_zero(loop->buffers.answer_bytes, answers));
     server->rooms.granted += small - loop->buffers.small_bytes;
     server->buffers.held_bytes += standing + answers - loop->buffers.held_bytes;
     server->buffers.request_bytes += standing - loop->buffers.request_bytes;
@@ -229,13 +229,15 @@ void patrol_look(struct loop *loop, uint64_t now)
             connection->held_bytes += TLS_BYTES + tls_socket_unsent_bytes(connection->tls);
         }
     }
-    config->http1.callbacks.foreach_request(&loop->context, request_look, NULL);
-    config->http2.callbacks.foreach_request(&loop->context, request_look, NULL);
-    look_at_frames(&loop->context);
+    config->http1.callbacks.foreach_request(&loop->context, measure_request, NULL);
+    config->http2.callbacks.foreach_request(&loop->context, measure_request, NULL);
+    measure_frames(&loop->context);
     for (connection = loop->connections; connection != NULL; connection = connection->next) {
-        connection->held_bytes = without(connection->held_bytes, connection->granted_bytes);
+        connection->held_bytes =
+            subtract_or_zero(connection->held_bytes, connection->granted_bytes);
         if (connection->grpc == NULL) {
-            connection->answer_bytes = without(connection->answer_bytes, connection->pinned_bytes);
+            connection->answer_bytes =
+                subtract_or_zero(connection->answer_bytes, connection->pinned_bytes);
         }
         /* Do not blame a client for sending slowly while its body waits for the server's memory. */
         connection->receiving &= connection->n_bodies_waiting == 0;
@@ -283,7 +285,7 @@ static struct slowness mark_move(const struct connection *connection, struct con
 
 /* Updates sends_slowly and reads_slowly, by comparing the client's rate since the last call with
  * SLOW_BYTES_PER_S. */
-static void pace_judge(struct connection *connection, uint64_t now)
+static void update_slowness(struct connection *connection, uint64_t now)
 {
     const struct connection_mark old = connection->pace_mark;
     const struct slowness slow =
@@ -293,7 +295,7 @@ static void pace_judge(struct connection *connection, uint64_t now)
 
     connection->sends_slowly = slow.sends && connection->granted_bytes > 0;
     connection->reads_slowly = slow.reads && taken < due;
-    connection->lead_bytes = number_least(without(taken, due), LEAD_BYTES_MAX);
+    connection->lead_bytes = number_least(subtract_or_zero(taken, due), LEAD_BYTES_MAX);
     if (connection->answering && !connection->reads_slowly) {
         connection->reading_ms = now;
     }
@@ -314,7 +316,7 @@ static bool is_stalled(struct connection *connection, uint64_t now)
         connection->pace_mark = connection->stall_mark;
     }
     if (now - connection->pace_mark.ms >= PRESSED_MS) {
-        pace_judge(connection, now);
+        update_slowness(connection, now);
     }
     if (now - connection->stall_mark.ms < connection->loop->server->options.idle_timeout_ms) {
         return false;
@@ -362,7 +364,7 @@ static bool is_overdrawn(const struct http_server *server, size_t ignored_bytes)
     const size_t most = buffers_held_bytes_max(server);
 
     return server->buffers.held_bytes > most / 2 &&
-           without(budget_used(server->budget), ignored_bytes) > most + most / 4;
+           subtract_or_zero(budget_used(server->budget), ignored_bytes) > most + most / 4;
 }
 
 /* Returns whether requests or responses hold far too much memory. Requests and the first bytes of

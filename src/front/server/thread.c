@@ -80,7 +80,7 @@ static void connection_closed(void *pointer)
     free(connection);
 }
 
-static void surplus_tell(struct loop *loop)
+static void report_surplus(struct loop *loop)
 {
     uint64_t now = clock_now_ms();
 
@@ -123,7 +123,7 @@ static bool connection_fits(struct loop *loop, uint32_t open)
     if (open < most) {
         return true;
     }
-    surplus_tell(loop);
+    report_surplus(loop);
     return open < most + CONNECTIONS_SPARE ||
            (open < most + 2 * CONNECTIONS_SPARE && surplus_cut(loop));
 }
@@ -199,7 +199,7 @@ static bool connection_adopt(const struct connection *client, int fd)
 /* Enables TCP keep-alive, so that the kernel ends the connection after the client's machine has
  * been silent for `ms`, even with nothing to send. Errors are ignored, because the other timeouts
  * still apply. */
-static void silence_limit(int fd, unsigned ms)
+static void enable_keepalive(int fd, unsigned ms)
 {
     enum { PROBES = 4, PAUSE_S_MAX = 3600 };
     const int pause_s = (int)number_least(ms / 1000 / PROBES + 1, PAUSE_S_MAX);
@@ -222,7 +222,7 @@ static void connection_opened(struct loop *loop, h2o_socket_t *socket, bool any)
     metrics_add(METRIC_CONNECTIONS_ACCEPTED, 1);
     connection->takes_grpc = any;
     connection->source = source_of_socket(h2o_socket_get_fd(socket), &connection->is_local);
-    silence_limit(h2o_socket_get_fd(socket), loop->server->options.idle_timeout_ms);
+    enable_keepalive(h2o_socket_get_fd(socket), loop->server->options.idle_timeout_ms);
     if (loop->handshakes.room != NULL) {
         handshake_begin(connection);
     } else {
@@ -277,7 +277,7 @@ static void on_accept_any(h2o_socket_t *listener, const char *error)
     }
 }
 
-static void accept_go_on(struct loop *loop)
+static void accept_resume(struct loop *loop)
 {
     for (size_t i = 0; i < loop->n_listeners; i++) {
         h2o_socket_read_start(loop->listeners[i],
@@ -317,7 +317,7 @@ static void on_reader(h2o_socket_t *socket, const char *error)
 
 /* Runs one loop iteration: waits for socket events unless work is pending, and then lets each
  * component do its work. */
-static void round_of(struct loop *loop)
+static void run_iteration(struct loop *loop)
 {
     int sleep_ms = 0;
 
@@ -347,7 +347,7 @@ static void round_of(struct loop *loop)
     linger_check(loop);
     if (loop->accept_again_ms != 0 && clock_now_ms() >= loop->accept_again_ms) {
         loop->accept_again_ms = 0;
-        accept_go_on(loop);
+        accept_resume(loop);
     }
 }
 
@@ -432,7 +432,7 @@ static void requests_drain(struct loop *loop, uint64_t began, uint64_t until)
     grpc_stop_begin(loop);
     while (loop->connections != NULL && clock_now_ms() < until &&
            (clock_now_ms() < began + GOAWAY_MS || any_under_way(loop))) {
-        round_of(loop);
+        run_iteration(loop);
         if (clock_now_ms() >= began + LAST_REQUESTS_MS) {
             guard_stop_go_on(loop);
             grpc_stop_go_on(loop);
@@ -493,7 +493,7 @@ static void connections_drain(struct loop *loop)
         if (linger_settle(loop, now - began) && loop->connections == NULL) {
             return;
         }
-        round_of(loop);
+        run_iteration(loop);
         waiting_end(loop);
     }
     size_t n_left = 0;
@@ -504,7 +504,7 @@ static void connections_drain(struct loop *loop)
     n_cut += n_left > unfinished.n ? n_left - unfinished.n : 0;
     while (loop->connections != NULL) {
         connections_cut(loop);
-        round_of(loop);
+        run_iteration(loop);
         waiting_end(loop);
     }
 }
@@ -514,7 +514,7 @@ static void loop_run(void *argument)
     struct loop *loop = argument;
 
     while (!atomic_load_explicit(&loop->stopping, memory_order_acquire)) {
-        round_of(loop);
+        run_iteration(loop);
     }
     connections_drain(loop);
     /* Send the operations of the last iteration to the replica too. loop_free() frees them when
@@ -561,7 +561,7 @@ int loop_open(struct loop *loop, struct http_server *server, const struct listen
     listeners_add(loop, listeners);
     loop->n_http_listeners = loop->n_listeners;
     listeners_add(loop, etcd_listeners);
-    accept_go_on(loop);
+    accept_resume(loop);
     rv = tiers_reader_open(server->options.tiers, &loop->reader);
     if (rv != 0) {
         snprintf(error_text, error_text_size, "reader of the tiers: %s", tiers_strerror(rv));

@@ -107,7 +107,7 @@ typedef void (*write_function)(h2o_socket_t *, h2o_iovec_t *, size_t, h2o_socket
 /* The start of libh2o's response to a request that it cannot parse. No other response begins like
  * this and is written as a single buffer. */
 static const char plain_refusal[] = "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain";
-static const char go_on[] = "HTTP/1.1 100 Continue";
+static const char continue_response[] = "HTTP/1.1 100 Continue";
 
 static bool pieces_begin_with(const h2o_iovec_t *pieces, size_t n, const char *start)
 {
@@ -148,7 +148,7 @@ void h2o_socket_write(h2o_socket_t *sock, h2o_iovec_t *bufs, size_t bufcnt, h2o_
     const char *answer;
     h2o_iovec_t piece;
 
-    if (pieces_begin_with(bufs, bufcnt, go_on) && early_redirect_send(sock)) {
+    if (pieces_begin_with(bufs, bufcnt, continue_response) && early_redirect_send(sock)) {
         return;
     }
     if (!pieces_begin_with(bufs, bufcnt, plain_refusal)) {
