@@ -26,7 +26,7 @@ if(TIERKV_INSTALL)
   install(TARGETS tierbench)
 endif()
 
-# Baselines, and a program that fills them and us alike.
+# The baseline programs, and `fill`, which writes the same data to TierKV or etcd.
 add_executable(bare baselines/bare.c)
 target_link_libraries(bare PRIVATE PkgConfig::TIERKV_H2O PkgConfig::TIERKV_OPENSSL Threads::Threads)
 add_executable(fill baselines/fill.c)
@@ -40,7 +40,7 @@ target_link_libraries(bare_quorum PRIVATE benchlib)
 add_executable(redis_commands baselines/redis_commands.c compare/documents.c)
 target_link_libraries(redis_commands PRIVATE benchlib)
 
-# The loads of the scripts.
+# The load generators that the benchmark scripts run.
 add_executable(write_load compare/write_load.c compare/writes.c compare/documents.c compare/tls_transport.c)
 target_link_libraries(write_load PRIVATE benchlib PkgConfig::TIERKV_OPENSSL)
 add_executable(watch_load compare/watch_load.c compare/writes.c)
@@ -76,8 +76,8 @@ else()
                     COMMAND ${CMAKE_COMMAND} -E rm -f ${CMAKE_CURRENT_BINARY_DIR}/rocksdb_alone)
 endif()
 
-# These look inside libtiers as the tests do. So their sources stand with the tests: programs in this
-# folder use public headers only.
+# These microbenchmarks use private headers of libtiers. Their sources are in tests/, because programs in
+# this folder use only public headers.
 foreach(program hot_bench cold_bench sampling_bench)
   add_executable(${program} ${PROJECT_SOURCE_DIR}/tests/unit/microbench/${program}.c)
   target_include_directories(${program} PRIVATE ${PROJECT_SOURCE_DIR}/tiers ${PROJECT_SOURCE_DIR}/src)
@@ -102,12 +102,12 @@ if(NOT TIERKV_SANITIZE)
   add_dependencies(gate_tests ${programs})
 endif()
 
-# Small enough for every run of the tests, large enough for all three tiers and the mover.
+# This test is small enough for every test run, but large enough to move values between all three tiers.
 set(tierbench $<TARGET_FILE:tierbench>)
 tierkv_test(bench/tierbench "integration;concurrent" 1
             ${tierbench} run --keys 20000 --value-bytes 512 --hot-bytes 1MiB --warm-bytes 4MiB
             --threads 2 --warmup 0.2 --seconds 1)
-# Two policies, a trace, a modelled disk, and the reports for programs.
+# This test covers two policies, a trace, a modelled disk, and machine-readable output.
 tierkv_test(bench/tierbench_trace "integration;concurrent" 1
             ${tierbench} run --generate scan:requests=20000,keys=2000,period=4000,scan=1000
             --requests 20000 --value-bytes 64-4KiB --policy lru,s3fifo --threads 2
@@ -115,7 +115,7 @@ tierkv_test(bench/tierbench_trace "integration;concurrent" 1
             --cold-model seek_ms=0.05,mb_per_s=500 --series series.csv)
 tierkv_test(bench/tierbench_json "integration;concurrent" 1
             ${tierbench} run --keys 2000 --warmup 0 --seconds 0.3 --interval 0.1 --format json)
-# Every policy, two threads.
+# Simulates every policy, on two threads.
 tierkv_test(bench/simulate "integration;concurrent" 1
             ${tierbench} simulate --generate scan:requests=50000,keys=2000,period=10000,scan=4000 --threads 2)
 
@@ -123,14 +123,14 @@ set(checks ${PROJECT_SOURCE_DIR}/tests/system/bench)
 tierkv_test(bench/report bench 1 ${checks}/report)
 tierkv_test(bench/league_traces "integration;unsanitized" 1 ${checks}/league_traces_test.py)
 
-# The parts of bench/server that have most peers, small.
+# Short smoke tests for the parts of bench/server that have the most baselines.
 foreach(part random folder fleet steady growth reads cost hard-disk past)
   tierkv_test(bench/server_${part} bench 4 ${checks}/server_smoke ${PROJECT_BINARY_DIR} ${part})
 endforeach()
-# It waits most of the time.
+# This test mostly waits, so it reserves only one processor.
 set_tests_properties(bench/server_hard-disk PROPERTIES PROCESSORS 1 SKIP_RETURN_CODE 77)
 
-# Each part of bench/tiers, small: whether it tells its figures, not which.
+# A short smoke test for each part of bench/tiers. It checks that the figures are printed, not their values.
 foreach(part hot range warm cold stream space memory curve simulate)
   tierkv_test(bench/tiers_${part} bench 2 ${checks}/tiers_smoke ${PROJECT_BINARY_DIR} ${part})
 endforeach()

@@ -65,7 +65,8 @@ class Recipe(NamedTuple):
     source: str
     trace: str
     read: Callable[[bytes], Iterator[Request]]
-    requests: int  # The league plays so many, from the start
+    # The number of requests to take from the start of the recording.
+    requests: int
 
 
 RECIPES = (

@@ -1,8 +1,8 @@
 # One static library for each module, from the lowest layer up, so that the link lines show who needs whom.
 include_directories(${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/include)
 
-# tierkv_module(FOLDER LIBRARY...): the library has the last name of the folder, and all its sources that belong to
-# no module within it.
+# tierkv_module(FOLDER LIBRARY...): builds the folder's sources, except nested modules, as the library tierkv_NAME.
+# NAME is the last part of FOLDER, unless a name_of_ variable replaces it.
 set(name_of_library client)
 set(name_of_loop front)
 set(name_of_machine state)

@@ -4,7 +4,8 @@ set(packages PkgConfig::TIERKV_LMDB PkgConfig::TIERKV_URING PkgConfig::TIERKV_XX
 add_library(tierkv_tiers STATIC ${sources})
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
   set_source_files_properties(record/long_hash.c PROPERTIES COMPILE_OPTIONS "-mavx2;-O3")
-  if(TIERKV_PROFILE) # gcc would make -mavx2 the default of the whole link
+  # Keep this file out of link-time optimization: gcc would make -mavx2 the default of the whole link.
+  if(TIERKV_PROFILE)
     set_property(SOURCE record/long_hash.c APPEND PROPERTY COMPILE_OPTIONS -fno-lto)
   endif()
 endif()

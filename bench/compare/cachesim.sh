@@ -3,14 +3,14 @@
 # The part `simulate` of bench/tiers: tierbench beside libCacheSim's cachesim, on the same files.
 # Times are those of the whole process. Capacities count objects.
 
-# to_oracle CSV: writes the requests beside it in oracleGeneral, the format that cachesim reads
-# fastest. cachesim does not count the first second, so only the first request lies in it.
+# to_oracle CSV: converts the trace to a .bin file in oracleGeneral, the format that cachesim reads fastest. cachesim
+# ignores the first second, so only the first request gets that timestamp.
 to_oracle() {
     perl -F, -ane 'print pack("L< Q< L< q<", $. > 1 ? 2 : 1, $number{$F[0]} //= ++$n, $F[1] + 0 || 1, -1)' "$1" >"${1%.csv}.bin"
 }
 
-# simulate_traces: files of KEY,SIZE in $work/traces, one a trace, that both programs read alike. A
-# generated one draws keys whose popularity falls with their rank, as Zipf's law has it.
+# simulate_traces: writes each trace into $work/traces as KEY,SIZE lines, which both programs read alike. Without
+# --traces, it generates one trace with a Zipf distribution.
 simulate_traces() {
     local file name reader
     mkdir "$work/traces"
@@ -27,7 +27,7 @@ simulate_traces() {
         if [[ $file == *.zst ]]; then reader="zstdcat"; fi
         command -v $reader >/dev/null || fail "compressed traces need $reader (package zstd)"
         name=${file##*/}
-        # Deletions are nothing to the one and accesses to the other.
+        # Drop the deletions: only one of the two simulators would count them as accesses.
         $reader "$file" | awk -F'[ ,\t]+' '
             NR == 1 && /key/ { for (i = 1; i <= NF; i++) place[$i] = i; next }
             NR <= 2 && !key { key = place["key"] ? place["key"] : 1; size = place["size"] ? place["size"] : 2; op = place["op"] ? place["op"] : 3 }
@@ -36,7 +36,7 @@ simulate_traces() {
     [[ -n $(ls "$work/traces") ]] || fail "--traces: no traces in $traces"
 }
 
-# took COMMAND...: its seconds in $seconds_taken, and its peak memory in $bytes_taken
+# took COMMAND...: runs the command. Sets $seconds_taken, and $bytes_taken to its peak memory.
 took() {
     local began=$EPOCHREALTIME
     run env -C "$work" time -f %M -o "$work/peak" "$@"
@@ -44,7 +44,7 @@ took() {
     bytes_taken=$(($(<"$work/peak") * 1024))
 }
 
-# ours FILE POLICIES CAPACITIES THREADS, and the same for cachesim
+# ours FILE POLICIES CAPACITIES THREADS: times a simulation by tierbench. `theirs` does the same for cachesim.
 ours() { took "$(realpath "$programs/tierbench")" simulate "$1" --policies "$2" --capacities "$3" --threads "$4" --format csv; }
 theirs() {
     local format=(oracleGeneral) numeric=1
@@ -55,8 +55,8 @@ theirs() {
     took "$cachesim" "$1" "${format[0]}" "$2" "$3" --num-thread="$4" --ignore-obj-size=1 -o "$work/cachesim" "${format[@]:1}"
 }
 
-# same_misses RATIO FILE: cachesim's last miss ratio must be ours, or it did another job. It tells
-# four digits, and its S3-FIFO differs a little.
+# same_misses RATIO FILE: fails unless cachesim's last miss ratio is within 0.001 of RATIO. The tolerance is needed
+# because cachesim prints four digits, and its S3-FIFO differs a little.
 same_misses() {
     local told
     told=$(sed -n 's/.*miss ratio \([0-9.]*\),.*/\1/p' "$work/told" | tail -n 1)
@@ -64,12 +64,13 @@ same_misses() {
         fail "cachesim misses ${told:-no share} of $2, tierbench $1: not the same trace"
 }
 
-# simulate_row NAME OURS BASELINE TARGET [at-most]
+# simulate_row NAME OURS BASELINE TARGET [at-most]: reports a row, with a baseline only if cachesim is installed
 simulate_row() {
     if [[ -n $cachesim ]]; then compare "$@"; else row "$1" "$2" "" "" "" "no baseline: no cachesim (--cachesim)"; fi
 }
 
-# simulate_race NAME FILE POLICIES CAPACITIES THREADS: requests that all caches together get in a second
+# simulate_race NAME FILE POLICIES CAPACITIES THREADS: times both simulators, and reports their requests per second,
+# summed over all simulated caches
 simulate_race() {
     local name=$1 round own=() base=() requests ratio
     shift
@@ -85,8 +86,8 @@ simulate_race() {
     simulate_row "$name, million requests/s" "$(printf '%.2f' "$(median "${own[@]}")")" "$(printf '%.2f' "$(median "${base[@]:-0}")")" 2
 }
 
-# simulate_growth PROGRAM POLICY: growth of the peak memory for each object, from a cache of 2 to one
-# of 4 times $keys, in $result. So neither a table of fixed size nor the file counts.
+# simulate_growth PROGRAM POLICY: sets $result to the memory per cached object. It compares the peaks for capacities of
+# 2 and 4 times $keys, so that fixed-size tables and the trace file cancel out.
 simulate_growth() {
     local smaller
     "$1" "$work/distinct.bin" "$2" $((2 * keys)) 1

@@ -2,13 +2,13 @@
 # shellcheck disable=SC2154 # The variables are shared with bench/server and lib.sh
 # The part checks of bench/server: what HTTP health checks cost the leader of three nodes. A round is one interval.
 
-# checks_metric NAME: of the leader, in $result
+# checks_metric NAME: reads a metric of the leader into $result
 checks_metric() {
     curl -sf "http://$tierkv_leader/metrics" >"$work/metrics" || fail "the leader has no metrics"
     told "$1" "$work/metrics" || fail "the leader has no metric $1"
 }
 
-# checks_register N INTERVAL URL: as many services, each with a check
+# checks_register N INTERVAL URL: registers N services, each with an HTTP health check
 checks_register() {
     awk -v n="$1" -v interval="$2" -v target="$3" -v leader="$tierkv_leader" 'BEGIN {
         for (i = 0; i < n; i++) {

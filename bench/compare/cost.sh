@@ -7,7 +7,8 @@ no_redis="no Redis (package redis-server)"
 
 redis() { redis-cli -s "$work/redis.socket" "$@"; }
 
-# redis_memory KEYS VALUE_BYTES: by how many bytes these documents let Redis grow, in $result
+# redis_memory KEYS VALUE_BYTES: loads the documents into a new Redis, and sets $result to the growth of its memory in
+# bytes
 redis_memory() {
     local before deadline=$((SECONDS + 60))
     start redis redis-server --port 0 --unixsocket "$work/redis.socket" --dir "$work" --save ''
@@ -22,5 +23,6 @@ redis_memory() {
     stop_hard redis
 }
 
-# cost_of MEMORY SSD HDD WHOLE: dollars for a GB of data and a month
+# cost_of MEMORY SSD HDD WHOLE: prints the monthly cost in dollars per GB of data. The arguments are the bytes used on
+# each medium, and the size of the data.
 cost_of() { awk -v m="$1" -v s="$2" -v h="$3" -v all="$4" 'BEGIN { printf "%.3f", (4 * m + 0.1 * s + 0.02 * h) / all }'; }

@@ -3,12 +3,14 @@
 # The parts kill, freeze and term of bench/cluster: the longest pause of writes when the leader of three nodes gets
 # a signal. Both stores get the same client, which puts by gRPC through the two followers.
 
-# etcd drops a write that it has forwarded to a dead leader, and says so only after seconds.
+# The client has a short timeout: etcd drops a write that it has forwarded to a dead leader, and reports that only
+# after seconds.
 failover_client=(--api etcd --silence-ms 100 --warmup 1 --seconds 1)
 failover_idle=(--in-flight 1 --rate 500)
 failover_load=(--in-flight 64)
 
-# leader_signal STORE SIGNAL OPTION…: one round, after which the node runs again; the pause in $result
+# leader_signal STORE SIGNAL OPTION…: signals the leader during writes, then restarts it. Sets $result to the
+# longest pause of writes in ms.
 leader_signal() {
     local store=$1 node i followers=() addresses ready
     "${store}_find_leader"
@@ -26,7 +28,8 @@ leader_signal() {
     told longest_gap_ms && result=$(printf '%.0f' "$result")
 }
 
-# pauses_measure STORE SIGNAL OPTION…: on a new cluster; the median in $result, the least and the most in $spread
+# pauses_measure STORE SIGNAL OPTION…: runs all rounds on a new cluster. Sets $result to the median pause, and
+# $spread to "MIN to MAX".
 pauses_measure() {
     local round i pauses=()
     if [[ $1 == tierkv ]]; then
@@ -40,14 +43,16 @@ pauses_measure() {
         leader_signal "$@"
         pauses+=("$result")
     done
-    for i in 1 2 3; do stop_hard "$1$i"; done # etcd's last member takes seconds to stop in order
+    # Kill the nodes, because a graceful shutdown of etcd's last member takes seconds.
+    for i in 1 2 3; do stop_hard "$1$i"; done
     rm -rf "$work/$1"[0-9]
     tierkv_nodes=() tierkv_http=() tierkv_raft=() tierkv_grpc=() etcd_nodes=()
     spread=$(printf '%s\n' "${pauses[@]}" | sort -g | sed -n '1p;$p' | paste -sd ' ' | sed 's/ / to /')
     result=$(median "${pauses[@]}")
 }
 
-# pauses_compare NAME SIGNAL TARGET OPTION…: one row; our median in $ours. An empty TARGET judges nothing.
+# pauses_compare NAME SIGNAL TARGET OPTION…: measures both stores, reports one row, and sets $ours to TierKV's
+# median. With an empty TARGET the row has no verdict.
 pauses_compare() {
     local name="leader $1: pause of writes / etcd's, ms" spread our_spread
     pauses_measure tierkv "$2" "${@:4}"
@@ -62,7 +67,8 @@ pauses_compare() {
     note "$rounds rounds: $our_spread ms; etcd $spread ms"
 }
 
-# failover_part NAME SIGNAL TARGET: three rows; our median under load in $loaded
+# failover_part NAME SIGNAL TARGET: reports the pause when idle, under load, and under load with TLS. Sets $loaded
+# to TierKV's median under load.
 failover_part() {
     local ours
     rounds_of 7
@@ -76,7 +82,8 @@ failover_part() {
 part_kill() { failover_part killed KILL 0.1; }
 part_freeze() { failover_part frozen STOP 0.95; }
 
-# Both stores hand over, so the target is that no election timeout passes.
+# Measures a graceful stop of the leader. Both stores transfer leadership, so the target is a pause well below the
+# election timeout.
 part_term() {
     failover_part stopped TERM ""
     compare "leader stopped, under load: pause / election timeout, ms" "$loaded" "$election_timeout" 0.2 at-most

@@ -4,11 +4,14 @@
 # docs/internals/benchmarks.md has the method.
 
 fleet_measures=(rush grpc paced gets)
-fleet_watches=4 # Of each client
-declare -A fleet_endpoints=() # Of the leader, by "SIDE API"
-declare -A fleet_tokens=()    # By side
+# The number of watches of each client.
+fleet_watches=4
+# The leader's address, indexed by "SIDE API". A side is a store under test: tierkv, etcd or other.
+declare -A fleet_endpoints=()
+# The user's token, indexed by side.
+declare -A fleet_tokens=()
 
-# fleet_run API OPTION…: folder_load at $side; what it told is for `told`
+# fleet_run API OPTION…: runs folder_load against the store $side. The function `told` reads its results.
 fleet_run() {
     timeout $((seconds + 600)) "$build/bench/folder_load" --endpoint "${fleet_endpoints[$side $1]}" --tls 1 \
         --token "${fleet_tokens[$side]}" --folders "$folders" --json-bytes "$value_bytes" --api "$@" \
@@ -21,7 +24,7 @@ fleet_start_tierkvd() {
     local i tierkv_nodes=() tierkv_http=() tierkv_raft=() tierkv_grpc=() tierkvd=$tierkvd
     if [[ $side == other ]]; then tierkvd=$other/src/tierkvd; fi
     for i in 1 2 3; do free_port && tierkv_grpc[i]=127.0.0.1:$port; done
-    # All connections come from one address.
+    # Raise the rate limit for TLS handshakes, because all connections come from one address.
     tierkv_start 3 --handshakes-per-second-max 1000000 "${flags[@]}" "${given_flags[@]}"
     fleet_endpoints[$side native]=$tierkv_leader fleet_endpoints[$side etcd]=${tierkv_grpc[tierkv_leader_node]}
     as_root PUT /roles/fleet '{"grants":[{"prefix":"folder/","allow":["read","watch","write"]}]}'
@@ -60,7 +63,7 @@ fleet_start() {
     fleet_run etcd --measure fill
 }
 
-# fleet_loads rush|grpc|paced: one measurement at $side
+# fleet_loads rush|grpc|paced: measures folder reads on the store $side once, and records the figures
 fleet_loads() {
     local api=native figure pace=0
     if [[ $1 == grpc || $side == etcd ]]; then api=etcd; fi
@@ -76,7 +79,7 @@ fleet_loads() {
     done <"$work/writes"
 }
 
-# fleet_gets identity|gzip: one measurement at $side, after one that fills its cache
+# fleet_gets identity|gzip: warms the cache of the store $side, then measures GETs with this encoding
 fleet_gets() {
     local us url=https://${fleet_endpoints[$side native]}
     local headers=(-H "authorization: Bearer ${fleet_tokens[$side]}" -H "accept-encoding: $1")
@@ -88,13 +91,14 @@ fleet_gets() {
     nodes_processor_us && result=$(share_of $((result - us)) "$answers") && keep "$1 servers_us"
 }
 
-# fleet_rows KIND TITLE: ours beside $side
+# fleet_rows KIND TITLE: reports TierKV's figures, with the store $side as the baseline
 fleet_rows() {
     local figure title baseline
     declare -A names=([tierkv]="" [etcd]=", beside etcd" [other]=", other tierkvd")
     steady_row "(fleet) $2, /s${names[$side]}" "$1 per_second"
     while read -r figure title; do
-        if [[ -n ${failures[tierkv $1 $figure]:-} ]]; then # Sums, since a median would hide a bad round
+        # Report failures as sums, because a median would hide a bad round.
+        if [[ -n ${failures[tierkv $1 $figure]:-} ]]; then
             baseline=${names[$side]:+${failures[$side $1 $figure]}}
             verdict "${failures[tierkv $1 $figure]}" 0 at-most
             row "    $title" "${failures[tierkv $1 $figure]}" "$baseline" "" "<= 0" "$result"
@@ -116,7 +120,8 @@ anonymous_mib the same without mapped files, MiB
 ROWS
 }
 
-# fleet_compare LOAD KIND TITLE BASELINE…: the order of the sides changes with each round
+# fleet_compare LOAD KIND TITLE BASELINE…: runs the function LOAD on TierKV and each baseline, and reports the results.
+# The order of the stores rotates with each round.
 fleet_compare() {
     local round side turns=(tierkv "${@:4}") baselines=("${@:4}")
     for ((round = 0; round < rounds; round++)); do

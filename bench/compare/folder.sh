@@ -1,13 +1,14 @@
 # shellcheck shell=bash
-# The part `folder` of bench/server: crowds that load a folder of 50 keys of 100 bytes, or wait for its next
-# change. To be sourced after lib.sh.
-# shellcheck disable=SC2154 # Of lib.sh and bench/server
+# The part `folder` of bench/server: many clients read a folder of 50 keys of 100 bytes, or wait for its next change.
+# Source this file after lib.sh.
+# shellcheck disable=SC2154 # lib.sh and bench/server set the variables
 
 # By the name of a load: its figures of all rounds, its refused requests, and the size of its answers
 declare -A folder_figures=() folder_refused=() folder_bytes=()
-# By side and API
+# The server addresses, indexed by "SIDE/API". A side is a store under test: tierkv, etcd or other.
 declare -A folder_endpoints=()
-folder_writes=() # Per second, of each load of a changing folder
+# The writes per second that each measurement of a changing folder reached.
+folder_writes=()
 
 # folder_load SIDE/API/KIND: one measurement. KIND is unchanged, changing or wake; value and wake-value read one
 # value of the size of that API's last answer.
@@ -26,7 +27,7 @@ folder_load() {
     [[ $kind != unchanged || ${folder_bytes[$side/$api]} != 0 ]] || fail "$name: every request was refused"
 }
 
-# folder_in_turns NAME…: the order changes with each round
+# folder_in_turns NAME…: runs folder_load for each NAME in every round, and reverses the order between rounds
 folder_in_turns() {
     local round name names=("$@") reversed
     for ((round = 0; round < rounds; round++)); do
@@ -39,10 +40,11 @@ folder_in_turns() {
     done
 }
 
-# shellcheck disable=SC2086 # Words of a list
+# shellcheck disable=SC2086 # The list must be split into words
 folder_median() { median ${folder_figures[$1]}; }
 
-# folder_rows TITLE API/KIND BASELINE TARGET [at-most]: the ratio, the refusals, and the other tierkvd
+# folder_rows TITLE API/KIND BASELINE TARGET [at-most]: reports the ratio to the baseline, the refused requests, and
+# the comparison with the build of --beside
 folder_rows() {
     local ours refused=${folder_refused[tierkv/$2]}
     ours=$(folder_median "tierkv/$2")
@@ -60,7 +62,7 @@ folder_rows() {
     fi
 }
 
-# folder_start SIDE: one node of tierkv or other, with a port for gRPC
+# folder_start SIDE: starts one node with a gRPC port. SIDE is tierkv, or other for the build of --beside.
 folder_start() {
     local leader=$1_leader
     free_port && folder_endpoints[$1/etcd]=127.0.0.1:$port

@@ -7,7 +7,7 @@ hard_disk_measures=(start overwrites most deletes expiry demotion compaction pur
     defragment)
 past_measures=(rollback catch-up puts)
 
-# measures_choose NAME…: those of them that --measure allows, in $chosen
+# measures_choose NAME…: sets $chosen to the names that --measure selects
 measures_choose() {
     local name
     chosen=()
@@ -62,9 +62,9 @@ loads_run() {
     done
 }
 
-# hard_disk_probe: whether this machine lets us make the disk; the reason in $result
+# hard_disk_probe: checks whether this machine can mount the modelled disk. On failure, $result has the error message.
 hard_disk_probe() {
-    # shellcheck disable=SC2016 # For the inner shell
+    # shellcheck disable=SC2016 # The inner shell expands the variables
     result=$(unshare -m sh -ec 'mkfs.ext4 -q "$1/probe" 8M >/dev/null; "$0" "$1/probe" "$1"' \
         "$build/bench/hard_disk" "$work" 2>&1)
 }
@@ -73,7 +73,8 @@ part_hard_disk() {
     local seconds keys value_bytes values=text rate memory memory_mib data limited_by flags=() chosen
     local PATH=$PATH:/usr/sbin:/sbin
     measures_choose "${hard_disk_measures[@]}"
-    ((${#measures[@]})) || unset 'chosen[-1]' # The default store gives defragment no work
+    # Skip `defragment` unless it was requested: it has no work in the default store.
+    ((${#measures[@]})) || unset 'chosen[-1]'
     ((${#chosen[@]})) || return 0
     [[ -x $build/bench/hard_disk ]] || fail "there is no program $build/bench/hard_disk; --beside takes an earlier release"
     if ! hard_disk_probe; then
@@ -87,7 +88,7 @@ part_hard_disk() {
     loads_run hard-disk unshare -m python3 bench/disk/cold.py --disk "$build/bench/hard_disk" --rate "$rate"
 }
 
-# The closed loop of steady, with its history and without one.
+# Compares the sustained PUT rate with and without a history, using the closed loop of steady.sh.
 past_puts() {
     local rounds keys value_bytes values memory_mib=0 data side round flags
     steady_figures=()

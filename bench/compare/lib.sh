@@ -1,14 +1,15 @@
 # shellcheck shell=bash
-# What bench/server and bench/cluster share: processes and folders that are gone at the end, clusters
-# of tierkvd and of etcd, loads by h2load, rows of the report. To be sourced from the root of the
-# repository, after which a script calls lib_open. Functions give numbers back in $result.
+# Helpers for the benchmark scripts: processes and folders that are removed at exit, clusters of tierkvd and etcd,
+# h2load runs, and the report. Source this file from the root of the repository, then call lib_open. Functions return
+# values in $result. A "side" is one of the stores that are compared.
 
 export LC_ALL=C.UTF-8 # Numbers are written with a point
 started_in=${OLDPWD:-$PWD}
 program=$(basename -- "$0")
 no_etcd="no etcd (package etcd-server)"
 rounds=3 seconds=5 loops=1 logs_to="" output=text disk_iops=0 disk_mib=0
-memory_mib=0 # Of each process that is started; 0: no limit
+# The memory limit of each started process. 0 means no limit.
+memory_mib=0
 build="" # Build tree of the programs; empty: the release preset's, which is built first
 
 fail() {
@@ -16,10 +17,11 @@ fail() {
     exit 1
 }
 
-# Everything is on loopback: neither a proxy nor the user's settings for curl have a part in it.
+# Runs curl without a proxy and without the user's settings, because all servers are on loopback.
 curl() { CURL_CA_BUNDLE=$work/certificates/ca.pem command curl -q --noproxy '*' "$@"; }
 
-# from_start PATH: as it was meant where the script was started, in $result; 1: it is empty
+# from_start PATH: resolves PATH against the directory in which the script was started, into $result. Returns 1 if PATH
+# is empty.
 from_start() {
     [[ -n $1 ]] || return 1
     result=$1
@@ -28,8 +30,10 @@ from_start() {
 
 # ------------------------------------------------------------------------------ processes, folders
 
-declare -A pids=()        # Of what runs, by name
-declare -A disk_groups=() # Control groups, by the side whose servers are in them
+# The IDs of the running processes, indexed by name.
+declare -A pids=()
+# The control groups that this script has created. cleanup removes them.
+declare -A disk_groups=()
 work=""
 
 # lib_open TARGET…: builds those programs, makes the working folder
@@ -56,7 +60,8 @@ cleanup() {
     local name deadline=$((SECONDS + 30))
     for name in "${!pids[@]}"; do kill -KILL "${pids[$name]}" 2>/dev/null || true; done
     await_end 10 "${!pids[@]}" || true
-    for name in "${disk_groups[@]}"; do # The servers of a killed load end a little after it
+    # Retry removing each group: the servers of a killed load generator exit a little after it.
+    for name in "${disk_groups[@]}"; do
         until rmdir "$name" 2>/dev/null || ((SECONDS > deadline)); do sleep 0.02; done
     done
     if [[ -n $logs_to ]]; then
@@ -66,8 +71,8 @@ cleanup() {
     rm -rf "$work"
 }
 
-# A port of loopback that nobody listens on, in $port. Each is given out once. Below the range from
-# which the kernel takes ports of outgoing connections.
+# free_port sets $port to an unused loopback port, and never returns a port twice. The ports lie below the kernel's
+# ephemeral range.
 port=$((20000 + RANDOM % 8000))
 free_port() {
     for ((port++; port < 32000; port++)); do
@@ -76,22 +81,23 @@ free_port() {
     fail "no free port"
 }
 
-# start NAME COMMAND…: in the background, its output in NAME.log
+# start NAME COMMAND…: runs the command in the background, with its output in NAME.log
 start() {
     local name=$1 group=""
     shift
     if ((disk_iops)); then disk_group "${name%%[0-9]*}" && group=$result; fi
     if ((memory_mib)); then memory_group "$name" && group=$result; fi
-    # A process counts for the group that it is in when it begins.
+    # Join the control group before exec, so that all of the command's usage is charged to it.
     (
         if [[ -n $group ]]; then echo "$BASHPID" >"$group/cgroup.procs"; fi
         exec "$@"
     ) >>"$work/$name.log" 2>&1 &
     pids[$name]=$!
-    disown # Or bash tells of each one that is killed
+    # Without disown, bash prints a message for each killed process.
+    disown
 }
 
-# await_end SECONDS NAME…: until these processes have ended; 1: not in time
+# await_end SECONDS NAME…: waits until these processes have exited. Returns 1 on timeout.
 await_end() {
     local deadline=$((SECONDS + $1)) name
     shift
@@ -137,7 +143,8 @@ disk_of_work() {
     if [[ -e /sys/dev/block/$result/partition ]]; then result=$(cat "/sys/dev/block/$result/../dev"); fi
 }
 
-# disk_limit NAME VALUE: of the control group $group and the disk $disk; as version 2 names it
+# disk_limit NAME VALUE: sets an I/O limit for the control group $group on the disk $disk. NAME is the limit's name in
+# cgroup v2.
 disk_limit() {
     local file=$group/io.max text="$disk $1=$2"
     if [[ $group == */blkio/* ]]; then
@@ -151,8 +158,8 @@ disk_limit() {
     echo "$text" >"$file" || fail "the disk $disk cannot be limited"
 }
 
-# disk_group SIDE: the control group of a side's processes, in $result; together they may write to the
-# disk $disk_iops times, and read and write $disk_mib MiB each, a second; 0: without a limit. Needs root.
+# disk_group SIDE: sets $result to the control group of a side's processes, and creates it if needed. The group is
+# limited to $disk_iops writes a second, and to $disk_mib MiB/s in each direction. 0 means no limit. Needs root.
 disk_group() {
     local side=$1 group disk controllers
     if [[ -z ${disk_groups[$side]:-} ]]; then
@@ -189,11 +196,14 @@ memory_group() {
 
 # Starting a cluster sets tierkv_leader or etcd_leader, the leader's client address.
 tierkv_nodes=() tierkv_http=() tierkv_raft=() tierkv_flags=()
-tierkv_grpc=() # By node; whoever sets an address gives the node this --etcd-listen
-side=tierkv # Begins the names of tierkvd's processes and folders
+# Optional gRPC addresses, indexed by node. A node gets its entry as --etcd-listen.
+tierkv_grpc=()
+# The prefix for the names of tierkvd's processes and folders.
+side=tierkv
 scheme=http # https: node I of either store has TLS on all ports, with nodeI.pem of $work/certificates
 etcd_nodes=() etcd_client=() etcd_peer=()
-etcd_grpc=() # By member; whoever sets an address moves gRPC there, and leaves only HTTP at etcd_client
+# Optional gRPC addresses, indexed by member. A member with an entry serves only HTTP at etcd_client.
+etcd_grpc=()
 
 # tierkv_lay_out I: gives node I its addresses
 tierkv_lay_out() {
@@ -217,7 +227,7 @@ tierkv_run() {
         "${tierkv_flags[@]}"
 }
 
-# tierkv_start NODES [FLAG…]
+# tierkv_start NODES [FLAG…]: starts a cluster, and waits until it has a leader
 tierkv_start() {
     local n=$1 i
     tierkv_flags=(--log-level warning "${@:2}")
@@ -229,8 +239,8 @@ tierkv_start() {
     tierkv_find_leader
 }
 
-# tierkv_find_leader: waits for one; its number in $tierkv_leader_node
-# shellcheck disable=SC2034 # Of the scripts that source this
+# tierkv_find_leader: waits for a leader. Sets $tierkv_leader to its address, and $tierkv_leader_node to its number.
+# shellcheck disable=SC2034 # The scripts that source this file read the variables
 tierkv_find_leader() {
     local i deadline=$((SECONDS + 30))
     while ((SECONDS < deadline)); do
@@ -275,7 +285,7 @@ etcd_run() {
         --initial-cluster "$etcd_members" --logger zap --log-level error "${tls[@]}"
 }
 
-# etcd_start NODES
+# etcd_start NODES: starts an etcd cluster, and waits until it has a leader
 etcd_start() {
     local n=$1 i
     etcd_client=() etcd_peer=() etcd_members="" etcd_nodes=()
@@ -290,7 +300,7 @@ etcd_start() {
     etcd_find_leader
 }
 
-# etcd_find_leader: waits for one; its number in $etcd_leader_node
+# etcd_find_leader: waits for a leader. Sets $etcd_leader to its address, and $etcd_leader_node to its number.
 etcd_find_leader() {
     local deadline=$((SECONDS + 30))
     while ((SECONDS < deadline)); do
@@ -312,11 +322,12 @@ etcd_stop() {
 
 # ------------------------------------------------------------------------------------- measuring
 
-# told NAME [FILE]: one of the numbers that a program told, in $result
+# told NAME [FILE]: reads the number of the line "NAME NUMBER" in a program's output into $result. Returns 1 if it is
+# missing.
 told() { result=$(awk -v name="$1" '$1 == name { print $2 }' "${2:-$work/writes}") && [[ -n $result ]]; }
 
-# rate FILE…: answers 2xx per second, summed over the outputs of h2load processes that ran together.
-# Fails when more than one request in a thousand went wrong: such a figure says nothing.
+# rate FILE…: prints the 2xx responses per second, summed over the outputs of concurrent h2load processes. Fails if
+# more than one request in a thousand failed, because the figure would be meaningless.
 rate() {
     awk '
         FNR == 1 { files++ }
@@ -340,20 +351,21 @@ load() {
     shift
     ((in_flight >= 8)) || clients=1
     streams=$((in_flight / clients))
-    # Bounded: measuring and warming up, and as much again for a slow start.
+    # The timeout covers the measurement and the warm-up, and as much again for a slow start.
     timeout $((2 * seconds + 30)) h2load -t 1 -c "$clients" -m "$streams" -D "$seconds" --warm-up-time 1 \
         "$@" >"$work/load" 2>&1 || fail "h2load failed: $(tail -n 3 "$work/load")"
     result=$(rate "$work/load") || fail "h2load $*: $(grep -E '^(requests|status)' "$work/load" | tr '\n' ' ')"
 }
 
-# load_etcd IN_FLIGHT METHOD BODY
+# load_etcd IN_FLIGHT METHOD BODY: runs `load` with a gRPC method of etcd's KV service
 load_etcd() {
     local in_flight=$1 method=$2 body=$3
     load "$in_flight" -d "$body" -H 'content-type: application/grpc' -H 'te: trailers' \
         "http://$etcd_leader/etcdserverpb.KV/$method"
 }
 
-# The gRPC status comes in a trailer that h2load does not look at, so one request is checked alone.
+# etcd_check METHOD BODY: sends one gRPC request, and fails unless it succeeds. h2load cannot check that, because it
+# ignores the trailer with the gRPC status.
 etcd_check() {
     curl -sv -m 5 --http2-prior-knowledge -H 'content-type: application/grpc' -H 'te: trailers' \
         --data-binary "@$2" -o /dev/null "http://$etcd_leader/etcdserverpb.KV/$1" 2>&1 |
@@ -378,7 +390,7 @@ bodies() {
     done
 }
 
-# share_of PART WHOLE
+# share_of PART WHOLE: prints PART / WHOLE with two decimals
 share_of() { awk -v a="$1" -v b="$2" 'BEGIN { printf "%.2f", a / b }'; }
 
 median() { printf '%s\n' "$@" | sort -g | awk '{ v[NR] = $1 } END { print NR % 2 ? v[(NR + 1) / 2] : (v[NR / 2] + v[NR / 2 + 1]) / 2 }'; }
@@ -387,7 +399,7 @@ median() { printf '%s\n' "$@" | sort -g | awk '{ v[NR] = $1 } END { print NR % 2
 
 missed=0 rows=()
 
-# begin_report SENTENCE…: what was measured and how, then the head of the table
+# begin_report SENTENCE…: prints the sentences that describe the run, then the table header
 begin_report() {
     about=("$@")
     if [[ $output == json ]]; then return; fi
@@ -395,7 +407,7 @@ begin_report() {
     row figure ours baseline ratio target ""
 }
 
-# row NAME OURS BASELINE RATIO TARGET VERDICT; what is empty is not there
+# row NAME OURS BASELINE RATIO TARGET VERDICT: adds a row to the report. Pass "" for a missing value.
 row() {
     if [[ $output == text ]]; then
         printf '%-64s %10s %10s %7s %7s  %s\n' "$@"
@@ -407,7 +419,7 @@ row() {
         "$name" "${2:-null}" "${3:-null}" "${4:-null}" "$5" "$6")")
 }
 
-# verdict RATIO TARGET [at-most], in $result
+# verdict RATIO TARGET [at-most]: sets $result to "ok" or "missed", and counts the misses
 verdict() {
     result=$(awk -v r="$1" -v t="$2" -v most="${3:-}" 'BEGIN { print ((most ? r <= t : r >= t) ? "ok" : "missed") }')
     [[ $result == ok ]] || missed=$((missed + 1))
@@ -415,7 +427,7 @@ verdict() {
 
 ratio_of() { awk -v a="$1" -v b="$2" 'BEGIN { printf "%.2f", (b > 0 ? a / b : 0) }'; }
 
-# beside NAME OURS BASELINE: a row whose ratio is told and not judged
+# beside NAME OURS BASELINE: reports a row with a ratio but no target
 beside() { row "$1" "$2" "$3" "$(ratio_of "$2" "$3")" "" ""; }
 
 # compare NAME OURS BASELINE TARGET [at-most]: one row; OURS / BASELINE against the target
@@ -431,7 +443,7 @@ note() {
     if [[ $output == text ]]; then echo "    ($*)"; else about+=("$*"); fi
 }
 
-# end_report: 1 if a figure missed its target
+# end_report: finishes the report. Returns 1 if a figure missed its target.
 end_report() {
     if [[ $output == json ]]; then
         print_json
@@ -441,8 +453,8 @@ end_report() {
     ((missed == 0))
 }
 
-# Of its own: bash 5.2 does not survive an exit from a function that has made IFS local, if there is
-# a trap for exits.
+# Prints the report as JSON. This is a separate function because bash 5.2 crashes if it exits, with an EXIT trap, from
+# a function that has made IFS local.
 print_json() {
     local IFS=, line lines=()
     for line in "${about[@]}"; do lines+=("\"${line//\"/\\\"}\""); done
@@ -478,7 +490,7 @@ compare_consistent() {
     for pair; do
         in_flight=${pair%=*}
         name="(c) GET consistent, nodes 3, in flight $in_flight, /s"
-        # shellcheck disable=SC2086 # Words of a list
+        # shellcheck disable=SC2086 # The list must be split into words
         if $have_etcd; then
             compare "$name" "$(median ${ours_at[$in_flight]})" "$(median ${base_at[$in_flight]})" "${pair#*=}"
         else

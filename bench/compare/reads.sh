@@ -3,9 +3,10 @@
 # The part `reads` of bench/server: GET of hot keys, GET of warm keys, and lists that no cache answers.
 
 reads_measures=(hot warm list busy-list)
-declare -A reads_endpoints=() # By side
+# The node's address, indexed by side: tierkv, or other for the build of --beside.
+declare -A reads_endpoints=()
 
-# reads_start: one filled node of $side. The restart gives it a small, empty hot tier.
+# reads_start: starts and fills one node of $side, then restarts it with a small, empty hot tier
 reads_start() {
     local tierkv_nodes=() tierkv_http=() tierkv_raft=() tierkv_flags=() tierkvd=$tierkvd
     if [[ $side == other ]]; then tierkvd=$other/src/tierkvd; fi
@@ -38,7 +39,7 @@ reads_paths() {
 
 # reads_run FILE URL OPTION…: h2load sends the requests of that file; their rate in $result, their number in $answers
 reads_run() {
-    # One connection, since each would begin with the same requests.
+    # Use one connection, because h2load starts every connection with the same requests.
     timeout $((seconds + 120)) h2load -t 1 -c 1 -m 100 -i "$work/$1" -B "${@:2}" >"$work/load" 2>&1 ||
         fail "h2load failed: $(tail -n 3 "$work/load")"
     result=$(rate "$work/load") || fail "$1 reads of $side failed"
@@ -55,8 +56,8 @@ reads_load() {
     metric "$address" "$2" && result=$(share_of $((result - counted)) "$answers") && keep "$1_share"
 }
 
-# reads_load_busy KIND METRIC: the same under $rate puts a second. They begin $seconds earlier, so that the warm tier
-# has new runs.
+# reads_load_busy KIND METRIC: runs reads_load during $rate puts a second. The puts begin $seconds earlier, so that the
+# warm index has new sorted runs.
 reads_load_busy() {
     local writer tierkv_http=([1]="${reads_endpoints[$side]}")
     store_write "$seconds" --rate "$rate"
@@ -69,7 +70,8 @@ reads_load_busy() {
     keep puts
 }
 
-# reads_kind KIND TITLE TARGET METRIC MEANING [LOAD]: the order of the sides changes with each round
+# reads_kind KIND TITLE TARGET METRIC MEANING [LOAD]: measures one kind of read on each build, and reports it. The
+# order of the builds changes with each round.
 reads_kind() {
     local round side turns=(tierkv ${other:+other})
     measured "$1" || return 0
@@ -95,7 +97,8 @@ reads_kind() {
 part_reads() {
     local keys value_bytes values rate data side chosen flags=() measures=("${measures[@]}")
     measures_choose "${reads_measures[@]}"
-    measures=("${chosen[@]}") # None: all
+    # An empty list selects all measurements.
+    measures=("${chosen[@]}")
     steady_figures=()
     store_defaults keys=300000 value_bytes=256 values=random rate=10000
     ((keys >= 100)) || fail "reads needs at least 100 keys"

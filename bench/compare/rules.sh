@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # The part `rules` of bench/server: puts of 1 KiB of JSON under rules, against puts to the same cluster that no rule
 # checks. To be sourced after lib.sh.
-# shellcheck disable=SC2034,SC2154 # Of lib.sh and bench/server
+# shellcheck disable=SC2034,SC2154 # The variables are shared with lib.sh and bench/server
 
 rule_set() {
     curl -sf -X PUT -d "$2" "http://$tierkv_leader/rules/$1" >/dev/null || fail "the rule $1 was refused"

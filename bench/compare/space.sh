@@ -5,7 +5,7 @@
 
 no_rocksdb="no RocksDB (package librocksdb-dev)"
 
-# space_row NAME OURS THEIRS WHOLE: bytes for each byte of keys and values
+# space_row NAME OURS THEIRS WHOLE: reports both byte counts divided by WHOLE, the size of all keys and values
 space_row() {
     if [[ -n $3 ]]; then
         beside "$1" "$(share_of "$2" "$4")" "$(share_of "$3" "$4")"
@@ -14,7 +14,8 @@ space_row() {
     fi
 }
 
-# space_of VALUE_BYTES SCATTERED: an eighth of --size. The hot tier is as large as RocksDB's memtable.
+# space_of VALUE_BYTES SCATTERED: writes an eighth of --size, and reports the space used and the bytes written. The hot
+# tier is as large as RocksDB's memtable.
 space_of() {
     local n=$((size * mib / 8 / ($1 + document_key_bytes))) orders=(ascending random)
     local whole=$((n * ($1 + document_key_bytes))) used file written base_file="" base_written=""
@@ -39,7 +40,8 @@ space_of() {
     space_row "    written, without a log, beside RocksDB" "$written" "$base_written" $whole
 }
 
-# Memory holds a 30th of the data. For 99 % of the reads nearly all values must be on the SSD.
+# Compares the cost of a GB with Redis. Memory holds a 30th of the data. Nearly all values must be on the SSD, so that
+# 99 % of the reads avoid the hard disk.
 space_cost() {
     local n=$((size * mib / (1024 + document_key_bytes))) name="cost of a GB of 1 KiB JSON, beside Redis, dollars a month"
     local whole=$((n * (1024 + document_key_bytes))) ssd hdd memory hot_share cold_share ours theirs

@@ -1,22 +1,24 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # The variables are shared with bench/server and lib.sh
-# The parts of bench/server that fill a store first: steady, growth and cost. One store runs at a time, since
-# each goes on working after its load, and the disk's counter knows no process.
-# docs/internals/benchmarks.md has the method.
+# The parts of bench/server that fill a store first: steady, growth and cost. Only one store runs at a time, because
+# each keeps working after its load, and the disk's counter covers all processes. docs/internals/benchmarks.md has the
+# method.
 
-declare -A steady_figures=() # Of all rounds, by "SIDE FIGURE"
+# The results of all rounds, indexed by "SIDE FIGURE".
+declare -A steady_figures=()
 steady_seed=0
 
 # ------------------------------------------------------------------------------------ the stores
 
-# store_defaults NAME=VALUE…: the caller's variables of these names get the command line's value, else this one
+# store_defaults NAME=VALUE…: sets each variable NAME from its command line option, or else to VALUE
 store_defaults() {
     local pair
     for pair; do printf -v "${pair%%=*}" %s "${given[${pair%%=*}]:-${pair#*=}}"; done
     data=(--value-bytes "$value_bytes" --values "$values")
 }
 
-# store_limit MIB: of each node that is started afterwards; 0: none. Sets memory_mib, and adds to flags.
+# store_limit MIB: limits the memory of each node that is started afterwards. 0 means no limit. Sets memory_mib, and
+# adds to flags.
 store_limit() {
     memory_mib=0 limited_by="no limit on memory"
     (($1)) || return 0
@@ -30,7 +32,7 @@ store_limit() {
 # The functions below work on the store $side: etcd, other (the tierkvd of --beside), or else ours.
 is_tierkvd() { [[ $side != etcd ]]; }
 
-# store_start NODES
+# store_start NODES: starts the store $side with that many nodes
 store_start() {
     case $side in
     etcd) ETCD_QUOTA_BACKEND_BYTES=$((8 << 30)) ETCD_AUTO_COMPACTION_RETENTION=1m etcd_start "$1" ;;
@@ -60,7 +62,7 @@ store_load() {
     esac
 }
 
-# store_write SECONDS [OPTION…]: what the load told is for `told`
+# store_write SECONDS [OPTION…]: writes to the store for that time. The function `told` reads the results.
 store_write() {
     store_load
     timeout $((2 * $1 + 120)) "${writer[@]}" --warmup 0 --seconds "$@" >"$work/writes" 2>"$work/load" ||
@@ -74,13 +76,13 @@ store_fill() {
     store_write $((keys / 1000 + 120)) --fill "${fill_order:-1}" "${how[@]}"
 }
 
-# metric ADDRESS NAME: of a tierkvd, in $result
+# metric ADDRESS NAME: reads a metric of a tierkvd into $result
 metric() {
     result=$(curl -sf -m 30 "http://$1/metrics" | awk -v name="$2" '$1 == name { print $2 }') || true
     [[ -n $result ]] || fail "$1 does not tell $2"
 }
 
-# history_fill: overwrites keys until the history drops its oldest changes, for $seconds at most. 1: it does not.
+# history_fill: overwrites keys until the history drops its oldest changes. Returns 1 if that takes more than $seconds.
 history_fill() {
     local left
     for ((left = seconds; ; left--)); do
@@ -91,7 +93,7 @@ history_fill() {
     done
 }
 
-# store_prepare NODES: a full store
+# store_prepare NODES: starts the store, and fills its keys and, for tierkvd, its history
 store_prepare() {
     local history="is full"
     store_start "$1"
@@ -106,12 +108,13 @@ store_prepare() {
 
 keep() { steady_figures[$side $1]+=" $result"; }
 
-# kept SIDE FIGURE: its median; nothing if it was not measured
-# shellcheck disable=SC2086 # Words of a list
+# kept SIDE FIGURE: prints the median of the recorded results, or nothing if there are none
+# shellcheck disable=SC2086 # The list must be split into words
 kept() { [[ -z ${steady_figures[$1 $2]:-} ]] || median ${steady_figures[$1 $2]}; }
 
-# device_bytes: all that was written to the device of the working folder, in $result; 1: it is on none.
-# A process's own counter takes a whole folio for each changed page, which is several times too much.
+# device_bytes: sets $result to the bytes written to the block device of the working folder. Returns 1 if there is no
+# such device. The per-process counter is several times too high, because it counts a whole folio for each changed
+# page.
 device_bytes() {
     local counters
     counters=/sys/dev/block/$(stat -c %Hd:%Ld "$work")/stat
@@ -137,7 +140,8 @@ closed_loop() {
     for figure in per_second p99_ms longest_gap_ms repeated; do told "$figure" && keep "$figure"; done
 }
 
-# The first seconds do not count: the store works off what the closed loop has left.
+# Measures the write latency at a fixed rate. The first seconds do not count, because the store still has a backlog
+# from the closed loop.
 open_loop() {
     local figure
     store_write $(((seconds + 2) / 3)) --rate "$rate" --warmup $((seconds / 15))
@@ -156,7 +160,8 @@ kill_under_load() {
     stop_hard load
 }
 
-# steady_row NAME FIGURE [TARGET [at-most]]: ours alone if $side is tierkv, else beside that store's
+# steady_row NAME FIGURE [TARGET [at-most]]: reports a figure of TierKV. Unless $side is tierkv, that store is the
+# baseline.
 steady_row() {
     local ours theirs
     ours=$(kept tierkv "$2") theirs=$(kept "$side" "$2")
@@ -222,7 +227,8 @@ part_steady() {
 
 part_growth() {
     local rounds seconds keys value_bytes values memory memory_mib data limited_by side=tierkv round most
-    local flags=(--history-bytes 64MiB) fill_order=2 # Beyond memory, a random order takes twice as long
+    # Fill in key order: a random order takes twice as long once the data exceeds memory.
+    local flags=(--history-bytes 64MiB) fill_order=2
     steady_figures=()
     store_defaults rounds=1 seconds=60 keys=10000000 value_bytes=100 values=random memory=512
     store_limit "$memory"
@@ -242,13 +248,13 @@ part_growth() {
     closed_loop_rows
 }
 
-# disk_bytes_of FOLDER: what it takes of its disk. The node may remove a file meanwhile.
+# disk_bytes_of FOLDER: prints the folder's disk usage. Ignores errors, because the node may remove a file meanwhile.
 disk_bytes_of() { { du -s -B 1 "$1" 2>/dev/null || true; } | cut -f 1; }
 
-# cost_row NAME BYTES
+# cost_row NAME BYTES: reports a size in MiB
 cost_row() { row "    $1, MiB" $(($2 >> 20)) "" "" "" ""; }
 
-# These are counts of bytes, so that one round is enough.
+# Measures the memory and disk space of one node, and their price. These are byte counts, so one round is enough.
 part_cost() {
     local seconds keys value_bytes values memory memory_mib data limited_by side=tierkv flags=()
     local key_bytes=15 whole process cache=0 ssd hdd history ours name="(cost) dollars a month for a GB on one node, beside Redis"

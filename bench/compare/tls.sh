@@ -11,13 +11,14 @@ tls_certificates() {
     "${make[@]}" client root >/dev/null || fail "tierkv certificates client failed"
 }
 
-# as_root METHOD PATH BODY: the answer in $result
+# as_root METHOD PATH BODY: sends a request with root's client certificate, and sets $result to the response
 as_root() {
     result=$(curl -sf --cert "$work/certificates/root.pem" --key "$work/certificates/root.key" -X "$1" -d "$3" \
         "https://$tierkv_leader$2") || fail "$1 $2 failed"
 }
 
-# tls_reader: adds a user whose role may read ten prefixes; the field with its token in $reader
+# tls_reader: adds a user whose role may read ten prefixes. Sets $reader to the Authorization header with the user's
+# token.
 tls_reader() {
     local prefix grants=""
     for prefix in a/ b/ c/ d/ hot m/ n/ o/ p/ q/; do grants+="${grants:+,}{\"prefix\":\"$prefix\",\"allow\":[\"read\"]}"; done
@@ -33,7 +34,8 @@ tls_get() { load 512 -H "$reader" "https://$tierkv_leader/key/hot?raw"; }
 tls_put() { load_distinct 512 "$tierkv_leader" "$1"; }
 plain_put() { scheme=http load_distinct 512 "$other_leader" "$1"; }
 
-# connections_to ADDRESS: full handshakes per second, one after the other. s_time's own clock has whole seconds.
+# connections_to ADDRESS: sets $result to the sequential full TLS handshakes per second. It takes the time itself,
+# because s_time reports only whole seconds.
 connections_to() {
     local began=$EPOCHREALTIME
     timeout $((seconds + 30)) openssl s_time -new -time "$seconds" -connect "$1" >"$work/load" 2>&1 ||
@@ -56,7 +58,7 @@ tls_connections() {
         -cert "$work/certificates/node1.pem" -key "$work/certificates/node1.key"
     until_ok s_server 10 "https://$openssl_address/"
     in_turns "$name" 0.7 tls_connect openssl_connect
-    # OpenSSL's configuration on the machine chooses it, and a costly one hides all else.
+    # Report the key exchange. The machine's OpenSSL configuration chooses it, and a slow one dominates the result.
     result=$(timeout 30 openssl s_client -connect "$tierkv_leader" </dev/null 2>/dev/null | sed -n 's/^.* Temp Key: //p') || true
     note "key exchange: ${result:-unknown}"
     stop s_server

@@ -27,7 +27,7 @@ def options_parser() -> argparse.ArgumentParser:
 
 
 def row(name: str, ours: float, baseline: float | None = None, target: str = "") -> None:
-    """A target that ends with x is for the ratio."""
+    """Prints a row for hard_disk.sh. A target that ends with x applies to the ratio."""
     texts = ["" if n is None else f"{n:.0f}" if n >= 100 or n == int(n) else f"{n:.2f}"
              for n in (ours, baseline)]
     print(name, *texts, target, sep="|", flush=True)
@@ -38,7 +38,7 @@ def note(text: str) -> None:
 
 
 def value_of(seed: str, length: int) -> str:
-    """Random text, which the seed repeats."""
+    """Returns pseudo-random text. The same seed gives the same text."""
     return base64.b64encode(hashlib.shake_128(seed.encode()).digest(length)).decode()[:length]
 
 
@@ -60,7 +60,7 @@ class Server:
                          "--request-timeout=60s", *flags, *self.options.flags)
 
     def start(self, *flags: str) -> float:
-        """Returns the seconds until it is ready."""
+        """Starts the node, and returns the seconds until it is ready."""
         began = time.monotonic()
         self.launch(*flags)
         self.stage.wait(f"{self.name} is ready", lambda: ask(self.address, "GET", "/readyz"), PATIENCE_S)
@@ -89,7 +89,7 @@ class Server:
         wait(lambda: self.metric("tiers_dirty_bytes") == 0, lambda: "the node flushes", PATIENCE_S)
 
     def command(self, limit_s: float, *arguments: str) -> float:
-        """Runs tierkv, and returns its seconds. A command that is cut off counts with the limit."""
+        """Runs tierkv, and returns its duration in seconds, or limit_s if it fails or times out."""
         began = time.monotonic()
         try:
             done = subprocess.run(["tierkv", "-e", self.address, "--timeout", f"{PATIENCE_S}s", *arguments],

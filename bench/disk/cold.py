@@ -39,7 +39,8 @@ def timed(connection: HTTPConnection, method: str, path: str, body: Any = None) 
 
 @dataclass
 class Probes:
-    """The seconds of each cold GET, and of each write of one hot key, and the disk before and after them."""
+    """Latencies in seconds of cold GETs and of PUTs of one hot key, and the disk's counters before and
+    after."""
     before: Usage
     after: Usage
     gets: list[float] = field(default_factory=list)
@@ -63,10 +64,10 @@ class Loads:
         self.seconds: int = self.options.seconds
         self.limit_s = 30 + 3 * self.seconds
         self.sample_keys = 20 * self.seconds
-        # Readers have teams of their own, so that nobody writes or deletes their keys.
+        # Readers use their own prefixes, so that nobody writes or deletes their keys.
         self.read_keys = [key for key in store.old if key < "team04"]
         self.write_keys = [key for key in store.old if key >= "team04"]
-        # The history has room for the old and new values of these, and so no reason to lose one.
+        # The old and new values of these keys fit into the history, so it should lose none.
         self.fitting_keys = self.write_keys[:store.keys // 16]
         self.quiet_gets: list[float] = []
 
@@ -114,8 +115,9 @@ class Loads:
         return Writes(done, len(done) / (time.monotonic() - began), max(times) * 1000)
 
     def lost(self, keys: list[str]) -> int:
-        """How many of a sample do not have their first value at the revision of the filled store."""
-        self.node.await_flush()  # Until then the tiers have the old values
+        """Counts the sampled keys whose original value cannot be read at the revision of the filled store."""
+        # Flush first: until then the tiers still hold the old values.
+        self.node.await_flush()
         with closing(self.node.connect()) as connection:
             return sum(send(connection, "GET", f"/key/{key}?raw&revision={self.store.revision}", None, {})[2]
                        != value_of(key, self.store.value_bytes).encode()
@@ -183,7 +185,8 @@ class Loads:
     def expiry(self) -> None:
         def on(is_hard: bool) -> tuple[float, int, Probes]:
             with self.store.copy(is_hard):
-                left = self.node.metric("tiers_warm_keys") - leased / 2  # One flush takes them all
+                # Waiting for half of the leased keys is enough, because one flush removes them all.
+                left = self.node.metric("tiers_warm_keys") - leased / 2
                 with self.probes() as probes:
                     self.node.ask("DELETE", f"/lease/{LEASE}")
                     wait(lambda: self.node.metric("tiers_warm_keys") <= left,
@@ -223,7 +226,7 @@ class Loads:
             row("    new keys, /s", writes.result().per_second, rate)
 
     def compaction(self) -> None:
-        """It has no history, whose work on the deleted values would hide that of compaction."""
+        """Measures compaction. The history is off, because its work on the deleted values would dominate."""
         with self.store.copy(True, "--history-bytes=0"):
             for team in range(TEAMS * 2 // 5, TEAMS):
                 self.node.ask("DELETE", f"/key?prefix=team{team:02}/")
@@ -232,7 +235,7 @@ class Loads:
                             lambda: self.node.metric("tiers_cold_bytes") < whole / 2)
 
     def defragment(self) -> None:
-        """It has work only if `warm-bytes` is less than a tenth of the data."""
+        """Times `tierkv defragment`, which has work only if `warm-bytes` is below a tenth of the data."""
         with self.store.copy(True), self.probes() as probes:
             row("defragment, s", self.node.command(self.limit_s, "defragment"))
         self.probe_rows(probes)
@@ -273,7 +276,7 @@ class Loads:
                  lambda _: self.node.command(self.limit_s, "export", "team10/app10/", "--format", "json"))
 
     def transfer(self) -> None:
-        """The second node has a disk of the same kind."""
+        """Times a state transfer to a second node with the same kind of disk."""
         def work(is_hard: bool) -> float:
             with self.store.disk(second, is_hard):
                 return second.start(*self.store.flags, f"--join={self.node.address}", "--observer")

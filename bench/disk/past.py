@@ -18,7 +18,8 @@ def rollback(node: Server) -> None:
     path = node.stage.write("keys.json", values)
     import_s = node.command(limit_s, "import", path, "--into", "app/", "--in-steps")
     revision = node.ask("PUT", "/key/mark", b"")["revision"]
-    for prefix in sorted({key[:-4] for key in values}):  # One request may not delete them all
+    # Delete in parts, because one request may not delete that many keys.
+    for prefix in sorted({key[:-4] for key in values}):
         node.ask("DELETE", f"/key?prefix=app/{prefix}")
     node.await_flush()
     rollback_s = node.command(limit_s, "rollback", "--prefix", "app/", str(revision))
@@ -50,7 +51,8 @@ def event_us(node: Server, revision: int, events: int) -> float:
 
 
 def catch_up(node: Server) -> None:
-    """Each watch begins in a node that has just started, so that memory has none of its events."""
+    """Compares watches that start near and far behind. The node restarts before each, so that no event is
+    in memory."""
     first, written, costs = node.ask("PUT", "/key/mark", b"")["revision"] + 1, 0, []
     near, far = node.options.keys // 20, node.options.keys * 4 // 5
     for behind in (near, far):

@@ -32,7 +32,8 @@ class Scale:
     def disk(self) -> Iterator[None]:
         cold, image, faults = (self.node.folder / name for name in ("cold", "image", "faults"))
         cold.mkdir(parents=True)
-        faults.write_bytes(b"\1".ljust(16, b"\0"))  # is_fast of faults.h
+        # Set is_fast of faults.h: the disk counts its work, but adds no delay.
+        faults.write_bytes(b"\1".ljust(16, b"\0"))
         mib = (self.options.keys * self.options.value_bytes * 3 // 2 >> 20) + 4096
         subprocess.run(["mkfs.ext4", "-q", image, f"{mib}M"], check=True, stdout=subprocess.DEVNULL)
         subprocess.run([self.options.disk, "--faults", faults, image, cold, self.node.folder / "counters"],
@@ -57,7 +58,7 @@ class Scale:
         row("    memory afterwards, MiB", int(status.split("RssAnon:")[1].split()[0]) >> 10)
 
     def fill(self) -> None:
-        """Values that do not compress, in a random order of the keys."""
+        """Writes all keys in a random order, with incompressible values."""
         def write(at: int) -> None:
             body = b'{"then":[%s]}' % b",".join(
                 b'{"put":"team%05d/key%09d","value_base64":"%s"}'
@@ -77,7 +78,8 @@ class Scale:
         order = draw.sample(range(self.options.keys), self.options.keys)
         with self.counted("fill"), ThreadPoolExecutor(WRITERS) as pool:
             for at in range(0, len(order), PART_KEYS):
-                self.node.stop()  # So that no merge begins unasked, however slow the machine is
+                # Restart, so that no background merge begins, however slow the machine is.
+                self.node.stop()
                 self.node.start(*FLAGS)
                 list(pool.map(write, range(at, min(at + PART_KEYS, len(order)), BATCH_KEYS)))
             self.node.await_flush()

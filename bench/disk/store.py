@@ -21,7 +21,7 @@ LEASE = "1000"
 
 
 def key_of(number: int) -> str:
-    """Each hundredth key has the lease."""
+    """Returns the key with this number. Every hundredth key is under leased/, and gets the lease."""
     if number % 100 == 99:
         return f"leased/key{number:09}"
     return f"team{number % TEAMS:02}/app{number // TEAMS % TEAMS:02}/key{number:09}"
@@ -52,7 +52,7 @@ def evict(folder: Path) -> None:
 
 
 class Store:
-    """All teams have written in turns. So the values of a folder lie in many places."""
+    """A store that is filled in a random key order, so that a folder's values are scattered on the disk."""
 
     def __init__(self, node: Server) -> None:
         self.node = node
@@ -63,7 +63,8 @@ class Store:
                       for name, part in (("warm", 8), ("history", 4), ("cold-segment", 4))]
         self.flags += ["--log-retained-bytes=0", "--scrub-interval=0ms"]
         self.original = node.stage.folder / "original"
-        self.old: list[str] = []  # Without the lease, and written before the history's oldest change
+        # The keys that have no lease, and were written before the history's oldest change.
+        self.old: list[str] = []
         self.leased: list[str] = []
         self.revision = 0
         self.fill()
@@ -119,7 +120,9 @@ class Store:
             yield
         finally:
             node.kill()
-            if is_hard:  # The kernel closes the files of an io_uring a little after the end of their process
+            # Retry the unmount: the kernel closes the files of an io_uring a little after their process
+            # exits.
+            if is_hard:
                 wait(lambda: subprocess.run(["umount", cold], stderr=subprocess.DEVNULL).returncode == 0)
             shutil.rmtree(node.folder)
 

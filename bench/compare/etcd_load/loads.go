@@ -59,7 +59,8 @@ func ranges() { measure(func() int64 { return repeatTimed(get) }) }
 func events() {
 	present, err := clients[0].Get(ctx, prefix)
 	must(err)
-	unseen := make([]sync.WaitGroup, *inFlight) // By the number in the key
+	// unseen[n] counts the watchers that have not yet seen the last put of the key watched/n.
+	unseen := make([]sync.WaitGroup, *inFlight)
 	for i := 0; i < *watchers; i++ {
 		watch := clients[i%len(clients)].Watch(ctx, "watched/", clientv3.WithPrefix(), clientv3.WithCreatedNotify())
 		<-watch
@@ -112,7 +113,8 @@ func commit(client *clientv3.Client, ops []clientv3.Op, repeated *int64) error {
 
 // fill writes all keys. After a failure it still reports how far it came.
 func fill() {
-	const batch = 8 // etcd keeps its last 5,000 transactions in memory
+	// Batches are small, because etcd keeps its last 5,000 transactions in memory.
+	const batch = 8
 	var stored, repeated int64
 	failures := make(chan error, *inFlight)
 	measure(func() int64 {

@@ -55,7 +55,7 @@ func repeat(step func(client *clientv3.Client, i int64) bool) (steps int64) {
 
 // repeatTimed repeats step for the duration.
 func repeatTimed(step func(client *clientv3.Client, i int64)) (steps int64) {
-	// The client would wait for ever for a server that is gone.
+	// Set a timeout, because the client would wait for ever for a server that is gone.
 	time.AfterFunc(*duration+time.Minute, func() { log.Fatal("the server does not answer") })
 	end := time.Now().Add(*duration)
 	return repeat(func(client *clientv3.Client, i int64) bool {
@@ -79,7 +79,8 @@ func main() {
 	if load == nil || *endpoints == "" || *connections < 1 || *keys < 1 || *valueBytes < 1 {
 		log.Fatal("give -endpoints, positive numbers, and one of put, range, watch, fill, check")
 	}
-	debug.SetGCPercent(800) // The heap is tiny, and the servers need the processor
+	// Collect garbage rarely: the heap is tiny, and the servers need the processor.
+	debug.SetGCPercent(800)
 	for i := 0; i < *connections; i++ {
 		client, err := clientv3.New(clientv3.Config{Endpoints: strings.Split(*endpoints, ",")})
 		must(err)

@@ -18,7 +18,8 @@ function makeButton(label, action) {
 }
 
 /**
- * The clipboard's interface is missing on pages that come by plain HTTP, and may refuse.
+ * Copies text, and returns whether that worked. Falls back to execCommand, because the Clipboard
+ * API is missing on plain HTTP, and may refuse.
  * @param {string} text
  */
 async function copy(text) {
@@ -58,7 +59,8 @@ function bodyRows(table) {
 }
 
 /**
- * Cells without a number come last in both directions.
+ * Sorts the table by a column, or reverses the order. Cells without a number come last in both
+ * directions.
  * @param {HTMLTableElement} table
  * @param {HTMLTableCellElement} heading
  */

@@ -6,7 +6,7 @@ import {session, setSession} from './session.js';
 /** @typedef {{query?: Query, body?: unknown, headers?: Record<string, string>, signal?: AbortSignal}} Options */
 
 const READ_MS_MAX = 12000;
-// A membership change may take 30 s.
+// The timeout of a write must cover a membership change, which may take 30 s.
 const WRITE_MS_MAX = 35000;
 
 export class ApiError extends Error {
@@ -39,7 +39,7 @@ export async function open(method, path, {query, body, headers, signal}) {
   const response = await fetch(url(path, query), {
     method,
     signal,
-    // Through the cache, equal requests of several tabs would wait for each other.
+    // Bypass the cache, which would make equal requests of several tabs wait for each other.
     cache: 'no-store',
     body: JSON.stringify(body),
     headers: {
@@ -57,7 +57,10 @@ export async function open(method, path, {query, body, headers, signal}) {
   throw new ApiError(response.status, await response.json().catch(() => null));
 }
 
-/** A key's flags have 64 bits, which only a string can hold. @param {string} json */
+/**
+ * Parses a response. A key's flags become a string, because a number cannot hold 64 bits.
+ * @param {string} json
+ */
 const parse = json => JSON.parse(json.replace(/,"flags":(\d+)/g, ',"flags":"$1"'));
 
 /**

@@ -20,7 +20,10 @@ const EVENTS_EVERY_MS = 10000;
 const ECHO_MS_MAX = 5000;
 const LINE_KINDS = ['ink', 'dashed', 'dotted'];
 
-/** Every node reports elections and member changes. @param {Event} event @param {Event} earlier */
+/**
+ * Whether `event` duplicates another node's event. Every node reports elections and member changes.
+ * @param {Event} event @param {Event} earlier
+ */
 function echoes({type, message, node, time_ms}, earlier) {
   return message === earlier.message && node !== earlier.node
     && (type === 'election' || type === 'member' && time_ms - earlier.time_ms < ECHO_MS_MAX);
@@ -67,7 +70,10 @@ function lastHour(signal) {
   ];
 }
 
-/** An old verdict would reassure without reason. @param {Error} error */
+/**
+ * Returns the heading after a failed load. The previous verdict could be falsely reassuring.
+ * @param {Error} error
+ */
 const noFinding = error =>
   h('h1', null, error instanceof Removed ? 'This node was removed' : 'The state of the cluster is unknown');
 

@@ -9,7 +9,8 @@ import {failure} from './widgets.js';
  * @param {string} classes @param {string} label @param {Child[]} content
  */
 export function modal(classes, label, ...content) {
-  // A menu closes behind the dialog, so its entry cannot take the focus back.
+  // If a menu opens the dialog, focus the menu's button. The menu closes, so the focus could not return to its
+  // entry.
   document.activeElement?.closest('.menu')?.querySelector('summary')?.focus();
   const element = h(`dialog.${classes}`, {'aria-label': label}, content);
   element.addEventListener('close', () => element.remove());

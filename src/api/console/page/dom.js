@@ -10,7 +10,10 @@ const SVG_TAGS = new Set(['svg', 'g', 'path', 'rect', 'line', 'circle', 'text', 
 const listeners = new WeakMap();
 /** @type {WeakSet<Node>} */
 const kept = new WeakSet();
-/** The kept element for which a stand-in holds the place. @type {WeakMap<Node, Node>} */
+/**
+ * Maps each placeholder to the element, marked by `keep`, that it stands for.
+ * @type {WeakMap<Node, Node>}
+ */
 const originals = new WeakMap();
 
 /** @this {EventTarget} @param {Event} event */
@@ -32,8 +35,8 @@ function nodesOf(child) {
 }
 
 /**
- * A kept element would lose its focus if it moved into a model for `update`. So the model gets a stand-in, and the
- * element moves only if the model itself ends up in the page.
+ * Returns a placeholder for an element marked by `keep`. The element would lose its focus if it moved into the
+ * temporary tree that `update` reads. It moves only if that tree itself ends up in the page.
  * @param {Node} node
  */
 function standInFor(node) {
@@ -78,7 +81,10 @@ export function keep(element) {
   return element;
 }
 
-/** Nodes of one kind can be patched into each other. @param {Node} node */
+/**
+ * Returns the key by which `update` pairs an old node with a new one.
+ * @param {Node} node
+ */
 function kindOf(node) {
   if (kept.has(node)) return node;
   return node instanceof Element ? `${node.nodeName} ${node.getAttribute('data-id')}` : node.nodeName;

@@ -10,7 +10,8 @@ const EVENTS_PER_TICK_MAX = 100;
 const POLLING_MS = 30000;
 
 /**
- * Returns when the stream ends, or brings too many events.
+ * Watches the prefix, and calls `heard` when data arrives. Returns when the stream ends, or brings too many
+ * events.
  * @param {string} prefix @param {AbortSignal} signal @param {() => void} heard
  */
 async function listen(prefix, signal, heard) {

@@ -14,7 +14,7 @@ import {attempt, icon, mark, menu, success, visible, warning} from './widgets.js
 const PULSE_MS = 5000;
 const SILENCE_MS_MAX = 3000;
 
-/** Keeps what the user types while the search loads. */
+/** Opens the search, and keeps the characters that the user types while its module loads. */
 export const openSearch = attempt(async () => {
   const loading = new AbortController();
   let typed = '';
@@ -28,7 +28,10 @@ export const openSearch = attempt(async () => {
   search(typed);
 });
 
-/** Only the leader knows who responds. @param {AbortSignal} signal @returns {Promise<Member[]>} */
+/**
+ * Loads the members from the leader, which alone knows who responds.
+ * @param {AbortSignal} signal @returns {Promise<Member[]>}
+ */
 async function loadMembers(signal) {
   /** @type {{members: Member[]}} */
   const {members} = await get('members', {}, signal);
@@ -36,11 +39,14 @@ async function loadMembers(signal) {
   if (!leader) return [];
   /** @type {Member[]} */
   const seen = 'lastContactMs' in leader ? members : (await get('members', {node: leader.id}, signal)).members;
-  // That node may have ceased to lead.
+  // The field is missing if the node that answered is no longer the leader.
   return seen.filter(member => 'lastContactMs' in member);
 }
 
-/** Learns who we are, and how the cluster is. @param {AbortSignal} signal */
+/**
+ * Refreshes the user's identity, and returns the members if the user may see them.
+ * @param {AbortSignal} signal
+ */
 async function loadPulse(signal) {
   try {
     /** @type {import('./session.js').Identity} */

@@ -16,7 +16,9 @@ function remember({token, ttl_ms = Infinity}) {
   sessionStorage.setItem('renew', String(Date.now() + ttl_ms / 3));
 }
 
-/** Call it on each sign of life: the session of an idle user expires. */
+/**
+ * Renews the session token when that is due. Call it on user activity only, so that an idle user's session expires.
+ */
 export async function renewLogin() {
   const token = sessionStorage.getItem('token');
   if (!token || Date.now() < Number(sessionStorage.getItem('renew') ?? Infinity)) return;

@@ -19,7 +19,7 @@ const TIERS_EVERY_MS = 2000;
 const TOP_EVERY_MS = 5000;
 const QUOTAS_EVERY_MS = 15000;
 
-/** A command that the user's rights allow, if there is one. */
+/** Returns an example `tierkv put` command that the user's rights allow, if there is one. */
 function firstWrite() {
   const grant = session.identity?.grants?.find(each => 'prefix' in each && each.allow.includes('write'));
   if (grant || may('admin')) return `tierkv put ${shellQuote(`${grant?.prefix ?? ''}greeting`)} hello`;

@@ -14,7 +14,10 @@ export const isLive = () => !document.hidden && !session.paused && !session.refu
 
 /** @template Data */
 export class Source {
-  /** The last data that was loaded. It outlasts failures, except a refusal. @type {Data | undefined} */
+  /**
+   * The last data that was loaded. It is kept after a failure, except for status 403.
+   * @type {Data | undefined}
+   */
   data;
   /** Why the last load failed. @type {Error | undefined} */
   error;
@@ -54,7 +57,7 @@ export class Source {
     for (const listener of this.#listeners) listener();
   }
 
-  /** Forgets the data and loads again, for when the question has changed. */
+  /** Drops the data and loads again. Call it when the request's parameters have changed. */
   reset() {
     this.data = this.error = undefined;
     this.redraw();

@@ -1,4 +1,5 @@
-// Finds keys by a part of their name or value. A request examines a bounded stretch, and the user decides to go on.
+// Finds keys by a part of their name or value. Each request scans a limited number of keys, and the user decides
+// whether to continue.
 import {read} from './api.js';
 import {fieldOf} from './bytes.js';
 import {modal} from './dialog.js';
@@ -35,7 +36,10 @@ async function find(question, earlier, signal) {
   return found;
 }
 
-/** Like the server, this ignores the case of ASCII letters only. @param {string} text @param {string} part */
+/**
+ * Highlights the first occurrence of `part`. Like the server, it ignores the case of ASCII letters only.
+ * @param {string} text @param {string} part
+ */
 function highlighted(text, part) {
   const [haystack, needle] = [text, part].map(one => one.replace(/[A-Z]/g, letter => letter.toLowerCase()));
   const start = haystack.indexOf(needle);
@@ -44,7 +48,10 @@ function highlighted(text, part) {
   return [spelled(text.slice(0, start)), h('mark', null, spelled(text.slice(start, end))), spelled(text.slice(end))];
 }
 
-/** The server sends no excerpt of a secret value. @param {{secret?: boolean}} row @param {string} part */
+/**
+ * Renders one search result. The server sends no excerpt of a secret value.
+ * @param {{secret?: boolean}} row @param {string} part
+ */
 function match(row, part) {
   const [key, excerpt] = [fieldOf(row), fieldOf(row, 'excerpt').replace(/\r?\n */g, ' ')];
   return h('li', null, h('a', {href: keyLink(key), click: event => event.target.closest('dialog').close()},

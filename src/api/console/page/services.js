@@ -23,7 +23,7 @@ const INSTANCES_MAX = 100;
 const TAGS_MAX = 6;
 const OUTPUT_LENGTH_MAX = 200;
 const RIGHT = 'read on a service';
-/** The worst comes first. */
+/** The health states of an instance, the worst first. */
 const STATES = ['critical', 'warning', 'passing', 'unchecked'];
 
 /** @param {string} path @param {AbortSignal} signal @param {string} [filter] */
@@ -31,7 +31,10 @@ const ask = (path, signal, filter) => get(`v1/${path}`, {filter, stale: session.
 /** @param {string} name @param {AbortSignal} signal @returns {Promise<Instance[]>} */
 const loadInstances = (name, signal) => ask(`health/service/${segment(name)}`, signal);
 
-/** An index of STATES. An unknown status counts as critical. @param {Instance} instance */
+/**
+ * Returns the index in STATES of an instance's worst check. An unknown status counts as critical.
+ * @param {Instance} instance
+ */
 const stateOf = ({Checks}) =>
   Math.min(STATES.length - 1, ...Checks.map(({Status}) => Math.max(0, STATES.indexOf(Status))));
 /** @param {Instance[]} instances */
@@ -43,7 +46,7 @@ const tagsOf = tags => tags && h('div.demands', null,
   tags.slice(0, TAGS_MAX).map(tag => h('span.tag', null, visible(tag))), tags.length > TAGS_MAX && '…');
 
 /**
- * Only the services that are shown have their instances read. The failing checks say which ones come first.
+ * Loads the services, those with failing checks first. Reads the instances only of the services that are shown.
  * @param {(name: string) => boolean} matches @param {AbortSignal} signal
  */
 async function loadServices(matches, signal) {
@@ -57,7 +60,7 @@ async function loadServices(matches, signal) {
   const found = all.filter(matches).sort((a, b) => Number(isIll(b)) - Number(isIll(a)));
   /** @type {Service[]} */
   const shown = await Promise.all(found.slice(0, SERVICES_MAX).map(async name => {
-    // A browser would resolve these two names as a path.
+    // Skip the names "." and "..", which a browser would resolve as path segments.
     const amounts = amountsOf(/^\.\.?$/.test(name) ? [] : await loadInstances(name, signal));
     // The failing check may be that of a node, which names no service.
     if (amounts[0] || amounts[1]) ill.add(name.toLowerCase());

@@ -36,7 +36,10 @@ export function may(right) {
   return !checked || allow.includes('admin') || allow.includes(right);
 }
 
-/** Whether a grant lets the user write a key. Also only a hint. @param {string} key */
+/**
+ * Whether the user's rights allow writing a key. Only a hint: the server decides.
+ * @param {string} key
+ */
 export function mayWrite(key) {
   const name = toBinary(key);
   return may('admin') || (session.identity?.grants ?? []).some(grant => {

@@ -153,7 +153,10 @@ export const attempt = action => async (/** @type {unknown=} */ event) => {
   }
 };
 
-/** `navigator.clipboard` does not exist on a page without TLS. @param {string} text */
+/**
+ * Copies text with execCommand, because `navigator.clipboard` does not exist on a page without TLS.
+ * @param {string} text
+ */
 export function copy(text) {
   /** @param {ClipboardEvent} event */
   function fill(event) {

@@ -87,18 +87,30 @@ export function upload(entry) {
   });
 }
 
-/** Whether a key may still exist without an owner. @param {Entry} then */
+/**
+ * Whether an earlier version could still exist: it has no lock, no lease and no expired TTL.
+ * @param {Entry} then
+ */
 const lasts = ({lock, lease, expires_ms = Infinity}) => !lock && !lease && expires_ms > Date.now();
 
-/** Whether only a TTL makes the key end earlier than it did then. @param {Entry} now @param {Entry} then */
+/**
+ * Whether the present key has no lock or lease, and its TTL expires before the earlier version would.
+ * @param {Entry} now @param {Entry} then
+ */
 const endsEarlier = ({lock, lease, expires_ms = Infinity}, then) => !lock && !lease && then.revision > 0
   && expires_ms < (then.expires_ms ?? Infinity);
 
-/** Without a byte-order mark that a rule refuses. @param {Entry} then */
+/**
+ * Returns the value to restore. Drops a byte-order mark if a format rule would refuse it.
+ * @param {Entry} then
+ */
 const writable = ({key, value}) => value?.startsWith('\ufeff') && rules.matching(key).some(rule => rule.format)
   ? value.slice(1) : value;
 
-/** A key that is absent or would end earlier gets the rest of its TTL. @param {Entry} now @param {Entry} then */
+/**
+ * Returns a draft that restores `then`. A key that is absent or would expire earlier gets the rest of its old TTL.
+ * @param {Entry} now @param {Entry} then
+ */
 function restoring(now, then) {
   const draft = {...draftOf(now, writable(then)), flags: then.flags};
   if (endsEarlier(now, then)) return {...draft, expires_ms: then.expires_ms, dropsTtl: true};
@@ -109,7 +121,10 @@ function restoring(now, then) {
 /** @param {Entry} now @param {Entry} then */
 const isRestored = (now, then) => [then.value, writable(then)].includes(now.value) && !endsEarlier(now, then);
 
-/** The rule of `tierkv rollback --prefix`, for keys that nobody named. @param {Entry} now @param {Entry} then */
+/**
+ * Whether restoring a prefix skips this key because of a lock, lease or TTL, as `tierkv rollback --prefix` does.
+ * @param {Entry} now @param {Entry} then
+ */
 const isLeftOut = (now, then) => Boolean(now.lock || now.lease || (now.expires_ms && !then.revision) || !lasts(then));
 
 /** @param {string[]} keys */

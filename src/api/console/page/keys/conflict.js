@@ -1,4 +1,5 @@
-// A draft whose key somebody else has changed: base, theirs and mine, and the ways out.
+// Shows a draft whose key somebody else has changed: the base value, their value, mine, and buttons that resolve the
+// conflict.
 import {h, keep} from '../dom.js';
 import {count} from '../format.js';
 import {veiled} from '../rules/secrets.js';
@@ -36,7 +37,7 @@ const whyNoMerge = ({obstacle}) => obstacle && warning(`Cannot merge: ${obstacle
 export function conflictView(draft, theirs) {
   const {base = null, value: mine, revision} = draft;
   const lostEnd = theirs.revision ? '' : draft.end;
-  /** The user may have typed on since this view was drawn. */
+  /** Returns the draft's present value. The user may have edited it since this view was drawn. */
   const latest = () => (drafts.get(draft.key) ?? {value: base}).value;
   /** @param {string | null} value */
   const choose = value => drafts.set({...draftOf(theirs, value), lostEnd});
@@ -59,7 +60,7 @@ export function conflictView(draft, theirs) {
       pane('Theirs', theirs.revision ? `revision ${count(theirs.revision)}` : 'deleted', diffView(base, theirs.value)),
       pane('Mine', mine === null ? 'deleted' : 'draft', base !== mine && diffView(base, mine)))),
     h('div.tools', null,
-      // If this button went away, "Keep mine" would slide under the pointer.
+      // Disable this button instead of removing it, or "Keep mine" would slide under the pointer.
       h('button', {click: mergeBoth, 'aria-disabled': Boolean(noMerge)}, 'Merge both'),
       choice('Keep mine', () => choose(latest())), choice('Take theirs', () => choose(theirs.value)), noMerge)));
 }

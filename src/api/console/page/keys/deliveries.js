@@ -1,4 +1,4 @@
-// What `tierkv sync`, `render` and `exec` report of themselves. All of it is the client's claim.
+// Shows the status that `tierkv sync`, `render` and `exec` report. The server does not verify these reports.
 import {fieldOf} from '../bytes.js';
 import {h} from '../dom.js';
 import {count, duration, moment} from '../format.js';

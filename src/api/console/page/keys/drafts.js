@@ -6,23 +6,26 @@ import {onSession, session} from '../session.js';
 import {endOf} from './store.js';
 
 /**
- * A draft is never modified, only replaced.
+ * An unpublished change of one key. A draft is never modified, only replaced.
  * @typedef {object} Draft
  * @property {string} key
- * @property {number} revision that the key must still have; 0 if it must not exist
+ * @property {number} revision the revision that the key must still have; 0 if it must not exist
  * @property {string | null} [base] the value at that revision, if it was read
  * @property {string | null} value null deletes the key
- * @property {string} [baseFlags] at that revision. A rule sees format flags only in the request
- * @property {string} [flags] of a key that is restored without keeping its end
+ * @property {string} [baseFlags] the flags at that revision. A rule sees format flags only in the request
+ * @property {string} [flags] the flags of a restored key that is absent now, or loses its present TTL
  * @property {number} [expires_ms] when the TTL of that key ends
  * @property {boolean} [dropsTtl] the key exists, and loses its present TTL
  * @property {string} [end] the key has 'a lock', 'a lease' or 'a TTL'
- * @property {string} [lostEnd] the key had one, and comes back without
+ * @property {string} [lostEnd] the lock, lease or TTL that the key had, and is restored without
  */
 
 /** The most keys that one transaction can depend on. */
 export const DRAFTS_MAX = 4096;
-/** Storing and checking large drafts blocks the page, and so waits for a longer pause. */
+/**
+ * The pause in typing after which drafts are stored and checked. It grows with their size, because that work blocks
+ * the page.
+ */
 const TYPING_PAUSE_MS = 250;
 const TYPING_PAUSE_MS_MAX = 1500;
 const LENGTH_PER_PAUSE_MS = 800;
@@ -57,7 +60,7 @@ class Drafts extends EventTarget {
     onSession(['identity'], new AbortController().signal, () => this.#load());
     rules.addEventListener('secrecy', () => this.#item && this.#save());
     addEventListener('beforeunload', event => {
-      // Signing out has removed the item.
+      // Do not save after a sign-out, which has removed the stored drafts.
       if (sessionStorage.getItem(this.#item) === null) return;
       this.#save();
       if (this.volatile || this.hasSecrets) event.preventDefault();
@@ -113,7 +116,10 @@ class Drafts extends EventTarget {
     return this.#byKey.get(key);
   }
 
-  /** A draft that changes nothing is dropped. @param {Draft[]} changed */
+  /**
+   * Adds or replaces drafts. A draft that changes nothing is dropped.
+   * @param {Draft[]} changed
+   */
   set(...changed) {
     for (const draft of changed) this.#put(draft);
     this.commit();
@@ -133,18 +139,27 @@ class Drafts extends EventTarget {
     this.commit();
   }
 
-  /** Tells the views what the cluster has under a draft. @param {import('./store.js').Entry} entry */
+  /**
+   * Tells the views the value that the cluster now stores for a draft's key.
+   * @param {import('./store.js').Entry} entry
+   */
   stored(entry) {
     this.dispatchEvent(new CustomEvent('stored', {detail: entry}));
   }
 
-  /** Either `published` or `failed` follows. @param {Draft[]} sent */
+  /**
+   * Marks drafts as being published. The caller must then call `published` or `failed`.
+   * @param {Draft[]} sent
+   */
   sending(sent) {
     this.#sending = new Set(sent.map(draft => draft.key));
     this.dispatchEvent(new Event('sending'));
   }
 
-  /** What the user has typed since they were sent stays a draft. @param {Draft[]} sent @param {number} written */
+  /**
+   * Drops the drafts that were published in revision `written`. Edits made since they were sent remain drafts.
+   * @param {Draft[]} sent @param {number} written
+   */
   published(sent, written) {
     this.#sending.clear();
     for (const {key, value} of sent) {

@@ -43,7 +43,8 @@ function insertText(view, event) {
 }
 
 /**
- * Joining all lines of a large value would take a third of a keystroke's time.
+ * Returns the value after the changes. A single change is spliced in, because joining all lines of a large value
+ * would take a third of a keystroke's time.
  * @param {any} view @param {string} before @param {any[]} changes @returns {string}
  */
 function valueAfter(view, before, changes) {
@@ -64,7 +65,8 @@ export class Editor {
     tabindex: 0,
     electricChars: false,
     dragDrop: false,
-    // Each colored token is an element, and a screen of minified JSON would take seconds to draw.
+    // Limit highlighting: each colored token is an element, so a screen of minified JSON would take seconds to
+    // draw.
     maxHighlightLength: 1000,
     specialChars: SPECIAL,
     specialCharPlaceholder: (/** @type {string} */ character) => h('span.control', null, spell(character)),
@@ -116,7 +118,10 @@ export class Editor {
     return this.#value;
   }
 
-  /** An edit that the user can undo. @param {string} value */
+  /**
+   * Replaces the whole value, as an edit that the user can undo.
+   * @param {string} value
+   */
   rewrite(value) {
     this.#view.setValue(value);
     this.focus();
@@ -125,7 +130,7 @@ export class Editor {
   /** Takes the focus back, and moves neither the caret nor the page. */
   resume() {
     this.#view.getInputField().focus({preventScroll: true});
-    // The browser has put its own caret into the first line that is drawn.
+    // Restore the caret, which the browser has moved to the first drawn line.
     this.#view.refresh();
   }
 

@@ -17,7 +17,7 @@ import {watchersCard} from './watchers.js';
 /** @typedef {import('./store.js').Usage} Usage */
 
 const REFRESH_MS = 5000;
-/** A larger folder is counted only once. */
+/** A folder with more keys than this is not counted again periodically. */
 const RECOUNT_KEYS_MAX = 10000;
 
 /** @param {Usage} usage */

@@ -56,7 +56,7 @@ export class Folders {
     try {
       this.#open.set(prefix, await withNextPage(prefix, this.#open.get(prefix)));
     } catch (error) {
-      // The cursor's snapshot has left the history.
+      // Status 410 means that the history has dropped the cursor's revision. Then list the folder from its start.
       if (!hasStatus(error, 410)) throw error;
       await this.load(prefix, this.pages(prefix) + 1);
     }
@@ -98,7 +98,10 @@ export class Folders {
     return (this.#counted.get(prefix)?.dueMs ?? 0) < Date.now();
   }
 
-  /** A folder that is too large for one request is counted only once. @param {string} prefix */
+  /**
+   * Loads a folder's usage of each tier. A folder that is too large for one request is counted only once.
+   * @param {string} prefix
+   */
   async count(prefix) {
     try {
       const usage = await get('tiers/usage', {prefix});

@@ -1,4 +1,4 @@
-// The versions of a key. Each earlier one unfolds to what restoring it would change.
+// Lists the versions of a key. An earlier version expands to the diff that restoring it would apply.
 import {fieldOf} from '../bytes.js';
 import {h} from '../dom.js';
 import {count, sentence} from '../format.js';
@@ -56,7 +56,7 @@ export class KeyHistory {
   async #details({revision, deleted}) {
     const then = deleted ? absent(this.#key) : await readKey(this.#key, revision);
     const now = this.#entry.data ?? await readKey(this.#key);
-    // Before `oldest`, only single keys have versions.
+    // Offer to restore the folder only from `oldest` on. Before that, the history has versions of only some keys.
     const folder = revision >= (this.source.data?.oldest ?? 0) && folderOf(this.#key);
     return [
       h('p.muted.small', null, 'Restoring it would change:'),

@@ -1,7 +1,8 @@
 // Compares and merges values by lines. Only "\n" ends a line, so a CR is a character like any other.
 
 /**
- * A change at these old and new indexes. A rough one may include unchanged lines.
+ * A run of changed lines, at index `from` in the old value and `to` in the new. A `rough` hunk may include unchanged
+ * lines.
  * @typedef {{from: number, to: number, removed: string[], added: string[], rough?: boolean}} Hunk
  */
 
@@ -21,7 +22,7 @@ export function commonEnds(a, b) {
 }
 
 /**
- * The algorithm is quadratic. When its time is up, everything counts as replaced.
+ * Compares two lists of lines. The algorithm is quadratic, so after a timeout all lines count as replaced.
  * @param {string[]} old @param {string[]} now
  * @returns {{value: string[], added?: boolean, removed?: boolean, rough?: boolean}[]}
  */

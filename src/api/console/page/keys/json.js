@@ -5,7 +5,7 @@ const SCALAR = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/;
 const TOKEN = new RegExp(`(${STRING.source})|(${SCALAR.source})|(?!^\ufeff)[^ \t\r\n]`, 'g');
 /** The kinds of token that begin a value: string, other scalar, object and array. */
 const VALUE = ['string', 'scalar', '{', '['];
-/** Indentation grows with the square of the depth. */
+/** The size limit of an indented value. Indentation grows with the square of the nesting depth. */
 const INDENTED_MIB_MAX = 8;
 
 /** Returns the number of the first line with a mistake, or 0 for valid JSON. @param {string} text */
@@ -54,7 +54,10 @@ export function offsetOf(text, names) {
   return offset;
 }
 
-/** Changes only the white space between the tokens. Throws if that is too much. @param {string} text valid JSON */
+/**
+ * Indents JSON, changing only the white space between tokens. Throws if the result is too large.
+ * @param {string} text valid JSON
+ */
 export function indent(text) {
   const newline = text.includes('\r\n') ? '\r\n' : '\n';
   let depth = 0;

@@ -19,7 +19,10 @@ import {watchersCard} from './watchers.js';
 
 const REFRESH_MS = 3000;
 
-/** Reads the value only if it is not the known one. @param {string} key @param {Entry} [known] */
+/**
+ * Loads a key's metadata, and also its value unless `known` has the same revision.
+ * @param {string} key @param {Entry} [known]
+ */
 async function loadEntry(key, known) {
   const row = await listOne(key, {details: true});
   if (!row) {
@@ -29,7 +32,10 @@ async function loadEntry(key, known) {
   return row.revision === known?.revision ? {...row, value: known.value} : {...row, ...await readKey(key)};
 }
 
-/** The marks are those of src/client/cli/formats/shape.h. @param {bigint} flags */
+/**
+ * Whether the flags are format flags of an import, as src/client/cli/formats/shape.h defines them.
+ * @param {bigint} flags
+ */
 const isFormatHint = flags => flags >> 46n === 0x6bn || flags >> 32n === 0x544bn;
 
 /** @param {Entry} entry */

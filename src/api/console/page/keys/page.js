@@ -47,7 +47,8 @@ export default function keysPage(signal) {
     const {middle, right} = build(name, until);
     subject.replaceChildren(...middle);
     context.replaceChildren(...right);
-    // A browser never repeats a failed import, and the node may be down when the first draft is made.
+    // Preload the review: the node may be down when the first draft is made, and a browser never retries
+    // a failed import.
     if (isKey) await import('./review.js');
   });
 

@@ -10,11 +10,14 @@ import {folderOf, foldersOf} from './store.js';
 /** Makes a listener that loads the actions first. @param {(actions: typeof import('./actions.js')) => unknown} use */
 export const act = use => attempt(async () => {
   const actions = await import('./actions.js');
-  // A second click may have come while they loaded.
+  // A second click may have opened a dialog while the module loaded.
   if (!document.querySelector('dialog')) await use(actions);
 });
 
-/** A name whose folders are links. @param {string} name */
+/**
+ * Returns the heading for a key or folder, with links to its parent folders.
+ * @param {string} name
+ */
 export function title(name) {
   if (!name) return h('h1', null, 'All keys');
   const parent = folderOf(name.slice(0, -1));
@@ -23,7 +26,10 @@ export function title(name) {
   visible(name.slice(parent.length)));
 }
 
-/** A command that names the token by its variable. @param {string} path encoded, and with its query */
+/**
+ * Returns a curl command for the path. It refers to $TIERKV_TOKEN instead of showing the token.
+ * @param {string} path encoded, and with its query
+ */
 export function curl(path) {
   return ['curl -H "tierkv-forward: true"',
     sessionStorage.getItem('token') && '-H "Authorization: Bearer $TIERKV_TOKEN"',

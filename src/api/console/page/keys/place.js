@@ -1,10 +1,10 @@
-// Leads from a refusal to its place in the editor.
+// Finds the line and column at which a rule refused a value, and sends the editor there.
 import {keyLink} from '../session.js';
 import {faultyLine, offsetOf} from './json.js';
 
 /** @typedef {{line: number, column: number}} Place both count from 1 */
 
-/** Sends the event `wanted`. */
+/** Fires the event `wanted` when `goTo` asks the editor to move its caret. */
 export const places = new EventTarget();
 /** @type {Place & {key: string} | undefined} */
 let wanted;

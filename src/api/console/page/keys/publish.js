@@ -8,7 +8,9 @@ import {encode, field, fieldOf, hex} from '../bytes.js';
  */
 
 const RETRY_MS = 1000;
-/** Well within the five minutes for which the cluster remembers an idempotency key. */
+/**
+ * How long `publish` retries. This is well within the five minutes for which the cluster remembers an idempotency key.
+ */
 const PATIENCE_MS = 120000;
 
 /** @param {Draft} draft */
@@ -39,7 +41,8 @@ async function outdated(drafts, max, signal) {
 }
 
 /**
- * The server may name an operation by its index, but the user knows its key.
+ * Turns an error into a refusal for the user. If the server names an operation by its index, the message names the key
+ * instead.
  * @param {any} error @param {Draft[]} drafts @returns {Refusal}
  */
 function explained(error, drafts) {
@@ -52,7 +55,8 @@ function explained(error, drafts) {
 }
 
 /**
- * Asks the server what Publish would meet: rights, limits, rules and conditions. It names only its first refusal.
+ * Checks the drafts in a dry run against rights, limits, rules and conditions. The server reports only its first
+ * refusal.
  * @param {Draft[]} drafts @param {number} conflictsMax @param {AbortSignal} signal
  * @returns {Promise<{refusal?: Refusal, conflicts: Draft[]}>}
  */
@@ -63,7 +67,7 @@ export async function rehearse(drafts, conflictsMax, signal) {
   } catch (error) {
     if (!hasStatus(error, 400, 413, 422) && !(hasStatus(error, 429) && error.code === 'quota_exceeded')) throw error;
     refusal = explained(error, drafts);
-    // The conditions alone may break a limit, too.
+    // Unless a rule refused, skip the search for conflicts: the conditions alone may exceed a limit too.
     if (refusal.rule === undefined) return {refusal, conflicts: []};
   }
   return {refusal, conflicts: await outdated(drafts, conflictsMax, signal)};

@@ -58,7 +58,7 @@ function catchingUp(sent, revision, signal) {
   /** @type {Source<import('./watchers.js').Audience[]>} */
   const source = new Source(signal, async until => {
     const audiences = await Promise.all(keys.map(key => loadWatchers({key}, until)));
-    // A health check may fail long after the host has applied the change.
+    // Keep polling hosts that have a health check, which may fail long after they have applied the change.
     const done = audiences.every(({watchers}) =>
       watchers.every(watcher => reached(watcher) >= revision && !watcher.delivery?.rollout?.health));
     source.everyMs = done ? 0 : RECEIPT_MS;
@@ -81,7 +81,10 @@ export class Review {
       drafts.note = event.target.value;
     },
   }));
-  /** A diff is computed once. @type {WeakMap<Draft, {against?: number, view: HTMLElement | false}>} */
+  /**
+   * Caches the diff or conflict view of each draft.
+   * @type {WeakMap<Draft, {against?: number, view: HTMLElement | false}>}
+   */
   #views = new WeakMap();
   #limit = DRAFTS_AT_ONCE;
   #publishing = false;
@@ -109,7 +112,7 @@ export class Review {
     this.#check.subscribe(() => this.#draw());
     onSession(['leaderless'], signal, () => this.#draw());
     drafts.addEventListener('change', () => {
-      // A user who types on may not have seen the outcome yet.
+      // Clear the outcome of the last Publish, unless the user is still typing and may not have seen it.
       if (!drafts.all.length || !document.activeElement?.closest('.editor')) this.#outcome = () => null;
       this.#closeReceipt();
       this.#check.refresh();
@@ -122,13 +125,17 @@ export class Review {
     this.#draw();
   }
 
-  /** During Publish, a new revision may be our own. @param {Draft} draft */
+  /**
+   * Returns the stored entry that conflicts with a draft, if any. Returns none during Publish, when a new revision may
+   * be our own.
+   * @param {Draft} draft
+   */
   #theirs({key, revision}) {
     return this.#check.data?.theirs
       .find(entry => !this.#publishing && entry.key === key && entry.revision !== revision);
   }
 
-  /** A refusal holds only for the drafts that were checked. */
+  /** Returns the refusal of the last dry run, unless a checked draft has changed since. */
   #refusal() {
     const {checked = [], refusal} = this.#check.data ?? {};
     return checked.every(draft => drafts.get(draft.key) === draft) ? refusal : undefined;
@@ -164,11 +171,14 @@ export class Review {
     const text = `Published ${plural(sent.length, 'key')} as revision ${count(revision)}`;
     const watchers = catchingUp(sent, revision, AbortSignal.any([shown.signal, this.#check.signal]));
     this.#receipt = {text, watchers, shown};
-    // Drafts hide the receipt.
+    // Announce the success if the confirmation is not visible, for example because new drafts replace it.
     if (drafts.all.length || !this.element.isConnected) announce(success(text));
   }
 
-  /** A key that was edited just now is shown first. @param {Draft[]} shown */
+  /**
+   * Publishes all drafts. If the review has not shown one of their keys yet, it only redraws the review.
+   * @param {Draft[]} shown
+   */
   async #publish(shown) {
     const sent = drafts.all;
     const reviewed = new Set(shown.map(draft => draft.key));
@@ -196,7 +206,7 @@ export class Review {
     const theirs = this.#theirs(draft);
     const refusal = this.#check.data?.refusal?.key === key && this.#refusal();
     const known = this.#views.get(draft);
-    // Outside the page, a view does not follow its mask.
+    // Also rebuild a view that has left the page, because it no longer tracks whether its secret is masked.
     if (!known || known.against !== theirs?.revision || (known.view && !known.view.isConnected)) {
       const view = theirs ? conflictView(draft, theirs)
         : base !== undefined && veiled(key, () => diffView(base, value, 0));

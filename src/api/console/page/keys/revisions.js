@@ -61,7 +61,10 @@ export class Revisions {
     this.element.scrollTop = 0;
   }
 
-  /** Stops following when the newest revisions would push out the one that is in use. @param {AbortSignal} signal */
+  /**
+   * Loads a page. Keeps the shown page instead if new revisions would push out the expanded or focused one.
+   * @param {AbortSignal} signal
+   */
   async #load(signal) {
     const page = await readRevisions({prefix: this.#prefix, limit: PAGE_REVISIONS, before: this.#before}, signal);
     const focused = this.element.querySelector('li:focus-within')?.getAttribute('data-id');

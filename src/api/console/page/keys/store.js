@@ -1,4 +1,4 @@
-// Reads keys and their history. Every read peeks, so that looking at data moves none of it.
+// Reads keys and their history. Reads of keys use `peek`, so that viewing a value does not move it between tiers.
 import {hasStatus, read} from '../api.js';
 import {fieldOf, isUtf8, segment, sizeOf} from '../bytes.js';
 import {rules} from '../rules/known.js';
@@ -16,7 +16,7 @@ import {may} from '../session.js';
 
 const TEXT_BYTES_MAX = 1 << 20;
 const LINE_LENGTH_MAX = 100000;
-/** A page of the history is empty if its stretch has only changes of other keys. */
+/** How many empty pages of the history to skip. A page is empty if its revisions changed only other keys. */
 const EMPTY_PAGES_MAX = 3;
 
 /** Browsers and proxies rewrite these keys in a path, however they are encoded. They travel in the query. */
@@ -24,7 +24,10 @@ const UNFIT_FOR_PATH = /(^|\/)\.{0,2}(\/|$)|[\\%;\p{Cc}\p{Cs}]/u;
 
 /** @param {any} row @returns {Row} */
 export const rowOf = row => ({...row, key: fieldOf(row)});
-/** Says by what a key ends, if it does. @param {Row} row */
+/**
+ * Names the lock, lease or TTL that limits a key's life, or returns an empty string.
+ * @param {Row} row
+ */
 export const endOf = ({lock, lease, expires_ms}) => lock ? 'a lock' : lease ? 'a lease' : expires_ms ? 'a TTL' : '';
 /** @param {string} key */
 export const folderOf = key => key.slice(0, key.lastIndexOf('/') + 1);
@@ -41,7 +44,10 @@ export function whyNotText(value) {
 /** One page of a list, without values. @param {import('../api.js').Query} query @param {AbortSignal} [signal] */
 export const list = (query, signal) => read('key', {peek: true, values: 'false', ...query}, signal);
 
-/** A key is the first of its own prefix. @param {string} key @param {import('../api.js').Query} query */
+/**
+ * Reads one key with a list request. A key sorts first among the keys that have it as their prefix.
+ * @param {string} key @param {import('../api.js').Query} query
+ */
 export async function listOne(key, query) {
   /** @type {{keys: unknown[]}} */
   const {keys} = await list({prefix: key, limit: 1, ...query});

@@ -10,7 +10,7 @@ import {foldersOf} from './store.js';
 
 /** @typedef {import('./folders.js').Item} Item */
 
-/** As in keys.css. */
+/** The height of a row. It must match keys.css. */
 const ROW_PX = 28;
 const ROWS_SPARE = 8;
 const REFRESH_MS = 10000;
@@ -49,7 +49,8 @@ export class Tree {
 
   /** @param {AbortSignal} signal */
   constructor(signal) {
-    // A folder of many pages would be costly to reload, and its rows would shift under the reader.
+    // Refresh only folders of one page. A larger one is costly to reload, and its rows would shift under the
+    // reader.
     this.#source = new Source(signal, () => this.#reload(this.#inView(), 1), REFRESH_MS);
     this.element = panel(this.#source, 'read', () => {
       this.#items = this.#folders.items(this.#root, [...this.#shownKey, ...drafts.all.map(draft => draft.key)]);

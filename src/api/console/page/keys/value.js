@@ -55,9 +55,12 @@ function examine(key, value) {
 
 export class ValueCard {
   #editor = new Editor(value => this.#shown && this.#typed({...this.#shown, value}));
-  /** The user works in the editor. That lasts while it has a draft or the focus. */
+  /** Whether the user is editing. It stays true while the editor has a draft or the focus. */
   #editing = false;
-  /** What the editor shows. An edit builds on this revision, whatever was loaded since. @type {Draft | undefined} */
+  /**
+   * The draft that the editor shows. An edit builds on its revision, even if a newer one was loaded since.
+   * @type {Draft | undefined}
+   */
   #shown;
   /** @type {ReturnType<examine> | undefined} */
   #examined;
@@ -85,13 +88,19 @@ export class ValueCard {
     return Boolean(this.#shown && drafts.get(this.#shown.key));
   }
 
-  /** The focus moves to the value, or back to its button. @param {string} key @param {boolean} shown */
+  /**
+   * Shows or masks a secret, and moves the focus to the value or back to the mask's button.
+   * @param {string} key @param {boolean} shown
+   */
   #reveal(key, shown) {
     reveal(key, shown);
     /** @type {HTMLElement?} */ (this.element.querySelector('.CodeMirror-code, .preview, .mask button'))?.focus();
   }
 
-  /** The first characters of a new secret must not mask it. @param {Draft} draft */
+  /**
+   * Records an edit. Also reveals a new secret, which its first characters would otherwise mask.
+   * @param {Draft} draft
+   */
   #typed(draft) {
     drafts.type(draft);
     if (isMasked(draft.key)) queueMicrotask(() => reveal(draft.key));

@@ -20,7 +20,7 @@ const EXCERPT_LINES = 3;
 const EXCERPT_LENGTH = 160;
 
 /**
- * A list with values could bring megabytes. So only the small values are read, and each only once.
+ * Lists the keys, then reads each small value that is not in `known`. A list with values could return megabytes.
  * @param {string} prefix @param {number} limit @param {Row[]} known @param {AbortSignal} signal
  */
 async function loadRows(prefix, limit, known, signal) {

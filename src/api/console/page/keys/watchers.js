@@ -23,7 +23,7 @@ const REFRESH_MS = 4000;
 const CELLS_MAX = 120;
 const NAMES_MAX = 4;
 const DELIVERIES_MAX = 8;
-/** Well below the 1,000 of one response, because the parts differ in size. */
+/** The watchers to request per part. Parts differ in size, so this is well below a response's limit of 1,000. */
 const PART_WATCHERS = 750;
 const PARTS_MAX = 64;
 
@@ -34,7 +34,8 @@ const merged = answers => ({
 });
 
 /**
- * A host is listed for each of its prefixes, and for a minute by a member that it has left. Its newest report counts.
+ * Keeps only the newest report of each host. A host is listed once for each of its prefixes, and a member still lists
+ * it for a minute after it has left.
  * @param {{watchers: Watcher[], total: number}} audience
  */
 function distinct({watchers, total}) {
@@ -63,7 +64,8 @@ async function askMember(range, node, signal) {
 }
 
 /**
- * Asks all members. Each lists 1,000 watchers at most, unless there are hosts: any of them may be the one that fails.
+ * Loads the watchers from all members. A response has at most 1,000. If hosts are among them, the rest is loaded too,
+ * because any host may be failing.
  * @param {Range} range @param {AbortSignal} signal @returns {Promise<Audience>}
  */
 export async function loadWatchers(range, signal) {
@@ -72,7 +74,7 @@ export async function loadWatchers(range, signal) {
   const asked = members.map(node => askMember(range, node, signal));
   const answers = await Promise.all(asked.map(answer => answer.catch(() => null)));
   const silent = members.filter((_, i) => !answers[i]);
-  // If all have failed, the first one says why.
+  // If all requests have failed, throw the error of the first.
   if (silent.length === members.length) await asked[0];
   const caveat = silent.length ? `No response from ${silent.join(', ')}.` : '';
   return {...distinct(merged(answers.filter(Boolean))), caveat};

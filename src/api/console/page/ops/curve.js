@@ -16,7 +16,10 @@ const [RIGHT, LABEL_WIDTH, FLAG_WIDTH] = [20, 60, 48];
 /** @param {Point[]} points */
 export const policiesOf = points => Object.keys(points[0].hit_rate);
 
-/** Interpolates along the drawn line. @param {Point[]} points @param {Choice} choice */
+/**
+ * Returns the hit rate for a size and policy, interpolated along the drawn line.
+ * @param {Point[]} points @param {Choice} choice
+ */
 function hitRate(points, {size, policy}) {
   const i = Math.max(0, points.slice(0, -1).findLastIndex(point => point.hot_bytes <= size));
   const [below, above] = points.slice(i);

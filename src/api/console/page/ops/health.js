@@ -34,11 +34,15 @@ export const votersOf = nodes => nodes.filter(node => node.role === 'voter');
 export const readyOf = nodes => nodes.filter(node => !node.trouble);
 /** How many more voters may fail. Negative without a quorum. @param {Node[]} voters */
 export const margin = voters => readyOf(voters).length - quorum(voters.length);
-/** Earlier releases send no reports to other members. @param {Member} member */
+/**
+ * Whether a member sends status reports to other members. Releases before 0.3 do not.
+ * @param {Member} member
+ */
 const reports = ({version}) => !/^(0\.[12]\.|$)/.test(version);
 
 /**
- * Returns undefined if that member does not answer. `busy` says nothing about the member, so it is thrown.
+ * Sends a GET to one member. Returns undefined if it does not answer. The error `busy` says nothing about the member,
+ * so it is thrown.
  * @param {string} path @param {Member} member @param {AbortSignal} signal
  */
 export async function ask(path, member, signal) {
@@ -66,7 +70,10 @@ function troubleOf(member, status) {
   if (status?.not_ready) return {label: 'Not ready', detail: `is not ready: ${status.not_ready.message}`};
 }
 
-/** A silent node keeps its last report. @param {Node[]} before @param {AbortSignal} signal */
+/**
+ * Loads all members with their status. A node that does not respond keeps its last report.
+ * @param {Node[]} before @param {AbortSignal} signal
+ */
 export async function loadNodes(before, signal) {
   /** @type {Member[]} */
   const known = (await get('members', {}, signal)).members.filter((/** @type {Member} */ {id}) => id);
@@ -88,7 +95,10 @@ export async function loadNodes(before, signal) {
   }).sort((a, b) => a.id.localeCompare(b.id, 'en', {numeric: true}));
 }
 
-/** What a node may have although it is ready. @param {Node} node */
+/**
+ * Returns warnings that can apply even to a ready node: differing data, and clock skew.
+ * @param {Node} node
+ */
 function doubtsOf({id, report, stale}) {
   if (stale || !report) return '';
   const {clock_skew_ms: skew = 0, state_differs: differs} = report.status;

@@ -1,4 +1,4 @@
-// Charts of a node's last hour. A younger node fills the width with the time that it has.
+// Charts of a node's last hour. If the node started later, its uptime fills the whole width.
 import {get} from '../api.js';
 import {h} from '../dom.js';
 import {clock} from '../format.js';
@@ -23,7 +23,10 @@ const TICK_WIDTH = 70;
 /** @param {number} ms */
 export const exactClock = ms => new Date(ms).toTimeString().slice(0, 8);
 
-/** Asks only for the steps that it lacks. @param {AbortSignal} signal @param {() => Promise<string>} whose */
+/**
+ * Returns a source for a node's last hour. Each refresh requests only the new samples.
+ * @param {AbortSignal} signal @param {() => Promise<string>} whose
+ */
 export function hourSource(signal, whose) {
   /** @type {Source<Hour>} */
   const source = new Source(signal, async signal => {
@@ -48,7 +51,10 @@ function timeAxis(first, last, x, y) {
 
 /** @param {Hour} hour @param {Layer[]} layers @param {Plot} plot @returns {import('./chart.js').Draw} */
 const draw = ({steps, events}, layers, {format, stacked}) => (width, height) => {
-  /** A stack has its first layer on top. @param {Step} step @param {number} i */
+  /**
+   * Returns the value at the top of layer `i`. A stacked chart has its first layer on top.
+   * @param {Step} step @param {number} i
+   */
   const level = (step, i) => sum(layers.slice(i, stacked ? undefined : i + 1).map(layer => layer.of(step) ?? 0));
   const peak = Math.max(2, ...steps.flatMap(step => layers.map((_, i) => level(step, i))));
   const tick = roundStep(peak / 3);
@@ -68,7 +74,10 @@ const draw = ({steps, events}, layers, {format, stacked}) => (width, height) => 
     const parts = edge(i).map((point, at) => known[at - 1] ? `L${polyline([point])}` : `M${polyline([point])}h0`);
     return h(`path.stroke.${kind}`, {d: parts.filter((_, at) => known[at]).join('')});
   }
-  /** Only the newest has a label, so that none overlap. @param {NodeEvent} event @param {number} i */
+  /**
+   * Draws the marker of an election. Only the newest has a label, so that labels do not overlap.
+   * @param {NodeEvent} event @param {number} i
+   */
   function election({time_ms, message}, i) {
     const at = x(time_ms);
     const [anchor, dx] = at > width / 2 ? ['end', -6] : ['', 6];

@@ -7,7 +7,7 @@ import {route} from '../session.js';
 await stylesheet('ops/ops.css');
 
 /**
- * States the finding of a source, or only the title while there is none.
+ * Returns a screen's heading: the summary that `finding` makes of the data, or the title while there is no data.
  * @template Data
  * @param {string} title @param {import('../panel.js').Source<Data>} source
  * @param {(data: Data) => Child} finding @param {Child[]} tools

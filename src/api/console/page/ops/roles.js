@@ -1,4 +1,4 @@
-// Roles and their grants.
+// Lists and edits roles. A grant gives a role rights on some keys or services.
 import {field, fieldOf} from '../bytes.js';
 import {dialog} from '../dialog.js';
 import {h} from '../dom.js';
@@ -32,7 +32,10 @@ function describe(grant) {
   return h('div.row', null, tags(grant.allow), h('span', null, 'on ', range));
 }
 
-/** An `input` drops line breaks, so a name is taken from it only once the user types. @param {Grant} grant */
+/**
+ * Returns the form for one grant. An `input` drops line breaks, so its text is used only once the user types.
+ * @param {Grant} grant
+ */
 function grantEditor(grant) {
   const range = rangeOf(grant);
   /** @param {keyof range} part @param {string} label */

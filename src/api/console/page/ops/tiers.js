@@ -24,9 +24,15 @@ const [BAR, GAP, HEAD, WIDE] = [14, 30, 52, 640];
 export const readRates = reads => TIERS.map(tier => reads[tier] / (reads.seconds || 1));
 /** @param {Reads} reads */
 const waiting = reads => TIERS.map(tier => reads[tier] * (reads.read_us[tier] ?? 0));
-/** A key in memory also lies on a disk, unless it is new. @param {Tiers} tiers */
+/**
+ * Estimates the number of keys. A key in memory is also on a disk, unless it is new.
+ * @param {Tiers} tiers
+ */
 export const keysOf = ({hot, warm, cold}) => Math.max(hot.keys, warm.keys + cold.keys);
-/** Has a decimal where rounding would claim all or nothing. @param {number} share */
+/**
+ * Formats a percentage, with a decimal only near 0 % and 100 %, where rounding would mislead.
+ * @param {number} share
+ */
 const rough = share => percent(share, share % 1 && Math.abs(share - 0.5) > 0.49 ? 1 : 0);
 
 /** @param {Tiers} tiers @param {number} span the index of the time window */
@@ -74,7 +80,7 @@ export function fitNote({fits}) {
 
 /** @param {Tiers} tiers @param {number} span */
 export function stack(tiers, span) {
-  // An older node does not tell the name.
+  // An older node does not report its placement policy.
   const placement = tiers.placement?.rule;
   const moves = tiers.moves[span];
   /** @param {'up' | 'down'} way @param {number} total @param {string} verb */
@@ -95,7 +101,7 @@ export function stack(tiers, span) {
 const shareText = ({amounts}, i) => sum(amounts) ? percent(shares(amounts)[i]) : '–';
 
 /**
- * Joins two bars. It stays level near them, where their labels are.
+ * Returns the SVG path of a ribbon between two bars. It is horizontal near the bars, where their labels are.
  * @typedef {{x: number, y: number, height: number}} Bar
  * @param {Bar} from @param {Bar} to
  */

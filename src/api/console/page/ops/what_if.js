@@ -123,7 +123,7 @@ export function whatIf(signal, whose) {
   const source = new Source(signal, async signal => predict(await whose(), doublings, signal), EVERY_MS);
 
   /**
-   * The chart follows at once, and the comparison when the slider rests.
+   * Handles a move of the slider. Redraws the chart at once, and reloads the comparison when the slider stops.
    * @param {HTMLInputElement} slider @param {Curve} curve
    */
   function slide(slider, curve) {

@@ -25,7 +25,7 @@ async function outcomeOf(prefix, revision, signal) {
 }
 
 /**
- * An import of 0.5.0 gives all its writes the same note, which is no cause.
+ * Returns why a rollout ended. An import of 0.5.0 gives all its writes the same note, so a repeated note is ignored.
  * @param {string} prefix @param {Version} end @param {Version} [last] write of the plan
  */
 async function causeOf(prefix, {revision, time, user, from, note = ''}, last) {

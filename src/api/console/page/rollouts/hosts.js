@@ -1,5 +1,5 @@
-// The hosts that take part in the rollouts of a prefix. They poll the plan's key, so the members list them as its
-// watchers. As for the import, a host is one process. All of it is the hosts' own claim.
+// Shows the hosts that take part in the rollouts of a prefix. Hosts poll the plan's key, so the members list them as
+// its watchers. Each process counts as one host. The server does not verify their reports.
 import {fieldOf} from '../bytes.js';
 import {h} from '../dom.js';
 import {count, duration, plural} from '../format.js';
@@ -15,7 +15,7 @@ const EVERY_MS = 1500;
 /** A large fleet is asked less often. */
 const EVERY_MS_PER_HOST = 1;
 const ROWS_MAX = 100;
-/** The most urgent comes first. */
+/** The states of a host, the most urgent first. */
 const STATES = {
   failed: {label: 'Failed', sum: 'failed', kind: 'failed'},
   unhealthy: {label: 'Unhealthy', sum: 'unhealthy', kind: 'failed'},
@@ -50,11 +50,14 @@ function stateOf(host, id) {
   return id && host.rollout?.candidate === id ? STATES.candidate : STATES.base;
 }
 
-/** A host is back once it has reloaded the base, and is healthy with it. @param {Host} host */
+/**
+ * Describes whether a failed host has recovered: it must have reloaded the base values, and be healthy with them.
+ * @param {Host} host
+ */
 function returnOf(host) {
   const {candidate, rejected, health = 'passing'} = host.rollout ?? {};
   if (candidate === rejected || isFailing(host)) return 'It is not back on the base. ';
-  // It does not poll while it reloads.
+  // Say nothing yet if the host may still be reloading. It does not poll during a reload.
   if (candidate || host.idle_ms) return '';
   return health === 'passing' ? 'It is back on the base. ' : 'It has the base again, but has not recovered. ';
 }

@@ -11,7 +11,7 @@ import {loadEnds} from './ends.js';
 import {isPrefix, loadPlans, stageOf} from './plans.js';
 import {rolloutView} from './rollout.js';
 
-// It has the styles of diffs.
+// This stylesheet has the styles of diffs.
 await stylesheet('keys/keys.css');
 
 const EVERY_MS = 3000;

@@ -27,7 +27,7 @@ export const isPrefix = name => /[!-/:-@[-`{-~]$/.test(name);
 const listOf = value => Array.isArray(value) ? value : [];
 
 /**
- * Anybody with the right may write anything to that key, so no field is trusted to have its type.
+ * Reads the rollout plan of a prefix. Users can write anything to its key, so no field is trusted to have its type.
  * @param {string} prefix @param {number} [revision] @returns {Promise<Plan | undefined>}
  */
 export async function readPlan(prefix, revision) {
@@ -63,12 +63,15 @@ export function stageOf({known, hosts, steps, step}) {
   return hosts ? `held on ${plural(hosts.length, 'host')}` : `step ${count(step)} of ${count(steps.length)}`;
 }
 
-/** Is hidden while no rollout runs. @param {string} name of a key or a folder @param {AbortSignal} signal */
+/**
+ * Returns a notice of the running rollouts that affect `name`. It is hidden while there are none.
+ * @param {string} name of a key or a folder @param {AbortSignal} signal
+ */
 export function rolloutNotice(name, signal) {
   const element = h('div.rolling');
   const source = new Source(signal, until => loadPlans(name, until), NOTICE_EVERY_MS);
   source.subscribe(() => {
-    // Each refusal may be a line in the audit log.
+    // Stop polling without the right, because each refusal may add a line to the audit log.
     if (hasStatus(source.error, 401, 403)) source.everyMs = 0;
     const plans = source.error ? [] : source.data ?? [];
     update(element, plans.slice(0, NOTICES_MAX).map(plan => h('p.row', {'data-id': plan.prefix}, icon('play'),

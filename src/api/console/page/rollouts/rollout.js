@@ -92,9 +92,13 @@ function changeTable({plan, end}) {
     && h('p.muted.small', null, `and ${count(plan.changes.length - shown.length)} more`)];
 }
 
-/** The end of a lease takes no note, so the plan goes first. @param {string} prefix @param {string} [lease] */
+/**
+ * Aborts a rollout. Deletes the plan before revoking its lease, because a revocation cannot carry a note.
+ * @param {string} prefix @param {string} [lease]
+ */
 async function discard(prefix, lease) {
-  // A renewal needs the same rights as the end. Without them, the candidates would stay behind.
+  // Renew the lease to check the rights, which are the same as for revoking it. Without them, the candidate values
+  // would stay behind.
   await request('POST', `lease/${lease}`);
   const body = {if: [{...field('key', STAGED + prefix), lease}], then: [field('delete', STAGED + prefix)]};
   const {succeeded} = await request('POST', 'txn', {body, headers: {'tierkv-note': ABORT_CAUSE}});

@@ -11,13 +11,13 @@ import {session} from '../session.js';
 
 /** A rollout keeps the candidate value of KEY in this folder, as secret as KEY. */
 export const STAGED = '.rollout/';
-/** A response serves all reads within this time. */
+/** How long the loaded rules are cached. */
 const FRESH_MS = 2000;
 
 /** @param {Rule[] | undefined} all */
 const secrecyOf = all => JSON.stringify(all?.filter(rule => rule.secret).map(({prefix, suffix}) => [prefix, suffix]));
 
-/** Sends the event `secrecy` when other keys are secret than before. */
+/** Caches the rules. Fires the event `secrecy` when the rules that make keys secret change. */
 class Rules extends EventTarget {
   /** Undefined until the first response. @type {Rule[] | undefined} */
   all;
@@ -38,7 +38,7 @@ class Rules extends EventTarget {
     return all;
   }
 
-  /** Throws if the node does not tell the rules. */
+  /** Loads the rules, unless the cached ones are fresh. Rejects if the request fails. */
   refresh() {
     const user = session.identity?.user;
     if (this.#request?.user !== user) this.all = this.#request = undefined;
@@ -51,7 +51,7 @@ class Rules extends EventTarget {
     return request.done;
   }
 
-  /** Like `refresh`, but content with the last known rules. */
+  /** Like `refresh`, but falls back to the last known rules if the request fails. */
   async load() {
     await this.refresh().catch(error => this.all ?? Promise.reject(error));
   }

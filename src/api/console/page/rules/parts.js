@@ -60,12 +60,13 @@ function item(rule) {
 }
 
 /**
- * The card is hidden while no rule applies. A folder also shows the rules for parts of it, after its own.
+ * Returns the card with the rules of a key or folder, hidden while none applies. A folder also shows the rules for
+ * parts of it, after its own.
  * @param {{key: string} | {prefix: string}} range @param {AbortSignal} signal
  */
 export function rulesCard(range, signal) {
   const source = rulesSource(signal);
-  // The server sorts by prefix.
+  // No sorting is needed: the server returns the rules in prefix order.
   const applying = () => 'key' in range ? rules.matching(range.key)
     : (rules.all ?? []).filter(({prefix = ''}) => range.prefix.startsWith(prefix) || prefix.startsWith(range.prefix));
   const element = card('rules', 'Rules', h('a.small', {href: link('rules')}, 'All rules'), panel(source, 'read', () => {

@@ -12,7 +12,10 @@ import {visible, warning} from '../widgets.js';
 export const SHARE_TIGHT = 0.8;
 const NAMES_MAX = 3;
 
-/** Rounds down, so that 100% means full. @param {number} share */
+/**
+ * Formats a quota's usage as a percentage. Rounds down, so that 100% means full.
+ * @param {number} share
+ */
 export const fullness = share => `${Math.floor(100 * share + 1e-9)}%`;
 
 /** @param {string} prefix */
@@ -26,7 +29,10 @@ function warningOf({prefix, bytes: used, bytes_max = 0, keys, keys_max = 0, shar
     byKeys ? `${count(keys)} of ${plural(keys_max, 'key')}.` : `${bytes(used)} of ${bytes(bytes_max)}.`));
 }
 
-/** The fullest first. @param {Quota[]} [quotas] */
+/**
+ * Returns warnings for the quotas that are nearly used up, the fullest first.
+ * @param {Quota[]} [quotas]
+ */
 export function quotaWarnings(quotas = []) {
   const tight = quotas.filter(({share}) => share >= SHARE_TIGHT).sort((a, b) => b.share - a.share);
   return [tight.slice(0, NAMES_MAX).map(warningOf), tight.length > NAMES_MAX

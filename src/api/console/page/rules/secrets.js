@@ -7,7 +7,7 @@ import {icon} from '../widgets.js';
 
 /** @typedef {import('../dom.js').Child} Child */
 
-/** Sends the event `change`. */
+/** Fires the event `change` when values are masked or revealed. */
 export const masks = new EventTarget();
 /** @type {Set<string>} */
 const revealed = new Set();
@@ -25,7 +25,10 @@ function hideAll() {
   changed();
 }
 
-/** While the rules are unknown, any key may be secret. @param {string} key */
+/**
+ * Whether a key's value must be hidden. While the rules are unknown, any key may be secret.
+ * @param {string} key
+ */
 export const isMasked = key => !revealed.has(key) && (!rules.all || Boolean(rules.secretOf(key)));
 
 /** @param {string} key @param {boolean} shown */
@@ -36,7 +39,10 @@ export function reveal(key, shown = true) {
   changed();
 }
 
-/** What stands in place of a value. @param {() => unknown} click */
+/**
+ * Returns the placeholder for a secret value, with a button that reveals it.
+ * @param {() => unknown} click
+ */
 export const mask = click =>
   h('div.mask', null, icon('lock'), h('span', null, 'Secret'), h('button.link', {click}, 'Show the value'));
 
@@ -46,7 +52,7 @@ export function veiled(key, content) {
   /** @type {boolean | undefined} */
   let masked;
   function show() {
-    // The button is about to go, and would take the focus with it.
+    // Move the focus to the container, because the focused button is about to be removed.
     element.tabIndex = -1;
     element.focus();
     reveal(key);
