@@ -227,7 +227,7 @@ part_steady() {
 
 part_growth() {
     local rounds seconds keys value_bytes values memory memory_mib data limited_by side=tierkv round most
-    # Fill in key order: a random order takes twice as long once the data exceeds memory.
+    # Fill in descending key order: a random order takes twice as long once the data exceeds memory.
     local flags=(--history-bytes 64MiB) fill_order=2
     steady_figures=()
     store_defaults rounds=1 seconds=60 keys=10000000 value_bytes=100 values=random memory=512
