@@ -64,7 +64,7 @@ void warm_filter_files_save(const struct warm *warm, const struct warm_runs *bef
 {
     char path[WARM_PATH_BYTES];
     const char *directory = "";
-    (void)mdb_env_get_path(warm->env, &directory); /* It fails only for NULL arguments */
+    (void)mdb_env_get_path(warm->env, &directory); /* This call fails only for NULL arguments */
     for (size_t i = 1; i < before->n; i++) {
         if (file_is_unlisted(&before->runs[i], warm->runs)) {
             (void)file_unlink(AT_FDCWD, path_of(directory, &before->runs[i], path));

@@ -355,7 +355,7 @@ void warm_vital_save(struct warm *warm, bool checks)
     if (!warm_is_alone(warm) && (checks || !warm->has_vital)) {
         return;
     }
-    (void)mdb_env_get_path(warm->env, &directory); /* It fails only for NULL arguments */
+    (void)mdb_env_get_path(warm->env, &directory); /* This call fails only for NULL arguments */
     warm->has_vital = !warm->has_peers && vital_write(warm, directory, checks);
     if (!warm->has_vital) {
         snprintf(path, sizeof(path), "%s/" WARM_VITAL_FILE, directory);
