@@ -45,7 +45,7 @@ add_executable(write_load compare/write_load.c compare/writes.c compare/document
 target_link_libraries(write_load PRIVATE benchlib PkgConfig::TIERKV_OPENSSL)
 add_executable(watch_load compare/watch_load.c compare/writes.c)
 target_link_libraries(watch_load PRIVATE benchlib)
-add_executable(folder_load compare/folder_load.c compare/folder_data.c compare/folder_watch.c compare/crowd.c
+add_executable(folder_load compare/folder_load.c compare/folder_data.c compare/folder_watch.c compare/crowd_connections.c
                            compare/writes.c compare/documents.c compare/tls_transport.c)
 target_link_libraries(folder_load PRIVATE benchlib PkgConfig::TIERKV_OPENSSL)
 file(GLOB tiers_load_sources CONFIGURE_DEPENDS compare/tiers_load/*.c)

@@ -64,8 +64,8 @@ tierkv_module(front/grpc tierkv_front PkgConfig::TIERKV_NGHTTP2 PkgConfig::TIERK
 tierkv_module(front/server tierkv_monitor tierkv_http tierkv_grpc)
 # libh2o's header of HTTP/2 connections includes one that its package lacks.
 set_source_files_properties(
-  front/http/h2o/answer_fields.c front/http/h2o/guard.c front/http/h2o/guard_body.c front/http/h2o/guard_expect.c
-  front/http/h2o/guard_streams.c front/server/patrol.c
+  front/http/h2o/hpack_encoder.c front/http/h2o/guard.c front/http/h2o/guard_body.c front/http/h2o/guard_headers.c
+  front/http/h2o/guard_streams.c front/server/connection_monitor.c
   PROPERTIES INCLUDE_DIRECTORIES ${CMAKE_CURRENT_SOURCE_DIR}/front/http/h2o/internal)
 
 tierkv_module(api/console tierkv_base PkgConfig::TIERKV_ZLIB)

@@ -26,8 +26,8 @@
 #include "front/server/stand_by.h"
 #include "node/dns_service.h"
 #include "node/huge_pages.h"
-#include "node/lookout.h"
 #include "node/placement.h"
+#include "node/rival_search.h"
 #include "node/tracing.h"
 #include "node/triage.h"
 #include "runtime/access_trace/trace.h"
@@ -56,7 +56,7 @@ static struct {
     struct http_server *http;
     struct dns_service dns;
     struct checker *checker;
-    struct lookout *lookout;
+    struct rival_search *rival_search;
     struct tiers_cost_tiers tier_prices, tier_latencies;
 } program;
 
@@ -256,8 +256,9 @@ static int joining_open(struct node *node)
                       node->addresses.raft_told, node->addresses.etcd_told, &reason) != 0) {
         return node_fail("joining not started", reason);
     }
-    program.lookout = lookout_start(node->replica, &node->joining.node_client, &node->config);
-    if (program.lookout == NULL) {
+    program.rival_search =
+        rival_search_start(node->replica, &node->joining.node_client, &node->config);
+    if (program.rival_search == NULL) {
         return node_fail("lookout not started", "out of memory");
     }
     return 0;
@@ -352,8 +353,8 @@ static int node_close(struct node *node, bool is_final)
     monitor_stop(program.monitor);
     dns_service_close(&program.dns);
     joining_stop(&node->joining, is_final);
-    lookout_stop(program.lookout);
-    program.lookout = NULL;
+    rival_search_stop(program.rival_search);
+    program.rival_search = NULL;
     node_replica_close(node);
     checker_free(program.checker);
     http_server_free(program.http);

@@ -78,7 +78,7 @@ endif()
 set(concurrent_folders "^(api|base|cluster/(log|peer|raft|replica)|front|runtime|security|state/naming|tiers)(/|$)")
 # Tests among theirs that run one thread, at length.
 set(single_threaded_tests cluster_log_log_test tiers_cold_scan_test tiers_hot_table_test
-                          tiers_mover_copies_test tiers_mover_mover_test
+                          tiers_mover_cold_copies_test tiers_mover_mover_test
                           tiers_profiler_cache_model_test tiers_profiler_profiler_test tiers_scan_test
                           tiers_warm_scrub_test)
 
@@ -182,13 +182,13 @@ target_link_options(cluster_replica_preload_test PRIVATE LINKER:--wrap=ZSTD_deco
 target_link_options(cluster_replica_limit_test PRIVATE LINKER:--wrap=quota_counter_turn)
 target_link_options(cluster_replica_history_sharing_test PRIVATE LINKER:--wrap=forward_batch_send,--wrap=replica_loop_wake
                     LINKER:--wrap=state_cluster_version,--wrap=tiers_position_applied,--wrap=history_status,--wrap=history_submit)
-target_link_options(front_loop_gate_test PRIVATE LINKER:--wrap=form_rule_check,--wrap=form_schema_new
+target_link_options(front_loop_write_gate_test PRIVATE LINKER:--wrap=form_rule_check,--wrap=form_schema_new
                     LINKER:--wrap=form_schema_free,--wrap=gate_submit)
 target_link_options(core_kv_call_test PRIVATE LINKER:--wrap=account_reserve
                     LINKER:--wrap=arena_take,--wrap=arena_take_zeros,--wrap=arena_copy,--wrap=arena_reserve)
-# It sees libh2o's connections, as src/front/http/h2o/answer_fields.c does.
-target_include_directories(front_http_h2o_answer_fields_test PRIVATE ${PROJECT_SOURCE_DIR}/src/front/http/h2o/internal)
-target_link_libraries(front_http_h2o_answer_fields_test PRIVATE PkgConfig::TIERKV_NGHTTP2)
+# It sees libh2o's connections, as src/front/http/h2o/hpack_encoder.c does.
+target_include_directories(front_http_h2o_hpack_encoder_test PRIVATE ${PROJECT_SOURCE_DIR}/src/front/http/h2o/internal)
+target_link_libraries(front_http_h2o_hpack_encoder_test PRIVATE PkgConfig::TIERKV_NGHTTP2)
 
 # Integration tests start real tierkvd processes; the programs' paths come in by definition.
 # Each lies in the folder of its subject, and its file name is unique among them.
@@ -199,7 +199,7 @@ add_executable(tierkvd_broken ${PROJECT_SOURCE_DIR}/src/main.c lib/broken/defect
 target_link_libraries(tierkvd_broken PRIVATE ${tierkvd_libraries})
 target_link_options(tierkvd_broken PRIVATE LINKER:--wrap=driver_read_witnessed,--wrap=driver_submit
                     LINKER:--wrap=requests_find,--wrap=command_view_next,--wrap=watcher_add
-                    LINKER:--wrap=clock_gettime,--wrap=tiers_apply_ready,--wrap=knock_is_admitted,--wrap=damage_finding_of)
+                    LINKER:--wrap=clock_gettime,--wrap=tiers_apply_ready,--wrap=peer_probe_is_admitted,--wrap=damage_finding_of)
 # The server with clocks that tests set.
 add_executable(tierkvd_clocks ${PROJECT_SOURCE_DIR}/src/main.c lib/broken/clocks.c)
 target_link_libraries(tierkvd_clocks PRIVATE ${tierkvd_libraries})

@@ -1,11 +1,11 @@
 /* The public functions that check and suspend the cold disk (tiers/cold_disk.h). They delegate the
- * work to cold/health.c and mover/deputy.c. */
+ * work to cold/health.c and mover/standby_flusher.c. */
 #include "tiers/cold_disk.h"
 
 #include "cold/piece.h"
 #include "engine.h"
+#include "mover/damaged_segments.h"
 #include "mover/mover.h"
-#include "mover/trouble.h"
 #include "tiers/repair.h"
 
 void tiers_cold_watch(struct tiers *tiers)

@@ -12,14 +12,14 @@
  *      generation
  *   2. the mutex of the damaged values (damage.h)
  *   3. the mover's mutex
- *   4. the mutex of the kept versions (keeping.h)
+ *   4. the mutex of the kept versions (kept_versions.h)
  *   5. position_mutex, registry_mutex, the profiler's mutex, and the locks inside hot, dirty
  *      and warm
  *
  * An eviction may take the mover's mutex (mover/passing.h). So no lock from 3 on is held around a
  * call that changes the hot tier, except for that tier's switch_mutex, which comes before 3.
  *
- * The mutex `turn` (mover/deputy.h), which decides which thread may flush, comes before all of
+ * The mutex `turn` (mover/standby_flusher.h), which decides which thread may flush, comes before all of
  * these. No other lock is held while a disk is read or written, with one exception: a look-up of
  * the applier holds apply_mutex, and may have to load a page of the LMDB file unless it was
  * preloaded.

@@ -2,7 +2,7 @@
  * timestamps in responses. */
 #include "compare/folder_data.h"
 
-#include "compare/crowd.h"
+#include "compare/crowd_connections.h"
 #include "compare/documents.h"
 
 #include <inttypes.h>

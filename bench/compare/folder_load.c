@@ -10,7 +10,7 @@
  * The program exits with 1 after a wrong response, or if a response is missing for 30 s.
  * Single-threaded.
  */
-#include "compare/crowd.h"
+#include "compare/crowd_connections.h"
 #include "compare/documents.h"
 #include "compare/folder_watch.h"
 #include "compare/writes.h"

@@ -2,7 +2,7 @@
  * timestamps in their values. Count and sum must match the writes to the stream's folders. */
 #include "compare/folder_watch.h"
 
-#include "compare/crowd.h"
+#include "compare/crowd_connections.h"
 #include "tierbench/base/clock.h"
 #include "tierbench/base/latency.h"
 

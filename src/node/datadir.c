@@ -4,7 +4,7 @@
  * The main thread opens the directory at each start:
  *
  * - It creates and locks the data directory and the cold directory.
- * - If state/CURRENT exists, it checks that the two directories belong together (pairing.h). Only
+ * - If state/CURRENT exists, it checks that the two directories belong together (directory_pairing.h). Only
  *   then does it remove leftover states.
  * - Otherwise it creates the first state. CURRENT is written last, by a rename, so the layout is
  *   complete whenever CURRENT exists. The next start simply repeats an interrupted one.
@@ -20,7 +20,7 @@
 #include "base/file.h"
 #include "base/named_files.h"
 #include "cluster/replica/replica.h"
-#include "node/pairing.h"
+#include "node/directory_pairing.h"
 #include "runtime/log.h"
 
 #include <assert.h>

@@ -8,7 +8,7 @@
 #ifndef TIERKV_NODE_DISCOVERY_H
 #define TIERKV_NODE_DISCOVERY_H
 
-#include "node/neighbour.h"
+#include "node/remote_status.h"
 
 struct discovery_options {
     struct node_client *node_client;

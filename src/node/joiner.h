@@ -4,7 +4,7 @@
 #ifndef TIERKV_NODE_JOINER_H
 #define TIERKV_NODE_JOINER_H
 
-#include "node/neighbour.h"
+#include "node/remote_status.h"
 #include "tierkv/client.h"
 
 #include <stdbool.h>

@@ -9,7 +9,7 @@
 #include "base/clock.h"
 #include "node/joiner.h"
 #include "node/membership_probe.h"
-#include "node/neighbour.h"
+#include "node/remote_status.h"
 #include "runtime/log.h"
 #include "runtime/service.h"
 #include "runtime/signals.h"

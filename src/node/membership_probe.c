@@ -2,7 +2,7 @@
  * requests block the calling thread. */
 #include "node/membership_probe.h"
 
-#include "node/neighbour.h"
+#include "node/remote_status.h"
 #include "tierkv/client.h"
 
 #include <jansson.h>

@@ -2,7 +2,7 @@
  * failures of TLS and authentication. */
 #include "node/node_client.h"
 
-#include "base/authorities.h"
+#include "base/ca_certificates.h"
 #include "base/clock.h"
 #include "base/file.h"
 #include "client/library/call.h"

@@ -15,9 +15,9 @@
 #include "cluster/replica/rebuild.h"
 #include "cluster/replica/replica.h"
 #include "node/datadir.h"
-#include "node/neighbour.h"
+#include "node/disk_space.h"
 #include "node/owner.h"
-#include "node/room.h"
+#include "node/remote_status.h"
 #include "runtime/log.h"
 
 #include <inttypes.h>

@@ -3,7 +3,7 @@
  *
  * After a salvage, lost keys look absent or new. A conditional write that is replayed then could
  * get another result than its client was told. Before the salvage, such keys are still known to be
- * unreadable, and the rules of state/machine/doubts.h apply.
+ * unreadable, and the rules of state/machine/replay_doubts.h apply.
  */
 #ifndef TIERKV_NODE_REPLAY_H
 #define TIERKV_NODE_REPLAY_H

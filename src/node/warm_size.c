@@ -3,7 +3,7 @@
 #include "node/warm_size.h"
 
 #include "base/number.h"
-#include "node/room.h"
+#include "node/disk_space.h"
 
 #include <limits.h>
 

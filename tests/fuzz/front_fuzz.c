@@ -9,14 +9,14 @@
 
 #include "front/grpc/front.h"
 #include "front/http/api.h"
+#include "front/http/h2o/auth_header_cache.h"
 #include "front/http/h2o/framing.h"
 #include "front/http/h2o/guard.h"
-#include "front/http/h2o/repeated_field.h"
 #include "front/loop/buffers.h"
 #include "front/loop/caller.h"
 #include "front/loop/loop.h"
 #include "front/loop/watching_private.h"
-#include "front/server/patrol.h"
+#include "front/server/connection_monitor.h"
 
 #include "runtime/log.h"
 
@@ -169,7 +169,7 @@ static struct http_server server = {.options = {.idle_timeout_ms = IDLE_MS,
                                                 .max_body_bytes = BODY_BYTES_MAX,
                                                 .api = &no_api,
                                                 .grpc_api = &echo_api},
-                                    .buffers.look = patrol_look,
+                                    .buffers.look = connection_monitor_look,
                                     .n_loops = 1};
 /* There is no replica to ask whether the node is cut off. */
 static struct watching watching = {.cut_off_look_ms = UINT64_MAX};
@@ -182,7 +182,7 @@ static void connection_closed(void *pointer)
     *connection->link = connection->next;
     room_leave(&http_of(connection)->intake.body);
     caller_forget(connection);
-    repeated_field_forget(connection);
+    auth_header_cache_forget(connection);
     free(connection);
 }
 
@@ -246,7 +246,7 @@ static void turn(void)
     }
     grpc_turn(&loop);
     mark_states();
-    patrol_check(&loop);
+    connection_monitor_check(&loop);
     rooms_turn(&loop);
 }
 

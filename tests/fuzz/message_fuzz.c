@@ -3,7 +3,7 @@
  *
  * A fuzzer does not guess checksums. So each decoded message is also sent as a peer sends it, in slices. It must arrive, and
  * must not after one bit is flipped. */
-#include "cluster/peer/sending.h"
+#include "cluster/peer/send_item.h"
 #include "cluster/peer/slices.h"
 
 #include <assert.h>

@@ -9,7 +9,7 @@
 #include "sim/sim_client.h"
 #include "sim/sim_release.h"
 #include "state/command/codec.h"
-#include "state/machine/requests.h"
+#include "state/machine/saved_results.h"
 #include "tiers/repair.h"
 
 #include <assert.h>

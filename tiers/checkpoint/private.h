@@ -8,7 +8,7 @@
 
 #include "checkpoint/frame.h"
 #include "engine.h"
-#include "mover/trouble.h"
+#include "mover/damaged_segments.h"
 #include "recover/readable.h"
 
 /* The state for replacing the rows of damaged values in the stream: see repairs.c. */

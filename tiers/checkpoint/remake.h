@@ -8,8 +8,8 @@
 #ifndef TIERS_CHECKPOINT_REMAKE_H
 #define TIERS_CHECKPOINT_REMAKE_H
 
-#include "checkpoint/ledger.h"
 #include "checkpoint/private.h"
+#include "checkpoint/row_sorter.h"
 #include "cold/stream.h"
 
 /* The state of one reconstruction. The caller sets the first three fields, and zeroes the rest. */

@@ -4,7 +4,7 @@
  * 2. Check that each file exists and is long enough, and check the newest headers.
  * 3. Truncate any bytes that a crash has left beyond a segment's recorded end.
  * 4. Delete the files that the index does not know. The caller has verified that the directory
- *    belongs to this index (owner.h).
+ *    belongs to this index (cold_owner.h).
  *
  * If a check fails, no segment is changed, and the message is one sentence that names the file.
  * Opening runs before any other thread starts. A purge later repeats steps 3 and 4 on the engine's

@@ -23,7 +23,7 @@
  * Failures: without any space the work pauses. Nothing is lost, since the old records stay until
  * the end. The first scan does not verify dead records. If it meets damage, or live records are
  * left at the end, a second scan verifies every record. That scan saves all intact records of a
- * damaged segment. If live records are still left, the segment stays: see mover/trouble.h.
+ * damaged segment. If live records are still left, the segment stays: see mover/damaged_segments.h.
  */
 #include "fetcher/fill.h"
 #include "mover/compact_batch.h"

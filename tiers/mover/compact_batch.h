@@ -9,7 +9,7 @@
 #define TIERS_MOVER_COMPACT_BATCH_H
 
 #include "cold/cold.h"
-#include "mover/copies.h"
+#include "mover/cold_copies.h"
 #include "warm/warm.h"
 
 struct cold_gather;

@@ -13,7 +13,7 @@
  * live records.
  *
  * Failures: a segment that cannot be read leaves its group, and is noted as damaged
- * (mover/trouble.h). Any other failure, or a disk that is short of space, ends the work. A later
+ * (mover/damaged_segments.h). Any other failure, or a disk that is short of space, ends the work. A later
  * pass finds the remaining work, also after a crash.
  */
 #include "base/number.h"

@@ -16,7 +16,7 @@
  * index. The mover waits for that thread before any other work, because compaction must not meet
  * records to which nothing points yet.
  *
- * Failures: without space on either disk the work pauses (mover/copies.c). Demotion stops if a
+ * Failures: without space on either disk the work pauses (mover/cold_copies.c). Demotion stops if a
  * whole round frees nothing, because the remaining values must stay warm. It resumes when the size
  * of the warm tier has changed.
  */

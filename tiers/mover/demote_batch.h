@@ -13,8 +13,8 @@
 #define TIERS_MOVER_DEMOTE_BATCH_H
 
 #include "cold/cold.h"
+#include "mover/cold_copies.h"
 #include "mover/controller.h"
-#include "mover/copies.h"
 #include "warm/warm.h"
 
 struct mover;

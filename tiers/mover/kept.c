@@ -16,7 +16,7 @@
 #include "base/array.h"
 #include "base/key.h"
 #include "base/number.h"
-#include "keeping.h"
+#include "kept_versions.h"
 #include "mover/private.h"
 #include "warm/item.h"
 

@@ -1,6 +1,6 @@
 /* Stores *kept versions* in the index, and removes them. These are overwritten or deleted versions
  * that the engine keeps until the history has copied them (include/tiers/kept.h). Only for the
- * mover thread, or the thread that flushes in its place (deputy.h). */
+ * mover thread, or the thread that flushes in its place (standby_flusher.h). */
 #ifndef TIERS_MOVER_KEPT_H
 #define TIERS_MOVER_KEPT_H
 

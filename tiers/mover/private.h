@@ -8,14 +8,14 @@
 #define TIERS_MOVER_PRIVATE_H
 
 #include "base/thread.h"
+#include "mover/cold_copies.h"
 #include "mover/compact.h"
 #include "mover/compress.h"
 #include "mover/control.h"
-#include "mover/copies.h"
+#include "mover/damaged_segments.h"
 #include "mover/defragment.h"
 #include "mover/demote.h"
 #include "mover/demote_batch.h"
-#include "mover/deputy.h"
 #include "mover/flush.h"
 #include "mover/kept.h"
 #include "mover/merge.h"
@@ -28,7 +28,7 @@
 #include "mover/requests.h"
 #include "mover/scrub.h"
 #include "mover/scrub_warm.h"
-#include "mover/trouble.h"
+#include "mover/standby_flusher.h"
 #include "warm/written.h"
 
 struct mover {

@@ -22,7 +22,7 @@
 #include "base/damage_site.h"
 #include "base/number.h"
 #include "damage.h"
-#include "keeping.h"
+#include "kept_versions.h"
 #include "mover/private.h"
 #include "warm/holes.h"
 #include "warm/merge.h"

@@ -4,7 +4,7 @@
  *   tier had the damaged value. Merges or compaction later remove the damaged bytes.
  * - Take values off the list of damaged values once their key is overwritten or deleted.
  * - Search the index for the keys of damaged cold records, since the key in such a record may be
- *   unreadable. Compaction first saves the segment's intact records (mover/trouble.h). The search
+ *   unreadable. Compaction first saves the segment's intact records (mover/damaged_segments.h). The search
  *   then lists the keys that still point into the segment. One walk serves all such segments.
  *
  * The search may give a value up, and replace its pointer by a *marker*: an item without a value.

@@ -7,9 +7,9 @@
  */
 #include "cold/piece.h"
 #include "engine.h"
-#include "keeping.h"
+#include "kept_versions.h"
+#include "mover/damaged_segments.h"
 #include "mover/mover.h"
-#include "mover/trouble.h"
 
 /* Limit for the bytes of one read. A hard disk transfers about this much in the time of one seek.
  */

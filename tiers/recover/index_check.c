@@ -12,7 +12,7 @@
 #include "base/damage_site.h"
 #include "base/error_text.h"
 #include "base/file.h"
-#include "owner.h"
+#include "cold_owner.h"
 #include "warm/private.h"
 
 #include <assert.h>

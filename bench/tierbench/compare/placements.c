@@ -4,7 +4,7 @@
 
 #include "tierbench/base/text.h"
 #include "tierbench/page/member.h"
-#include "tierbench/tiers/saved.h"
+#include "tierbench/tiers/json_results.h"
 
 #include <string.h>
 

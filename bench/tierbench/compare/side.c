@@ -6,7 +6,7 @@
 #include "tierbench/base/saved_results.h"
 #include "tierbench/base/text.h"
 #include "tierbench/page/member.h"
-#include "tierbench/tiers/saved.h"
+#include "tierbench/tiers/json_results.h"
 
 #include <errno.h>
 #include <math.h>

@@ -4,7 +4,7 @@
  * policy. */
 #include "tierbench/plugin/guard.h"
 
-#include "tierbench/plugin/held.h"
+#include "tierbench/plugin/node_set.h"
 #include "tierbench/plugin/plugin.h"
 #include "tierbench/plugin/watch.h"
 
@@ -39,7 +39,7 @@ struct guard {
 struct policy {
     _Alignas(CACHE_LINE_BYTES) const struct guard *guard;
     struct policy *inner;
-    struct held held;
+    struct node_set held;
 };
 
 static struct guard guards[GUARDS_MAX];
@@ -63,9 +63,9 @@ static void check_listed(const struct watch_site *site, const struct policy_node
     }
 }
 
-static void check_intact(const struct watch_site *site, enum held_state state)
+static void check_intact(const struct watch_site *site, enum node_set_state state)
 {
-    if (state == HELD_CHANGED) {
+    if (state == NODE_SET_CHANGED) {
         watch_fail(site, "met an entry whose size or key_hash has changed since insert; a policy "
                          "must only read them");
     }
@@ -77,7 +77,7 @@ static struct policy *guard_create(const struct guard *guard, uint64_t capacity)
 {
     struct policy *policy = aligned_alloc(_Alignof(struct policy), sizeof(*policy));
 
-    if (policy == NULL || !held_open(&policy->held)) {
+    if (policy == NULL || !node_set_open(&policy->held)) {
         free(policy);
         return NULL;
     }
@@ -100,7 +100,7 @@ static void guard_destroy(struct policy *policy)
     watch_enter(&policy->guard->destroy);
     policy->guard->inner.destroy(policy->inner);
     watch_leave();
-    held_close(&policy->held);
+    node_set_close(&policy->held);
     free(policy);
 }
 
@@ -109,7 +109,7 @@ static void guard_insert(struct policy *policy, struct policy_node *node)
     const struct guard *guard = policy->guard;
     uint64_t key_hash = node->key_hash;
     uint32_t size = node->size;
-    int error = held_add(&policy->held, node);
+    int error = node_set_add(&policy->held, node);
 
     assert(error != -EEXIST);
     if (error != 0) {
@@ -140,9 +140,9 @@ static void guard_remove(struct policy *policy, struct policy_node *node, bool e
     const struct guard *guard = policy->guard;
     uint64_t key_hash = node->key_hash;
     uint32_t size = node->size;
-    enum held_state state = held_remove(&policy->held, node);
+    enum node_set_state state = node_set_remove(&policy->held, node);
 
-    assert(state != HELD_ABSENT);
+    assert(state != NODE_SET_ABSENT);
     check_intact(&guard->remove, state);
     watch_enter(&guard->remove);
     guard->inner.remove(policy->inner, node, evicted);
@@ -169,8 +169,8 @@ static struct policy_node *guard_victim(struct policy *policy)
         }
         return NULL;
     }
-    enum held_state state = held_find(&policy->held, node);
-    if (state == HELD_ABSENT) {
+    enum node_set_state state = node_set_find(&policy->held, node);
+    if (state == NODE_SET_ABSENT) {
         watch_fail(&guard->victim, "returned a node that this instance does not hold: one that was "
                                    "removed, one of another instance, or no entry at all. Does the "
                                    "policy keep its state in global variables?");

@@ -9,7 +9,7 @@
 #include "tierbench/replay/replay.h"
 
 #include "tierbench/base/clock.h"
-#include "tierbench/base/ending.h"
+#include "tierbench/base/ending_signals.h"
 #include "tierbench/base/pace.h"
 #include "tierbench/base/text.h"
 #include "tierbench/replay/files.h"

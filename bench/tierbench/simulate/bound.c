@@ -2,7 +2,7 @@
  * capacity. Single-threaded. */
 #include "tierbench/simulate/bound.h"
 
-#include "tierbench/base/ending.h"
+#include "tierbench/base/ending_signals.h"
 #include "tierbench/simulate/belady.h"
 
 #include <errno.h>

@@ -3,7 +3,7 @@
  * completed rounds. */
 #include "tierbench/simulate/simulate.h"
 
-#include "tierbench/base/ending.h"
+#include "tierbench/base/ending_signals.h"
 #include "tierbench/base/output.h"
 #include "tierbench/base/plot.h"
 #include "tierbench/base/results.h"

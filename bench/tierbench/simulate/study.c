@@ -3,7 +3,7 @@
  * caller's thread starts the workers. */
 #include "tierbench/simulate/study.h"
 
-#include "tierbench/base/ending.h"
+#include "tierbench/base/ending_signals.h"
 #include "tierbench/base/text.h"
 #include "tierbench/simulate/bound.h"
 #include "tierbench/simulate/jobs.h"

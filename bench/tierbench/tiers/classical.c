@@ -4,7 +4,7 @@
 #include "tierbench/tiers/classical.h"
 
 #include "tierbench/tiers/room.h"
-#include "tierbench/tiers/shape.h"
+#include "tierbench/tiers/store_shape.h"
 
 #include <errno.h>
 #include <stdlib.h>

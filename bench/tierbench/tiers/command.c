@@ -3,7 +3,7 @@
  * command without a report, after the data is removed. */
 #include "tierbench/tiers/command.h"
 
-#include "tierbench/base/ending.h"
+#include "tierbench/base/ending_signals.h"
 #include "tierbench/base/output.h"
 #include "tierbench/base/plot.h"
 #include "tierbench/base/text.h"
@@ -12,7 +12,7 @@
 #include "tierbench/tiers/jobs.h"
 #include "tierbench/tiers/plot.h"
 #include "tierbench/tiers/room.h"
-#include "tierbench/tiers/shape.h"
+#include "tierbench/tiers/store_shape.h"
 #include "tierbench/tiers/table.h"
 
 #include <stdlib.h>

@@ -6,7 +6,7 @@
 #include "tierbench/base/results.h"
 #include "tierbench/tiers/best.h"
 #include "tierbench/tiers/league.h"
-#include "tierbench/tiers/shape.h"
+#include "tierbench/tiers/store_shape.h"
 
 #include <inttypes.h>
 #include <math.h>

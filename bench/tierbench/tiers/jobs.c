@@ -4,11 +4,11 @@
 #include "tierbench/tiers/jobs.h"
 
 #include "tierbench/base/clock.h"
-#include "tierbench/base/ending.h"
+#include "tierbench/base/ending_signals.h"
 #include "tierbench/base/progress.h"
 #include "tierbench/base/scratch.h"
 #include "tierbench/tiers/classical.h"
-#include "tierbench/tiers/ideal.h"
+#include "tierbench/tiers/lower_bound.h"
 #include "tierbench/tiers/play.h"
 
 #include <errno.h>

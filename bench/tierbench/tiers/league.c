@@ -5,7 +5,7 @@
 
 #include "tierbench/base/results.h"
 #include "tierbench/page/member.h"
-#include "tierbench/tiers/saved.h"
+#include "tierbench/tiers/json_results.h"
 
 #include <math.h>
 #include <string.h>

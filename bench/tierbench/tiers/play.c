@@ -4,7 +4,7 @@
 #include "tierbench/tiers/play.h"
 
 #include "tierbench/run/process_usage.h"
-#include "tierbench/tiers/shape.h"
+#include "tierbench/tiers/store_shape.h"
 #include "tiers/testing.h"
 
 #include <stdio.h>

@@ -4,7 +4,7 @@
 
 #include "tierbench/base/plot.h"
 #include "tierbench/page/member.h"
-#include "tierbench/tiers/saved.h"
+#include "tierbench/tiers/json_results.h"
 
 #define LABEL_PERCENT_MIN 5 /* A narrower part of a bar has no room for its label */
 #define BARS_MAX          400

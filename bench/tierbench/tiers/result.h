@@ -4,8 +4,8 @@
 #ifndef TIERKV_BENCH_TIERBENCH_TIERS_RESULT_H
 #define TIERKV_BENCH_TIERBENCH_TIERS_RESULT_H
 
+#include "tierbench/tiers/json_results.h"
 #include "tierbench/tiers/options.h"
-#include "tierbench/tiers/saved.h"
 
 #define PLACEMENT_NAME_BYTES 256
 
@@ -19,7 +19,7 @@ struct placement_trace {
      * trace's keys. */
     uint64_t unread_keys;
     double stored_share;  /* A value's compressed size divided by its full size */
-    uint64_t index_bytes; /* Index size of the modelled store; see shape.h */
+    uint64_t index_bytes; /* Index size of the modelled store; see store_shape.h */
     /* The sizes of --hot-bytes and --warm-bytes, converted to bytes for this trace */
     uint64_t hot_bytes[PLACEMENT_LIST_MAX], warm_bytes[PLACEMENT_LIST_MAX];
 };
@@ -84,7 +84,7 @@ struct placement_case {
     struct placement_trace *trace;
     uint64_t hot_bytes, warm_bytes;
     /* The warm size used in the replay: `warm_bytes`, corrected for the different index size
-     * (shape.h). */
+     * (store_shape.h). */
     uint64_t played_warm_bytes;
     struct placement_row *rows;
 };

@@ -2,7 +2,7 @@
 #include "api/access/rule_body.h"
 
 #include "api/access/form.h"
-#include "base/form/source.h"
+#include "base/form/schema_source.h"
 #include "base/json/exact.h"
 #include "state/rules/change.h"
 

@@ -7,7 +7,7 @@
 #include "front/http/call_error.h"
 #include "front/http/gzip.h"
 #include "front/http/respond.h"
-#include "front/http/spectator.h"
+#include "front/http/watcher_listing.h"
 #include "front/loop/watching.h"
 
 #include <string.h>
@@ -45,7 +45,7 @@ void consul_call_run(struct runner *runner, const struct query_read *options, h2
 {
     if (options->index != 0) {
         spectator_wait(
-            runner, AUDIENCE_CONSUL, (struct kv_bytes){key.base, key.len}, is_prefix,
+            runner, WATCHER_REGISTRY_CONSUL, (struct kv_bytes){key.base, key.len}, is_prefix,
             &(struct kv_wait){.after = options->index,
                               .until_ms = clock_now_ms() + options->wait_ms,
                               .doubts_future = true,

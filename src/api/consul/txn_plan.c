@@ -278,7 +278,7 @@ static enum kv_error ops_run(struct kv_call *call, uint64_t revision)
 
 /* Asks the core for a read, and marks the transaction as undecided if the rows have not arrived
  * yet. Returns false if out of memory. */
-static bool request_read(struct kv_call *call, struct kv_read wanted, struct kv_read **ret_read)
+static bool ask_for_key(struct kv_call *call, struct kv_read wanted, struct kv_read **ret_read)
 {
     wanted.keep = SIZE_MAX;
     wanted.values = true;
@@ -306,7 +306,7 @@ static bool request_reads(struct kv_call *call)
                                        .is_shown = is_shown,
                                        .is_written = key->is_written,
                                        .is_asked = key->is_asked};
-        if (!request_read(call, wanted, &key->read)) {
+        if (!ask_for_key(call, wanted, &key->read)) {
             return false;
         }
     }
@@ -316,7 +316,7 @@ static bool request_reads(struct kv_call *call)
         }
         const struct kv_read wanted = {
             .span = op->span, .skips_hidden = true, .is_shown = true, .may_be_folder = true};
-        if (!request_read(call, wanted, &op->tree)) {
+        if (!ask_for_key(call, wanted, &op->tree)) {
             return false;
         }
     }

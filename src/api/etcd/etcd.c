@@ -2,9 +2,9 @@
  * and /health, and sends the server's errors in etcd's format. Runs on the event loop's thread. */
 #include "api/etcd/etcd.h"
 
+#include "api/etcd/json_endpoint.h"
 #include "api/etcd/rights.h"
-#include "api/etcd/run.h"
-#include "api/etcd/sockets.h"
+#include "api/etcd/websocket_streams.h"
 #include "front/http/h2o/guard_body.h"
 #include "front/http/respond.h"
 

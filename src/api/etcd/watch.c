@@ -11,10 +11,10 @@
  */
 #include "api/etcd/watch.h"
 
-#include "api/etcd/run.h"
+#include "api/etcd/json_endpoint.h"
 #include "front/http/respond.h"
-#include "front/http/spectator.h"
 #include "front/http/waiter.h"
+#include "front/http/watcher_listing.h"
 
 #include <stdlib.h>
 

@@ -614,7 +614,7 @@ static bool watch_begin(struct watches *watches, struct watch *watch, const stru
         watch->id = watches->next_id++;
     }
     watch->subscribed = true;
-    subscriber_list(&watch->subscriber, watches->client, AUDIENCE_ETCD, false, NULL);
+    subscriber_list(&watch->subscriber, watches->client, WATCHER_REGISTRY_ETCD, false, NULL);
     watch->revision = watch_revision(watch);
     watch->sent_ms = clock_now_ms();
     waiting_count(watches->loop, 1);

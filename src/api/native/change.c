@@ -13,7 +13,7 @@
 #include "base/clock.h"
 #include "base/json/text.h"
 #include "front/http/respond.h"
-#include "front/loop/gate.h"
+#include "front/loop/write_gate.h"
 #include "runtime/expiry_time.h"
 
 #include <string.h>
@@ -322,7 +322,7 @@ static void put_continue(struct runner *runner)
     }
     if (change_failed(runner, runner->request->id_is_added)) {
         /* So far, the only possible write is the lookup of an earlier request's result: see
-         * kv/recall.h. */
+         * kv/saved_result.h. */
         return;
     }
     if (put->change.query.from != 0 && put->asked != ASKED_PAST) {

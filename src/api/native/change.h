@@ -32,7 +32,7 @@ void change_answer(h2o_req_t *req, struct loop *loop, uint64_t revision);
 void change_refuse(h2o_req_t *req, struct loop *loop, bool is_lock_lost, uint64_t present);
 /* If the call has failed, sends a response and returns true, like native_call_failed(). But if a
  * retried request fails on damaged data after its first attempt succeeded, the response is 200 with
- * the first attempt's revision: see kv/recall.h. */
+ * the first attempt's revision: see kv/saved_result.h. */
 bool change_failed(struct runner *runner, bool is_write);
 
 #endif

@@ -9,7 +9,7 @@
 #include "front/http/parameters.h"
 #include "front/http/preferences.h"
 #include "front/http/respond.h"
-#include "front/http/spectator.h"
+#include "front/http/watcher_listing.h"
 
 #include <string.h>
 
@@ -120,7 +120,7 @@ void key_wait_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size
     call->login_end_ms = access_check_login_end_ms(req, loop);
     kv_get(call, wait.key, 0);
     spectator_wait(
-        &run->runner, AUDIENCE_NATIVE, wait.key, false,
+        &run->runner, WATCHER_REGISTRY_NATIVE, wait.key, false,
         &(struct kv_wait){.after = wait.after, .until_ms = clock_now_ms() + wait.wait_ms});
     runner_run(&run->runner);
 }

@@ -7,8 +7,8 @@
 #include "base/json/merge.h"
 #include "core/kv/update.h"
 #include "front/http/respond.h"
-#include "front/loop/gate.h"
 #include "front/loop/key_turn.h"
+#include "front/loop/write_gate.h"
 
 #include <stdlib.h>
 

@@ -10,7 +10,7 @@
 #include "core/kv/level.h"
 #include "front/http/forward.h"
 #include "front/http/respond.h"
-#include "state/damage/hidden.h"
+#include "state/damage/hidden_keys.h"
 
 /* ---- GET ---- */
 

@@ -9,7 +9,7 @@
 #include "base/json/text.h"
 #include "base/json/writer.h"
 #include "front/http/respond.h"
-#include "front/loop/gate.h"
+#include "front/loop/write_gate.h"
 
 #include <string.h>
 

@@ -24,8 +24,8 @@
 #include "front/http/gzip.h"
 #include "front/http/parameters.h"
 #include "front/http/respond.h"
-#include "front/http/spectator.h"
 #include "front/http/waiter.h"
+#include "front/http/watcher_listing.h"
 
 #include <inttypes.h>
 #include <stddef.h>
@@ -257,8 +257,8 @@ static void poll_watch(h2o_req_t *req, struct loop *loop, const struct range_key
     poll->waiter.subscriber.until_ms = access_check_login_end_ms(req, loop);
     poll->until_ms = clock_now_ms() + wait_ms;
     if (waiter_begin(&poll->waiter, &poll_type, keys, after, wait_ms)) {
-        subscriber_list(&poll->waiter.subscriber, spectator_client(req), AUDIENCE_NATIVE, true,
-                        delivery);
+        subscriber_list(&poll->waiter.subscriber, spectator_client(req), WATCHER_REGISTRY_NATIVE,
+                        true, delivery);
         waiter_ready(&poll->waiter);
     }
 }

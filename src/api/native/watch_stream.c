@@ -18,8 +18,8 @@
 #include "base/clock.h"
 #include "front/http/preferences.h"
 #include "front/http/respond.h"
-#include "front/http/spectator.h"
 #include "front/http/waiter.h"
+#include "front/http/watcher_listing.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -200,8 +200,8 @@ static bool stream_begin(struct stream *stream, const struct range_keys *keys, u
     if (!waiter_begin(waiter, &stream_type, keys, after, stream->wait_ms)) {
         return false;
     }
-    subscriber_list(&waiter->subscriber, spectator_client(waiter->req), AUDIENCE_NATIVE, false,
-                    spectator_delivery(waiter->req));
+    subscriber_list(&waiter->subscriber, spectator_client(waiter->req), WATCHER_REGISTRY_NATIVE,
+                    false, spectator_delivery(waiter->req));
     stream->generator.proceed = stream_proceed;
     headers_set(waiter->req, waiter->loop);
     respond_stream(waiter->req, &stream->generator);

@@ -98,8 +98,9 @@ static bool is_in_part(const struct watcher_list *list, const struct spectator *
 
 static void watcher_write(void *context, const struct spectator *spectator, uint64_t revision)
 {
-    static const char *const apis[] = {
-        [AUDIENCE_NATIVE] = "native", [AUDIENCE_ETCD] = "etcd", [AUDIENCE_CONSUL] = "consul"};
+    static const char *const apis[] = {[WATCHER_REGISTRY_NATIVE] = "native",
+                                       [WATCHER_REGISTRY_ETCD] = "etcd",
+                                       [WATCHER_REGISTRY_CONSUL] = "consul"};
     struct watcher_list *list = context;
     struct text *text = &list->text;
     char from[SOURCE_TEXT_BYTES];
@@ -166,14 +167,14 @@ static void list_send(struct report *report, const struct range_keys *keys,
     json_object_begin(&list.text, NULL);
     json_put_u64(&list.text, "revision", subscriber_applied(report->loop));
     json_array_begin(&list.text, "watchers");
-    audience_visit(report->loop->server->audience, keys, watcher_write, &list);
+    watcher_registry_visit(report->loop->server->audience, keys, watcher_write, &list);
     json_array_end(&list.text);
     json_put_u64(&list.text, "total", list.total);
     members_write(&list.text, report->loop->server->options.replica);
     if (list.is_parted) {
         list.total = 0;
         json_array_begin(&list.text, "left");
-        audience_visit_left(report->loop->server->audience, keys, watcher_write, &list);
+        watcher_registry_visit_left(report->loop->server->audience, keys, watcher_write, &list);
         json_array_end(&list.text);
         json_put_u64(&list.text, "left_total", list.total);
     }
@@ -253,7 +254,7 @@ void watchers_sign_off(h2o_req_t *req, struct loop *loop, const struct delivery_
 {
     unsigned char run[RUN_BYTES];
 
-    audience_dismiss(loop->server->audience, caller_of(req)->identity.name, delivery);
+    watcher_registry_dismiss(loop->server->audience, caller_of(req)->identity.name, delivery);
     little_endian_put(run, delivery->run, RUN_BYTES);
     report_spread(req, loop, "/watch",
                   h2o_concat(&req->pool, h2o_iovec_init(run, RUN_BYTES),
@@ -264,13 +265,14 @@ void watchers_sign_off_report(struct report *report)
 {
     const h2o_iovec_t query = report->query;
 
-    if (query.len < RUN_BYTES || query.len > RUN_BYTES + AUDIENCE_HOST_BYTES_MAX) {
+    if (query.len < RUN_BYTES || query.len > RUN_BYTES + WATCHER_REGISTRY_HOST_BYTES_MAX) {
         report_error(report, 400, "invalid_query", "this names no host");
         return;
     }
     struct delivery_report delivery = {
         .run = little_endian_get((const unsigned char *)query.base, RUN_BYTES)};
     memcpy(delivery.host, query.base + RUN_BYTES, query.len - RUN_BYTES);
-    audience_dismiss(report->loop->server->audience, report->caller->identity.name, &delivery);
+    watcher_registry_dismiss(report->loop->server->audience, report->caller->identity.name,
+                             &delivery);
     report_object(report, json_object(), 0);
 }

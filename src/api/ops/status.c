@@ -6,7 +6,7 @@
 #include "api/ops/quotas.h"
 #include "base/clock.h"
 #include "base/utf8.h"
-#include "core/watch/headcount.h"
+#include "core/watch/host_counts.h"
 #include "front/http/respond.h"
 #include "front/loop/caller.h"
 #include "front/loop/range_cache.h"
@@ -367,16 +367,16 @@ static void render_members(struct text *text, const struct replica_status *statu
     }
 }
 
-static void render_hosts(struct text *text, struct audience *audience)
+static void render_hosts(struct text *text, struct watcher_registry *audience)
 {
-    static const char *const names[] = {[HEADCOUNT_FAILING] = "tierkv_hosts{state=\"failing\"}",
-                                        [HEADCOUNT_BEHIND] = "tierkv_hosts{state=\"behind\"}",
-                                        [HEADCOUNT_SILENT] = "tierkv_hosts{state=\"silent\"}",
-                                        [HEADCOUNT_OK] = "tierkv_hosts{state=\"ok\"}"};
-    size_t counts[HEADCOUNT_STATES];
-    const bool is_known = headcount_take(audience, clock_now_ms(), counts);
+    static const char *const names[] = {[HOST_COUNTS_FAILING] = "tierkv_hosts{state=\"failing\"}",
+                                        [HOST_COUNTS_BEHIND] = "tierkv_hosts{state=\"behind\"}",
+                                        [HOST_COUNTS_SILENT] = "tierkv_hosts{state=\"silent\"}",
+                                        [HOST_COUNTS_OK] = "tierkv_hosts{state=\"ok\"}"};
+    size_t counts[HOST_COUNTS_STATES];
+    const bool is_known = host_counts_take(audience, clock_now_ms(), counts);
 
-    for (size_t i = 0; is_known && i < HEADCOUNT_STATES; i++) {
+    for (size_t i = 0; is_known && i < HOST_COUNTS_STATES; i++) {
         metrics_render_one(text, names[i], "gauge",
                            "Processes of sync, render and exec that follow keys on this node",
                            (double)counts[i]);

@@ -24,7 +24,7 @@ struct form_key {
 /* `tierkv import` splits a file into one key for each field, and records the field's position and
  * type in the key's flags. These format flags ("hints") have a wide and a former layout, which the
  * following high bits identify. Both layouts have SHAPE_QUOTED and SHAPE_BARE in their lowest bits.
- * Only the wide layout has SHAPE_REFERENCES. See base/syntax/hint.h. */
+ * Only the wide layout has SHAPE_REFERENCES. See base/syntax/format_flags.h. */
 #define FORM_HINT_WIDE   (UINT64_C(0x6b) << 46)
 #define FORM_HINT_FORMER (UINT64_C(0x544b) << 32)
 

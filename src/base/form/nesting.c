@@ -12,7 +12,7 @@
  */
 #include "base/form/nesting.h"
 
-#include "base/form/spelling.h"
+#include "base/form/shorthand.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -92,7 +92,7 @@ static bool object_fill(struct walk *walk, struct tree *room, const struct piece
         return false;
     }
     for (size_t i = 0; i < object->n; i++) {
-        const bool has_dot = spelling_parts_at(&pieces[i].rest, 0);
+        const bool has_dot = shorthand_parts_at(&pieces[i].rest, 0);
         members[i] = pieces[i].rest;
         members[i].name += has_dot;
         members[i].name_len -= has_dot;
@@ -165,7 +165,7 @@ static size_t head_length(struct walk *walk, const struct schema *schema,
         return all;
     }
     for (size_t n = all < HEAD_BYTES_MAX ? all : HEAD_BYTES_MAX; n-- > 1;) {
-        if (!spelling_parts_at(member, n) && member->name[n] != '[') {
+        if (!shorthand_parts_at(member, n) && member->name[n] != '[') {
             continue;
         }
         const struct tree_node *known =
@@ -173,19 +173,19 @@ static size_t head_length(struct walk *walk, const struct schema *schema,
         const struct schema *inner =
             known != NULL ? named->schemas[known - named->value->members] : NULL;
         if (inner != NULL &&
-            (inner->clauses == NULL || spelling_describes(walk, inner, wants_members, NULL))) {
+            (inner->clauses == NULL || shorthand_describes(walk, inner, wants_members, NULL))) {
             return n;
         }
         first = known == NULL ? n : all;
     }
     for (size_t i = 0; first < all && matched != NULL && i < matched->n_schemas; i++) {
-        const bool nests = spelling_describes(walk, matched->schemas[i], wants_members, NULL);
+        const bool nests = shorthand_describes(walk, matched->schemas[i], wants_members, NULL);
         if (pattern_matches(matched->patterns[i], walk, member->name, nests ? first : all)) {
             return nests ? first : all;
         }
     }
     return first < all && other != NULL &&
-                   spelling_describes(walk, other->schemas[0], wants_members, NULL)
+                   shorthand_describes(walk, other->schemas[0], wants_members, NULL)
                ? first
                : all;
 }

@@ -13,14 +13,14 @@
  *    does not say which slashes separate levels either. So a validation error leads to a retry with
  *    another interpretation.
  * 3. If the key could also be a file, decide between the two: by the value, by the stored version
- *    of the key, by neighbouring keys, and last by the heuristics of plain.c.
+ *    of the key, by neighbouring keys, and last by the heuristics of value_heuristics.c.
  * 4. If the key is a file, parse it, and validate it against the whole schema.
  */
 #include "base/form/rule.h"
 
-#include "base/form/plain.h"
-#include "base/form/spelling.h"
-#include "base/syntax/hint.h"
+#include "base/form/shorthand.h"
+#include "base/form/value_heuristics.h"
+#include "base/syntax/format_flags.h"
 #include "base/syntax/syntax.h"
 #include "base/utf8.h"
 
@@ -120,7 +120,7 @@ static bool pattern_names(struct walk *walk, const struct pattern *pattern, cons
            !pattern_matches(pattern, walk, "word", strlen("word"));
 }
 
-/* A test for spelling_describes(): returns whether the clause names the start of the path, by
+/* A test for shorthand_describes(): returns whether the clause names the start of the path, by
  * properties or patternProperties. */
 static bool names_path(struct walk *walk, const struct clause *clause, const struct tree_node *path)
 {
@@ -134,7 +134,7 @@ static bool names_path(struct walk *walk, const struct clause *clause, const str
                 return true;
             }
         }
-        return tree_may_be_of_spring(walk->tree) && spelling_section(walk, clause, path) != NULL;
+        return tree_may_be_of_spring(walk->tree) && shorthand_section(walk, clause, path) != NULL;
     }
     for (size_t i = 0; clause->keyword == KEYWORD_PATTERN_PROPERTIES && i < clause->n_schemas;
          i++) {
@@ -155,11 +155,11 @@ static bool declares_rest(struct walk *walk, const struct schema *schema, struct
 {
     if (n == path.name_len) {
         return path.kind == TREE_OBJECT || (schema != NULL && schema->clauses != NULL &&
-                                            !spelling_describes(walk, schema, NULL, NULL));
+                                            !shorthand_describes(walk, schema, NULL, NULL));
     }
     path.name += n + 1;
     path.name_len -= n + 1;
-    return spelling_describes(walk, schema, declares_path, &path);
+    return shorthand_describes(walk, schema, declares_path, &path);
 }
 
 static bool limits_value(struct walk *walk, const struct clause *clause,
@@ -178,7 +178,7 @@ static bool takes_name(struct walk *walk, const struct clause *clause, size_t i,
 {
     const bool takes_any =
         n < path->name_len ||
-        (path->is_part && spelling_describes(walk, clause->schemas[i], limits_value, path));
+        (path->is_part && shorthand_describes(walk, clause->schemas[i], limits_value, path));
 
     if (clause->keyword == KEYWORD_ADDITIONAL_PROPERTIES) {
         return takes_any;
@@ -189,7 +189,7 @@ static bool takes_name(struct walk *walk, const struct clause *clause, size_t i,
     return pattern_names(walk, clause->patterns[i], path->name, n);
 }
 
-/* A test for spelling_describes(): returns whether the whole path leads to a single value that the
+/* A test for shorthand_describes(): returns whether the whole path leads to a single value that the
  * schema declares by name. Two fields of `path` widen the test:
  * - If `kind` is TREE_OBJECT, the path may also lead to a section.
  * - If `is_part` is set, it may also lead to any entry of a map of single values, as
@@ -232,7 +232,7 @@ static bool is_map_entry(const struct form_rule *rule, const struct form_key *ke
         return false;
     }
     path.is_part = true;
-    const bool is_entry = spelling_describes(&walk, rule->schema->root, declares_path, &path);
+    const bool is_entry = shorthand_describes(&walk, rule->schema->root, declares_path, &path);
     pattern_matcher_free(walk.matcher);
     return is_entry;
 }
@@ -252,7 +252,7 @@ static bool resembles_document(const struct form_rule *rule, const struct form_k
         struct tree_node member = {0};
         member.name_len = (uint32_t)plain_name_find(line, line + line_len, &member.name);
         does = member.name_len > 0 &&
-               spelling_describes(&walk, rule->schema->root, names_path, &member);
+               shorthand_describes(&walk, rule->schema->root, names_path, &member);
         at += line_len + 1;
     }
     pattern_matcher_free(walk.matcher);
@@ -310,7 +310,7 @@ static enum whole check_as_document(const struct form_rule *rule, const struct f
 
     for (size_t i = 0; fits && !is_named && i < tree.open[0].n; i++) {
         is_named =
-            spelling_describes(&walk, rule->schema->root, names_path, &tree.open[0].members[i]);
+            shorthand_describes(&walk, rule->schema->root, names_path, &tree.open[0].members[i]);
     }
     pattern_matcher_free(walk.matcher);
     tree_free(&tree);
@@ -338,8 +338,8 @@ static bool is_recognized_document(const struct form_rule *rule, const struct fo
     struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
     const struct tree_node value = {.text = key->value, .n = (uint32_t)key->value_len};
     const bool may_be = value.n > HEAD_BYTES_MAX || memchr(value.text, '\\', value.n) != NULL ||
-                        spelling_describes(&(struct walk){.tree = &tree}, rule->schema->root,
-                                           may_name_member, &value);
+                        shorthand_describes(&(struct walk){.tree = &tree}, rule->schema->root,
+                                            may_name_member, &value);
 
     return may_be && check_as_document(rule, key) == WHOLE_NAMED;
 }
@@ -352,7 +352,7 @@ static bool is_plain_value(const struct form_rule *rule, const struct form_key *
     const size_t n = key->value_len;
     const bool is_plain =
         n > 0 && memchr(key->value, '\n', n - 1) == NULL &&
-        spelling_describes(&(struct walk){.tree = &tree}, rule->schema->root, NULL, NULL) &&
+        shorthand_describes(&(struct walk){.tree = &tree}, rule->schema->root, NULL, NULL) &&
         !document_fits(rule, key, &tree) && !syntax_is_web_page(key->value, n) &&
         (tree_is_flat(&tree)
              ? memchr(key->value, '=', n) == NULL && memmem(key->value, n, ": ", 2) == NULL
@@ -396,11 +396,11 @@ static enum claim classify_key(const struct form_rule *rule, const struct form_k
                     ? TREE_OBJECT
                     : TREE_STRING;
     enum claim claim;
-    if (!spelling_describes(&walk, root, names_path, &path)) {
+    if (!shorthand_describes(&walk, root, names_path, &path)) {
         claim = CLAIM_FILE;
     } else if (has_hint) {
         claim = CLAIM_HINT;
-    } else if (spelling_describes(&walk, root, declares_path, &path)) {
+    } else if (shorthand_describes(&walk, root, declares_path, &path)) {
         claim = CLAIM_VALUE;
     } else {
         claim = CLAIM_SECTION;

@@ -14,7 +14,7 @@
  *   properties.
  */
 #include "base/form/nesting.h"
-#include "base/form/spelling.h"
+#include "base/form/shorthand.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -313,7 +313,7 @@ static bool has_section(struct walk *walk, const struct tree_node *object,
 
     for (size_t i = 0; i < n; i++) {
         const struct tree_node *member = &object->members[i];
-        if ((spelling_parts_at(member, name->n) ||
+        if ((shorthand_parts_at(member, name->n) ||
              (name->n < member->name_len && member->name[name->n] == '[')) &&
             memcmp(member->name, name->text, name->n) == 0) {
             return walk_spend(walk, i / WALK_STEP_BYTES);
@@ -366,7 +366,7 @@ static bool names_fit(struct walk *walk, const struct schema *schema, const stru
 __attribute__((noinline)) static bool dotted_fits(struct walk *walk, const struct clause *clause,
                                                   const struct spot *member)
 {
-    const struct tree_node *section = spelling_section(walk, clause, member->node);
+    const struct tree_node *section = shorthand_section(walk, clause, member->node);
     const bool is_overlay = walk->is_overlay, is_dotted = walk->is_dotted;
     struct tree_node rest = *member->node;
 
@@ -449,7 +449,7 @@ static bool other_properties_fit(struct walk *walk, const struct schema *schema,
     for (size_t i = 0; i < object->node->n; i++) {
         const struct spot member = spot_member(object, i);
         const bool is_known =
-            (has_sections && spelling_section(walk, named, member.node) != NULL) ||
+            (has_sections && shorthand_section(walk, named, member.node) != NULL) ||
             (named != NULL &&
              member_find(walk, named->value, member.node->name, member.node->name_len) != NULL) ||
             (matched != NULL && pattern_next(walk, matched, 0, member.node) < matched->n_schemas);
@@ -672,7 +672,7 @@ __attribute__((noinline)) static bool check_placeholder(struct walk *walk,
     const bool is_item = spot->parent != NULL && spot->parent->node->kind == TREE_ARRAY;
     const struct spot copy = {&value, is_item ? NULL : spot->parent};
 
-    if (!spelling_is_placeholder(spot->node, &value) || holds_strictly(walk, schema, spot)) {
+    if (!shorthand_is_placeholder(spot->node, &value) || holds_strictly(walk, schema, spot)) {
         return false;
     }
     walk->guesses += PLACEHOLDER_GUESSES;
@@ -794,7 +794,7 @@ bool schema_fits(struct walk *walk, const struct schema *schema, const struct sp
 static bool document_fits(struct walk *walk, const struct schema *schema,
                           const struct tree_node *document)
 {
-    walk->is_overlay = tree_may_be_of_spring(walk->tree) && spelling_is_overlay(document);
+    walk->is_overlay = tree_may_be_of_spring(walk->tree) && shorthand_is_overlay(document);
     return fits(walk, schema, &(struct spot){document, NULL});
 }
 

@@ -15,7 +15,7 @@
 #include "client/cli/backup_check.h"
 #include "client/cli/backup_folder.h"
 #include "client/cli/options.h"
-#include "client/cli/past.h"
+#include "client/cli/revision_diff.h"
 #include "client/library/row.h"
 #include "state/backup/packer.h"
 #include "state/backup/reader.h"

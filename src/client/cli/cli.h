@@ -45,7 +45,7 @@ struct cli {
     uint64_t timeout_ms, before, limit, revision, ttl_ms;
     bool json, help, version, force, keys, prefix, wait, follow, delete;
     bool dry_run, allow_empty, show_secrets;
-    /* transient.h explains the first two options, and rehearsal.h explains --need-write. */
+    /* transient.h explains the first two options, and dry_run.h explains --need-write. */
     bool keep_ttl, include_transient, need_write;
     struct cli_item items[CLI_ITEMS_MAX];
     size_t n_items;
@@ -191,7 +191,7 @@ int cli_print_finish(void);
  * key_base64 or value_base64. */
 int cli_print_record(const void *key, size_t key_len, const void *value, size_t value_len,
                      uint64_t mod_revision);
-/* Prints the bytes unchanged. On a terminal, control characters are escaped (see screen.h), and the
+/* Prints the bytes unchanged. On a terminal, control characters are escaped (see output_filter.h), and the
  * output ends with a newline. */
 int cli_print_bytes(const void *bytes, size_t length);
 /* Returns the width of the terminal in columns. Returns SIZE_MAX if standard output is not a

@@ -1,9 +1,9 @@
 /* tierkv diff: shows how the stored keys differ from a file, or from an earlier revision. */
 #include "base/progress.h"
+#include "client/cli/files/import_flags.h"
 #include "client/cli/files/input.h"
-#include "client/cli/files/notes.h"
 #include "client/cli/options.h"
-#include "client/cli/past.h"
+#include "client/cli/revision_diff.h"
 #include "client/cli/rollout/rivals.h"
 
 #include <string.h>

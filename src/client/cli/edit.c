@@ -5,8 +5,8 @@
 #include "base/utf8.h"
 #include "client/cli/descriptors.h"
 #include "client/cli/key.h"
+#include "client/cli/output_filter.h"
 #include "client/cli/rows.h"
-#include "client/cli/screen.h"
 
 #include "client/cli/formats/formats.h"
 #include "client/cli/rules/rulebook.h"
@@ -93,7 +93,7 @@ static void draft_close(const struct draft *draft)
 }
 
 /* Runs diff on the old and the edited file. Its output is copied through a pipe to `out`, so that
- * control characters are escaped on a terminal (see screen.h). */
+ * control characters are escaped on a terminal (see output_filter.h). */
 static void diff_show(FILE *out)
 {
     descriptors_seal();

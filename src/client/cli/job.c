@@ -17,8 +17,8 @@
 #include "base/file.h"
 #include "base/number.h"
 #include "client/cli/cli.h"
+#include "client/cli/descendants.h"
 #include "client/cli/descriptors.h"
-#include "client/cli/offspring.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -128,7 +128,7 @@ static void guard_signal(const struct guard *guard, int number)
 {
     if (!guard->shares_group) {
         kill(-guard->command, number);
-    } else if (offspring_signal(number, 0) == 0 && guard->code < 0) {
+    } else if (descendants_signal(number, 0) == 0 && guard->code < 0) {
         kill(guard->command, number);
     }
 }
@@ -154,7 +154,7 @@ static void guard_terminate(struct guard *guard, uint64_t now_ms)
     }
     guard_signal(guard, SIGCONT);
     if (!guard->shares_group) {
-        offspring_signal(SIGTERM, guard->command);
+        descendants_signal(SIGTERM, guard->command);
     }
 }
 
@@ -182,9 +182,9 @@ static void guard_watch(struct guard *guard)
             must_end ? number_least(guard->kill_ms, shared->kill_ms) : shared->term_ms;
         if (must_end && now_ms >= next_ms) {
             guard_signal(guard, SIGKILL);
-            offspring_signal(SIGKILL, 0);
+            descendants_signal(SIGKILL, 0);
         }
-        /* Wait for a signal or the next deadline. offspring_signal() may have missed a newly forked
+        /* Wait for a signal or the next deadline. descendants_signal() may have missed a newly forked
          * process. The SIGCHLD for its parent then causes another round, which finds it. */
         guard_pass(guard, job_signal_wait(&all, next_ms > now_ms ? next_ms : UINT64_MAX));
     }
@@ -345,7 +345,7 @@ bool job_wait(const struct job *job, uint64_t until_ms, int *ret_code)
     }
     signal_target = 0;
     /* If the guard was killed, this process has adopted its children. Kill and reap them all. */
-    while (WIFSIGNALED(status) && offspring_signal(SIGKILL, 0) > 0 && wait(NULL) > 0) {
+    while (WIFSIGNALED(status) && descendants_signal(SIGKILL, 0) > 0 && wait(NULL) > 0) {
     }
     *ret_code = code_of(status);
     if (*ret_code != SIGNAL_STATUS + SIGINT) {

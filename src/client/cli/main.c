@@ -6,7 +6,7 @@
 #include "client/cli/descriptors.h"
 #include "client/cli/identity.h"
 #include "client/cli/options.h"
-#include "client/cli/screen.h"
+#include "client/cli/output_filter.h"
 #include "client/library/call.h"
 
 #include <fcntl.h>

@@ -6,9 +6,9 @@
 #include "base/array.h"
 #include "base/key.h"
 #include "base/progress.h"
+#include "client/cli/dry_run.h"
 #include "client/cli/files/input.h"
 #include "client/cli/options.h"
-#include "client/cli/rehearsal.h"
 #include "client/library/call.h"
 
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 #include "base/file.h"
 #include "base/json/exact.h"
 #include "client/cli/cli.h"
-#include "client/cli/screen.h"
+#include "client/cli/output_filter.h"
 #include "client/library/row.h"
 
 #include <errno.h>

@@ -6,10 +6,10 @@
 #include "base/key.h"
 
 #include "client/cli/formats/shape.h"
-#include "client/cli/lines.h"
+#include "client/cli/line_diff.h"
 #include "client/cli/options.h"
+#include "client/cli/rules/field_types.h"
 #include "client/cli/rules/rulebook.h"
-#include "client/cli/rules/typing.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
 

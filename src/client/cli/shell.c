@@ -1,7 +1,7 @@
 /* Parses and writes the quoting of bash, for shell completion. */
 #include "client/cli/shell.h"
 
-#include "client/cli/screen.h"
+#include "client/cli/output_filter.h"
 
 #include <ctype.h>
 #include <stdlib.h>

@@ -5,8 +5,8 @@
 #include "base/file.h"
 #include "client/cli/descriptors.h"
 #include "client/cli/options.h"
+#include "client/cli/output_filter.h"
 #include "client/cli/rows.h"
-#include "client/cli/screen.h"
 #include "client/library/call.h"
 
 #include "base/base64.h"

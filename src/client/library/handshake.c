@@ -3,7 +3,7 @@
  * TLS library, the user gets that library's text. */
 #include "client/library/handshake.h"
 
-#include "base/authorities.h"
+#include "base/ca_certificates.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -12,7 +12,7 @@ enum handshake_fault {
     HANDSHAKE_FAILED,   /* A certificate was rejected, or a TLS file is unusable */
 };
 
-/* Makes `curl` trust the system's CAs (base/authorities.h). Returns false if out of memory. */
+/* Makes `curl` trust the system's CAs (base/ca_certificates.h). Returns false if out of memory. */
 bool handshake_trust_system(CURL *curl);
 
 /* Sets the trusted CAs, the minimum TLS version and the client certificate. `credentials` must

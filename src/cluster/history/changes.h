@@ -38,7 +38,7 @@ struct history_changes {
     bool with_erased;
     /* A watcher asks, so `after` may be a revision of another store: see state_import. */
     bool is_for_watcher;
-    /* The query serves a read of the present state. The cache of recent changes (replica/recent.h)
+    /* The query serves a read of the present state. The cache of recent changes (replica/recent_changes.h)
      * may answer, however far the history reaches. */
     bool is_of_present;
     bool spares_disk;      /* Only memory may answer. If it cannot, `upto` is `after` */

@@ -134,7 +134,7 @@ static int entries_add(struct history *history, const struct log_entry *entries,
     }
     bool differs =
         error == 0 && place->index == offer->applied && place->revision != offer->revision;
-    /* A replay on a damaged index may skip revisions (state/machine/doubts.h). The history then has
+    /* A replay on a damaged index may skip revisions (state/machine/replay_doubts.h). The history then has
      * a gap, but is not wrong. */
     const bool is_wrong = differs && (place->revision > offer->revision ||
                                       !tiers_index_is_damaged(history->options.tiers));

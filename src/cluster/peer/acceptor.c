@@ -1,10 +1,10 @@
 /* Accepts connections from peers, and reads the preamble: the first bytes, which say who connects.
- * With TLS, the "greeting" (greeting.h) also checks both certificates. See acceptor.h. */
+ * With TLS, the "greeting" (tls_greeting.h) also checks both certificates. See acceptor.h. */
 #include "cluster/peer/acceptor.h"
 
-#include "cluster/peer/greeting.h"
-#include "cluster/peer/notices.h"
+#include "cluster/peer/connection_log.h"
 #include "cluster/peer/stream.h"
+#include "cluster/peer/tls_greeting.h"
 #include "runtime/listeners.h"
 #include "runtime/source.h"
 #include "security/throttle.h"

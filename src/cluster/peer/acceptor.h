@@ -1,7 +1,7 @@
 /* Accepts connections from peers, on every address that the configured host name resolves to.
  *
  * The first byte tells whether a connection uses TLS. If so, both sides check each other's
- * certificates (greeting.h). If not, the acceptor reads exactly the preamble (preamble.h), because
+ * certificates (tls_greeting.h). If not, the acceptor reads exactly the preamble (preamble.h), because
  * messages follow it. Then it passes the connection to a callback. It closes connections that begin
  * with other bytes, that the TLS mode forbids, or that take too long.
  *
@@ -14,8 +14,8 @@
 #ifndef TIERKV_CLUSTER_PEER_ACCEPTOR_H
 #define TIERKV_CLUSTER_PEER_ACCEPTOR_H
 
-#include "cluster/peer/channel.h"
 #include "cluster/peer/preamble.h"
+#include "cluster/peer/tls_channel.h"
 
 #include <stddef.h>
 #include <uv.h>

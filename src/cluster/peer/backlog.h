@@ -13,7 +13,7 @@
 #ifndef TIERKV_CLUSTER_PEER_BACKLOG_H
 #define TIERKV_CLUSTER_PEER_BACKLOG_H
 
-#include "cluster/peer/sending.h"
+#include "cluster/peer/send_item.h"
 #include "cluster/peer/slices.h"
 #include "cluster/peer/window.h"
 

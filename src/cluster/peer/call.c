@@ -3,8 +3,8 @@
 #include "cluster/peer/call.h"
 
 #include "cluster/peer/connect.h"
-#include "cluster/peer/greeting.h"
 #include "cluster/peer/stream.h"
+#include "cluster/peer/tls_greeting.h"
 
 #include <stdlib.h>
 

@@ -1,5 +1,5 @@
 /* A "call" is one attempt to open a connection to a peer. It connects (connect.h), and with TLS it
- * then checks the certificates (greeting.h). Each step has a timeout.
+ * then checks the certificates (tls_greeting.h). Each step has a timeout.
  *
  * With TLS_OPTIONAL, if the peer closes the connection without sending a byte, the call reconnects
  * at once without TLS. No other failure causes this fallback, and the next call tries TLS again.
@@ -8,9 +8,9 @@
 #ifndef TIERKV_CLUSTER_PEER_CALL_H
 #define TIERKV_CLUSTER_PEER_CALL_H
 
-#include "cluster/peer/channel.h"
-#include "cluster/peer/notices.h"
+#include "cluster/peer/connection_log.h"
 #include "cluster/peer/preamble.h"
+#include "cluster/peer/tls_channel.h"
 
 #include <raft.h>
 #include <uv.h>

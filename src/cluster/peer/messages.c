@@ -20,7 +20,7 @@
 #include "cluster/peer/messages.h"
 
 #include "base/bytes.h"
-#include "cluster/peer/seal.h"
+#include "cluster/peer/checksums.h"
 
 #include <assert.h>
 #include <string.h>

@@ -7,7 +7,7 @@
  *   head      depends on the type: see messages.c
  *   payloads  of the entries or of the snapshot, one after the other
  *
- * Checksums take the place of some zeros: see seal.h.
+ * Checksums take the place of some zeros: see checksums.h.
  *
  * The decoder checks everything, because the bytes come from the network. It limits the memory for
  * a message. This module does no I/O.

@@ -7,9 +7,9 @@
 #ifndef TIERKV_CLUSTER_PEER_RECEIVER_H
 #define TIERKV_CLUSTER_PEER_RECEIVER_H
 
-#include "cluster/peer/channel.h"
-#include "cluster/peer/notices.h"
+#include "cluster/peer/connection_log.h"
 #include "cluster/peer/preamble.h"
+#include "cluster/peer/tls_channel.h"
 
 #include <raft.h>
 #include <uv.h>

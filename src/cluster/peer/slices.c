@@ -3,7 +3,7 @@
 #include "cluster/peer/slices.h"
 
 #include "base/bytes.h"
-#include "cluster/peer/seal.h"
+#include "cluster/peer/checksums.h"
 
 #include <assert.h>
 

@@ -2,7 +2,7 @@
 #ifndef TIERKV_CLUSTER_PEER_STREAM_H
 #define TIERKV_CLUSTER_PEER_STREAM_H
 
-#include "cluster/peer/channel.h"
+#include "cluster/peer/tls_channel.h"
 
 #include <uv.h>
 

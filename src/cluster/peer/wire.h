@@ -2,7 +2,7 @@
  *
  * A connection carries messages in one direction, from the node that opened it. It begins with a
  * preamble (preamble.h), which names both nodes. With TLS, no callback sees a connection before its
- * certificate has proved the sender's identity (greeting.h). Connections that are not meant for
+ * certificate has proved the sender's identity (tls_greeting.h). Connections that are not meant for
  * this node are closed.
  *
  * Messages may be lost when a connection ends, and a new connection may overtake an old one.

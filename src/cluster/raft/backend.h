@@ -16,7 +16,7 @@
 #define TIERKV_CLUSTER_RAFT_BACKEND_H
 
 #include "cluster/log/log.h"
-#include "cluster/raft/remainder.h"
+#include "cluster/raft/after_gap.h"
 #include "cluster/raft/segment_bases.h"
 
 #include <raft.h>

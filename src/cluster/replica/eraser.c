@@ -11,7 +11,7 @@
 #include "cluster/replica/eraser.h"
 
 #include "cluster/history/history.h"
-#include "cluster/replica/history_left.h"
+#include "cluster/replica/history_leftover.h"
 #include "cluster/replica/replica_private.h"
 #include "runtime/log.h"
 #include "state/machine/erasure_rows.h"
@@ -42,7 +42,7 @@ void eraser_add(void *context, const struct state_erasure *erasure)
                                                           .to_len = erasure->to_len}};
         history_erase(replica->history_feed.history, &versions);
     }
-    history_left_erase(replica->history_feed.left, erasure->serial);
+    history_leftover_erase(replica->history_feed.left, erasure->serial);
     if (options->on_erased != NULL) {
         options->on_erased(options->context, erasure->revision, erasure->from, erasure->from_len,
                            erasure->to, erasure->to_len);
@@ -62,7 +62,7 @@ static uint64_t least(uint64_t a, uint64_t b)
  * finished. */
 static uint64_t finished(const struct replica *replica)
 {
-    struct history_status history = {.erased = history_left_erased(replica->history_feed.left)};
+    struct history_status history = {.erased = history_leftover_erased(replica->history_feed.left)};
     if (replica->history_feed.history != NULL) {
         history_status(replica->history_feed.history, &history);
     }

@@ -14,7 +14,7 @@
 
 #include "base/number.h"
 #include "cluster/history/history.h"
-#include "cluster/replica/history_left.h"
+#include "cluster/replica/history_leftover.h"
 #include "cluster/replica/replica_private.h"
 #include "runtime/log.h"
 #include "state/command/compression.h"
@@ -118,7 +118,7 @@ int history_feed_open(struct replica *replica)
     }
     if (options->history_bytes == 0) {
         tiers_keep_limit(replica->tiers, 0);
-        return history_left_open(options->history_directory, &replica->history_feed.left);
+        return history_leftover_open(options->history_directory, &replica->history_feed.left);
     }
     struct disk_room room;
     disk_room_open(&room, options->disk_free_bytes_min);
@@ -161,7 +161,7 @@ void history_feed_close(struct replica *replica)
         history_free(history);
         loan_end(&replica->history_feed);
     }
-    history_left_close(replica->history_feed.left);
+    history_leftover_close(replica->history_feed.left);
     replica->history_feed.left = NULL;
 }
 

@@ -16,7 +16,7 @@
 #define HISTORY_FEED_LARGE_BYTES (1u << 20)
 
 struct history;
-struct history_left;
+struct history_leftover;
 struct history_loan;
 struct replica;
 struct replica_operation;
@@ -27,8 +27,8 @@ struct state_effects;
  * writes the fields. */
 struct history_feed {
     struct history *history;
-    struct history_left *left; /* The old files, if the history is turned off; or NULL */
-    struct history_loan *loan; /* Entries that the history may be reading; NULL: none */
+    struct history_leftover *left; /* The old files, if the history is turned off; or NULL */
+    struct history_loan *loan;     /* Entries that the history may be reading; NULL: none */
 
     uint64_t looked_ms; /* When a check last found too few entries to hand over */
     uint64_t waits_ms;  /* Since when entries are ready to be handed over; 0: none are */

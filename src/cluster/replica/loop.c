@@ -14,7 +14,7 @@
 #include "cluster/replica/replica_private.h"
 
 #include "cluster/replica/forward/messages.h"
-#include "cluster/replica/recent.h"
+#include "cluster/replica/recent_changes.h"
 #include "runtime/access_trace/trace.h"
 #include "runtime/log.h"
 #include "security/audit.h"
@@ -667,8 +667,8 @@ static void on_housekeeping(uv_timer_t *timer)
     health_check(replica);
     pulse_turn(replica);
     rival_turn(replica);
-    roll_call_turn(&replica->roll_call, &replica->status.published,
-                   replica->options.election_timeout_ms);
+    absence_log_turn(&replica->roll_call, &replica->status.published,
+                     replica->options.election_timeout_ms);
     leases_turn(replica);
     locks_turn(replica);
     precedence_turn(replica);

@@ -2,7 +2,7 @@
  *
  * 1. Find the other members, the "sources", in the log's newest configuration. The damaged state
  *    cannot be asked for them.
- * 2. Start a voter without a state (bare_voter.h). If that fails, the rebuild still goes on.
+ * 2. Start a voter without a state (stateless_voter.h). If that fails, the rebuild still goes on.
  * 3. On a thread, ask each source in turn. Reject a state that belongs to another cluster, that no
  *    longer lists this node, or that is too old for this node's log.
  * 4. Download the state, and call state_received.
@@ -16,9 +16,9 @@
 #include "cluster/log/files.h"
 #include "cluster/peer/identity.h"
 #include "cluster/raft/backend.h"
-#include "cluster/replica/bare_voter.h"
-#include "cluster/replica/members/claims.h"
+#include "cluster/replica/members/address_claims.h"
 #include "cluster/replica/members/own_member.h"
+#include "cluster/replica/stateless_voter.h"
 #include "cluster/replica/transfer/download.h"
 #include "runtime/log.h"
 #include "security/tls/tls.h"
@@ -47,7 +47,7 @@ struct rebuild {
     struct download download; /* Its thread's lock guards `asked` and each `refusal` */
     struct replica_options options;
     struct identity identity;
-    struct bare_voter *voter; /* NULL if the voter could not start */
+    struct stateless_voter *voter; /* NULL if the voter could not start */
     struct rebuild_source sources[STATE_MEMBERS_MAX];
     size_t n_sources;
     raft_index sources_index;           /* Log index of the configuration that lists the sources */
@@ -182,17 +182,17 @@ static bool log_continues(struct rebuild *rebuild, raft_index index)
 {
     struct raft_configuration members;
     raft_index ignored;
-    if (rebuild->voter != NULL && index >= bare_voter_base(rebuild->voter)) {
+    if (rebuild->voter != NULL && index >= stateless_voter_base(rebuild->voter)) {
         return true;
     }
-    bare_voter_stop(rebuild->voter);
+    stateless_voter_stop(rebuild->voter);
     const bool continues = backend_look(rebuild->options.bad_blocks, rebuild->options.directory,
                                         index, &members, &ignored) == 0;
     if (continues) {
         raft_configuration_close(&members);
     }
     if (rebuild->voter != NULL) {
-        rebuild->voter = bare_voter_start(&rebuild->options, &rebuild->identity);
+        rebuild->voter = stateless_voter_start(&rebuild->options, &rebuild->identity);
     }
     return continues;
 }
@@ -318,9 +318,9 @@ struct rebuild *rebuild_start(const struct replica_options *options, const char 
     }
     rebuild->download.closed_warm = warm;
     rebuild->download.closed_cold = cold;
-    rebuild->voter = bare_voter_start(&rebuild->options, &rebuild->identity);
+    rebuild->voter = stateless_voter_start(&rebuild->options, &rebuild->identity);
     if (thread_start(&rebuild->download.thread, "rebuild", rebuild_run, rebuild) != 0) {
-        bare_voter_stop(rebuild->voter);
+        stateless_voter_stop(rebuild->voter);
         free(rebuild);
         return NULL;
     }
@@ -365,7 +365,7 @@ bool rebuild_stop(struct rebuild *rebuild)
     }
     download_cancel(&rebuild->download);
     thread_join(&rebuild->download.thread);
-    bare_voter_stop(rebuild->voter);
+    stateless_voter_stop(rebuild->voter);
     const bool succeeded = rebuild->succeeded;
     free(rebuild);
     return succeeded;

@@ -7,7 +7,7 @@
 
 #include "base/file.h"
 #include "cluster/raft/takeover/takeover.h"
-#include "cluster/replica/recent.h"
+#include "cluster/replica/recent_changes.h"
 #include "cluster/replica/transfer/manifest.h"
 #include "runtime/access_trace/trace.h"
 #include "runtime/log.h"

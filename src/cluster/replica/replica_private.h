@@ -16,12 +16,12 @@
 #include "cluster/replica/forward/confirm.h"
 #include "cluster/replica/forward/mail.h"
 #include "cluster/replica/forward/server.h"
+#include "cluster/replica/health/absence_log.h"
 #include "cluster/replica/health/agreement.h"
 #include "cluster/replica/health/catch_up.h"
 #include "cluster/replica/health/health.h"
 #include "cluster/replica/health/pulse.h"
 #include "cluster/replica/health/rival.h"
-#include "cluster/replica/health/roll_call.h"
 #include "cluster/replica/hint_relay.h"
 #include "cluster/replica/history/memory.h"
 #include "cluster/replica/history/sharing.h"
@@ -31,21 +31,21 @@
 #include "cluster/replica/lease/session_orphans.h"
 #include "cluster/replica/lease/timekeeper.h"
 #include "cluster/replica/loop.h"
+#include "cluster/replica/members/address_claims.h"
 #include "cluster/replica/members/admission.h"
 #include "cluster/replica/members/change.h"
-#include "cluster/replica/members/claims.h"
 #include "cluster/replica/members/cluster_version.h"
 #include "cluster/replica/members/forming.h"
-#include "cluster/replica/members/moved.h"
+#include "cluster/replica/members/moved_members.h"
 #include "cluster/replica/members/own_member.h"
 #include "cluster/replica/members/recovery.h"
 #include "cluster/replica/members/releases.h"
 #include "cluster/replica/members/wrong_data.h"
+#include "cluster/replica/operation_return.h"
 #include "cluster/replica/queue.h"
 #include "cluster/replica/quota/quotas.h"
 #include "cluster/replica/repair/repair.h"
 #include "cluster/replica/replica.h"
-#include "cluster/replica/return.h"
 #include "cluster/replica/status_private.h"
 #include "cluster/replica/throttle.h"
 #include "cluster/replica/transfer/transfer.h"
@@ -104,10 +104,10 @@ struct replica {
     struct forward_client client;         /* Forwards operations to the leader */
     struct forward_server server;         /* Serves operations that followers forward */
     struct mail mail;                     /* Requests to one particular member */
-    struct confirm confirm;     /* Waits until all members have a change of users, roles or rules */
-    struct catch_up catch_up;   /* Whether this node has applied what was committed */
-    struct health health;       /* Whether this node can take writes */
-    struct roll_call roll_call; /* Which peers do not answer the leader */
+    struct confirm confirm;   /* Waits until all members have a change of users, roles or rules */
+    struct catch_up catch_up; /* Whether this node has applied what was committed */
+    struct health health;     /* Whether this node can take writes */
+    struct absence_log roll_call; /* Which peers do not answer the leader */
     struct pulse pulse; /* Checks that the leader hears this node, and that their states agree */
     struct agreement agreement;   /* Whether this node's state matches the cluster's */
     struct rival rival;           /* Another cluster that descends from the same original cluster */

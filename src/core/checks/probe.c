@@ -2,8 +2,8 @@
  * outcome into a result and an output text. */
 #include "core/checks/probe.h"
 
-#include "base/authorities.h"
 #include "base/bytes.h"
+#include "base/ca_certificates.h"
 #include "base/clock.h"
 #include "base/utf8.h"
 #include "runtime/metrics.h"

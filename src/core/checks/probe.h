@@ -1,6 +1,6 @@
 /* A probe: one run of an HTTP, TCP or gRPC health check, as a libcurl transfer.
  *
- * Each run has its own connections and uses no proxy. The allowed addresses (rule.h) are checked
+ * Each run has its own connections and uses no proxy. The allowed addresses (allowed_addresses.h) are checked
  * whenever a socket is opened, so the check also covers resolved names and redirects. The owner
  * drives the transfer, and ends it at the timeout. HTTP behaves as in Consul, which uses Go's
  * client: only the status code counts, even if reading the body fails.
@@ -10,9 +10,9 @@
 #ifndef TIERKV_CORE_CHECKS_PROBE_H
 #define TIERKV_CORE_CHECKS_PROBE_H
 
+#include "core/checks/allowed_addresses.h"
 #include "core/checks/definition.h"
 #include "core/checks/redirect.h"
-#include "core/checks/rule.h"
 
 #include <curl/curl.h>
 #include <netinet/in.h>
@@ -28,7 +28,7 @@ enum probe_result {
     PROBE_PASSING,
     PROBE_WARNING,
     PROBE_CRITICAL,
-    PROBE_REFUSED, /* The check may not call the target's address (rule.h) */
+    PROBE_REFUSED, /* The check may not call the target's address (allowed_addresses.h) */
     PROBE_VOID,    /* This node ran out of sockets or memory, so the target's health is unknown. */
 };
 

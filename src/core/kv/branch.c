@@ -12,7 +12,7 @@
  */
 #include "core/kv/branch.h"
 
-#include "core/kv/folder.h"
+#include "core/kv/list_accesses.h"
 #include "core/kv/select.h"
 
 #include <assert.h>

@@ -88,7 +88,7 @@ struct kv_call {
     bool wants_secret; /* The call failed because it needs an earlier value of a secret key */
     uint64_t oldest;
     uint64_t revision; /* The store's revision, to be reported in the response */
-    /* After REPLICA_FORGOTTEN, the revision of the earlier request with the same id (recall.h); 0
+    /* After REPLICA_FORGOTTEN, the revision of the earlier request with the same id (saved_result.h); 0
      * if unknown. */
     uint64_t recalled;
     /* This node has applied every entry that was committed when the read began. */
@@ -127,7 +127,7 @@ struct kv_call {
     kv_resume *resume;
     kv_resume *confirmed; /* Where the call continues after kv_confirm() */
     kv_resume *again; /* Restarts the attempt after a wait for memory; NULL if that is impossible */
-    /* No result is saved for an earlier request with the same id; see recall.h. */
+    /* No result is saved for an earlier request with the same id; see saved_result.h. */
     bool has_no_result;
     unsigned waits, losses;
     unsigned conflicts; /* Consecutive commands that were refused because of concurrent writes */

@@ -18,8 +18,8 @@
 #include "base/clock.h"
 #include "base/number.h"
 #include "base/prefetch.h"
-#include "core/kv/folder.h"
 #include "core/kv/kv.h"
+#include "core/kv/list_accesses.h"
 #include "core/kv/secret.h"
 #include "core/kv/select.h"
 #include "runtime/expiry_time.h"
@@ -330,7 +330,7 @@ static void rows_count(struct kv_call *call, size_t end)
     }
 }
 
-/* Classifies the list as a folder or a scan (folder.h), and saves its keys if the response will be
+/* Classifies the list as a folder or a scan (list_accesses.h), and saves its keys if the response will be
  * shared. Returns false if out of memory. */
 static bool rows_judge(struct kv_call *call)
 {

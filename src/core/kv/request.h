@@ -86,7 +86,7 @@ struct kv_page {
     bool is_exact;
     bool may_hide;   /* The caller's rights do not cover the whole range */
     bool has_folded; /* With kv_list.folds_last, at least one subfolder row was encoded */
-    /* The page's keys, for counting accesses by the calls that share it (folder.h); may be NULL. */
+    /* The page's keys, for counting accesses by the calls that share it (list_accesses.h); may be NULL. */
     struct blob *keys;
     size_t n_keys;
 };
@@ -177,7 +177,7 @@ struct kv_written {
     uint64_t deleted; /* Number of keys that the first change has deleted */
     size_t guard;     /* After KV_REFUSED, the index of the condition that was false */
     uint64_t present; /* The revision of that condition's key; 0 if the key is absent */
-    /* Private to simple.c: where the conditions and the changes begin in the command. */
+    /* Private to single_step.c: where the conditions and the changes begin in the command. */
     size_t first_guard, first_change;
 };
 

@@ -30,9 +30,9 @@
  */
 #include "core/kv/txn.h"
 
-#include "core/kv/folder.h"
 #include "core/kv/kv.h"
 #include "core/kv/lease.h"
+#include "core/kv/list_accesses.h"
 
 #include <assert.h>
 #include <xxhash.h>

@@ -55,8 +55,9 @@ struct kv_read {
     bool skips_hidden; /* Omit the keys that the caller may not read */
     /* If a single key's value is damaged, set `is_unreadable` instead of failing. */
     bool tolerates_damage;
-    bool is_shown;      /* The rows are returned in the response */
-    bool may_be_folder; /* This is a list with values, which is reported to the tiers (folder.h). */
+    bool is_shown; /* The rows are returned in the response */
+    bool
+        may_be_folder; /* This is a list with values, which is reported to the tiers (list_accesses.h). */
     /* The request may change the key, so the lookup does not count as an access, unless `is_asked`
      * is set. */
     bool is_written;

@@ -15,7 +15,7 @@
 #ifndef TIERKV_FRONT_GRPC_CALL_H
 #define TIERKV_FRONT_GRPC_CALL_H
 
-#include "core/watch/audience.h"
+#include "core/watch/watcher_registry.h"
 #include "front/loop/caller.h"
 #include "runtime/blob.h"
 #include "security/login_term.h"
@@ -52,7 +52,7 @@ struct grpc_call {
      */
     size_t message_bytes_max;
     /* Streaming calls only: the client's name, from the header tierkv-client or else user-agent. */
-    char client[AUDIENCE_CLIENT_ROOM];
+    char client[WATCHER_REGISTRY_CLIENT_ROOM];
 };
 
 struct grpc_method {

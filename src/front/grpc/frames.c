@@ -3,7 +3,7 @@
  * as headers, data and trailers. */
 #include "front/grpc/frames.h"
 
-#include "front/grpc/fields.h"
+#include "front/grpc/header_values.h"
 #include "front/grpc/relay.h"
 #include "front/loop/credentials.h"
 

@@ -31,7 +31,7 @@ void grpc_begin(struct connection *connection);
 void grpc_turn(struct loop *loop);
 /* Whether a session has pending work, so that the loop's next iteration should not block. */
 bool grpc_is_due(const struct loop *loop);
-/* The periodic check of a gRPC connection, called by server/patrol.c. Records in `connection` how
+/* The periodic check of a gRPC connection, called by server/connection_monitor.c. Records in `connection` how
  * much memory it holds, and whether it is receiving or sending. Ends streaming calls that require a
  * leader if there has long been none. Pings or closes an idle connection. */
 void grpc_look(struct connection *connection, uint64_t now_ms);

@@ -12,7 +12,7 @@
 #include "front/grpc/stream.h"
 
 #include "base/clock.h"
-#include "front/grpc/fields.h"
+#include "front/grpc/header_values.h"
 #include "front/grpc/inflate.h"
 #include "front/loop/buffers.h"
 #include "front/loop/waiting_client.h"

@@ -3,7 +3,7 @@
 #include "front/http/caller.h"
 
 #include "front/http/respond.h"
-#include "front/http/spectator.h"
+#include "front/http/watcher_listing.h"
 #include "front/loop/credentials.h"
 #include "front/loop/newcomer.h"
 #include "front/loop/passwords.h"

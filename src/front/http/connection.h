@@ -3,8 +3,8 @@
 #ifndef TIERKV_FRONT_HTTP_CONNECTION_H
 #define TIERKV_FRONT_HTTP_CONNECTION_H
 
-#include "front/http/h2o/answer_fields.h"
 #include "front/http/h2o/guard.h"
+#include "front/http/h2o/hpack_encoder.h"
 #include "front/http/intake.h"
 #include "front/loop/loop.h"
 
@@ -14,7 +14,7 @@ struct http_connection {
     struct connection connection; /* Must be the first field */
     struct guard guard;
     struct intake intake;
-    struct answer_fields answer_fields;
+    struct hpack_encoder answer_fields;
 };
 
 static inline struct http_connection *http_of(const struct connection *connection)

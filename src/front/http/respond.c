@@ -7,7 +7,7 @@
 #include "base/utf8.h"
 #include "front/http/api.h"
 #include "front/http/connection.h"
-#include "front/http/h2o/answer_fields.h"
+#include "front/http/h2o/hpack_encoder.h"
 #include "front/http/preferences.h"
 #include "front/loop/refusal.h"
 #include "runtime/metrics.h"

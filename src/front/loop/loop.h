@@ -39,7 +39,7 @@ struct http_server {
     uint64_t started_ms;
     struct budget *budget; /* The memory budget for requests; its limit is buffers_bytes_max */
     struct rooms_shared rooms;
-    struct {                          /* Memory accounting, used by buffers.c and patrol.c */
+    struct { /* Memory accounting, used by buffers.c and connection_monitor.c */
         _Atomic size_t held_bytes;    /* Memory held by the connections of all loops */
         _Atomic size_t request_bytes; /* held_bytes without the responses */
         _Atomic uint64_t refused_ms;  /* When a response was last refused memory */
@@ -53,9 +53,9 @@ struct http_server {
     _Atomic uint32_t connections;
     _Atomic uint32_t waiters; /* The number of requests that wait for changes (waiting_client.h) */
     pthread_mutex_t watching_mutex;
-    int watching_loops;        /* The number of loops that need the feed of changes */
-    struct audience *audience; /* Records which clients watch which keys */
-    struct logins *logins;     /* The thread that hashes and verifies passwords */
+    int watching_loops;                /* The number of loops that need the feed of changes */
+    struct watcher_registry *audience; /* Records which clients watch which keys */
+    struct logins *logins;             /* The thread that hashes and verifies passwords */
     /* The thread that checks values against formats and schemas. */
     struct form_checker *form_checker;
     struct { /* The rate limit for TLS handshakes (handshake.c) */
@@ -100,7 +100,7 @@ struct connection {
     /* The memory reserved for this connection's request bodies, and the number of bodies that wait
      * for memory (room.c). */
     size_t granted_bytes, n_bodies_waiting;
-    /* patrol.c updates the remaining fields each time it checks the connections. */
+    /* connection_monitor.c updates the remaining fields each time it checks the connections. */
     size_t held_bytes, answer_bytes; /* Memory for requests; for responses, without blobs */
     /* At least one request is arriving; at least one response is being sent. */
     bool receiving, answering;
@@ -160,7 +160,7 @@ struct loop {
     uint64_t cut_off_look_us; /* When to check next whether the node is cut off from the leader */
     /* Operations to send to the replica at the end of this loop iteration. */
     struct replica_operation *outgoing_first, *outgoing_last;
-    struct {                /* Memory accounting, used by buffers.c and patrol.c */
+    struct {                /* Memory accounting, used by buffers.c and connection_monitor.c */
         uint64_t check_ms;  /* When the connections are next measured */
         uint64_t looked_ms; /* When the connections were last measured */
         /* This loop's charges to the budget: for open requests, and for responses. */

@@ -5,8 +5,8 @@
 
 #include "base/clock.h"
 #include "front/loop/caller.h"
-#include "front/loop/gate.h"
 #include "front/loop/waiting_client.h"
+#include "front/loop/write_gate.h"
 #include "runtime/access_trace/trace.h"
 #include "runtime/metrics.h"
 

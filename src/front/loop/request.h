@@ -22,7 +22,7 @@
 
 struct request {
     bool waits; /* The request is not answered yet, and its client is still connected */
-    /* libh2o's request, from which gate.c reads one header. NULL for other protocols, and once the
+    /* libh2o's request, from which write_gate.c reads one header. NULL for other protocols, and once the
      * request has stopped waiting. */
     h2o_req_t *req;
     /* Callback that sends an error response when the server gives the request up. `status` is a
@@ -48,7 +48,7 @@ struct request {
     bool id_is_added;   /* The operation in flight carries `id` */
     /* Why a rule refused the last operation, or NULL. Freed with the request. */
     struct rule_refusal *refusal;
-    /* The state of a write that gate.c holds back for rule checks, or NULL. */
+    /* The state of a write that write_gate.c holds back for rule checks, or NULL. */
     struct passage *passage;
     /* Identifies the connection, to keep its writes in order. Never dereferenced. May be NULL. */
     const void *client;
@@ -98,7 +98,7 @@ struct request *request_get_wait(struct loop *loop, void (*refused)(struct reque
 
 /* Submits an operation to the replica, and takes ownership of it. `replied` is called later with
  * the result. If the replica refuses the operation at once, this function answers the request. A
- * write is tagged with the request's id and caller, and checked against the rules (gate.h); its
+ * write is tagged with the request's id and caller, and checked against the rules (write_gate.h); its
  * latency is recorded. */
 void request_submit(struct request *request, struct replica_operation *operation,
                     void (*replied)(struct request *, const struct replica_operation *));

@@ -14,7 +14,7 @@
 #include "front/loop/runner_private.h"
 
 #include "base/clock.h"
-#include "core/kv/folder.h"
+#include "core/kv/list_accesses.h"
 #include "front/loop/caller.h"
 #include "front/loop/range_cache.h"
 #include "runtime/metrics.h"

@@ -216,8 +216,9 @@ bool subscriber_add(struct subscriber *subscriber, struct loop *loop,
                        after == UINT64_MAX ? subscriber->began : after);
 }
 
-void subscriber_list(struct subscriber *subscriber, const char *client, enum audience_api api,
-                     bool polls, const struct delivery_report *delivery)
+void subscriber_list(struct subscriber *subscriber, const char *client,
+                     enum watcher_registry_api api, bool polls,
+                     const struct delivery_report *delivery)
 {
     const struct spectator spectator = {.client = client,
                                         .user = subscriber->caller->identity.name,
@@ -227,15 +228,15 @@ void subscriber_list(struct subscriber *subscriber, const char *client, enum aud
                                         .delivery = delivery,
                                         .keys = *watcher_keys(&subscriber->watcher)};
 
-    subscriber->seat = audience_enter(subscriber->loop->server->audience, &spectator,
-                                      subscriber_revision(subscriber));
+    subscriber->seat = watcher_registry_enter(subscriber->loop->server->audience, &spectator,
+                                              subscriber_revision(subscriber));
 }
 
 void subscriber_remove(struct subscriber *subscriber)
 {
     const uint64_t now_ms = clock_now_ms();
 
-    audience_leave(subscriber->loop->server->audience, subscriber->seat, now_ms);
+    watcher_registry_leave(subscriber->loop->server->audience, subscriber->seat, now_ms);
     subscriber->seat = NULL;
     if (h2o_linklist_is_linked(&subscriber->former)) {
         h2o_linklist_unlink(&subscriber->former);

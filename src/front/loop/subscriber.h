@@ -5,8 +5,8 @@
 #ifndef TIERKV_FRONT_LOOP_SUBSCRIBER_H
 #define TIERKV_FRONT_LOOP_SUBSCRIBER_H
 
-#include "core/watch/audience.h"
 #include "core/watch/hub.h"
+#include "core/watch/watcher_registry.h"
 #include "front/loop/caller.h"
 
 /* Failure reasons in addition to HUB_COMPACTED: the caller's credentials are no longer valid, or
@@ -36,7 +36,7 @@ struct subscriber {
     struct loop *loop;
     bool wants_previous; /* Deliver the key's previous version with each event */
     bool omits_values;
-    /* May resume from before the start of the history, if no change was missed (core/kv/gap.h). */
+    /* May resume from before the start of the history, if no change was missed (core/kv/watch_gap.h). */
     bool crosses_gaps;
     /* How the owner encodes a page: not at all, once for all subscribers, or separately. A large
      * page waits until the memory budget has room for its encoding. */
@@ -70,8 +70,9 @@ bool subscriber_add(struct subscriber *subscriber, struct loop *loop,
                     uint64_t after);
 /* Adds the subscriber to the node's list of watchers. Call this after subscriber_add(); `caller`
  * must be set. Copies `client` and `delivery`, which may be NULL. */
-void subscriber_list(struct subscriber *subscriber, const char *client, enum audience_api api,
-                     bool polls, const struct delivery_report *delivery);
+void subscriber_list(struct subscriber *subscriber, const char *client,
+                     enum watcher_registry_api api, bool polls,
+                     const struct delivery_report *delivery);
 void subscriber_remove(struct subscriber *subscriber);
 /* Returns the scope on which a caller needs the right to watch `keys`. The result points to the
  * bounds in `keys`. */

@@ -3,15 +3,15 @@
 
 #include "base/clock.h"
 #include "core/kv/list_sizes.h"
-#include "core/watch/audience.h"
+#include "core/watch/watcher_registry.h"
 #include "front/http/entry.h"
 #include "front/http/h2o/guard.h"
 #include "front/loop/form_checker.h"
 #include "front/loop/range_cache.h"
 #include "front/loop/runner.h"
+#include "front/server/connection_monitor.h"
 #include "front/server/handshake.h"
 #include "front/server/metrics_port.h"
-#include "front/server/patrol.h"
 #include "front/server/thread.h"
 #include "runtime/listeners.h"
 #include "runtime/log.h"
@@ -141,11 +141,11 @@ int http_server_start(const struct http_server_options *options, struct http_ser
     server->loops = aligned_alloc(64, (options->loops * sizeof(struct loop) + 63) / 64 * 64);
     server->started_ms = clock_now_ms();
     pthread_mutex_init(&server->watching_mutex, NULL);
-    server->buffers.look = patrol_look;
+    server->buffers.look = connection_monitor_look;
     http_configure(server);
     login_term_set_ttl(options->login_ttl_ms);
     server->logins = logins_start();
-    server->audience = audience_new();
+    server->audience = watcher_registry_new();
     server->cold_turns = cold_turns_new(options->buffers_bytes_max, runner_cold_came);
     server->list_sizes = list_sizes_new();
     if (server->cold_turns == NULL || server->list_sizes == NULL || server->loops == NULL ||
@@ -214,7 +214,7 @@ void http_server_free(struct http_server *server)
         loop_free(&server->loops[i]);
     }
     pthread_mutex_destroy(&server->watching_mutex);
-    audience_free(server->audience);
+    watcher_registry_free(server->audience);
     cold_turns_free(server->cold_turns);
     list_sizes_free(server->list_sizes);
     range_cache_free(server->range_cache);

@@ -10,20 +10,20 @@
 #include "front/grpc/front.h"
 #include "front/http/connection.h"
 #include "front/http/gzip.h"
+#include "front/http/h2o/auth_header_cache.h"
 #include "front/http/h2o/linger.h"
-#include "front/http/h2o/repeated_field.h"
 #include "front/http/report.h"
 #include "front/http/topics.h"
 #include "front/loop/buffers.h"
-#include "front/loop/gate.h"
 #include "front/loop/passwords.h"
 #include "front/loop/request.h"
 #include "front/loop/runner.h"
 #include "front/loop/schema_check.h"
 #include "front/loop/tls_socket.h"
 #include "front/loop/watching.h"
+#include "front/loop/write_gate.h"
+#include "front/server/connection_monitor.h"
 #include "front/server/handshake.h"
-#include "front/server/patrol.h"
 #include "runtime/access_trace/trace.h"
 #include "runtime/log.h"
 #include "runtime/metrics.h"
@@ -75,7 +75,7 @@ static void connection_closed(void *pointer)
     room_leave(&http_of(connection)->intake.body);
     atomic_fetch_sub_explicit(&connection->loop->server->connections, 1, memory_order_relaxed);
     caller_forget(connection);
-    repeated_field_forget(connection);
+    auth_header_cache_forget(connection);
     free(connection->certificate);
     free(connection);
 }
@@ -343,7 +343,7 @@ static void run_iteration(struct loop *loop)
     request_outgoing_flush(loop);
     request_expire(loop);
     grpc_turn(loop);
-    patrol_check(loop);
+    connection_monitor_check(loop);
     linger_check(loop);
     if (loop->accept_again_ms != 0 && clock_now_ms() >= loop->accept_again_ms) {
         loop->accept_again_ms = 0;

@@ -6,7 +6,7 @@
 #include "state/machine/import.h"
 
 #include "base/bytes.h"
-#include "state/machine/copies.h"
+#include "state/machine/finished_copies.h"
 
 #include <string.h>
 

@@ -9,7 +9,7 @@
  *   KEYS    the run's next number      puts keys with the source's revisions, and deletes keys
  *   END     the run's next number      raises the revision to the given one; unblocks writers
  *   ABORT   an import is running       unblocks writers, and keeps the keys imported so far
- *   NOTE    none                       records a finished copy: see copies.h
+ *   NOTE    none                       records a finished copy: see finished_copies.h
  *
  * Each KEYS takes a new revision that is no lower than the revisions of its keys. So a revision
  * still names one state, and no key is newer than the store. A repetition of the last step changes

@@ -11,8 +11,8 @@
  */
 #include "state/machine/preload.h"
 
-#include "state/machine/copies.h"
 #include "state/machine/erasure_rows.h"
+#include "state/machine/finished_copies.h"
 #include "state/machine/import.h"
 #include "state/machine/ranges.h"
 #include "state/naming/catalog_txn.h"

@@ -14,7 +14,7 @@
 #define TIERKV_STATE_MACHINE_PRELOAD_H
 
 #include "state/command/codec.h"
-#include "state/machine/names.h"
+#include "state/machine/catalog_rows.h"
 #include "state/machine/store.h"
 
 struct preload {

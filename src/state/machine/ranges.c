@@ -123,7 +123,7 @@ static int key_count(void *context, const struct tiers_row *row)
 }
 
 /* Counts the keys of a piece, unless that was done before, and adds them to the transaction's
- * totals. If a replay meets damage, marks the command as doubtful (see doubts.h), and counts only
+ * totals. If a replay meets damage, marks the command as doubtful (see replay_doubts.h), and counts only
  * the readable keys. */
 static int piece_check(struct ranges *ranges, struct store *store, struct piece *piece,
                        bool deletes)

@@ -10,8 +10,8 @@
  */
 #include "state/machine/reconcile.h"
 
+#include "state/machine/catalog_rows.h"
 #include "state/machine/lease.h"
-#include "state/machine/names.h"
 #include "state/machine/session.h"
 #include "state/naming/catalog_txn.h"
 #include "tiers/repair.h"

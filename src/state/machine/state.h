@@ -33,7 +33,7 @@ enum state_status {
     STATE_MORE,      /* LEASE_END has handled only some keys; the leader repeats it for the rest */
     STATE_TOO_EARLY, /* Not all members know this command: see COMMAND_CLUSTER_VERSION */
     STATE_POSTPONED, /* Does not fit into this entry; the leader proposes the command again */
-    STATE_FORGOTTEN, /* The request may have been executed before; its result is gone (once.h) */
+    STATE_FORGOTTEN, /* The request may have been executed before; its result is gone (deduplication.h) */
     STATE_TOO_MANY_IDS, /* There is no room to remember the request id */
     STATE_IMPORTING,    /* An import is running, and blocks other writes: see state_import */
     STATE_HIDDEN,       /* A condition needs an unreadable key: see state_replay_set */
@@ -111,7 +111,7 @@ struct state_import {
 
 #define STATE_COPIES_MAX 64
 
-/* A finished copy from or to another store: see copies.h. */
+/* A finished copy from or to another store: see finished_copies.h. */
 struct state_copy {
     /* The revisions at which this cluster and the other store had the same keys. */
     uint64_t revision, other_revision;
@@ -166,7 +166,8 @@ struct state_effects {
     uint64_t revision;    /* The store's revision after the entry */
     bool members_changed; /* The member table, the cluster id or the cluster version changed */
     bool import_changed;  /* An import has begun or ended */
-    bool is_unknown; /* A replay could not tell what the entry originally changed: see doubts.h */
+    bool
+        is_unknown; /* A replay could not tell what the entry originally changed: see replay_doubts.h */
     /* The encoded changes for the history (command/outcome.h), if state_hooks.outcomes is set. NULL
      * if memory ran out. */
     const void *outcome;
@@ -201,7 +202,7 @@ int state_apply_entry(struct state *state, uint64_t index, const void *entry, si
  *
  * This matters only to the sole member of a cluster, which keeps serving with a damaged index. It
  * allows puts and deletes of unreadable keys, and refuses conditions on them. In a replay, such a
- * refusal could undo an acknowledged write, so the rules of doubts.h apply instead.
+ * refusal could undo an acknowledged write, so the rules of replay_doubts.h apply instead.
  */
 void state_replay_set(struct state *state, bool replays);
 /* Tells the state machine that a salvage has just dropped unreadable keys. Call it before the

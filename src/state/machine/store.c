@@ -2,7 +2,7 @@
  * the system rows that list keys by lease and by expiry time (see store.h).
  *
  * A *hidden* key is unreadable because of damage. A *doubtful* command is one whose original result
- * a replay cannot determine; it hides its keys instead of changing them (see doubts.h).
+ * a replay cannot determine; it hides its keys instead of changing them (see replay_doubts.h).
  */
 #include "state/machine/store.h"
 

@@ -18,7 +18,7 @@
 #define TIERKV_STATE_MACHINE_STORE_H
 
 #include "state/command/command.h"
-#include "state/machine/doubts.h"
+#include "state/machine/replay_doubts.h"
 #include "state/machine/state.h"
 
 #define STORE_ENTRY_WORK 16384
@@ -40,7 +40,7 @@ struct store {
     bool is_only_state;
     bool replays; /* Entries are being replayed after a restart: see state_replay_set */
     /* The current command's original result is unknown, so its changes make their keys unreadable:
-     * see doubts.h. */
+     * see replay_doubts.h. */
     bool is_doubtful;
     struct doubts doubts;
     bool entry_is_doubtful; /* A replayed command of this entry called store_revision_guess */
@@ -60,7 +60,7 @@ enum store_row {
     STORE_ROW_LEASE_KEY = 'K',
     STORE_ROW_LEASE = 'L',
     STORE_ROW_NAMING = 'N',
-    STORE_ROW_REQUESTS = 'R', /* Saved results of requests: see once.h */
+    STORE_ROW_REQUESTS = 'R', /* Saved results of requests: see deduplication.h */
     STORE_ROW_FORWARDED = 'F',
     STORE_ROW_FORGOTTEN = 'Q',
     STORE_ROW_RULE = 'U', /* Rules for prefixes: see rule_rows.h */
@@ -94,7 +94,7 @@ static inline void store_command(struct store *store)
 /* Returns the revision of the current command. The command's first call takes the next revision. */
 uint64_t store_revision(struct store *store);
 /* Like store_revision, if damage makes it unknown whether the command changes anything. A replay
- * records the revision as a guess: see doubts.h. */
+ * records the revision as a guess: see replay_doubts.h. */
 uint64_t store_revision_guess(struct store *store);
 
 /* Whether a command may continue although a read has failed with `error`. Only the sole member of a

@@ -6,7 +6,7 @@
  *
  * If damage makes a checked key unreadable, the sole member of a cluster refuses with STATE_HIDDEN.
  * In a replay the transaction becomes *doubtful* instead: its result is unknown, and pass 2 makes
- * its keys unreadable (see doubts.h).
+ * its keys unreadable (see replay_doubts.h).
  */
 #include "state/machine/txn.h"
 

@@ -8,7 +8,7 @@
 #include "state/naming/catalog_txn.h"
 
 #include "base/array.h"
-#include "state/naming/reach.h"
+#include "state/naming/affected_services.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -3,7 +3,7 @@
  * environment says which defect it has. Nothing of this is in tierkvd. */
 #include "cluster/replica/replica_private.h"
 #include "state/command/codec.h"
-#include "state/machine/requests.h"
+#include "state/machine/saved_results.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -41,9 +41,9 @@ int time_maybe(clockid_t clock, struct timespec *ret_time) __asm__("__wrap_clock
 bool ready_really(struct tiers *tiers) __asm__("__real_tiers_apply_ready");
 bool ready_maybe(struct tiers *tiers) __asm__("__wrap_tiers_apply_ready");
 bool knock_really(const char *raft_address, const struct preamble *preamble,
-                  int wait_ms) __asm__("__real_knock_is_admitted");
+                  int wait_ms) __asm__("__real_peer_probe_is_admitted");
 bool knock_maybe(const char *raft_address, const struct preamble *preamble,
-                 int wait_ms) __asm__("__wrap_knock_is_admitted");
+                 int wait_ms) __asm__("__wrap_peer_probe_is_admitted");
 
 static atomic_bool is_ahead;
 

@@ -12,7 +12,7 @@
 #include "tierbench/page/chart/lines.h"
 #include "tierbench/page/member.h"
 #include "tierbench/page/table.h"
-#include "tierbench/tiers/saved.h"
+#include "tierbench/tiers/json_results.h"
 
 #include <math.h>
 #include <stdlib.h>

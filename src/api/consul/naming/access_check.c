@@ -5,7 +5,7 @@
 #include "api/consul/naming/access_check.h"
 
 #include "api/consul/naming/agent.h"
-#include "state/naming/reach.h"
+#include "state/naming/affected_services.h"
 
 #include <stdlib.h>
 #include <string.h>

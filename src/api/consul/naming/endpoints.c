@@ -6,7 +6,7 @@
 #include "api/consul/naming/agent.h"
 #include "api/consul/naming/reads.h"
 #include "api/consul/naming/registration.h"
-#include "api/consul/naming/verdict.h"
+#include "api/consul/naming/service_health.h"
 #include "api/consul/naming/writes.h"
 #include "api/consul/query.h"
 #include "front/http/parameters.h"

@@ -8,7 +8,7 @@
 /* Sets check->type, ->flags and ->details from the JSON object. The check belongs to the client's
  * node. Returns false if the object has none of the fields HTTP, TCP and GRPC.
  *
- * A target that is an IP address is refused here if core/checks/rule.h forbids it. Host names are
+ * A target that is an IP address is refused here if core/checks/allowed_addresses.h forbids it. Host names are
  * resolved later, by the leader.
  */
 bool probed_check_read(struct form *form, json_t *object, const struct http_server_options *options,

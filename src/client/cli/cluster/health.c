@@ -1,6 +1,6 @@
-/* tierkv health: collects the state of all members (survey.h), evaluates it (judge.h), and prints
+/* tierkv health: collects the state of all members (survey.h), evaluates it (health_report.h), and prints
  * the report. */
-#include "client/cli/cluster/judge.h"
+#include "client/cli/cluster/health_report.h"
 
 #include "client/library/row.h"
 

@@ -12,8 +12,8 @@
 #include "client/cli/delivery/canary.h"
 
 #include "client/cli/delivery/disk.h"
-#include "client/cli/delivery/lookout.h"
 #include "client/cli/delivery/supervisor.h"
+#include "client/cli/delivery/watch_thread.h"
 #include "client/cli/options.h"
 #include "client/cli/rollout/rollout.h"
 #include "client/cli/rows.h"

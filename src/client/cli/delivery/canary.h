@@ -10,9 +10,9 @@
 #define TIERKV_CLIENT_CLI_DELIVERY_CANARY_H
 
 #include "client/cli/delivery/delivery.h"
-#include "client/cli/delivery/standing.h"
+#include "client/cli/delivery/host_status.h"
 #include "client/cli/rollout/stage.h"
-#include "client/cli/rules/typing.h"
+#include "client/cli/rules/field_types.h"
 
 /* Identifies the candidate of one rollout. */
 struct offer {

@@ -6,7 +6,7 @@
 #include "client/cli/delivery/variables.h"
 #include "client/cli/formats/formats.h"
 #include "client/cli/options.h"
-#include "client/cli/screen.h"
+#include "client/cli/output_filter.h"
 
 #include <signal.h>
 #include <stdlib.h>

@@ -7,8 +7,8 @@
 #include "client/cli/delivery/supervisor.h"
 
 #include "base/file.h"
+#include "client/cli/descendants.h"
 #include "client/cli/descriptors.h"
-#include "client/cli/offspring.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -322,7 +322,7 @@ static void command_stop(void)
     for (int number = SIGTERM;
          self.grace_ms != 0 && waitid(P_ALL, 0, &child, WEXITED | WNOHANG | WNOWAIT) == 0;) {
         /* Without /proc the descendants cannot be found, so signal only the command itself. */
-        if (offspring_signal(number, 0) == 0 && (command == 0 || kill(command, number) != 0)) {
+        if (descendants_signal(number, 0) == 0 && (command == 0 || kill(command, number) != 0)) {
             break;
         }
         supervisor_sleep(number == SIGKILL ? UINT64_MAX : kill_ms);

@@ -4,12 +4,12 @@
  *
  * Unchanged files are hard links into the previous tree, so they need no write and no fsync. The
  * previous tree stays until the next switch, for readers that still use it. Older trees are
- * removed, and so are leftovers of kill -9: see sweep.h.
+ * removed, and so are leftovers of kill -9: see tree_cleanup.h.
  */
 #include "base/file.h"
 #include "client/cli/delivery/delivery.h"
 #include "client/cli/delivery/disk.h"
-#include "client/cli/delivery/sweep.h"
+#include "client/cli/delivery/tree_cleanup.h"
 #include "client/cli/files/tree.h"
 #include "client/cli/options.h"
 #include "client/cli/rows.h"
@@ -86,7 +86,7 @@ static DIR *trees_open(const struct sync *sync)
     return fdopendir(fd);
 }
 
-/* Writes the missing file lists (see sweep.h) of trees from release 0.3. A file counts as written
+/* Writes the missing file lists (see tree_cleanup.h) of trees from release 0.3. A file counts as written
  * by sync if it equals its key's value at the tree's revision. If that revision cannot be read, the
  * present keys are compared instead. */
 static void trees_adopt(const struct sync *sync, const struct snapshot *snapshot)

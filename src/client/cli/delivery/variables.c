@@ -5,7 +5,7 @@
 #include "client/cli/delivery/variables.h"
 
 #include "base/syntax/syntax.h"
-#include "client/cli/delivery/obeyed.h"
+#include "client/cli/delivery/unsafe_variables.h"
 #include "client/cli/formats/formats.h"
 #include "client/cli/formats/overlay.h"
 #include "client/cli/formats/shape.h"
@@ -29,7 +29,7 @@ static bool is_allowed(const struct cli *cli, const struct setting *variable)
             return true;
         }
     }
-    return !obeyed_runs_code(variable->name, variable->value);
+    return !unsafe_variable_runs_code(variable->name, variable->value);
 }
 
 static char letter_convert(char letter)

@@ -2,11 +2,11 @@
  * one transaction. The transaction fails if any of those keys has changed since the comparison. */
 #include "client/cli/import/import.h"
 #include "base/progress.h"
+#include "client/cli/dry_run.h"
 #include "client/cli/files/input.h"
 #include "client/cli/import/revisions.h"
 #include "client/cli/options.h"
 #include "client/cli/plan.h"
-#include "client/cli/rehearsal.h"
 #include "client/cli/rollout/rollout.h"
 #include "client/cli/rules/document.h"
 #include "client/cli/rules/rulebook.h"

@@ -9,7 +9,7 @@
 #include "base/number.h"
 #include "base/syntax/syntax.h"
 #include "client/cli/files/dump.h"
-#include "client/cli/files/notes.h"
+#include "client/cli/files/import_flags.h"
 #include "client/cli/files/tree.h"
 #include "client/cli/formats/formats.h"
 #include "client/cli/formats/shape.h"

@@ -2,7 +2,7 @@
  * or etcd.
  *
  * The keys of a configuration file get "format flags", which record each key's type and quoting
- * (its "shape") and its order in the file: see base/syntax/hint.h.
+ * (its "shape") and its order in the file: see base/syntax/format_flags.h.
  */
 #ifndef TIERKV_CLIENT_CLI_FILES_INPUT_H
 #define TIERKV_CLIENT_CLI_FILES_INPUT_H

@@ -3,8 +3,8 @@
 #include "client/cli/files/tree.h"
 
 #include "base/file.h"
+#include "client/cli/output_filter.h"
 #include "client/cli/rows.h"
-#include "client/cli/screen.h"
 
 #include <errno.h>
 #include <fts.h>

@@ -11,7 +11,7 @@
 #ifndef TIERKV_CLIENT_CLI_FORMATS_OUTLINE_H
 #define TIERKV_CLIENT_CLI_FORMATS_OUTLINE_H
 
-#include "base/syntax/hint.h"
+#include "base/syntax/format_flags.h"
 #include "base/syntax/syntax.h"
 #include "client/cli/formats/formats.h"
 

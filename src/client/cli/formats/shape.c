@@ -1,5 +1,5 @@
 /* Encodes a setting's *shape* (quoting and nesting) and *place* (position in its file) into a key's
- * flags. base/syntax/hint.h describes the three layouts: wide, former and common.
+ * flags. base/syntax/format_flags.h describes the three layouts: wide, former and common.
  *
  * This file also removes *marks*. A mark is a space in a stored JSON array, after a string that was
  * unquoted in YAML.

@@ -1,10 +1,10 @@
 /* Encodes a setting's *shape* (quoting and nesting) and *place* (position in its file) into a key's
- * flags. base/syntax/hint.h describes the three bit layouts (wide, former and common), and decodes
+ * flags. base/syntax/format_flags.h describes the three bit layouts (wide, former and common), and decodes
  * them. */
 #ifndef TIERKV_CLIENT_CLI_FORMATS_SHAPE_H
 #define TIERKV_CLIENT_CLI_FORMATS_SHAPE_H
 
-#include "base/syntax/hint.h"
+#include "base/syntax/format_flags.h"
 
 /* Returns the flags in the wide layout, or 0 if there is nothing to record. */
 static inline uint64_t shape_to_flags(uint32_t shape, uint32_t place)

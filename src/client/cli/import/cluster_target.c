@@ -1,10 +1,10 @@
 /* Implements struct target for the TierKV cluster, for an import. Puts and deletes are buffered,
  * and sent as conditional transactions. In a dry run, the server checks each transaction without
  * applying it. */
+#include "client/cli/dry_run.h"
 #include "client/cli/import/lookup.h"
 #include "client/cli/import/origin.h"
 #include "client/cli/import/revisions.h"
-#include "client/cli/rehearsal.h"
 #include "client/cli/rows.h"
 
 #include "client/library/call.h"

@@ -1,5 +1,5 @@
 /* The shared state of a *copy*: an import from etcd or Consul, or an export to etcd. import.c has
- * the main loop, mend.c decides what to write for each key, and finish.c has the final steps.
+ * the main loop, key_sync.c decides what to write for each key, and finish.c has the final steps.
  *
  * A *comparison* scans all keys of the source and the target, and writes the differences. With
  * --follow, the source's later changes are then buffered in the *backlog*, and written in batches.
@@ -12,9 +12,9 @@
 
 #include "client/cli/import/backlog.h"
 #include "client/cli/import/baseline.h"
-#include "client/cli/import/contenders.h"
-#include "client/cli/import/forecast.h"
-#include "client/cli/import/leased.h"
+#include "client/cli/import/leased_keys.h"
+#include "client/cli/import/lock_contenders.h"
+#include "client/cli/import/quota_forecast.h"
 
 /* If the source sends no change for this long, the copy assumes that none is pending. */
 #define COPY_QUIET_MS 300

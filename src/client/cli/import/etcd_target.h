@@ -1,5 +1,5 @@
 /* The implementation of struct target for etcd, for an export. etcd_target.c reads and writes the
- * keys, and etcd_advance.c raises etcd's revision above the cluster's. */
+ * keys, and etcd_raise_revision.c raises etcd's revision above the cluster's. */
 #ifndef TIERKV_CLIENT_CLI_IMPORT_ETCD_TARGET_H
 #define TIERKV_CLIENT_CLI_IMPORT_ETCD_TARGET_H
 

@@ -8,7 +8,7 @@
 #ifndef TIERKV_CLIENT_CLI_IMPORT_LEASES_H
 #define TIERKV_CLIENT_CLI_IMPORT_LEASES_H
 
-#include "client/cli/import/crew.h"
+#include "client/cli/import/worker_pool.h"
 
 struct lease {
     uint64_t id;

@@ -7,7 +7,7 @@
 #ifndef TIERKV_CLIENT_CLI_IMPORT_STALE_LEASES_H
 #define TIERKV_CLIENT_CLI_IMPORT_STALE_LEASES_H
 
-#include "client/cli/import/crew.h"
+#include "client/cli/import/worker_pool.h"
 
 /* Revokes each lease of the cluster that etcd no longer has. If etcd refuses to list its leases,
  * this fails, unless `is_last` is set: then each lease is queried individually. */

@@ -4,7 +4,7 @@
 #ifndef TIERKV_CLIENT_CLI_ROLLOUT_FLEET_H
 #define TIERKV_CLIENT_CLI_ROLLOUT_FLEET_H
 
-#include "client/cli/delivery/standing.h"
+#include "client/cli/delivery/host_status.h"
 #include "client/cli/rollout/judge.h"
 #include "client/cli/rollout/stage.h"
 

@@ -15,7 +15,7 @@
 #include "base/key.h"
 #include "base/number.h"
 #include "base/text.h"
-#include "client/cli/rollout/whole.h"
+#include "client/cli/rollout/combined_check.h"
 #include "client/cli/rows.h"
 #include "client/library/row.h"
 

@@ -4,7 +4,7 @@
 #include "client/cli/rollout/stage.h"
 
 #include "client/cli/identity.h"
-#include "client/cli/rollout/whole.h"
+#include "client/cli/rollout/combined_check.h"
 #include "client/cli/rows.h"
 #include "client/library/call.h"
 #include "client/library/row.h"

@@ -20,8 +20,8 @@
 #include "client/cli/delivery/supervisor.h"
 #include "client/cli/identity.h"
 #include "client/cli/options.h"
+#include "client/cli/rollout/combined_check.h"
 #include "client/cli/rollout/driver.h"
-#include "client/cli/rollout/whole.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
 

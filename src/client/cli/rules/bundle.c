@@ -9,7 +9,7 @@
  */
 #include "client/cli/rules/bundle.h"
 
-#include "base/form/source.h"
+#include "base/form/schema_source.h"
 #include "base/form/uri.h"
 #include "base/json/exact.h"
 #include "base/utf8.h"

@@ -14,8 +14,8 @@
 #include "base/text.h"
 #include "client/cli/formats/formats.h"
 #include "client/cli/formats/shape.h"
+#include "client/cli/rules/field_types.h"
 #include "client/cli/rules/rulebook.h"
-#include "client/cli/rules/typing.h"
 #include "client/library/row.h"
 
 #include <stdlib.h>

@@ -7,7 +7,7 @@
 #include "client/cli/rows.h"
 #include "client/cli/rules/bundle.h"
 #include "client/cli/rules/rulebook.h"
-#include "client/cli/rules/stock.h"
+#include "client/cli/rules/stored_keys.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -374,7 +374,7 @@ static int stock_judge(struct cli *cli, const json_t *old, const json_t *rule, j
     if (!form && !room) {
         return CLI_OK;
     }
-    const int code = stock_check(cli, rule, form, room, report);
+    const int code = stored_keys_check(cli, rule, form, room, report);
     if (code != CLI_OK && !cli->force) {
         fputs("tierkv: the rule is not set. --force sets it, and leaves the stored keys as they "
               "are\n",
@@ -415,7 +415,7 @@ static void warn_about_mistakes(struct cli *cli, const json_t *old, const json_t
     form_schema_free(schema);
     free(text);
     if ((old == NULL || differs(old, rule, "prefix") || differs(old, rule, "suffix")) &&
-        stock_is_empty(cli, rule)) {
+        stored_keys_is_empty(cli, rule)) {
         fprintf(stderr, "tierkv: warning: no stored key matches '%s*%s' so far\n",
                 row_text(rule, "prefix"), row_text(rule, "suffix"));
     }

@@ -9,10 +9,10 @@
  *   driver.c           the step
  *   start.c            start and stop
  *   receive.c          filtering received messages before the step
- *   dissent.c          refusing leaders whose log contradicts the state
+ *   leader_conflict.c          refusing leaders whose log contradicts the state
  *   send.c             sending messages to peers
- *   flight.c           tracking entries in flight, so that each is sent once
- *   gather.c           batching messages that no commit waits for
+ *   in_flight.c           tracking entries in flight, so that each is sent once
+ *   batching.c           batching messages that no commit waits for
  *   failover.c         replacing a lost leader
  *   election.c         who may lead, if the log lacks entries
  *   commit.c           applying committed entries
@@ -24,9 +24,9 @@
 #ifndef TIERKV_CLUSTER_RAFT_DRIVER_DRIVER_H
 #define TIERKV_CLUSTER_RAFT_DRIVER_DRIVER_H
 
-#include "cluster/raft/driver/dissent.h"
+#include "cluster/raft/driver/catch_up_rate.h"
+#include "cluster/raft/driver/leader_conflict.h"
 #include "cluster/raft/driver/log_cache.h"
-#include "cluster/raft/driver/pace.h"
 
 #include <raft.h>
 #include <stdbool.h>
@@ -119,7 +119,7 @@ enum driver_health {
  * their leader for linearizable reads: see read_index.c. */
 #define DRIVER_NONCE_BASE (UINT64_C(1) << 62)
 
-/* The entries and commit notices that a leader delays for one peer, to batch them. Only gather.c
+/* The entries and commit notices that a leader delays for one peer, to batch them. Only batching.c
  * changes this struct. */
 struct driver_gathered {
     struct raft_append_entries append; /* The delayed message; none if n_entries is 0 */
@@ -138,7 +138,7 @@ struct driver_position {
     raft_term term;
 };
 
-/* A "flight" is a run of consecutive entries that a leader has sent to a peer. Only flight.c
+/* A "flight" is a run of consecutive entries that a leader has sent to a peer. Only in_flight.c
  * changes this struct. */
 struct driver_flight {
     uint64_t number;
@@ -265,7 +265,7 @@ struct driver {
     struct driver_peer peers[DRIVER_PEERS_MAX];
     size_t n_peers;
     struct driver_failover failover;
-    struct driver_dissent dissent;
+    struct driver_leader_conflict dissent;
     uint64_t nonce; /* Number of the newest read round */
     uint64_t nonce_ms;
     struct driver_reads unconfirmed;    /* Reads that wait for a majority's confirmation */
@@ -451,7 +451,7 @@ void driver_flight_answered(struct driver *driver, const struct raft_message *me
 void driver_flight_forget(struct driver *driver);
 /* Sends libraft's AppendEntries, now or batched with later entries. */
 void driver_gather(struct driver *driver, const struct raft_message *message);
-/* These three tell gather.c that the leader's commit index has advanced, that an AppendEntries was
+/* These three tell batching.c that the leader's commit index has advanced, that an AppendEntries was
  * sent, and that this node's role has changed. */
 void driver_gather_committed(struct driver *driver);
 void driver_gather_sent(struct driver_peer *peer, const struct raft_append_entries *append);

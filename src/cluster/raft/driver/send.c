@@ -3,7 +3,7 @@
  * offer of a snapshot if the entries are gone.
  *
  * The queue of each peer is limited, and messages beyond the limit are dropped. That is harmless:
- * libraft resends what matters, and flight.c restricts this to the entries that were lost.
+ * libraft resends what matters, and in_flight.c restricts this to the entries that were lost.
  */
 #include "cluster/raft/driver/driver.h"
 
@@ -47,7 +47,7 @@ struct send_request {
     struct driver *driver;
     raft_id peer;
     size_t bytes;
-    uint64_t flight; /* The flight's number (flight.c); 0 for a message without log entries */
+    uint64_t flight; /* The flight's number (in_flight.c); 0 for a message without log entries */
     struct driver_position last;
     /* The next five fields are used only to offer a snapshot. The request owns their memory. */
     struct raft_configuration configuration;
@@ -309,7 +309,7 @@ static bool is_paced(struct driver *driver, const struct driver_peer *peer, raft
            lags(driver, *ret_match, LAG_BYTES_MAX);
 }
 
-/* Decides what a rate-limited server (pace.h) is sent now, whatever libraft wants to send. The
+/* Decides what a rate-limited server (catch_up_rate.h) is sent now, whatever libraft wants to send. The
  * server gets the entries after `match`, once the previous entries are acknowledged or lost.
  * Returns false if nothing is to be sent now. Otherwise it sets the range of entries in *append,
  * and their size limit in *ret_bytes_max. */

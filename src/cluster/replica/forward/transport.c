@@ -8,7 +8,7 @@
 #include <string.h>
 
 /* The prev_log_index that marks a batch of FORWARD_REQUESTS. The other kinds use the following
- * numbers. The special messages of read_index.c, flight.c and join.c use much higher ones. */
+ * numbers. The special messages of read_index.c, in_flight.c and join.c use much higher ones. */
 #define REQUESTS_INDEX (UINT64_C(1) << 60)
 
 void forward_batch_begin(struct forward_batch *batch, enum forward_kind kind, uint64_t run)

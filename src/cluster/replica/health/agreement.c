@@ -39,7 +39,8 @@ void agreement_open(struct replica *replica)
     const raft_index applied = replica->driver.applied;
     replica->agreement.start_index = applied;
     agreement_applied(replica);
-    driver_dissent_open(&replica->driver, path != NULL && manifest_lacks_term(path, applied));
+    driver_leader_conflict_open(&replica->driver,
+                                path != NULL && manifest_lacks_term(path, applied));
 }
 
 void agreement_dispute(struct replica *replica, bool is_disputed)

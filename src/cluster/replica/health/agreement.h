@@ -6,7 +6,7 @@
  *   voter's, and no majority of the voters shares it. The node still votes and stores entries. It
  *   is not ready, has no leader lease, completes no read index, accepts no write as the leader, and
  *   sends nobody its state or history.
- * - Outvoted: a majority has another log (driver/dissent.h) or another state (census.h). The node
+ * - Outvoted: a majority has another log (driver/leader_conflict.h) or another state (census.h). The node
  *   records that on disk (members/wrong_data.h), and stops.
  *
  * States are compared by their fingerprints at the same log index. The members' regular reports

@@ -7,7 +7,7 @@
 #include "runtime/log.h"
 
 /* A rival counts as gone if it was not seen for GONE_TIMEOUTS election timeouts plus GONE_MS_MORE.
- * While it runs, a voter without a leader connects within two election timeouts, and node/lookout.h
+ * While it runs, a voter without a leader connects within two election timeouts, and node/rival_search.h
  * polls about once a second. */
 #define GONE_TIMEOUTS 4
 #define GONE_MS_MORE  4000

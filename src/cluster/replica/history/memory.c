@@ -2,7 +2,7 @@
  * disk. A "former" is the previous value of a key, which a change has replaced. */
 #include "cluster/replica/history/memory.h"
 
-#include "cluster/replica/recent.h"
+#include "cluster/replica/recent_changes.h"
 #include "cluster/replica/replica_private.h"
 #include "tiers/replaced.h"
 

@@ -4,7 +4,7 @@
  *
  *   missing                         next step
  *   its row in the member table     propose MEMBER_SET
- *   a free peer address             take the address from the member that had it: claims.h
+ *   a free peer address             take the address from the member that had it: address_claims.h
  *   server in the configuration     add it as a spare, which has no vote and gets no entries
  *   the server's new address        change the address in the configuration
  *   an answer from the server       send it a probe: an unreachable server cannot catch up

@@ -4,7 +4,7 @@
 
 #include "cluster/replica/replica_private.h"
 
-#include "cluster/replica/members/knock.h"
+#include "cluster/replica/members/peer_probe.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -80,7 +80,7 @@ static bool any_member_admits(const struct search *search, const char *raft_addr
         preamble.destination = search->rows[i].raft_id;
         preamble.incarnation = search->rows[i].incarnation;
         if (preamble.destination != preamble.source &&
-            knock_is_admitted(raft_address, &preamble, KNOCK_MS)) {
+            peer_probe_is_admitted(raft_address, &preamble, KNOCK_MS)) {
             return true;
         }
     }
@@ -92,9 +92,9 @@ static bool peer_address_has_member(struct search *search, const char *raft_addr
     if (claims_is_placeholder(raft_address) || !settle(search, raft_address)) {
         return false;
     }
-    const enum knock_result result = knock(raft_address, KNOCK_MS);
-    if (result == KNOCK_NO_NODE ||
-        (result == KNOCK_WAITS && !any_member_admits(search, raft_address))) {
+    const enum peer_probe_result result = knock(raft_address, KNOCK_MS);
+    if (result == PEER_PROBE_NO_NODE ||
+        (result == PEER_PROBE_WAITS && !any_member_admits(search, raft_address))) {
         return false;
     }
     snprintf(search->text, search->text_size,

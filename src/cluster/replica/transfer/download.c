@@ -9,7 +9,7 @@
  *
  * Failure: after a broken connection, the download reconnects and resumes. If the attempt fails,
  * the partial state is kept only if a later attempt can resume it. A lack of disk space delays
- * later attempts (shortage.h).
+ * later attempts (disk_shortage.h).
  */
 #include "cluster/replica/transfer/download.h"
 

@@ -6,9 +6,9 @@
 
 #include "base/thread.h"
 #include "cluster/replica/options.h"
+#include "cluster/replica/transfer/disk_shortage.h"
 #include "cluster/replica/transfer/link.h"
 #include "cluster/replica/transfer/manifest.h"
-#include "cluster/replica/transfer/shortage.h"
 
 #include "tiers/checkpoint.h"
 

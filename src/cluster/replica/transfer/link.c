@@ -2,7 +2,7 @@
  * channel. */
 #include "cluster/replica/transfer/link.h"
 
-#include "cluster/peer/greeting.h"
+#include "cluster/peer/tls_greeting.h"
 #include "cluster/replica/transfer/transfer.h"
 
 #include <errno.h>

@@ -3,8 +3,8 @@
 #ifndef TIERKV_CLUSTER_REPLICA_TRANSFER_LINK_H
 #define TIERKV_CLUSTER_REPLICA_TRANSFER_LINK_H
 
-#include "cluster/peer/channel.h"
 #include "cluster/peer/preamble.h"
+#include "cluster/peer/tls_channel.h"
 
 #include <stddef.h>
 
@@ -22,7 +22,7 @@ enum link_greeted {
 };
 
 /* Does the client's TLS handshake on the connected socket, and sends the preamble
- * (peer/greeting.h). After a failure, `reason` has the cause. */
+ * (peer/tls_greeting.h). After a failure, `reason` has the cause. */
 enum link_greeted link_greet(struct link *link, struct tls *tls, const struct preamble *preamble,
                              char *reason, size_t reason_size);
 /* These two functions send or receive exactly `n` bytes. They return 0, or -1 with errno. With TLS,

@@ -27,8 +27,8 @@
 
 #include "base/thread.h"
 #include "cluster/peer/preamble.h"
+#include "cluster/replica/transfer/disk_shortage.h"
 #include "cluster/replica/transfer/link.h"
-#include "cluster/replica/transfer/shortage.h"
 
 #include <raft.h>
 #include <stdatomic.h>

@@ -23,8 +23,8 @@
 #include "front/http/connection.h"
 #include "front/http/h2o/guard_body.h"
 #include "front/http/h2o/guard_clock.h"
-#include "front/http/h2o/guard_expect.h"
 #include "front/http/h2o/guard_frames.h"
+#include "front/http/h2o/guard_headers.h"
 #include "front/http/h2o/guard_http1.h"
 #include "front/http/h2o/guard_streams.h"
 #include "front/http/h2o/linger.h"
@@ -224,7 +224,7 @@ static bool input_parse(h2o_socket_t *socket, const struct harmless *frames)
         return false;
     }
     struct connection *connection = socket->on_close.data;
-    answer_fields_resize(&http_of(connection)->answer_fields,
+    hpack_encoder_resize(&http_of(connection)->answer_fields,
                          http2->peer_settings.header_table_size);
     return true;
 }
@@ -437,7 +437,7 @@ __attribute__((constructor)) static void find_library(void)
 bool guard_is_linked(void)
 {
     return guard_body_is_linked() && guard_clock_is_linked() && guard_expect_is_linked() &&
-           guard_http1_is_linked() && answer_fields_is_linked() && library.http2_accept != NULL &&
+           guard_http1_is_linked() && hpack_encoder_is_linked() && library.http2_accept != NULL &&
            library.socket_read_start != NULL && library.socket_close != NULL &&
            dlsym(RTLD_DEFAULT, "h2o_http2_accept") == (void *)h2o_http2_accept &&
            dlsym(RTLD_DEFAULT, "h2o_socket_read_start") == (void *)h2o_socket_read_start &&

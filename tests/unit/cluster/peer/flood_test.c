@@ -1,8 +1,8 @@
 /* Many connections from one address keep no peer out, and cost the loop and the log little. */
 #include "unit/cluster/peer/wires_fixture.h"
 
-#include "cluster/peer/channel.h"
-#include "cluster/peer/notices.h"
+#include "cluster/peer/connection_log.h"
+#include "cluster/peer/tls_channel.h"
 
 #define FLOOD       200
 #define ALERT       21

@@ -2,7 +2,7 @@
 #include "lib/test.h"
 
 #include "cluster/peer/preamble.h"
-#include "cluster/peer/sending.h"
+#include "cluster/peer/send_item.h"
 #include "cluster/peer/slices.h"
 
 #include <stdlib.h>

@@ -4,7 +4,7 @@
 #include "lib/whole_file.h"
 #include "tiers/cold/header.h"
 #include "tiers/damage.h"
-#include "tiers/mover/trouble.h"
+#include "tiers/mover/damaged_segments.h"
 #include "tiers/room.h"
 
 #include <fcntl.h>

@@ -435,7 +435,7 @@ static void options_out_of_range_are_refused(void **state)
 #define MODEL_HELD    16
 
 /* A reader between its miss and its admission. */
-struct held {
+struct node_set {
     bool used;
     unsigned number;
     uint64_t version; /* As the warm tier had it */
@@ -452,7 +452,7 @@ struct model {
     struct tiers_record *pending[MODEL_PENDING]; /* Written, not yet flushed, in order */
     unsigned pending_number[MODEL_PENDING];
     size_t n_pending;
-    struct held held[MODEL_HELD];
+    struct node_set held[MODEL_HELD];
     unsigned n_admitted;
 };
 
@@ -493,7 +493,7 @@ static void model_write(struct model *model, unsigned number)
 
 static void model_read(struct model *model, unsigned number)
 {
-    struct held *held = &model->held[random_next(&model->random) % MODEL_HELD];
+    struct node_set *held = &model->held[random_next(&model->random) % MODEL_HELD];
     uint64_t version = 0;
     uint64_t ticket = 0;
 
@@ -510,7 +510,7 @@ static void model_read(struct model *model, unsigned number)
     case HOT_MISS:
         assert_int_equal(model->warm[number], model->current[number]);
         if (!is_deletion(model->warm[number])) {
-            *held = (struct held){true, number, model->warm[number], ticket};
+            *held = (struct node_set){true, number, model->warm[number], ticket};
         }
         break;
     }
@@ -518,7 +518,7 @@ static void model_read(struct model *model, unsigned number)
 
 static void model_admit(struct model *model)
 {
-    struct held *held = &model->held[random_next(&model->random) % MODEL_HELD];
+    struct node_set *held = &model->held[random_next(&model->random) % MODEL_HELD];
 
     if (!held->used) {
         return;

@@ -3,7 +3,7 @@
 #include "unit/cluster/replica/forward/stored_version.h"
 
 #include "cluster/replica/forward/codec.h"
-#include "state/machine/once.h"
+#include "state/machine/deduplication.h"
 
 #define KEY "key"
 

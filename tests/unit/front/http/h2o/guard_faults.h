@@ -47,7 +47,7 @@ static const struct guard_fault guard_faults[] = {
     {"a body that is too large has its stream reset", "clients do not learn the limit",
      "guard_body_test: a_body_that_is_far_too_large_gets_the_same_answer_as_others", NULL},
     {"Expect: 100-continue is passed over", "clients wait for a second before they send the body",
-     "guard_expect_test: a_client_of_http_2_is_told_to_go_on_and_then_gets_its_answer", NULL},
+     "guard_headers_test: a_client_of_http_2_is_told_to_go_on_and_then_gets_its_answer", NULL},
     {"a connection has at most 100 streams", "watches block other requests",
      "guard_streams_test: a_connection_has_as_many_streams_as_the_setting_says", NULL},
     {"malformed fields end the connection, trailers with the code 254", "other requests are lost",

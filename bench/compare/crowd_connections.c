@@ -1,0 +1,144 @@
+/* The event loop for the HTTP/2 connections of folder_load. A connection that has input or output
+ * joins the list `crowd.due`, and only those connections are processed. */
+#include "compare/crowd_connections.h"
+
+#include "compare/tls_transport.h"
+#include "tierbench/base/clock.h"
+
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/epoll.h>
+#include <sys/resource.h>
+
+#define PATIENCE_MS 30000
+#define READY_MAX   64
+
+struct connection {
+    struct h2_client *client;
+    bool due; /* The connection is in `crowd.due`, or is being processed */
+    struct connection *next;
+};
+
+static struct {
+    struct connection *connections, *due;
+    const char *token;
+    char bearer[512];
+    int epoll;
+} crowd;
+
+void crowd_fail(const char *what)
+{
+    fprintf(stderr, "folder_load: %s\n", what);
+    exit(1);
+}
+
+void *crowd_allocate(size_t n, size_t bytes)
+{
+    void *memory = calloc(n, bytes);
+
+    if (memory == NULL) {
+        crowd_fail("out of memory");
+    }
+    return memory;
+}
+
+static void connection_schedule(struct connection *connection)
+{
+    if (!connection->due) {
+        connection->due = true;
+        connection->next = crowd.due;
+        crowd.due = connection;
+    }
+}
+
+static void connections_work(void)
+{
+    struct connection *next = crowd.due;
+
+    crowd.due = NULL;
+    while (next != NULL) {
+        struct connection *connection = next;
+        next = connection->next;
+        if (!h2_client_work(connection->client)) {
+            crowd_fail("a connection ended");
+        }
+        connection->due = false;
+        if ((h2_client_events(connection->client) & POLLOUT) != 0) {
+            connection_schedule(connection);
+        }
+    }
+}
+
+void crowd_open(const char *address, size_t n, bool tls, const char *token)
+{
+    struct rlimit limit;
+
+    if (getrlimit(RLIMIT_NOFILE, &limit) == 0) {
+        limit.rlim_cur = limit.rlim_max;
+        setrlimit(RLIMIT_NOFILE, &limit);
+    }
+    signal(SIGPIPE, SIG_IGN);
+    crowd.token = token;
+    snprintf(crowd.bearer, sizeof(crowd.bearer), "Bearer %s", token);
+    crowd.epoll = epoll_create1(EPOLL_CLOEXEC);
+    crowd.connections = crowd_allocate(n, sizeof(*crowd.connections));
+    for (size_t i = 0; i < n; i++) {
+        struct connection *connection = &crowd.connections[i];
+        struct epoll_event event = {.events = EPOLLIN, .data.ptr = connection};
+        if (h2_client_open(address, PATIENCE_MS, &connection->client) != 0 ||
+            (tls && !tls_transport_add(connection->client, PATIENCE_MS)) ||
+            epoll_ctl(crowd.epoll, EPOLL_CTL_ADD, h2_client_fd(connection->client), &event) != 0) {
+            crowd_fail("no connection");
+        }
+        connection_schedule(connection);
+        /* Send the HTTP/2 preface now, because a server waits only a few seconds for it. */
+        crowd_turn(0);
+    }
+}
+
+void crowd_submit(size_t connection, struct h2_request *request)
+{
+    if (crowd.token[0] != '\0') {
+        request->authorization = request->grpc ? crowd.token : crowd.bearer;
+    }
+    if (!h2_client_submit(crowd.connections[connection].client, request)) {
+        crowd_fail("a connection ended");
+    }
+    connection_schedule(&crowd.connections[connection]);
+}
+
+void crowd_turn(uint64_t wait_ns)
+{
+    struct epoll_event ready[READY_MAX];
+
+    connections_work();
+    const int n = epoll_wait(crowd.epoll, ready, READY_MAX, 0);
+    if (n == 0) {
+        /* Wait with ppoll(), because the timeout of epoll_wait() is in whole milliseconds. */
+        struct pollfd all = {.fd = crowd.epoll, .events = POLLIN};
+        ppoll(&all, 1, &(struct timespec){.tv_nsec = (long)wait_ns}, NULL);
+    }
+    for (int i = n; i > 0; i--) {
+        connection_schedule(ready[i - 1].data.ptr);
+    }
+    connections_work();
+}
+
+bool crowd_is_patient(uint64_t began_ns)
+{
+    return clock_now_ns() - began_ns < PATIENCE_MS * (NS_PER_SECOND / 1000);
+}
+
+void crowd_await(const size_t *pending)
+{
+    const uint64_t began_ns = clock_now_ns();
+
+    while (*pending > 0) {
+        if (!crowd_is_patient(began_ns)) {
+            crowd_fail("an answer is missing");
+        }
+        crowd_turn(CROWD_TURN_NS);
+    }
+}

@@ -1,0 +1,18 @@
+/* Serves one of etcd's methods as JSON over HTTP: parses the body, runs the call, and sends the
+ * response. Runs on the loop's thread. */
+#ifndef TIERKV_API_ETCD_JSON_ENDPOINT_H
+#define TIERKV_API_ETCD_JSON_ENDPOINT_H
+
+#include "api/etcd/json_write.h"
+#include "api/etcd/methods.h"
+
+/* Answers the request, now or later. */
+void run_request(h2o_req_t *req, struct loop *loop, const struct etcd_method *method);
+
+/* Sends an etcd error as JSON. The HTTP status follows from the error's gRPC code, except that
+ * ETCD_NO_IDENTITY gets 401. */
+void run_answer_refusal(h2o_req_t *req, struct loop *loop, enum etcd_error error, bool stream);
+void run_answer_error(h2o_req_t *req, struct loop *loop, int code, const char *message,
+                      bool stream);
+
+#endif

@@ -1,0 +1,24 @@
+/* Heuristics that guess whether a new key holds a single value or a whole configuration file.
+ * rule.c uses them if the client, the schema and the stored keys leave that question open. Private
+ * to this folder. */
+#ifndef TIERKV_BASE_FORM_VALUE_HEURISTICS_H
+#define TIERKV_BASE_FORM_VALUE_HEURISTICS_H
+
+#include "base/form/rule.h"
+
+/* Returns whether the value looks like a single value: a JSON array, a PEM block, or one line that
+ * does not begin like a document.
+ *
+ * If the rule has a suffix, returns true for a JSON array and for any single line of UTF-8, even if
+ * it is empty or ends with a newline. Such a rule would not check the key at all if it counted as a
+ * file.
+ */
+bool plain_is_value(const struct form_rule *rule, const struct form_key *key);
+/* Returns whether the key looks like a file: its name has the format's extension, or its value is
+ * HTML or XML, or begins with a byte-order mark. */
+bool plain_is_file(const struct form_rule *rule, const struct form_key *key);
+/* Finds the name in a line such as "name: value" or "name=value", in any of the formats. Returns
+ * the name's length, or 0 if the line assigns nothing. */
+size_t plain_name_find(const char *line, const char *end, const char **ret_name);
+
+#endif

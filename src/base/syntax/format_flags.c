@@ -1,0 +1,122 @@
+/* Decodes the format flags in which `tierkv import` records the position, type and nesting of a
+ * field. format_flags.h describes their layouts. */
+#include "base/syntax/format_flags.h"
+
+#include "base/syntax/syntax.h"
+
+#include <string.h>
+#include <strings.h>
+
+/* A longer text always counts as a string, not as a number or timestamp. */
+#define TYPED_BYTES_MAX 1000
+
+bool hint_is_word(const char *text, size_t n)
+{
+    static const char *const words[] = {"y",   "n",    "yes",   "no",  "on",
+                                        "off", "true", "false", "null"};
+
+    for (size_t i = 0; i < sizeof(words) / sizeof(*words); i++) {
+        if (n == strlen(words[i]) && strncasecmp(text, words[i], n) == 0) {
+            return true;
+        }
+    }
+    return n == 0 || (n == 1 && *text == '~');
+}
+
+/* Returns whether the text looks like a YAML timestamp, such as 2001-12-14 21:59:43.10 -5. */
+static bool is_time_in_yaml(const char *text, size_t n)
+{
+    return strspn(text, SYNTAX_DIGITS) == 4 && text[4] == '-' &&
+           strspn(text, SYNTAX_DIGITS "-+:.TtZ ") == n && strstr(text, ": ") == NULL &&
+           strchr(": ", text[n - 1]) == NULL;
+}
+
+bool hint_is_typed(const char *bytes, size_t n)
+{
+    char text[TYPED_BYTES_MAX + 1];
+
+    if (n > TYPED_BYTES_MAX || memchr(bytes, '\0', n) != NULL) {
+        return false;
+    }
+    memcpy(text, bytes, n);
+    text[n] = '\0';
+    const char *digits = text + (*text == '-' || *text == '+');
+    return hint_is_word(text, n) || strcasecmp(digits, ".inf") == 0 ||
+           strcasecmp(text, ".nan") == 0 || is_time_in_yaml(text, n) ||
+           (strspn(digits + (*digits == '.'), SYNTAX_DIGITS) > 0 &&
+            strspn(text, SYNTAX_DIGITS "abcdefABCDEFoxTZ_.:+-") == n && text[n - 1] != ':' &&
+            strchr(text, '.') == strrchr(text, '.'));
+}
+
+struct hint_name_bits hint_name_bits_find(const char *name, size_t end)
+{
+    struct hint_name_bits bits = {0};
+
+    for (uint32_t bit = SHAPE_NAME; bit < 1u << SHAPE_BITS; bit <<= 1) {
+        const char *slash = memrchr(name, '/', end);
+        const size_t begin = slash != NULL ? (size_t)(slash - name) + 1 : 0;
+        if (begin < end && hint_is_typed(name + begin, end - begin)) {
+            bits.parts |= bit;
+            bit <<= 1;
+        }
+        if (slash == NULL) {
+            break;
+        }
+        bits.slashes |= bit % (1u << SHAPE_BITS);
+        end = begin - 1;
+    }
+    return bits;
+}
+
+uint32_t hint_bits_gather(uint32_t bits, uint32_t mask)
+{
+    uint32_t gathered = 0;
+    for (uint32_t bit = 1; mask != 0; mask &= mask - 1, bit <<= 1) {
+        gathered |= (bits & mask & -mask) != 0 ? bit : 0;
+    }
+    return gathered;
+}
+
+uint32_t hint_bits_spread(uint32_t gathered, uint32_t mask)
+{
+    uint32_t bits = 0;
+    for (; mask != 0; mask &= mask - 1, gathered >>= 1) {
+        bits |= (gathered & 1) != 0 ? mask & -mask : 0;
+    }
+    return bits;
+}
+
+uint32_t shape_of_key(uint64_t flags, const char *name, size_t name_len)
+{
+    const uint32_t low = (uint32_t)flags;
+
+    if (flags >> 32 != SHAPE_FORMER_MARK) {
+        return shape_flags_are_wide(flags) ? low % (1u << SHAPE_BITS) : 0;
+    }
+    const struct hint_name_bits bits = hint_name_bits_find(name, name_len);
+    const bool is_common = shape_is_in_flags(flags);
+    return (low & SHAPE_TYPE) |
+           hint_bits_spread((is_common ? low % (1u << HINT_PLACE_AT) : low) >> HINT_SLASHES_AT,
+                            bits.slashes) |
+           hint_bits_spread(is_common ? low % (1u << HINT_COMMON_AT) >> HINT_BARE_AT : 0,
+                            bits.parts);
+}
+
+uint32_t shape_of_slashes(uint32_t slashes, const char *name, size_t name_len)
+{
+    return hint_bits_spread(slashes, hint_name_bits_find(name, name_len).slashes);
+}
+
+uint32_t shape_slashes_of_key(uint64_t flags, const char *name, size_t name_len)
+{
+    const uint32_t shape = shape_of_key(flags, name, name_len);
+    return shape >= SHAPE_NAME
+               ? hint_bits_gather(shape, hint_name_bits_find(name, name_len).slashes)
+               : 0;
+}
+
+uint32_t shape_place_of_flags(uint64_t flags)
+{
+    const unsigned at = shape_flags_are_wide(flags) ? SHAPE_BITS : HINT_PLACE_AT;
+    return shape_is_in_flags(flags) ? (uint32_t)(flags >> at) % SHAPE_PLACE_END : 0;
+}

@@ -1,0 +1,101 @@
+/* Format flags ("hints"): how a key's 64-bit flags record the way a field was written in its
+ * configuration file.
+ *
+ * `tierkv import` stores each field as a key with a plain text value. To restore the file, an
+ * export also needs:
+ * - the *place*, which is the field's position in the file;
+ * - the *shape*, which is the SHAPE_ bits of settings.h. They record quoting and nesting where an
+ *   export would guess wrong.
+ *
+ * A constant mark in the high bits distinguishes format flags from an application's own flags. The
+ * flags stay below 2^53, so that JavaScript does not round them. They are stored, so their layouts
+ * must not change:
+ *
+ *   layout  fields, from the highest bit to the lowest (width)    releases that read it
+ *   wide    SHAPE_MARK, place (22), shape (24)                    0.4 and later
+ *   former  SHAPE_FORMER_MARK, 0, slashes (29), type (2)          all
+ *   common  SHAPE_FORMER_MARK, 1, bare names (2), place (22),     all; 0.3 and 0.4 read it
+ *           slashes (5), type (2)                                 as the former layout
+ *
+ * - "type" is SHAPE_QUOTED and SHAPE_BARE.
+ * - "slashes" has a bit for each slash in the key, which is set if the slash is part of a name.
+ * - "bare names" has a bit for each part of the key that looks like a number or boolean, which is
+ *   set if that name was unquoted.
+ *
+ * The last two are counted from the key's end backwards. In a shape they are interleaved, from
+ * SHAPE_NAME upwards. Releases 0.3 and 0.4 read only as many slash bits as the key has slashes, so
+ * they ignore the additional fields of the common layout. The former layout has no place, and
+ * shape_is_in_flags() does not count it.
+ */
+#ifndef TIERKV_BASE_SYNTAX_FORMAT_FLAGS_H
+#define TIERKV_BASE_SYNTAX_FORMAT_FLAGS_H
+
+#include "base/syntax/settings.h"
+
+#define SHAPE_BITS       24
+#define SHAPE_PLACE_BITS 22
+/* Places run from 1 to below this limit. 0 means that no place is recorded. */
+#define SHAPE_PLACE_END   (1u << SHAPE_PLACE_BITS)
+#define SHAPE_MARK        UINT64_C(0x6b)
+#define SHAPE_FORMER_MARK UINT64_C(0x544b)
+
+static inline bool shape_flags_are_wide(uint64_t flags)
+{
+    return flags >> (SHAPE_BITS + SHAPE_PLACE_BITS) == SHAPE_MARK;
+}
+
+/* Returns whether the flags record both shape and place, which the wide and the common layout do.
+ */
+static inline bool shape_is_in_flags(uint64_t flags)
+{
+    return shape_flags_are_wide(flags) || flags >> 31 == (SHAPE_FORMER_MARK << 1 | 1);
+}
+
+static inline bool shape_flags_are_foreign(uint64_t flags)
+{
+    return flags != 0 && !shape_flags_are_wide(flags) && flags >> 32 != SHAPE_FORMER_MARK;
+}
+
+/* These two functions extract the shape and the place from flags of any layout. They return 0 for
+ * an application's own flags. */
+uint32_t shape_of_key(uint64_t flags, const char *name, size_t name_len);
+uint32_t shape_place_of_flags(uint64_t flags);
+
+/* Converts a mask of slashes to shape bits. `slashes` has one bit for each slash in `name`, with
+ * bit 0 for the last slash. A set bit means that the slash is part of a name, and does not separate
+ * levels. */
+uint32_t shape_of_slashes(uint32_t slashes, const char *name, size_t name_len);
+/* Extracts from a key's flags the mask of slashes that shape_of_slashes() takes. */
+uint32_t shape_slashes_of_key(uint64_t flags, const char *name, size_t name_len);
+
+/* Returns whether the text can be written unquoted in YAML, and some parser may then read it as a
+ * boolean, null, a number or a timestamp. */
+bool hint_is_typed(const char *text, size_t n);
+/* Returns whether some YAML parser reads the unquoted text as a boolean or null, such as yes, off
+ * or ~. */
+bool hint_is_word(const char *text, size_t n);
+
+/* ---- Helpers for the code that encodes format flags ---- */
+
+/* The lowest bit of each field, in the former and the common layout. */
+#define HINT_SLASHES_AT 2
+#define HINT_PLACE_AT   7
+#define HINT_BARE_AT    (HINT_PLACE_AT + SHAPE_PLACE_BITS)
+#define HINT_COMMON_AT  31
+
+#define SHAPE_TYPE (SHAPE_QUOTED | SHAPE_BARE)
+
+/* Two masks over the shape bits from SHAPE_NAME upwards, for one key name. `slashes` selects the
+ * bits that describe slashes. `parts` selects the bits that say whether a part of the name was
+ * unquoted. */
+struct hint_name_bits {
+    uint32_t slashes, parts;
+};
+
+struct hint_name_bits hint_name_bits_find(const char *name, size_t end);
+/* Packs the bits that `mask` selects into the low bits of the result, like x86's PEXT. */
+uint32_t hint_bits_gather(uint32_t bits, uint32_t mask);
+/* The inverse of hint_bits_gather(): moves the low bits to the positions that `mask` selects. */
+uint32_t hint_bits_spread(uint32_t gathered, uint32_t mask);
+
+#endif

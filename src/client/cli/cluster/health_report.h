@@ -1,0 +1,11 @@
+/* Evaluates a cluster's health from its nodes' responses. Does no I/O, and reads no clock. */
+#ifndef TIERKV_CLIENT_CLI_CLUSTER_HEALTH_REPORT_H
+#define TIERKV_CLIENT_CLI_CLUSTER_HEALTH_REPORT_H
+
+#include "client/cli/cluster/survey.h"
+
+/* Returns the report that `tierkv health -o json` prints, or NULL if out of memory. `now_s` is the
+ * Unix time. The caller releases the report with json_decref(). */
+json_t *judge_cluster(const struct survey *survey, uint64_t now_s);
+
+#endif

@@ -1,0 +1,34 @@
+/* Removes the old trees of tierkv sync, but nothing that others have put there. A tree is a folder
+ * named REVISION.XXXXXX. A hidden file beside the tree decides what is removed:
+ *
+ * - A delivered tree has a list of the files that sync wrote. Only these files are removed. If
+ *   other files remain, the folder is renamed to kept.REVISION.XXXXXX, and the user must remove it.
+ * - A tree that was never delivered has a draft mark, and is removed completely.
+ * - A tree with neither file, as release 0.3 wrote it, is kept completely, unless sweep_adopt()
+ *   gives it a list first.
+ *
+ * No symbolic link is followed, and no other file system is entered. On failure the functions
+ * return false, and set errno.
+ */
+#ifndef TIERKV_CLIENT_CLI_DELIVERY_TREE_CLEANUP_H
+#define TIERKV_CLIENT_CLI_DELIVERY_TREE_CLEANUP_H
+
+#include "base/syntax/settings.h"
+
+/* The name of the temporary symbolic link beside the trees, which sync then renames to its target
+ * folder DIR. */
+#define SWEEP_LINK "link"
+
+/* Marks a new tree as a draft. */
+bool sweep_begin(const char *tree);
+/* Writes the file list of a new tree. Call this before other programs can see the tree. */
+bool sweep_note(char *tree);
+/* Whether the path is a tree that has no list and is no draft. */
+bool sweep_is_unknown(const char *path);
+/* Writes a file list for a tree that has none. Lists the files whose name and content match one of
+ * `keys`. */
+bool sweep_adopt(char *tree, const struct settings *keys);
+/* Removes a tree, or the link SWEEP_LINK. Does nothing if the path names anything else. */
+bool sweep_tree(char *path);
+
+#endif

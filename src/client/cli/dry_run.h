@@ -1,0 +1,29 @@
+/* A rehearsal sends planned changes to the server as dry runs, with their real values. The server
+ * checks rights, limits and rules, but writes nothing. */
+#ifndef TIERKV_CLIENT_CLI_DRY_RUN_H
+#define TIERKV_CLIENT_CLI_DRY_RUN_H
+
+#include "client/cli/plan.h"
+
+/* Returns whether the last dry run failed because the server does not support dry runs, as before
+ * release 0.3. */
+bool rehearsal_is_unknown(const struct tierkv_client *client);
+
+/* Makes a dry run of each transaction of the plan, and names all refused values. Then checks the
+ * sum of the transactions against the quotas. A server that does not support dry runs causes no
+ * failure. Returns an exit code; failures are reported. */
+int rehearsal_run(const struct plan *plan);
+
+/* Returns whether the last request failed for a missing right, and the command may continue anyway.
+ * That is so with --dry-run, unless --need-write was given. */
+bool rehearsal_lacks_right(const struct cli *cli);
+/* Checks the plan on the client, after rehearsal_lacks_right() has returned true. Checks what a
+ * user with read access can check, and warns about the rest. Returns an exit code; failures are
+ * reported. */
+int rehearsal_run_alone(const struct plan *plan);
+/* Checks a plan whose values are whole files against the rules, on the client. A server of release
+ * 0.5 may mistake such a file for a single field of a schema. Returns an exit code; failures are
+ * reported. */
+int rehearsal_files_check(const struct plan *plan);
+
+#endif

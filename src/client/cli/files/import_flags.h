@@ -1,0 +1,18 @@
+/* Chooses the format flags that an import gives the keys of a file. They record each key's type and
+ * position in the file: see base/syntax/format_flags.h. A key whose flags are right keeps them, whichever
+ * release wrote them, so importing an unchanged file changes no key. */
+#ifndef TIERKV_CLIENT_CLI_FILES_IMPORT_FLAGS_H
+#define TIERKV_CLIENT_CLI_FILES_IMPORT_FLAGS_H
+
+#include "client/cli/files/input.h"
+
+/* Sets the flags of all rows, from input->origins and --for-release. For release 0.3, also removes
+ * the blanks that mark unquoted strings in an array value. `highest` is the highest position in the
+ * flags of the stored keys under the same prefix. Prints errors and warnings, and returns an exit
+ * code. */
+int notes_give(const struct cli *cli, const struct input *input, uint32_t highest);
+/* Whether `stored` is exactly what release 0.3 would import for `own`, and so only lacks the newer
+ * format flags. */
+bool notes_lack_only(const struct tierkv_row *own, const struct tierkv_row *stored);
+
+#endif

@@ -1,0 +1,15 @@
+/* Numbers the names of a file in their order, with gaps, so that a later import changes few numbers. No I/O. */
+#ifndef TIERKV_CLIENT_CLI_FILES_KEY_ORDER_H
+#define TIERKV_CLIENT_CLI_FILES_KEY_ORDER_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* Makes `places` strictly increasing, and keeps as many of its numbers as possible. On entry it has
+ * the stored number of each name in the file's order, or 0 for a name without one. If all are 0,
+ * the new numbers start above `after`, provided that there is room. `n` is at most
+ * SETTINGS_NAMES_MAX. Returns false if out of memory. */
+bool places_assign(uint32_t *places, size_t n, uint32_t after);
+
+#endif

@@ -1,0 +1,31 @@
+/* A buffer for the keys with a lease that an import or export finds while it compares both stores.
+ * These keys are written at the end of the comparison. So their leases can be copied in one batch,
+ * and the target can create the keys in the source's order, at separate revisions.
+ *
+ * The creation order of the keys in one folder is the queue of an etcd lock or election. A key that
+ * the target has in the wrong order is deleted and created again.
+ *
+ * Functions print their errors. They return an exit code, or TARGET_ANEW if a new comparison is
+ * needed.
+ */
+#ifndef TIERKV_CLIENT_CLI_IMPORT_LEASED_KEYS_H
+#define TIERKV_CLIENT_CLI_IMPORT_LEASED_KEYS_H
+
+#include "client/cli/import/target.h"
+
+/* The buffered keys. Initialize it to zeros. */
+struct leased {
+    struct leased_key *keys;
+    size_t n, capacity, bytes;
+};
+
+/* Buffers a copy of the source's row `there`. Keys must be added in ascending order. `here` is the
+ * target's row, or NULL if the target lacks the key. A full buffer is written first. */
+int leased_add(struct leased *leased, struct target *target, const struct tierkv_row *there,
+               const struct tierkv_row *here, bool is_equal);
+/* Passes all buffered keys to the target, and empties the buffer. The caller must still flush the
+ * target. */
+int leased_write(struct leased *leased, struct target *target);
+void leased_clear(struct leased *leased);
+
+#endif

@@ -1,0 +1,72 @@
+/* Predicts whether an import would exceed a quota, by adding up the changes of a dry run for each
+ * of the cluster's rules. */
+#include "client/cli/import/quota_forecast.h"
+
+#include "client/cli/rules/rulebook.h"
+#include "client/library/row.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+struct growth {
+    int64_t bytes, keys;
+};
+
+static void row_count(struct growth *growth, const json_t *rule, const struct tierkv_row *row,
+                      int64_t sign)
+{
+    if (row != NULL && rulebook_matches(rule, row->key, row->key_len)) {
+        growth->bytes += sign * (int64_t)rulebook_charge(row->key_len, row->value_len);
+        growth->keys += sign;
+    }
+}
+
+int forecast_add(struct forecast *forecast, struct cli *cli, const struct tierkv_row *before,
+                 const struct tierkv_row *after)
+{
+    const json_t *rules = rulebook_read(cli);
+    if (forecast->growths == NULL) {
+        forecast->growths = calloc(json_array_size(rules) + 1, sizeof(*forecast->growths));
+    }
+    if (forecast->growths == NULL) {
+        return cli_no_memory();
+    }
+    for (size_t i = 0; i < json_array_size(rules); i++) {
+        row_count(&forecast->growths[i], json_array_get(rules, i), before, -1);
+        row_count(&forecast->growths[i], json_array_get(rules, i), after, 1);
+    }
+    return CLI_OK;
+}
+
+static bool exceeds(const json_t *rule, const char *limit, int64_t growth)
+{
+    const int64_t most = (int64_t)row_number(rule, limit);
+    const int64_t after = (int64_t)row_number(json_object_get(rule, "usage"), limit) + growth;
+    if (most == 0 || growth <= 0 || after <= most) {
+        return false;
+    }
+    fprintf(stderr,
+            "tierkv: the changes exceed the quota of rule \"%s\": they reach %" PRId64
+            " %s of %" PRId64 "\n",
+            row_text(rule, "name"), after, limit, most);
+    return true;
+}
+
+int forecast_judge(const struct forecast *forecast, struct cli *cli)
+{
+    int code = CLI_OK;
+    for (size_t i = 0; forecast->growths != NULL && i < json_array_size(rulebook_read(cli)); i++) {
+        const json_t *rule = json_array_get(rulebook_read(cli), i);
+        if (exceeds(rule, "bytes", forecast->growths[i].bytes) ||
+            exceeds(rule, "keys", forecast->growths[i].keys)) {
+            code = CLI_REFUSED;
+        }
+    }
+    return code;
+}
+
+void forecast_clear(struct forecast *forecast)
+{
+    free(forecast->growths);
+    forecast->growths = NULL;
+}

@@ -1,0 +1,23 @@
+/* Predicts whether an import would exceed a quota of the cluster. In a dry run, the server checks
+ * each transaction on its own, so the client must add up their effects. */
+#ifndef TIERKV_CLIENT_CLI_IMPORT_QUOTA_FORECAST_H
+#define TIERKV_CLIENT_CLI_IMPORT_QUOTA_FORECAST_H
+
+#include "client/cli/cli.h"
+
+/* The total effect of a dry run on the quotas. Initialize it to zeros. */
+struct forecast {
+    struct growth *growths; /* The net change in bytes and keys, for each of the cluster's rules */
+};
+
+/* The next two functions return an exit code, and print their errors. */
+
+/* Counts the change of one key. `before` is NULL for a new key, and `after` is NULL for a deletion.
+ */
+int forecast_add(struct forecast *forecast, struct cli *cli, const struct tierkv_row *before,
+                 const struct tierkv_row *after);
+/* Checks the totals. Returns CLI_REFUSED if the changes together exceed a quota. */
+int forecast_judge(const struct forecast *forecast, struct cli *cli);
+void forecast_clear(struct forecast *forecast);
+
+#endif

@@ -1,0 +1,29 @@
+/* Finds the keys that have changed since an earlier revision, and provides the old and the new
+ * version of each. `tierkv diff`, `rollback` and `backup` use this. revision_diff.c describes the steps. */
+#ifndef TIERKV_CLIENT_CLI_REVISION_DIFF_H
+#define TIERKV_CLIENT_CLI_REVISION_DIFF_H
+
+#include "client/cli/cli.h"
+
+/* Callback for one changed key. `before` is the key at the earlier revision, or NULL if it did not
+ * exist. `after` is its last change, with `deleted` set if the key is gone. Returns an exit code;
+ * any but CLI_OK ends the comparison. */
+typedef int (*past_difference)(void *context, const struct tierkv_row *before,
+                               const struct tierkv_row *after);
+
+/* Selects the keys with `prefix` that were changed after `revision`, up to `upto`. An `upto` of 0
+ * means the current revision. */
+struct past_range {
+    const char *prefix;
+    uint64_t revision, upto;
+    bool keys_only; /* The callback's row `after` has no value */
+    /* If the user may not read an old secret value, pass a placeholder instead of failing. */
+    bool masks;
+};
+
+/* Calls `differs` for each changed key of the range, in key order. Returns an exit code; failures
+ * are reported. */
+int past_compare(struct cli *cli, const struct past_range *range, past_difference differs,
+                 void *context);
+
+#endif

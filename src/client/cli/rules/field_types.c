@@ -1,0 +1,69 @@
+/* Reads the schemas that apply to a prefix, and uses them to give each field its type and nesting
+ * in a generated file. */
+#include "client/cli/rules/field_types.h"
+
+#include "base/text.h"
+#include "client/cli/access/access.h"
+#include "client/cli/formats/formats.h"
+#include "client/cli/formats/shape.h"
+#include "client/cli/rules/rulebook.h"
+#include "client/library/call.h"
+
+#include <stdlib.h>
+
+/* Whether the command's output format has types or nesting. Environment variables, templates and
+ * folders use each value as a plain string. */
+static bool output_has_types(const struct cli *cli)
+{
+    const struct format *format = cli->format != NULL ? format_named(cli->format)
+                                  : cli->to != NULL && delivery_options.template == NULL
+                                      ? format_of_path(cli->to)
+                                      : NULL;
+    return format != NULL && format != format_named("env");
+}
+
+int typing_read(struct cli *cli, const char *prefix, struct typing *typing)
+{
+    const struct call call = {
+        .method = "GET", .target = "/rules", .anywhere = cli->level == TIERKV_LEVEL_STALE};
+    if (!output_has_types(cli)) {
+        return 0;
+    }
+    const int status = access_call(cli, &call, &typing->answer);
+    if (status != 0) {
+        return status == TIERKV_NOT_FOUND || status == TIERKV_REFUSED ? 0 : status;
+    }
+    const json_t *rules = json_object_get(typing->answer, "rules");
+    typing->forms = calloc(json_array_size(rules) + 1, sizeof(*typing->forms));
+    for (size_t i = 0; typing->forms != NULL && i < json_array_size(rules); i++) {
+        const json_t *rule = json_array_get(rules, i);
+        const struct form_rule form = rulebook_form(rule);
+        if (json_object_get(rule, "schema") != NULL &&
+            (text_begins(prefix, strlen(prefix), form.prefix) ||
+             text_begins(form.prefix, strlen(form.prefix), prefix))) {
+            typing->n += rulebook_form_read(rule, &typing->forms[typing->n]) == CLI_OK;
+        }
+    }
+    return typing->forms != NULL ? 0 : TIERKV_NO_MEMORY;
+}
+
+void typing_free(struct typing *typing)
+{
+    for (size_t i = 0; i < typing->n; i++) {
+        form_schema_free(typing->forms[i].schema);
+    }
+    free(typing->forms);
+    json_decref(typing->answer);
+}
+
+void typing_apply(const struct form_rule *form, const struct tierkv_row *row,
+                  struct setting *setting)
+{
+    const struct form_key key = rulebook_key(row);
+    const struct form_reading reading = form_rule_reading(form, &key);
+
+    if (reading.type != FORM_AS_USUAL) {
+        format_type_set(setting, reading.type == FORM_AS_STRING);
+    }
+    setting->shape |= shape_of_slashes(reading.inner_slashes, setting->name, setting->name_len);
+}

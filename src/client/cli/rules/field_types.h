@@ -1,0 +1,30 @@
+/* Derives the types of fields from a rule's schema. A stored value is only a string. When it is
+ * written into a file such as JSON or YAML, it gets the type and nesting with which the server
+ * accepted it. For example, the password 123456 gets quotes. */
+#ifndef TIERKV_CLIENT_CLI_RULES_FIELD_TYPES_H
+#define TIERKV_CLIENT_CLI_RULES_FIELD_TYPES_H
+
+#include "base/form/rule.h"
+#include "base/syntax/settings.h"
+#include "client/cli/cli.h"
+
+#include <jansson.h>
+
+/* The rules whose schema may apply to keys under one prefix. Zero it before use. */
+struct typing {
+    json_t *answer;
+    struct form_rule *forms;
+    size_t n;
+};
+
+/* Fetches the rules for `prefix`, unless the output format has no types. Each call asks the server,
+ * because rules may change while a command with --follow runs. Returns 0 or a TIERKV_ code; it is
+ * no error if the node shows no rules. Call typing_free() even after a failure. */
+int typing_read(struct cli *cli, const char *prefix, struct typing *typing);
+void typing_free(struct typing *typing);
+/* Gives `setting`, which was created from `row`, the type and nesting that the rule's schema
+ * requires. */
+void typing_apply(const struct form_rule *form, const struct tierkv_row *row,
+                  struct setting *setting);
+
+#endif

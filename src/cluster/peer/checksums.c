@@ -1,0 +1,75 @@
+/* Computes and verifies the checksums of Raft's messages. checksums.h says where they are stored. */
+#include "cluster/peer/checksums.h"
+
+#include "base/bytes.h"
+#include "cluster/peer/messages.h"
+
+#include <xxhash.h>
+
+/* The multiplier for hashing. Flipping any one bit of the other factor changes the upper 16 bits of
+ * the product. */
+#define MIXER UINT64_C(0x9e3779b97f4a7c15)
+
+static uint64_t size_of(const unsigned char *prefix)
+{
+    return little_endian_get(prefix + 8, 8);
+}
+
+static uint64_t fields_of(const unsigned char *prefix)
+{
+    return size_of(prefix) << 16 | (uint64_t)prefix[2] << 8 | prefix[0];
+}
+
+static uint16_t prefix_check(const unsigned char *prefix)
+{
+    const uint16_t check = (uint16_t)(fields_of(prefix) * MIXER >> 48);
+    return check != 0 ? check : UINT16_MAX;
+}
+
+static uint32_t head_check(const unsigned char *prefix, const unsigned char *head)
+{
+    return (uint32_t)(XXH3_64bits(head, size_of(prefix)) ^ fields_of(prefix) * MIXER >> 32);
+}
+
+uint64_t seal_of_payloads(const struct raft_message *message)
+{
+    const size_t n = message_payloads(message);
+    uint64_t hash = 0;
+    for (size_t i = 0; i < n; i++) {
+        const struct raft_buffer payload = message_payload(message, i);
+        hash = hash * MIXER + XXH3_64bits(payload.base, payload.len);
+    }
+    return hash;
+}
+
+void seal_prefix(unsigned char *prefix)
+{
+    const uint16_t check = prefix_check(prefix);
+    prefix[1] = (unsigned char)check;
+    prefix[3] = (unsigned char)(check >> 8);
+}
+
+void seal_message(const struct raft_message *message, unsigned char *bytes)
+{
+    unsigned char *head = bytes + MESSAGE_PREFIX_BYTES;
+    if (message_payloads(message) > 0) {
+        little_endian_put(head + size_of(bytes) - 8, seal_of_payloads(message), 8);
+    }
+    seal_prefix(bytes);
+    little_endian_put(bytes + 4, head_check(bytes, head), 4);
+}
+
+bool seal_is_present(const unsigned char *prefix)
+{
+    return (prefix[1] | prefix[3]) != 0;
+}
+
+bool seal_prefix_holds(const unsigned char *prefix)
+{
+    return size_of(prefix) <= UINT32_MAX && prefix_check(prefix) == (prefix[1] | prefix[3] << 8);
+}
+
+bool seal_head_holds(const unsigned char *prefix, const unsigned char *head)
+{
+    return little_endian_get(prefix + 4, 4) == head_check(prefix, head);
+}

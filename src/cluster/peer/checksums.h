@@ -1,0 +1,32 @@
+/* The checksums of a message (messages.h). They are stored where libraft's format has zeros, which
+ * no earlier release reads. So every message has them, and nothing is negotiated.
+ *
+ *   place                           covers
+ *   prefix, bytes 1 and 3           type, version and size. Never 0
+ *   prefix, bytes 4 to 7            the head, by XXH3, and also type, version and size
+ *   the last 8 bytes of the head    the payloads, if the type has any: XXH3 of each
+ *
+ * The decoder checks each part before it trusts the size of the next part. The functions keep no
+ * state.
+ */
+#ifndef TIERKV_CLUSTER_PEER_CHECKSUMS_H
+#define TIERKV_CLUSTER_PEER_CHECKSUMS_H
+
+#include <raft.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+/* Adds the checksums to what message_head_write has written. */
+void seal_message(const struct raft_message *message, unsigned char *bytes);
+/* Adds only the prefix's own checksum. Used where no head follows the prefix. */
+void seal_prefix(unsigned char *prefix);
+
+/* Returns whether the prefix has a checksum. A message without one comes from an older release, or
+ * is damaged if earlier messages on its connection had checksums. */
+bool seal_is_present(const unsigned char *prefix);
+bool seal_prefix_holds(const unsigned char *prefix);
+bool seal_head_holds(const unsigned char *prefix, const unsigned char *head);
+/* Computes the checksum of the payloads, which belongs into the last 8 bytes of the head. */
+uint64_t seal_of_payloads(const struct raft_message *message);
+
+#endif

@@ -1,0 +1,49 @@
+/* Refuses a leader whose log contradicts the entries that this node has applied.
+ *
+ * Raft rules that out, unless disks were restored to an earlier time. libraft would not notice it
+ * after a restart, because its commit index is then lower than the state's index.
+ *
+ * Either side may be wrong. So at first the node only ignores that leader, does not vote for it
+ * again, and keeps its own log. A leader that most voters ignore steps down. A leader that commits
+ * an entry of its own term has a majority for its log, and this node is then "outvoted". Raft loop
+ * only.
+ */
+#ifndef TIERKV_CLUSTER_RAFT_DRIVER_LEADER_CONFLICT_H
+#define TIERKV_CLUSTER_RAFT_DRIVER_LEADER_CONFLICT_H
+
+#include <raft.h>
+#include <stdbool.h>
+
+struct driver;
+
+/* Only leader_conflict.c changes this struct. It is all zeros if the node has no state to compare with. */
+struct driver_leader_conflict {
+    bool is_open;
+    /* The state stores no terms, so the next two fields are derived from the log at the start. */
+    raft_term term_max;     /* An upper bound for the terms of the state's entries */
+    raft_index exact_index; /* Up to this index, log and state surely have the same entries */
+
+    struct {
+        raft_term term;
+        raft_index own_index; /* The lowest index of its own term that the leader has sent */
+        raft_index commit_index;
+    } heard; /* What the newest leader has sent */
+
+    /* The last refused leader, its term, and the disputed entry; zeros if there is none. Other
+     * modules may read these fields. */
+    raft_id leader;
+    raft_term term;
+    raft_index index;
+    bool is_outvoted; /* Never cleared. The driver's caller must stop the node */
+};
+
+/* Turns the check on. Call it after driver_start, before any message. `state_may_be_later` means
+ * that the state was copied from a node that did not send its term. The state may then have entries
+ * of terms that this node has never seen. */
+void driver_leader_conflict_open(struct driver *driver, bool state_may_be_later);
+/* Checks a received message. Returns true if it must be dropped before libraft sees it. */
+bool driver_dissents(struct driver *driver, const struct raft_message *message);
+/* Whether this node refuses the newest leader that it knows of. */
+bool driver_refuses_leader(const struct driver *driver);
+
+#endif

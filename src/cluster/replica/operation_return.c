@@ -1,0 +1,21 @@
+/* Finishes an operation that needs the leader: forwards it, lets it wait for all members, or
+ * returns it to its requester. */
+#include "cluster/replica/operation_return.h"
+
+#include "cluster/replica/replica_private.h"
+
+void operation_return(struct replica *replica, struct replica_operation *operation, int status)
+{
+    /* Do not wait for a leader on a node that was removed. It finds none unless it is added again.
+     */
+    const bool is_lost = status == REPLICA_NO_LEADER && atomic_load(&replica->status.removed);
+    if (operation->forward && !is_lost && forward_client_take(replica, operation, status)) {
+        return;
+    }
+    if (status == 0 && operation->type == REPLICA_WRITE && operation->everywhere &&
+        !operation->is_dry) {
+        confirm_take(replica, operation);
+    } else {
+        queue_return(replica, operation, status);
+    }
+}

@@ -1,0 +1,31 @@
+/* Decides which network addresses a health check may call. allowed_addresses.h states the rule. */
+#include "core/checks/allowed_addresses.h"
+
+#include "runtime/networks.h"
+
+#include <strings.h>
+
+bool check_rule_allows(const struct check_rule *rule, const char *address)
+{
+    /* A connection to the unspecified address goes to loopback. */
+    address = networks_contain("0.0.0.0", address) ? "127.0.0.1"
+              : networks_contain("::", address)    ? "::1"
+                                                   : address;
+    if (rule->refuses_loopback && networks_contain(NETWORKS_LOOPBACK, address)) {
+        return false;
+    }
+    return networks_contain(rule->networks, address) ||
+           (networks_contain(rule->from, address) && !networks_contain(rule->excluded, address));
+}
+
+const char *check_rule_from(const char *client, const char *own)
+{
+    return networks_contain(NETWORKS_LOCALHOST, client) ? own : client;
+}
+
+bool check_rule_is_same_machine(const char *host, const char *own, const char *other_host)
+{
+    return networks_is_loopback(other_host)
+               ? networks_is_loopback(host)
+               : strcasecmp(host, other_host) == 0 || networks_contain(own, other_host);
+}

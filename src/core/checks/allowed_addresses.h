@@ -1,0 +1,39 @@
+/* Decides which addresses a health check may call: the networks in the setting check-networks, and
+ * the address from which the check was registered.
+ *
+ * A client at 127.0.0.1 or ::1 runs on the same machine as the member that it calls, so all
+ * addresses of that machine count as the client's. The leader may run on another machine. There,
+ * some of these addresses, such as 127.0.0.1, would reach the leader's own machine, so the rule
+ * excludes them.
+ *
+ * Address lists have the format of runtime/networks.h. The functions have no side effects, and any
+ * thread may call them.
+ */
+#ifndef TIERKV_CORE_CHECKS_ALLOWED_ADDRESSES_H
+#define TIERKV_CORE_CHECKS_ALLOWED_ADDRESSES_H
+
+#include <stdbool.h>
+
+/* printf format of the error message. Its argument is the refused address. */
+#define CHECK_RULE_REFUSAL                                                                         \
+    "%s is not allowed: a check may call only the address from which it was registered, and the "  \
+    "networks in the setting check-networks"
+
+struct check_rule {
+    const char *networks; /* The value of the setting check-networks */
+    const char *from;     /* The addresses of the client that registered the check */
+    const char *excluded; /* Addresses that `from` does not allow, even if it lists them */
+    /* Refuse loopback even if `networks` allows it, because the check means another machine's
+     * loopback. */
+    bool refuses_loopback;
+};
+
+bool check_rule_allows(const struct check_rule *rule, const char *address);
+/* Returns the addresses that count as the client's: `own` for a client on localhost, otherwise
+ * `client`. `own` lists the addresses of the machine that received the request. */
+const char *check_rule_from(const char *client, const char *own);
+/* Whether two members run on one machine, by the hosts of their peer addresses. `own` has the addresses of
+ * the first member's machine. */
+bool check_rule_is_same_machine(const char *host, const char *own, const char *other_host);
+
+#endif

@@ -1,0 +1,335 @@
+/* Reports the keys that a list has read to the storage engine, for its hit rates and for placement.
+ * A "folder" list counts as a read of each key, and a "scan" does not (see list_accesses.h).
+ *
+ * Several calls can share one encoded response. To count those uses too, the response's keys are
+ * saved as "notes" in one part of a blob. That part holds a struct sample, and then a struct note
+ * and the key for each row. A cold value is saved after its key, so that promoting it needs no
+ * second disk read.
+ */
+#include "core/kv/list_accesses.h"
+
+#include "base/clock.h"
+#include "base/number.h"
+#include "core/kv/call.h"
+#include "core/kv/list_sizes.h"
+#include "tiers/lists.h"
+#include "tiers/observer.h"
+
+#include <string.h>
+#include <xxhash.h>
+
+/* Per-thread rate limit for looking up a list's keys in the engine, which costs half as much as
+ * reading the list. Above the limit, only one list in LOOKUP_STRIDE is looked up, and the others
+ * only raise their keys' access counts. Cold values are always looked up until they have had a
+ * chance to be promoted. */
+#define LOOKUPS_PER_MS  2
+#define LOOKUP_BURST_MS 16000
+#define LOOKUP_STRIDE   64
+/* Only some uses of a shared response touch its keys: the first SAMPLE_FIRST uses, then one in
+ * SAMPLE_STRIDE, and any use SAMPLE_PAUSE_MS or more after the last sample. */
+#define SAMPLE_FIRST    8
+#define SAMPLE_STRIDE   64
+#define SAMPLE_PAUSE_MS 250
+/* Most keys that one sample or one abandoned list looks up. The lookups block the event loop. */
+#define STEP_KEYS_MAX 8192
+/* A response larger than 1/NOTED_PART of the memory budget is not cached, so its keys are not
+ * saved. */
+#define NOTED_PART 16
+/* A list counts as short if it fits in 1/SHORT_PART of both the hot and the warm tier. */
+#define SHORT_PART 16
+/* The values of an abandoned list may evict up to 1/STASH_PART of the hot tier. */
+#define STASH_PART 4
+
+/* The sampling state of a shared response. All threads that use the response update it without a
+ * lock. A lost update only changes which uses are sampled. */
+struct sample {
+    struct list_part part;
+    _Atomic uint64_t n_answers, touched_ms;
+    _Atomic size_t next; /* Index of the key at which the next sample begins */
+    atomic_bool is_folder;
+};
+
+struct note {
+    uint32_t key_len, value_len;
+};
+
+/* Key accesses that are collected, to be reported to the engine together. */
+struct batch {
+    struct tiers_reader *reader;
+    bool looks_up;
+    enum tiers_tier tier; /* The tier from which the keys in `accesses` were read */
+    size_t n;
+    struct tiers_access accesses[64];
+};
+
+/* Returns whether the rate limit allows looking up `n` keys. Above the limit, lists are picked at
+ * random, because a fixed stride could match the cycle in which clients read. */
+static bool lookups_take(size_t n, uint64_t now_ms)
+{
+    /* `paid` is the time until which the rate limit is used up, in units of one lookup. */
+    static _Thread_local uint64_t paid, draws;
+
+    if (paid > (now_ms + LOOKUP_BURST_MS) * LOOKUPS_PER_MS) {
+        draws++;
+        return XXH3_64bits(&draws, sizeof(draws)) % LOOKUP_STRIDE == 0;
+    }
+    paid = number_most(paid, now_ms * LOOKUPS_PER_MS) + n;
+    return true;
+}
+
+static void batch_send(struct batch *batch)
+{
+    if (batch->looks_up || batch->tier == TIERS_TIER_COLD) {
+        tiers_reader_touch(batch->reader, TIERS_SPACE_USER, batch->accesses, batch->n);
+    } else {
+        tiers_reader_heat_add(batch->reader, batch->tier, batch->accesses, batch->n);
+    }
+    batch->n = 0;
+}
+
+static void batch_add(struct batch *batch, enum tiers_tier tier, struct tiers_access access)
+{
+    if (batch->n == sizeof(batch->accesses) / sizeof(*batch->accesses) ||
+        (tier != batch->tier && !batch->looks_up)) {
+        batch_send(batch);
+    }
+    batch->tier = tier;
+    batch->accesses[batch->n++] = access;
+}
+
+/* A read of a single key is excluded here, because the engine's lookup already counts it. */
+bool folder_is_asked(const struct kv_range *range, const struct kv_span *span)
+{
+    return !span->single && !span->empty && !range->keys_only && !range->count_only;
+}
+
+static bool is_counted(const struct kv_call *call)
+{
+    return call->reader != NULL && !call->peeks;
+}
+
+/* Returns false for a row that stands for a subfolder in a list with a separator. The keys behind
+ * such a row were not read. */
+static bool is_key(const struct kv_row *row)
+{
+    return row->mod_revision != 0;
+}
+
+static struct tiers_access access_of(const struct kv_row *row)
+{
+    return (struct tiers_access){row->key.at, row->key.n, row->value.n > 0 ? row->value.at : "",
+                                 row->value.n};
+}
+
+/* Returns the size limits for classifying a list. A list counts as a folder only if it leaves room
+ * for other values, on the SSD or in memory. */
+static struct list_limits limits_of(const struct kv_call *call)
+{
+    const uint64_t hot = tiers_reader_budget(call->reader, TIERS_TIER_HOT);
+    const uint64_t warm = tiers_reader_budget(call->reader, TIERS_TIER_WARM);
+
+    return (struct list_limits){.short_bytes = number_least(hot, warm) / SHORT_PART,
+                                .folder_bytes = number_most(warm - warm / 4, hot / 2)};
+}
+
+static struct list_part part_of(const struct folder_answer *answer)
+{
+    const struct kv_rows *rows = answer->rows;
+    const struct kv_bytes from = answer->span->from, to = answer->span->to;
+    struct list_part part = {.name = XXH3_64bits_withSeed(to.at, to.n, answer->filter),
+                             .from = list_mark_of(from, to),
+                             .last =
+                                 list_mark_of(rows->n > 0 ? rows->rows[rows->n - 1].key : from, to),
+                             .more = answer->more,
+                             .is_unbounded = to.n == 0};
+
+    for (size_t i = 0; i < rows->n; i++) {
+        part.bytes += rows->rows[i].key.n + rows->rows[i].value.n;
+    }
+    if (answer->more && rows->n > 0 && answer->count > rows->n) {
+        part.rest_bytes = part.bytes / rows->n * (answer->count - rows->n);
+    }
+    return part;
+}
+
+bool folder_judge(struct kv_call *call, const struct folder_answer *answer)
+{
+    if (!is_counted(call)) {
+        return false;
+    }
+    const struct list_part part = part_of(answer);
+    return list_sizes_note(call->list_sizes, &part, limits_of(call));
+}
+
+void folder_count(struct kv_call *call, const struct kv_row *rows, size_t n, bool is_folder)
+{
+    if (!is_counted(call)) {
+        return;
+    }
+    struct batch batch = {.reader = call->reader,
+                          .looks_up = is_folder && lookups_take(n, clock_now_ms())};
+    size_t scanned[TIERS_TIER_COLD + 1] = {0};
+    for (size_t i = 0; i < n; i++) {
+        if (is_folder && is_key(&rows[i])) {
+            batch_add(&batch, rows[i].tier, access_of(&rows[i]));
+        }
+        scanned[rows[i].tier] += is_key(&rows[i]);
+    }
+    batch_send(&batch);
+    for (enum tiers_tier tier = TIERS_TIER_HOT; !is_folder && tier <= TIERS_TIER_COLD; tier++) {
+        tiers_reader_scanned(call->reader, tier, scanned[tier]);
+    }
+}
+
+void folder_abandon(struct kv_call *call, bool is_reading)
+{
+    const struct fetch *fetch = &call->fetch;
+
+    if (!is_counted(call) || call->range.space != TIERS_SPACE_USER) {
+        if (is_reading) {
+            tiers_reader_range_cancel(call->reader, &call->range);
+        }
+        return;
+    }
+    const bool is_scan = fetch->span.to.n == 0 || fetch->bytes > limits_of(call).folder_bytes;
+    uint64_t evict_bytes =
+        is_scan ? 0 : tiers_reader_budget(call->reader, TIERS_TIER_HOT) / STASH_PART;
+    for (size_t i = 0, n = 0; i < fetch->rows.n && n < STEP_KEYS_MAX; i++) {
+        if (fetch->rows.rows[i].tier == TIERS_TIER_COLD) {
+            const struct tiers_access access = access_of(&fetch->rows.rows[i]);
+            tiers_reader_stash(call->reader, TIERS_SPACE_USER, &access, &evict_bytes);
+            n++;
+        }
+    }
+    if (is_reading) {
+        tiers_reader_range_abandon(call->reader, &call->range, evict_bytes);
+    }
+}
+
+/* ---- Responses that several calls share ---- */
+
+bool folder_keys_note(struct kv_call *call, const struct folder_answer *answer)
+{
+    const struct budget *budget = call->account.budget;
+    const struct list_part part = part_of(answer);
+    struct kv_page *page = &call->page;
+    struct text text = {0};
+
+    for (size_t i = 0; i < answer->rows->n; i++) {
+        page->n_keys += is_key(&answer->rows->rows[i]);
+    }
+    if (page->n_keys == 0 || (budget != NULL && part.bytes > budget_max(budget) / NOTED_PART)) {
+        return true;
+    }
+    if ((page->keys = blob_new(&call->account)) == NULL) {
+        return false;
+    }
+    const struct sample sample = {.part = part};
+    (void)text_room(&text, sizeof(sample) +
+                               page->n_keys * (sizeof(struct note) + answer->rows->rows->key.n));
+    text_add(&text, (const char *)&sample, sizeof(sample));
+    for (size_t i = 0; i < answer->rows->n; i++) {
+        const struct kv_row *row = &answer->rows->rows[i];
+        if (!is_key(row)) {
+            continue;
+        }
+        const bool has_value = row->tier == TIERS_TIER_COLD && is_counted(call);
+        const struct note note = {(uint32_t)row->key.n, has_value ? (uint32_t)row->value.n : 0};
+        const size_t n = sizeof(note) + note.key_len + note.value_len;
+        char *out = text_room(&text, n);
+        if (out != NULL) {
+            out = mempcpy(mempcpy(out, &note, sizeof(note)), row->key.at, note.key_len);
+            if (note.value_len > 0) {
+                memcpy(out, row->value.at, note.value_len);
+            }
+            text.n += n;
+        }
+    }
+    if (!blob_add(page->keys, &text)) {
+        return false;
+    }
+    blob_complete(page->keys);
+    return true;
+}
+
+static struct tiers_access note_take(const char **at)
+{
+    struct note note;
+    const char *key = *at + sizeof(note);
+
+    memcpy(&note, *at, sizeof(note));
+    *at = key + note.key_len + note.value_len;
+    return (struct tiers_access){key, note.key_len, note.value_len > 0 ? key + note.key_len : NULL,
+                                 note.value_len};
+}
+
+static void keys_touch(struct tiers_reader *reader, const struct kv_page *page,
+                       struct sample *sample)
+{
+    const size_t first = sample->next, end = number_least(first + STEP_KEYS_MAX, page->n_keys);
+    const char *at = (const char *)(sample + 1);
+    struct batch batch = {.reader = reader,
+                          .looks_up = lookups_take(end - first, sample->touched_ms)};
+
+    sample->next = end < page->n_keys ? end : 0;
+    for (size_t i = 0; i < end; i++) {
+        const struct tiers_access access = note_take(&at);
+        if (i >= first) {
+            const bool is_cold = access.value != NULL && sample->n_answers <= SAMPLE_STRIDE;
+            batch_add(&batch, is_cold ? TIERS_TIER_COLD : TIERS_TIER_HOT, access);
+        }
+    }
+    batch_send(&batch);
+    tiers_reader_hits_add(reader, page->n_keys - (end - first));
+}
+
+/* Reports an evenly spaced sample of the page's keys to the observer of reads (tiers/observer.h).
+ * The sample has at most TIERS_OBSERVED_SHARE keys, each weighted for the keys that are skipped. */
+static void keys_observe(struct tiers_reader *reader, const struct kv_page *page, uint64_t turn)
+{
+    const uint32_t stride = 1 + (uint32_t)(page->n_keys / TIERS_OBSERVED_SHARE);
+    const char *at = page->keys->parts->bytes + sizeof(struct sample);
+
+    for (size_t i = 0; i < page->n_keys; i++) {
+        const struct tiers_access access = note_take(&at);
+        if ((turn + i) % stride == 0) {
+            tiers_reader_observer_tell(reader, &(struct tiers_observed){access.key, access.key_len,
+                                                                        TIERS_TIER_HOT, stride});
+        }
+    }
+}
+
+void folder_count_shared(struct kv_call *call, const struct kv_page *page, uint64_t now_ms)
+{
+    if (page->n_keys == 0 || !is_counted(call)) {
+        return;
+    }
+    if (page->keys == NULL) {
+        tiers_reader_scanned(call->reader, TIERS_TIER_HOT, page->n_keys);
+        return;
+    }
+    struct sample *sample = (void *)page->keys->parts->bytes;
+    const uint64_t turn = ++sample->n_answers;
+    const bool is_sampled = turn <= SAMPLE_FIRST || turn % SAMPLE_STRIDE == 0 ||
+                            now_ms >= sample->touched_ms + SAMPLE_PAUSE_MS;
+    if (is_sampled) {
+        /* Note the list up to twice, so that it counts as repeated. A shared response is always a
+         * repeat, even if other lists have evicted its first entry from list_sizes. */
+        bool is_folder = false;
+        for (int i = 0; i < 2 && !is_folder; i++) {
+            is_folder = list_sizes_note(call->list_sizes, &sample->part, limits_of(call));
+        }
+        sample->is_folder = is_folder;
+        sample->touched_ms = now_ms;
+    }
+    if (!sample->is_folder) {
+        tiers_reader_scanned(call->reader, TIERS_TIER_HOT, page->n_keys);
+    } else if (is_sampled) {
+        keys_touch(call->reader, page, sample);
+    } else {
+        tiers_reader_hits_add(call->reader, page->n_keys);
+        if (tiers_reader_observer_draw(call->reader)) {
+            keys_observe(call->reader, page, turn);
+        }
+    }
+}

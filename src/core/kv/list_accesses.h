@@ -1,0 +1,46 @@
+/* Reports lists with values to the tiers. Every listed key counts in the hit rates.
+ *
+ * A list is either a "folder" that an application loads, or a "scan"; list_sizes.h tells them
+ * apart. Listing a folder also counts as a read of each key, which may move the value to a faster
+ * tier. A scan moves nothing. A call with `peeks` set counts nothing.
+ */
+#ifndef TIERKV_CORE_KV_LIST_ACCESSES_H
+#define TIERKV_CORE_KV_LIST_ACCESSES_H
+
+#include "core/kv/request.h"
+#include "core/kv/step.h"
+
+/* Returns whether the request lists a range of keys with their values. `span` is the request's key
+ * range. */
+bool folder_is_asked(const struct kv_range *range, const struct kv_span *span);
+
+/* One response, or page, of a list. */
+struct folder_answer {
+    const struct kv_span *span; /* The list's key range, starting where this page starts */
+    const struct kv_rows *rows;
+    uint64_t count;  /* Number of keys in `span`, or a lower bound if that is unknown */
+    uint64_t filter; /* Identifies the way in which the list omits keys; 0 if it omits none */
+    bool more;
+};
+
+/* Records the size of a response, and returns true if its list is a folder and not a scan. Call it
+ * once for each response. */
+bool folder_judge(struct kv_call *call, const struct folder_answer *answer);
+/* Reports `n` rows of a response to the tiers. `is_folder` is the result of folder_judge(). */
+void folder_count(struct kv_call *call, const struct kv_row *rows, size_t n, bool is_folder);
+/* Handles a call that is abandoned during KV_STEP_READ. Puts the cold values read so far into the
+ * hot tier, so that a retry finds them there. With `is_reading`, the engine is still reading
+ * call->range, and that read is cancelled. */
+void folder_abandon(struct kv_call *call, bool is_reading);
+
+/* ---- Responses that several calls share ---- */
+
+/* Saves the response's keys in call->page.keys and n_keys, for folder_count_shared(). Returns false
+ * if out of memory. */
+bool folder_keys_note(struct kv_call *call, const struct folder_answer *answer);
+
+/* Counts the use of a page that another call has read. Every use counts in the hit rates, but only
+ * a sample of the uses touches the individual keys. */
+void folder_count_shared(struct kv_call *call, const struct kv_page *page, uint64_t now_ms);
+
+#endif

@@ -1,0 +1,98 @@
+/* Counts the hosts (`tierkv sync`, `render` or `exec` processes) that poll this node, by their
+ * state. A host has one long poll for each of its prefixes, and only its newest report counts. */
+#include "core/watch/host_counts.h"
+
+#include "base/array.h"
+#include "base/form/marker.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <xxhash.h>
+
+struct headcount {
+    struct headcount_report {
+        uint64_t process, serial;
+        enum host_counts_state state;
+    } * reports;
+    size_t n, capacity;
+    uint64_t now_ms;
+    bool is_cut;
+};
+
+static enum host_counts_state state_of(const struct delivery_report *report)
+{
+    const bool has_nothing = report->applied == 0 && *report->failure != '\0';
+    return has_nothing || strcmp(report->health, "failing") == 0     ? HOST_COUNTS_FAILING
+           : report->failed > report->applied || report->busy_ms > 0 ? HOST_COUNTS_BEHIND
+                                                                     : HOST_COUNTS_OK;
+}
+
+/* Returns the state that one poll indicates for its host, or HOST_COUNTS_STATES if the poll is not
+ * counted. */
+static enum host_counts_state poll_judge(const struct spectator *spectator, uint64_t now_ms)
+{
+    const struct delivery_report *report = spectator->delivery;
+    /* Skip ordinary watchers, and polls for a rollout's plan. A host may poll for the plan on one
+     * node, and for its keys on another. */
+    if (report == NULL || (spectator->keys.from_len >= FORM_STAGE_BYTES &&
+                           memcmp(spectator->keys.from, FORM_STAGE, FORM_STAGE_BYTES) == 0)) {
+        return HOST_COUNTS_STATES;
+    }
+    const bool has_ended = report->read == 0 && report->applied == 0 && *report->failure != '\0';
+    if (spectator->left_ms == 0 || has_ended) {
+        return state_of(report);
+    }
+    return now_ms >= spectator->left_ms + HOST_COUNTS_SILENCE_MS ? HOST_COUNTS_SILENT
+           : spectator->is_woken || report->busy_ms > 0          ? state_of(report)
+                                                                 : HOST_COUNTS_STATES;
+}
+
+static void report_add(void *context, const struct spectator *spectator, uint64_t revision)
+{
+    struct headcount *headcount = context;
+    const struct delivery_report *report = spectator->delivery;
+    const enum host_counts_state state = poll_judge(spectator, headcount->now_ms);
+    (void)revision;
+    if (state == HOST_COUNTS_STATES) {
+        return;
+    }
+    if (!array_reserve(&headcount->reports, &headcount->capacity, headcount->n + 1)) {
+        headcount->is_cut = true;
+        return;
+    }
+    headcount->reports[headcount->n++] = (struct headcount_report){
+        XXH3_64bits_withSeed(report->host, strlen(report->host), report->run),
+        state == HOST_COUNTS_SILENT ? 0 : report->serial, state};
+}
+
+/* Orders reports by process, then newest first, then in the order of enum host_counts_state. */
+static int reports_compare(const void *a, const void *b)
+{
+    const struct headcount_report *first = a, *second = b;
+    if (first->process != second->process) {
+        return first->process < second->process ? -1 : 1;
+    }
+    if (first->serial == second->serial) {
+        return (int)first->state - (int)second->state;
+    }
+    return (first->serial < second->serial) - (first->serial > second->serial);
+}
+
+bool host_counts_take(struct watcher_registry *audience, uint64_t now_ms,
+                      size_t ret_counts[static HOST_COUNTS_STATES])
+{
+    static const unsigned char none[1];
+    struct headcount headcount = {.now_ms = now_ms};
+    watcher_registry_visit(audience, &(struct range_keys){none, none, 0, 0}, report_add,
+                           &headcount);
+    if (headcount.n > 0) {
+        qsort(headcount.reports, headcount.n, sizeof(*headcount.reports), reports_compare);
+    }
+    memset(ret_counts, 0, HOST_COUNTS_STATES * sizeof(*ret_counts));
+    for (size_t i = 0; i < headcount.n; i++) {
+        ret_counts[headcount.reports[i].state] +=
+            i == 0 || headcount.reports[i].process != headcount.reports[i - 1].process;
+    }
+    free(headcount.reports);
+    return !headcount.is_cut;
+}

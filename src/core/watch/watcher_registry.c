@@ -1,0 +1,327 @@
+/* The registry of this node's watchers (interface in watcher_registry.h). A "spectator" describes a
+ * watcher, and a "seat" is its entry. After a long poll ends, its seat stays listed as "vacant" for
+ * a while.
+ *
+ * The seats are in a hash table with one mutex for each bucket ("row"). So neither other event
+ * loops nor a traversal block a watcher for long. No thread holds two of these mutexes at once.
+ */
+#include "core/watch/watcher_registry.h"
+
+#include "base/key.h"
+
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/queue.h>
+#include <xxhash.h>
+
+#define ROWS 256
+
+struct seat {
+    TAILQ_ENTRY(seat) link;
+    _Atomic uint64_t revision;
+    uint64_t left_ms;
+    atomic_bool is_woken;
+    /* The status report of `tierkv sync`, `render` or `exec`; NULL for other clients. */
+    struct delivery_report *delivery;
+    uint64_t process; /* Id of the reporting process; 0 if `delivery` is NULL */
+    /* This poll is still open, but its process has started a newer poll or has exited. */
+    bool is_replaced;
+    /* Hash of all fields below, and of the report's host and command. Seats with equal hashes count
+     * as the same watcher. */
+    uint64_t hash;
+    struct source source;
+    uint32_t bytes, from_len, to_len;
+    uint8_t api;
+    bool polls;
+    /* The range's two bounds, then the NUL-terminated client name and user name. */
+    unsigned char texts[];
+};
+
+TAILQ_HEAD(seats, seat);
+
+struct row {
+    pthread_mutex_t mutex;
+    struct seats taken, vacant; /* Active watches and ended polls, each newest first */
+};
+
+struct watcher_registry {
+    _Atomic size_t vacant_bytes;
+    /* Ids of processes that have recently exited, indexed by id % ROWS. */
+    _Atomic uint64_t dismissed[ROWS];
+    struct row rows[ROWS];
+};
+
+struct watcher_registry *watcher_registry_new(void)
+{
+    struct watcher_registry *audience = calloc(1, sizeof(*audience));
+    for (size_t i = 0; audience != NULL && i < ROWS; i++) {
+        pthread_mutex_init(&audience->rows[i].mutex, NULL);
+        TAILQ_INIT(&audience->rows[i].taken);
+        TAILQ_INIT(&audience->rows[i].vacant);
+    }
+    return audience;
+}
+
+void watcher_registry_free(struct watcher_registry *audience)
+{
+    if (audience == NULL) {
+        return;
+    }
+    watcher_registry_sweep(audience, UINT64_MAX);
+    for (size_t i = 0; i < ROWS; i++) {
+        pthread_mutex_destroy(&audience->rows[i].mutex);
+    }
+    free(audience);
+}
+
+/* Returns the length of the client's name, truncated to the limit at a UTF-8 character boundary. */
+static size_t client_length(const char *client)
+{
+    size_t n = strnlen(client, WATCHER_REGISTRY_CLIENT_BYTES_MAX);
+    while (n > 0 && ((unsigned char)client[n] & 0xc0) == 0x80) {
+        n--;
+    }
+    return n;
+}
+
+static unsigned char *append(unsigned char *at, const void *bytes, size_t n)
+{
+    if (n == 0) {
+        return at;
+    }
+    return mempcpy(at, bytes, n);
+}
+
+/* Returns a non-zero id for the reporting process. The network address is not part of the id,
+ * because the polls of one process may pass through different proxies. */
+static uint64_t process_of(const char *user, const struct delivery_report *delivery)
+{
+    const uint64_t hash = XXH3_64bits_withSeed(user, strlen(user), delivery->run);
+    return XXH3_64bits_withSeed(delivery->host, strlen(delivery->host), hash) | UINT64_C(1) << 63;
+}
+
+static struct seat *seat_new(const struct spectator *spectator)
+{
+    const struct range_keys *keys = &spectator->keys;
+    const size_t client_len = client_length(spectator->client), user_len = strlen(spectator->user);
+    const size_t bytes =
+        sizeof(struct seat) + keys->from_len + keys->to_len + client_len + user_len + 2;
+    struct seat *seat = calloc(1, bytes);
+    if (seat == NULL) {
+        return NULL;
+    }
+    seat->source = spectator->source;
+    seat->bytes = (uint32_t)bytes;
+    seat->from_len = (uint32_t)keys->from_len;
+    seat->to_len = (uint32_t)keys->to_len;
+    seat->api = (uint8_t)spectator->api;
+    seat->polls = spectator->polls;
+    unsigned char *at = append(seat->texts, keys->from, keys->from_len);
+    at = append(at, keys->to, keys->to_len);
+    at = append(at, spectator->client, client_len);
+    append(at + 1, spectator->user, user_len);
+    const size_t skipped = offsetof(struct seat, source);
+    seat->hash = XXH3_64bits((char *)seat + skipped, bytes - skipped);
+    const struct delivery_report *delivery = spectator->delivery;
+    if (delivery == NULL) {
+        return seat;
+    }
+    if ((seat->delivery = malloc(sizeof(*delivery))) == NULL) {
+        free(seat);
+        return NULL;
+    }
+    *seat->delivery = *delivery;
+    seat->process = process_of(spectator->user, delivery);
+    seat->bytes += (uint32_t)sizeof(*delivery);
+    seat->hash = XXH3_64bits_withSeed(delivery->host, strlen(delivery->host), seat->hash);
+    seat->hash = XXH3_64bits_withSeed(delivery->command, strlen(delivery->command), seat->hash);
+    return seat;
+}
+
+static void seat_free(struct seat *seat)
+{
+    free(seat->delivery);
+    free(seat);
+}
+
+static bool is_last(const struct seat *seat)
+{
+    return seat->delivery != NULL && seat->delivery->is_last;
+}
+
+/* Returns the newest seat of the same watcher in `seats`, or NULL. With `of_run`, the seat must
+ * also belong to the same process. */
+static struct seat *former_find(const struct seats *seats, const struct seat *seat, bool of_run)
+{
+    struct seat *former = TAILQ_FIRST(seats);
+    while (former != NULL && (former->hash != seat->hash || is_last(former) ||
+                              (of_run && (former->delivery == NULL ||
+                                          former->delivery->run != seat->delivery->run)))) {
+        former = TAILQ_NEXT(former, link);
+    }
+    return former;
+}
+
+static void vacant_free(struct watcher_registry *audience, struct row *row, struct seat *seat)
+{
+    TAILQ_REMOVE(&row->vacant, seat, link);
+    atomic_fetch_sub(&audience->vacant_bytes, seat->bytes);
+    seat_free(seat);
+}
+
+struct seat *watcher_registry_enter(struct watcher_registry *audience,
+                                    const struct spectator *spectator, uint64_t revision)
+{
+    struct seat *seat = seat_new(spectator);
+    if (seat == NULL) {
+        return NULL;
+    }
+    seat_sent(seat, revision);
+    struct row *row = &audience->rows[seat->hash % ROWS];
+    pthread_mutex_lock(&row->mutex);
+    const bool has_run = seat->polls && seat->delivery != NULL && seat->delivery->run != 0;
+    seat->is_replaced = has_run && audience->dismissed[seat->process % ROWS] == seat->process;
+    struct seat *former = has_run ? former_find(&row->vacant, seat, true) : NULL;
+    struct seat *open = has_run && former == NULL ? former_find(&row->taken, seat, true) : NULL;
+    const struct seat *known = open != NULL ? open : former;
+    if (known != NULL && known->delivery->serial > seat->delivery->serial) {
+        *seat->delivery = *known->delivery; /* This poll arrived late, so keep the newer report. */
+    }
+    if (open != NULL) {
+        open->is_replaced = true;
+    } else if (former == NULL && seat->polls && !seat->is_replaced) {
+        former = former_find(&row->vacant, seat, false);
+    }
+    if (former != NULL) {
+        vacant_free(audience, row, former);
+    }
+    TAILQ_INSERT_HEAD(&row->taken, seat, link);
+    pthread_mutex_unlock(&row->mutex);
+    return seat;
+}
+
+void seat_sent(struct seat *seat, uint64_t revision)
+{
+    if (seat != NULL) {
+        atomic_store_explicit(&seat->revision, revision, memory_order_relaxed);
+    }
+}
+
+void seat_wake(struct seat *seat)
+{
+    if (seat != NULL) {
+        atomic_store_explicit(&seat->is_woken, true, memory_order_relaxed);
+    }
+}
+
+static void row_sweep(struct watcher_registry *audience, struct row *row, uint64_t now_ms)
+{
+    struct seat *oldest = TAILQ_LAST(&row->vacant, seats);
+    while (oldest != NULL &&
+           (now_ms >= oldest->left_ms + WATCHER_REGISTRY_VACANT_MS ||
+            atomic_load(&audience->vacant_bytes) > WATCHER_REGISTRY_VACANT_BYTES_MAX)) {
+        struct seat *next = TAILQ_PREV(oldest, seats, link);
+        vacant_free(audience, row, oldest);
+        oldest = next;
+    }
+}
+
+void watcher_registry_leave(struct watcher_registry *audience, struct seat *seat, uint64_t now_ms)
+{
+    if (seat == NULL) {
+        return;
+    }
+    struct row *row = &audience->rows[seat->hash % ROWS];
+    pthread_mutex_lock(&row->mutex);
+    TAILQ_REMOVE(&row->taken, seat, link);
+    if (seat->polls && now_ms != 0 && (!seat->is_replaced || is_last(seat))) {
+        seat->left_ms = now_ms;
+        TAILQ_INSERT_HEAD(&row->vacant, seat, link);
+        atomic_fetch_add(&audience->vacant_bytes, seat->bytes);
+        row_sweep(audience, row, now_ms);
+    } else {
+        seat_free(seat);
+    }
+    pthread_mutex_unlock(&row->mutex);
+}
+
+void watcher_registry_dismiss(struct watcher_registry *audience, const char *user,
+                              const struct delivery_report *delivery)
+{
+    const uint64_t process = process_of(user, delivery);
+    audience->dismissed[process % ROWS] = process;
+    for (struct row *row = audience->rows; row < audience->rows + ROWS; row++) {
+        pthread_mutex_lock(&row->mutex);
+        for (struct seat *seat = TAILQ_FIRST(&row->taken); seat != NULL;
+             seat = TAILQ_NEXT(seat, link)) {
+            seat->is_replaced |= seat->process == process;
+        }
+        for (struct seat *seat = TAILQ_FIRST(&row->vacant), *next; seat != NULL; seat = next) {
+            next = TAILQ_NEXT(seat, link);
+            if (seat->process == process && !is_last(seat)) {
+                vacant_free(audience, row, seat);
+            }
+        }
+        pthread_mutex_unlock(&row->mutex);
+    }
+}
+
+void watcher_registry_sweep(struct watcher_registry *audience, uint64_t now_ms)
+{
+    for (size_t i = 0; i < ROWS && atomic_load(&audience->vacant_bytes) > 0; i++) {
+        pthread_mutex_lock(&audience->rows[i].mutex);
+        row_sweep(audience, &audience->rows[i], now_ms);
+        pthread_mutex_unlock(&audience->rows[i].mutex);
+    }
+}
+
+static bool begins_before_end(const struct range_keys *a, const struct range_keys *b)
+{
+    return b->to_len == 0 || key_compare(a->from, a->from_len, b->to, b->to_len) < 0;
+}
+
+static void seats_visit(const struct seats *seats, const struct range_keys *keys, bool have_left,
+                        void (*visit)(void *, const struct spectator *, uint64_t), void *context)
+{
+    for (struct seat *seat = TAILQ_FIRST(seats); seat != NULL; seat = TAILQ_NEXT(seat, link)) {
+        const struct range_keys own = {seat->texts, seat->texts + seat->from_len, seat->from_len,
+                                       seat->to_len};
+        if ((is_last(seat) ? have_left : !have_left && !seat->is_replaced) &&
+            begins_before_end(&own, keys) && begins_before_end(keys, &own)) {
+            const char *client = (const char *)own.to + own.to_len;
+            const struct spectator spectator = {client,         client + strlen(client) + 1,
+                                                seat->source,   seat->api,
+                                                seat->polls,    own,
+                                                seat->delivery, seat->left_ms,
+                                                seat->is_woken};
+            visit(context, &spectator, atomic_load_explicit(&seat->revision, memory_order_relaxed));
+        }
+    }
+}
+
+void watcher_registry_visit(struct watcher_registry *audience, const struct range_keys *keys,
+                            void (*visit)(void *context, const struct spectator *,
+                                          uint64_t revision),
+                            void *context)
+{
+    for (struct row *row = audience->rows; row < audience->rows + ROWS; row++) {
+        pthread_mutex_lock(&row->mutex);
+        seats_visit(&row->taken, keys, false, visit, context);
+        seats_visit(&row->vacant, keys, false, visit, context);
+        pthread_mutex_unlock(&row->mutex);
+    }
+}
+
+void watcher_registry_visit_left(struct watcher_registry *audience, const struct range_keys *keys,
+                                 void (*visit)(void *context, const struct spectator *,
+                                               uint64_t revision),
+                                 void *context)
+{
+    for (struct row *row = audience->rows; row < audience->rows + ROWS; row++) {
+        pthread_mutex_lock(&row->mutex);
+        seats_visit(&row->vacant, keys, true, visit, context);
+        pthread_mutex_unlock(&row->mutex);
+    }
+}

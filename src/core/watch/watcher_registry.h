@@ -1,0 +1,108 @@
+/* A registry of who watches which keys on this node, and up to which revision each watcher has been
+ * sent changes. The functions are thread-safe.
+ *
+ * A watcher (a "spectator") gets an entry (a "seat") when it starts. Recording each delivery then
+ * costs one atomic store. When a long poll ends, its seat stays listed as "vacant" for a minute.
+ * The same client's next poll replaces it, on any event loop. If the vacant seats exceed
+ * WATCHER_REGISTRY_VACANT_BYTES_MAX in total, older ones are dropped early.
+ */
+#ifndef TIERKV_CORE_WATCH_WATCHER_REGISTRY_H
+#define TIERKV_CORE_WATCH_WATCHER_REGISTRY_H
+
+#include "core/watch/ranges.h"
+#include "runtime/source.h"
+
+#define WATCHER_REGISTRY_VACANT_MS        60000
+#define WATCHER_REGISTRY_VACANT_BYTES_MAX (2u << 20)
+/* Longest client name that is stored. Longer names are truncated. */
+#define WATCHER_REGISTRY_CLIENT_BYTES_MAX 64
+/* Buffer size for a copy of the client's name. It includes the NUL, and one extra byte that shows
+ * whether the limit would split a UTF-8 character. */
+#define WATCHER_REGISTRY_CLIENT_ROOM (WATCHER_REGISTRY_CLIENT_BYTES_MAX + 2)
+
+enum watcher_registry_api {
+    WATCHER_REGISTRY_NATIVE,
+    WATCHER_REGISTRY_ETCD,
+    WATCHER_REGISTRY_CONSUL
+};
+
+#define WATCHER_REGISTRY_HOST_BYTES_MAX    64
+#define WATCHER_REGISTRY_FAILURE_BYTES_MAX 120
+#define WATCHER_REGISTRY_WORD_BYTES_MAX    16
+
+/* The status that a `tierkv sync`, `render` or `exec` process reports with its polls. The strings
+ * are UTF-8. */
+struct delivery_report {
+    const char *command; /* The command's name, as a static string */
+    /* Identifies the process; 0 if unknown. A later report with the same `run` replaces the earlier
+     * one. */
+    uint64_t run;
+    uint64_t serial;                /* Increases whenever the process's report changes */
+    uint64_t read, applied, failed; /* Last revisions read, applied, and failed to apply */
+    uint64_t failed_ms;             /* Unix time of the failure, by the reporting host's clock */
+    char host[WATCHER_REGISTRY_HOST_BYTES_MAX + 1];
+    char failure[WATCHER_REGISTRY_FAILURE_BYTES_MAX +
+                 1]; /* Error message; empty if nothing has failed */
+    bool is_last; /* The final report of an exiting process; see watcher_registry_visit_left(). */
+    bool is_unaffected; /* The rollout's candidate values have not changed this process's output. */
+    /* The process takes part in rollouts. Each of the next four strings may be empty. */
+    bool in_rollouts;
+    char candidate[WATCHER_REGISTRY_WORD_BYTES_MAX + 1],
+        rejected[WATCHER_REGISTRY_WORD_BYTES_MAX + 1],
+        previewed[WATCHER_REGISTRY_WORD_BYTES_MAX + 1], health[WATCHER_REGISTRY_WORD_BYTES_MAX + 1];
+    /* Results with the previewed candidate: the number of failed health checks, and how long the
+     * checks have been passing. In `hidden`, bit i % 32 is set if change i of the rollout does not
+     * reach the process's output. */
+    uint64_t failed_checks, healthy_ms, hidden;
+    /* If not 0, this report is not a poll. It says that the process has been applying a change for
+     * this long. */
+    uint64_t busy_ms;
+};
+
+struct spectator {
+    const char *client, *user; /* Names of the client and the user; empty if absent */
+    struct source source;
+    enum watcher_registry_api api;
+    bool polls;
+    struct range_keys keys;
+    const struct delivery_report *delivery; /* The client's status report; may be NULL */
+    /* Set only for `visit` callbacks: when the last poll ended, or 0 if it is still waiting. */
+    uint64_t left_ms;
+    bool is_woken; /* Set only for `visit` callbacks: the last poll returned a change. */
+};
+
+struct watcher_registry *watcher_registry_new(void); /* Returns NULL if out of memory */
+/* Frees the registry, which may be NULL. All watchers must have left. */
+void watcher_registry_free(struct watcher_registry *audience);
+
+/* Registers a watcher that has seen everything up to `revision`. Copies *spectator. Returns NULL if
+ * out of memory; all functions that take a seat accept NULL. */
+struct seat *watcher_registry_enter(struct watcher_registry *audience,
+                                    const struct spectator *spectator, uint64_t revision);
+/* Records that the watcher has been sent all changes of its keys up to `revision`. */
+void seat_sent(struct seat *seat, uint64_t revision);
+/* Records that the watcher's poll is ending because a key has changed. */
+void seat_wake(struct seat *seat);
+/* Unregisters a watcher. A long poll stays listed as vacant, unless `now_ms` is 0. */
+void watcher_registry_leave(struct watcher_registry *audience, struct seat *seat, uint64_t now_ms);
+/* Records that the process identified by `user` and `delivery` has exited. Its polls are no longer
+ * listed, including any that arrive late. */
+void watcher_registry_dismiss(struct watcher_registry *audience, const char *user,
+                              const struct delivery_report *delivery);
+/* Frees the seats that have been vacant for too long. Call it about once a second. */
+void watcher_registry_sweep(struct watcher_registry *audience, uint64_t now_ms);
+
+/* Calls `visit` for each watcher whose range overlaps `keys`. A mutex is held during the callback.
+ */
+void watcher_registry_visit(struct watcher_registry *audience, const struct range_keys *keys,
+                            void (*visit)(void *context, const struct spectator *,
+                                          uint64_t revision),
+                            void *context);
+/* Like watcher_registry_visit(), for the final reports of processes that have exited cleanly. These reports
+ * are kept as long as vacant seats. */
+void watcher_registry_visit_left(struct watcher_registry *audience, const struct range_keys *keys,
+                                 void (*visit)(void *context, const struct spectator *,
+                                               uint64_t revision),
+                                 void *context);
+
+#endif

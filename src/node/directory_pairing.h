@@ -1,0 +1,43 @@
+/* Checks whether a cold directory belongs to a data directory. Changes no file.
+ *
+ * Both directories have an owner file (owner.h), except those from releases 0.1 to 0.3. Without
+ * owner files, the history must match the node's cluster and log. The engine later compares the
+ * cold segments with its index.
+ *
+ * Unless stated otherwise, functions return 0, or -1 with a message in own->error_text. Main thread
+ * only.
+ */
+#ifndef TIERKV_NODE_DIRECTORY_PAIRING_H
+#define TIERKV_NODE_DIRECTORY_PAIRING_H
+
+#include "node/datadir.h"
+#include "node/own_files.h"
+#include "node/owner.h"
+
+struct pairing {
+    const struct datadir *datadir;  /* Borrowed; provides the paths and the live state's number */
+    const struct own_files *own;    /* Borrowed; provides the buffer for the error text */
+    struct owner owner, cold_owner; /* The owner files of both directories; set by pairing_read */
+};
+
+/* Reads the owner files of both directories. Call it before the other functions. */
+int pairing_read(struct pairing *pairing);
+/* Fails if data_dir is really a node's cold directory, if cold_dir is really a data directory, or
+ * if either is the folder of a state. */
+int pairing_roles_check(const struct pairing *pairing);
+/* pairing_check checks that the cold directory belongs to the data directory, which must have a
+ * state. Returns 0, -1 for a mismatch, or PAIRING_UNREAD if a file cannot be read. Both failures
+ * set the error text. */
+#define PAIRING_UNREAD (-2)
+int pairing_check(const struct pairing *pairing);
+/* Checks that the cold directory is unused or belongs to `member`, so that the member may give up
+ * its data. Works even if the data directory is lost. */
+int pairing_member_check(const struct pairing *pairing, const struct datadir_member *member);
+/* Returns 1 if any node has left data or its name in the cold directory, 0 if not, or -1 on error.
+ */
+int pairing_cold_is_used(const struct pairing *pairing);
+/* Writes an error text that says that the cold directory belongs to another data directory,
+ * followed by `advice`. Returns -1. */
+int pairing_refuse(const struct pairing *pairing, const char *advice);
+
+#endif

@@ -1,0 +1,135 @@
+/* Asks another node for its status over HTTP, and parses lists of addresses. Any thread may call
+ * these functions. */
+#include "node/remote_status.h"
+
+#include "client/library/call.h"
+#include "tierkv/client.h"
+
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+static uint64_t status_hex_get(const json_t *status, const char *name)
+{
+    const char *text = json_string_value(json_object_get(status, name));
+    return text != NULL ? strtoull(text, NULL, 16) : 0;
+}
+
+static void status_text_get(const json_t *status, const char *name, char *ret_text, size_t size)
+{
+    const char *text = json_string_value(json_object_get(status, name));
+    snprintf(ret_text, size, "%s", text != NULL ? text : "");
+}
+
+static uint64_t tiers_number_get(const json_t *status, const char *name)
+{
+    return (uint64_t)json_integer_value(json_object_get(json_object_get(status, "tiers"), name));
+}
+
+static bool status_parse(const char *text, struct neighbour *ret_neighbour)
+{
+    json_t *status = json_loads(text, 0, NULL);
+    const char *name = json_string_value(json_object_get(status, "id"));
+    const bool valid = name != NULL && json_object_get(status, "incarnation") != NULL;
+    if (valid) {
+        *ret_neighbour =
+            (struct neighbour){.incarnation = status_hex_get(status, "incarnation"),
+                               .cluster_id = status_hex_get(status, "cluster_id"),
+                               .run = status_hex_get(status, "run"),
+                               .empty = json_is_true(json_object_get(status, "empty"))};
+        ret_neighbour->joins_as_observer =
+            json_is_true(json_object_get(status, "joins_as_observer"));
+        ret_neighbour->warm_bytes = tiers_number_get(status, "warm_stored_bytes");
+        ret_neighbour->cold_bytes = tiers_number_get(status, "cold_live_bytes");
+        char reason[32];
+        status_text_get(json_object_get(status, "not_ready"), "reason", reason, sizeof(reason));
+        ret_neighbour->wrong_data = strcmp(reason, "wrong_data") == 0;
+        ret_neighbour->origin_id = status_hex_get(status, "origin_id");
+        ret_neighbour->rival_id =
+            status_hex_get(json_object_get(status, "other_cluster"), "cluster_id");
+        snprintf(ret_neighbour->name, sizeof(ret_neighbour->name), "%s", name);
+        status_text_get(status, "raft_address", ret_neighbour->raft_address,
+                        sizeof(ret_neighbour->raft_address));
+        status_text_get(status, "founder", ret_neighbour->founder, sizeof(ret_neighbour->founder));
+    }
+    json_decref(status);
+    return valid;
+}
+
+enum node_client_result neighbour_ask(struct node_client *node_client, const char *address,
+                                      uint32_t timeout_ms, struct neighbour *ret_neighbour)
+{
+    struct tierkv_client *client;
+    if (node_client_open(node_client, address, timeout_ms, &client) != 0) {
+        return NODE_CLIENT_SILENCE;
+    }
+    char *text = NULL;
+    enum node_client_result result =
+        node_client_judge(node_client, address, client, tierkv_status(client, &text));
+    if (result == NODE_CLIENT_ANSWERED && !status_parse(text, ret_neighbour)) {
+        result = NODE_CLIENT_SILENCE;
+    }
+    free(text);
+    tierkv_client_close(client);
+    return result;
+}
+
+static uint64_t header_id_get(const json_t *answer, const char *name)
+{
+    const char *text = json_string_value(json_object_get(json_object_get(answer, "header"), name));
+    return text != NULL ? strtoull(text, NULL, 10) : 0;
+}
+
+bool neighbour_ask_ids(struct node_client *node_client, const char *address, uint32_t timeout_ms,
+                       uint64_t *ret_cluster_id, uint64_t *ret_raft_id)
+{
+    const struct call call = {.method = "POST",
+                              .target = "/v3/cluster/member/list",
+                              .body = "{}",
+                              .body_len = 2,
+                              .content_type = "application/json",
+                              .anywhere = true};
+    struct tierkv_client *client;
+    struct exchange_answer answer;
+    if (node_client_open(node_client, address, timeout_ms, &client) != 0) {
+        return false;
+    }
+    const bool answers = call_run(client, &call, &answer) == 0;
+    if (answers) {
+        json_t *list = NULL;
+        if (answer.body != NULL) {
+            list = json_loads(answer.body, 0, NULL);
+        }
+        *ret_cluster_id = header_id_get(list, "cluster_id");
+        *ret_raft_id = header_id_get(list, "member_id");
+        json_decref(list);
+        exchange_answer_free(&answer);
+    }
+    tierkv_client_close(client);
+    return answers;
+}
+
+bool neighbour_list_next(const char **list, char *ret_address, size_t size)
+{
+    const char *at = *list + strspn(*list, ", ");
+    const size_t length = strcspn(at, ", ");
+    if (length == 0 || length >= size) {
+        return false;
+    }
+    memcpy(ret_address, at, length);
+    ret_address[length] = '\0';
+    *list = at + length;
+    return true;
+}
+
+bool neighbour_list_has(const char *list, const char *address)
+{
+    char listed[256];
+    while (list != NULL && neighbour_list_next(&list, listed, sizeof(listed))) {
+        if (strcmp(listed, address) == 0) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -1,0 +1,49 @@
+/* Finds out which node answers at a client address, by GET /status. */
+#ifndef TIERKV_NODE_REMOTE_STATUS_H
+#define TIERKV_NODE_REMOTE_STATUS_H
+
+#include "node/node_client.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* The status of another node. Older releases report only the first three fields; the others are
+ * then empty or false. */
+struct neighbour {
+    char name[65];
+    uint64_t incarnation; /* The random ID of the node's data directory */
+    uint64_t cluster_id;  /* 0 if the node is in no cluster, or does not know the ID yet */
+    /* The cluster from which the node's cluster was recovered or restored, or 0. */
+    uint64_t origin_id;
+    uint64_t rival_id; /* Another cluster of the same origin that the node has seen, or 0 */
+    /* The node serves no keys, because its data is not what its cluster expects. */
+    bool wrong_data;
+    uint64_t run; /* An ID that differs for each process */
+    bool empty;   /* The node has no data, and waits to join a cluster */
+    bool joins_as_observer;
+    /* The least disk space that a copy of the node's state needs in each tier. */
+    uint64_t warm_bytes, cold_bytes;
+    char raft_address[256];
+    /* The address from which the node expects the cluster to be created: the first in its
+     * initial_cluster. May be empty. */
+    char founder[256];
+};
+
+/* Requests the status of the node at `address`. Blocks for at most `timeout_ms`. Sets
+ * *ret_neighbour only if the result is NODE_CLIENT_ANSWERED. */
+enum node_client_result neighbour_ask(struct node_client *node_client, const char *address,
+                                      uint32_t timeout_ms, struct neighbour *ret_neighbour);
+
+/* Gets a node's cluster ID and Raft ID through etcd's member list call, which needs no permission.
+ * Use it if the node refuses neighbour_ask. Returns false if this request fails too. */
+bool neighbour_ask_ids(struct node_client *node_client, const char *address, uint32_t timeout_ms,
+                       uint64_t *ret_cluster_id, uint64_t *ret_raft_id);
+
+/* Takes the next address from a list that is separated by commas. Returns false if there is none,
+ * or if it is too long. */
+bool neighbour_list_next(const char **list, char *ret_address, size_t size);
+/* Whether the comma-separated `list` contains `address`. `list` may be NULL. */
+bool neighbour_list_has(const char *list, const char *address);
+
+#endif

@@ -1,0 +1,17 @@
+/* Detects commands that depend on *hidden* keys: user keys that damage in the index has made
+ * unreadable (tiers/repair.h). A replay of the log could not determine the result of such a
+ * command. So the command should be proposed only to fetch the saved result of an earlier attempt.
+ */
+#ifndef TIERKV_STATE_DAMAGE_HIDDEN_KEYS_H
+#define TIERKV_STATE_DAMAGE_HIDDEN_KEYS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+struct tiers;
+
+/* Whether a guard, lock, unlock or range of a valid command touches a hidden key. Any thread may
+ * call this. Waits for the SSD only while the index is damaged. */
+bool hidden_keys_are_needed(struct tiers *tiers, const void *command, size_t bytes);
+
+#endif

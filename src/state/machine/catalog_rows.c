@@ -1,0 +1,416 @@
+/* Applies changes to the catalog of nodes, services and health checks, and stores them.
+ *
+ * 1. Run the command's steps on a copy of the catalog (naming/catalog_txn.h). If a step is refused,
+ *    discard the copy.
+ * 2. For each changed item, write its row, and start or end its lease. The *timer* of a check is a
+ *    lease.
+ * 3. *Touch* the topics of each changed item: mark the queries whose results may have changed.
+ * 4. At the end of the log entry, add the cluster's members, and publish the catalog to other
+ *    threads.
+ */
+#include "state/machine/catalog_rows.h"
+
+#include "state/machine/lease.h"
+#include "state/naming/catalog_txn.h"
+
+#include <assert.h>
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+_Static_assert(3 + NAMING_NODE_BYTES_MAX + NAMING_ID_BYTES_MAX + COMMAND_ID_BYTES <=
+                   TIERS_KEY_BYTES_MAX,
+               "the key of a row has room for every item");
+
+/* ---- Rows ---- */
+
+static unsigned char *lower_put(unsigned char *at, const char *text)
+{
+    while (*text != '\0') {
+        *at++ = (unsigned char)tolower((unsigned char)*text++);
+    }
+    return at;
+}
+
+size_t names_row_key(const struct naming_item *item, unsigned char key[TIERS_KEY_BYTES_MAX])
+{
+    key[0] = STORE_ROW_NAMING;
+    key[1] = (unsigned char)item->kind;
+    unsigned char *end = lower_put(key + 2, item->node);
+    *end++ = '\0';
+    if (item->kind != NAMING_NODE) {
+        end = lower_put(end, item->id);
+    }
+    if (item->kind == NAMING_SESSION_CHECK) {
+        command_id_encode(item->lease, end);
+        end += COMMAND_ID_BYTES;
+    }
+    return (size_t)(end - key);
+}
+
+static int row_set(struct store *store, const struct naming_item *item, bool exists)
+{
+    unsigned char key[TIERS_KEY_BYTES_MAX];
+    const size_t key_len = names_row_key(item, key);
+    size_t n;
+    const void *bytes = naming_item_bytes(item, &n);
+    if (!exists) {
+        return store_row_delete(store, key, key_len);
+    }
+    return store_row_put(store, key, key_len, bytes, n);
+}
+
+static int row_load(void *context, const struct tiers_row *row)
+{
+    struct naming_item item;
+    if (row->value == NULL || !naming_item_decode(row->value, row->value_len, &item)) {
+        return TIERS_CORRUPT;
+    }
+    return naming_catalog_add(context, &item) ? 0 : TIERS_NO_MEMORY;
+}
+
+int names_load(struct store *store, struct naming_catalog *catalog)
+{
+    static const char from = STORE_ROW_NAMING, to = STORE_ROW_NAMING + 1;
+    return tiers_scan(store->tiers, TIERS_SPACE_SYSTEM, &from, 1, &to, 1, row_load, catalog);
+}
+
+int names_open(struct names *names, struct store *store, const struct state_hooks *hooks,
+               const struct member_table *members)
+{
+    *names = (struct names){
+        .store = store, .hooks = hooks, .registry = naming_registry_new(store->revision)};
+    if (names->registry == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    int error = names_load(store, &names->stored);
+    if (error != 0) {
+        return error;
+    }
+    error = names_members_changed(names, members);
+    if (error != 0) {
+        return error;
+    }
+    return names_publish(names);
+}
+
+void names_close(struct names *names)
+{
+    naming_registry_free(names->registry);
+    naming_catalog_free(&names->stored);
+    naming_catalog_free(&names->members);
+}
+
+/* ---- Leases ---- */
+
+/* Derives the first timer id of an entry from a hash of its log index, so that different entries
+ * use ids far apart. An id must not be reused soon, because a leader may propose the end of a timer
+ * twice. */
+uint64_t names_first_timer(uint64_t index)
+{
+    return NAMING_TIMER_FIRST + (index * UINT64_C(0x9e3779b97f4a7c15) >> 24);
+}
+
+void names_begin(struct names *names, uint64_t index)
+{
+    names->timer = names_first_timer(index) - NAMING_TIMER_FIRST;
+}
+
+/* Returns an unused lease id for the timer of a check, or 0 if a look-up fails. */
+static uint64_t timer_new(void *context)
+{
+    struct names *names = context;
+    uint64_t id = 0;
+    for (bool is_taken = true; is_taken;) {
+        id = NAMING_TIMER_FIRST + names->timer++ % NAMING_TIMERS;
+        if (store_lease_exists(names->store, id, &is_taken) != 0) {
+            return 0;
+        }
+    }
+    return id;
+}
+
+static void report_lease(const struct names *names, const struct state_lease *lease, int status)
+{
+    if ((status == 0 || status == STATE_MORE) && names->hooks->lease != NULL) {
+        names->hooks->lease(names->hooks->context, lease);
+    }
+}
+
+static void sessions_touch(struct names *names, uint64_t lease)
+{
+    if (names->store->taken && !naming_is_timer(lease)) {
+        naming_registry_touch(names->registry, naming_topic(NAMING_OF_SESSIONS, ""));
+    }
+}
+
+static int timer_start(struct names *names, const struct naming_item *check)
+{
+    unsigned char id[COMMAND_ID_BYTES];
+    command_id_encode(check->lease, id);
+    const struct command_op op = {
+        .key = id, .key_len = sizeof(id), .flags = naming_timer_ms(check)};
+    struct state_lease lease;
+    int status;
+    const int error = lease_set(names->store, &op, &lease, &status);
+    if (error == 0) {
+        report_lease(names, &lease, status);
+    }
+    return error;
+}
+
+/* Ends a timer or a session, unless it has already ended. */
+static int lease_stop(struct names *names, uint64_t id)
+{
+    struct state_lease lease;
+    int status;
+    const int error = lease_end(names->store, id, &lease, &status);
+    if (error == 0) {
+        report_lease(names, &lease, status);
+        sessions_touch(names, id);
+    }
+    return error;
+}
+
+/* ---- Changes ---- */
+
+static void topic_touch(void *context, uint32_t topic)
+{
+    naming_registry_touch(context, topic);
+}
+
+/* Touches the topics of `item`, which may be NULL. If the item overrides a built-in item of a
+ * cluster member, also touches the topics of that item, whose name may differ. */
+static void item_touch(struct names *names, const struct naming_item *item)
+{
+    const struct naming_item *both[] = {item, item != NULL ? naming_find_same(&names->members, item)
+                                                           : NULL};
+    for (size_t i = 0; i < 2 && both[i] != NULL; i++) {
+        naming_topics_of(&names->stored, both[i], topic_touch, names->registry);
+        naming_topics_of(&names->members, both[i], topic_touch, names->registry);
+    }
+}
+
+/* Stores one change of the catalog: writes or deletes the item's row, ends its previous lease, and
+ * starts its new timer. Takes a revision only if clients can see the change. */
+static int change_store(struct names *names, const struct naming_change *change)
+{
+    const struct naming_item *before = change->before, *after = change->after;
+    const uint64_t lease_before = before != NULL ? before->lease : 0;
+    const uint64_t lease_after = after != NULL ? after->lease : 0;
+    assert(before != NULL || after != NULL);
+    if (naming_change_shows(change)) {
+        const uint64_t revision = store_revision(names->store);
+        assert(after == NULL || after->modified == revision);
+        item_touch(names, before);
+        item_touch(names, after);
+    }
+    int error = row_set(names->store, after != NULL ? after : before, after != NULL);
+    if (error != 0 || lease_before == lease_after) {
+        return error;
+    }
+    if (lease_before != 0) {
+        error = lease_stop(names, lease_before);
+        if (error != 0) {
+            return error;
+        }
+    }
+    if (lease_after != 0 && after->kind == NAMING_CHECK) {
+        return timer_start(names, after);
+    }
+    return 0;
+}
+
+static struct catalog_txn catalog_begin(struct names *names)
+{
+    return (struct catalog_txn){.catalog = naming_catalog_copy(&names->stored),
+                                .members = &names->members,
+                                .revision = names->store->revision + !names->store->taken,
+                                .timer_new = timer_new,
+                                .context = names};
+}
+
+static int catalog_store(struct names *names, struct catalog_txn *txn)
+{
+    catalog_txn_end(txn);
+    if (txn->failed) {
+        return TIERS_NO_MEMORY;
+    }
+    naming_catalog_free(&names->stored);
+    names->stored = naming_catalog_copy(&txn->catalog);
+    names->changed = names->changed || txn->n_changes > 0;
+    int error = 0;
+    for (size_t i = 0; i < txn->n_changes && error == 0; i++) {
+        error = change_store(names, &txn->changes[i]);
+    }
+    return error;
+}
+
+/* Decodes one step of a COMMAND_NAMING, and runs it in `txn`. A refusal is reported in `result`. */
+static int step_apply(struct names *names, struct catalog_txn *txn, const struct command_op *op,
+                      struct state_result *result)
+{
+    struct naming_item item;
+    enum naming_refusal refusal = NAMING_INVALID;
+    const enum naming_verb verb = *(const unsigned char *)op->key;
+    /* Refuse the newer verbs below cluster version 2 (has_limits). A member of release 0.2 refuses
+     * them, and all members must agree. */
+    const bool is_known = verb < NAMING_PROBE || names->store->has_limits;
+    if (op->value_len <= NAMING_ITEM_BYTES_MAX &&
+        naming_item_decode(op->value, op->value_len, &item)) {
+        if (item.kind == NAMING_SESSION_CHECK) {
+            bool lasts = true;
+            const int error = store_lease_exists(names->store, item.lease, &lasts);
+            if (error != 0 || !lasts) {
+                result->status = STATE_NO_LEASE;
+                return error;
+            }
+        }
+        if (is_known) {
+            refusal = catalog_txn_step(txn, verb, &item);
+        }
+    }
+    if (txn->is_too_large) {
+        result->status = STATE_TOO_MANY;
+        return 0;
+    }
+    result->status = refusal == NAMING_ACCEPTED ? 0 : STATE_REFUSED;
+    result->present = refusal;
+    return txn->failed ? TIERS_NO_MEMORY : 0;
+}
+
+int names_apply(struct names *names, struct command_view command, struct state_result *ret_result)
+{
+    struct catalog_txn txn = catalog_begin(names);
+    int error = 0;
+    txn.changes_max = names->store->has_limits ? COMMAND_RANGE_KEYS_MAX : 0;
+    for (uint32_t i = 0; i < command.n_ops && error == 0 && ret_result->status == 0; i++) {
+        struct command_op op;
+        command_view_next(&command, &op);
+        if (op.type != COMMAND_OP_REQUEST) {
+            error = step_apply(names, &txn, &op, ret_result);
+        }
+        ret_result->refused_at = ret_result->status != 0 ? i : 0;
+    }
+    if (error == 0 && ret_result->status == 0) {
+        /* Lift the limit: ending the transaction removes at most one node for each change. */
+        txn.changes_max = 0;
+        error = catalog_store(names, &txn);
+    }
+    assert(ret_result->status == 0 || !names->store->taken); /* A refusal changes nothing */
+    names->store->entry_work += txn.n_changes;
+    catalog_txn_free(&txn);
+    return error;
+}
+
+int names_lease_changed(struct names *names, const struct state_lease *lease)
+{
+    sessions_touch(names, lease->id);
+    if (lease->left_ms != 0 || naming_find_lease(&names->stored, lease->id) == NULL) {
+        return 0;
+    }
+    struct catalog_txn txn = catalog_begin(names);
+    catalog_txn_lease_ended(&txn, lease->id);
+    const int error = catalog_store(names, &txn);
+    names->store->entry_work += txn.n_changes;
+    catalog_txn_free(&txn);
+    return error;
+}
+
+/* ---- Members ---- */
+
+/* Adds a cluster member to names->members in the form of a Consul server: a node with a check, and
+ * an instance of the service "consul". */
+static int member_add(struct names *names, const struct command_member *member)
+{
+    char key[MEMBER_KEY_BYTES + 1], host[sizeof(member->raft_address)], id[NAMING_UUID_BYTES];
+    struct tiers_meta meta;
+    member_table_key(member->raft_id, key);
+    int error =
+        tiers_lookup_meta(names->store->tiers, TIERS_SPACE_SYSTEM, key, MEMBER_KEY_BYTES, &meta);
+    const char *address = member->raft_address, *colon = strrchr(address, ':');
+    if (error != 0 || colon == NULL) {
+        return error;
+    }
+    const int brackets = *address == '[';
+    snprintf(host, sizeof(host), "%.*s", (int)(colon - address) - 2 * brackets, address + brackets);
+    naming_uuid(member->raft_id, id);
+    struct naming_item items[] = {
+        {.kind = NAMING_NODE, .id = id, .address = host},
+        {.kind = NAMING_SERVICE,
+         .id = "consul",
+         .name = "consul",
+         .port = strtoul(colon + 1, NULL, 10),
+         .weight_passing = 1,
+         .weight_warning = 1},
+        {.kind = NAMING_CHECK,
+         .id = NAMING_MEMBER_CHECK,
+         .name = "Serf Health Status",
+         .output = "Member of the cluster"},
+    };
+    for (size_t i = 0; i < sizeof(items) / sizeof(items[0]) && error == 0; i++) {
+        items[i].node = member->name;
+        items[i].created = meta.create_revision;
+        items[i].modified = meta.mod_revision;
+        error = naming_catalog_add(&names->members, &items[i]) ? 0 : TIERS_NO_MEMORY;
+    }
+    return error;
+}
+
+static void members_touch(struct names *names)
+{
+    struct naming_cursor cursor;
+    naming_seek(&names->members, NAMING_NODES, NULL, NULL, &cursor);
+    for (const struct naming_item *node; (node = naming_next(&cursor)) != NULL;) {
+        item_touch(names, node);
+    }
+}
+
+int names_members_changed(struct names *names, const struct member_table *members)
+{
+    members_touch(names);
+    naming_catalog_free(&names->members);
+    for (size_t i = 0; i < members->n; i++) {
+        const int error = member_add(names, &members->rows[i]);
+        if (error != 0) {
+            return error;
+        }
+    }
+    members_touch(names);
+    names->changed = true;
+    return 0;
+}
+
+/* Adds the items of the cluster's members to `shown`, except where a client has registered the same
+ * item. Returns false if memory runs out. */
+static bool merge_members(const struct names *names, struct naming_catalog *shown)
+{
+    for (enum naming_index index = NAMING_NODES; index <= NAMING_CHECKS; index++) {
+        struct naming_cursor cursor;
+        naming_seek(&names->members, index, NULL, NULL, &cursor);
+        for (const struct naming_item *item; (item = naming_next(&cursor)) != NULL;) {
+            if (naming_find_same(shown, item) == NULL &&
+                !naming_catalog_replace(shown, NULL, item)) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+int names_publish(struct names *names)
+{
+    if (!names->changed) {
+        naming_registry_publish(names->registry, NULL, names->store->revision);
+        return 0;
+    }
+    struct naming_catalog shown = naming_catalog_copy(&names->stored);
+    if (!merge_members(names, &shown)) {
+        naming_catalog_free(&shown);
+        return TIERS_NO_MEMORY;
+    }
+    naming_registry_publish(names->registry, &shown, names->store->revision);
+    names->changed = false;
+    return 0;
+}

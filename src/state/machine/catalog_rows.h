@@ -1,0 +1,52 @@
+/* The catalog of services as a part of the replicated state. src/state/naming decides what a
+ * command changes. This module stores those changes, keeps the timers of health checks as leases,
+ * and ends the sessions that depend on a failed check.
+ *
+ * The catalog is in memory, and each item is also a row in TIERS_SPACE_SYSTEM. The row's key is
+ * "N", the kind, the node, a NUL, and the id; node and id are in lower case. A session check
+ * appends its session's id. The members of the cluster appear as nodes too, but have no such rows.
+ *
+ * Functions return 0 or a TIERS_ code, which is fatal. They run on the Raft loop.
+ */
+#ifndef TIERKV_STATE_MACHINE_CATALOG_ROWS_H
+#define TIERKV_STATE_MACHINE_CATALOG_ROWS_H
+
+#include "state/command/codec.h"
+#include "state/machine/member_table.h"
+#include "state/machine/store.h"
+#include "state/naming/registry.h"
+
+struct names {
+    struct store *store;
+    const struct state_hooks *hooks;
+    struct naming_registry *registry; /* Publishes the catalog. Other modules may read this field */
+    struct naming_catalog stored, members;
+    bool changed;   /* The catalog has changed since the last names_publish */
+    uint64_t timer; /* Counter from which the next timer's lease id is made */
+};
+
+/* Loads the catalog, and publishes it. `store` and `hooks` are borrowed. Call names_close() even
+ * after a failure. */
+int names_open(struct names *names, struct store *store, const struct state_hooks *hooks,
+               const struct member_table *members);
+void names_close(struct names *names);
+
+/* Adds the items of all rows to a catalog. */
+int names_load(struct store *store, struct naming_catalog *catalog);
+/* Writes the key of the item's row. Returns its length. */
+size_t names_row_key(const struct naming_item *item, unsigned char key[TIERS_KEY_BYTES_MAX]);
+
+/* Returns the first lease id that the log entry at `index` tries for a new timer. */
+uint64_t names_first_timer(uint64_t index);
+/* Prepares the timer ids for the log entry at `index`. Call it before applying the entry. */
+void names_begin(struct names *names, uint64_t index);
+/* Applies a COMMAND_NAMING. If it is refused, ret_result->present holds an enum naming_refusal. */
+int names_apply(struct names *names, struct command_view command, struct state_result *ret_result);
+/* Updates the catalog after the current command has created a lease, ended it, or stored its
+ * remaining time. */
+int names_lease_changed(struct names *names, const struct state_lease *lease);
+int names_members_changed(struct names *names, const struct member_table *members);
+/* Publishes the catalog to other threads. Call it at the end of each log entry. */
+int names_publish(struct names *names);
+
+#endif

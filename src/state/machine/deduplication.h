@@ -1,0 +1,61 @@
+/* Executes a command with a request id at most once, although clients retry requests and Raft may
+ * commit a command twice. A repetition gets the first result, or STATE_FORGOTTEN if that result was
+ * evicted. Results are kept for ONCE_AGE_MS, in two tables:
+ *
+ * - Ids chosen by clients. When the table is full, the oldest results are evicted, but hashes of
+ *   their ids (*fingerprints*) stay. Once there are ONCE_FORGOTTEN_MAX fingerprints, new ids get
+ *   STATE_TOO_MANY_IDS.
+ * - Ids chosen by a node that forwards a request. When the table is full, the oldest results are
+ *   evicted. Each id comes with a log index from before its first attempt. If results of later
+ *   entries were evicted, an unknown id gets STATE_FORGOTTEN.
+ *
+ * Time is measured by the *age*: the sum of the intervals that leaders have measured with their
+ * monotonic clocks (see command/request.h). The age never advances faster than real time.
+ *
+ * Before cluster version 3 all ids are in the first table and leave no fingerprints, and the age
+ * follows the proposers' wall clocks. Functions return 0 or a TIERS_ code, and run on the Raft
+ * loop.
+ */
+#ifndef TIERKV_STATE_MACHINE_DEDUPLICATION_H
+#define TIERKV_STATE_MACHINE_DEDUPLICATION_H
+
+#include "state/command/codec.h"
+#include "state/machine/evicted_ids.h"
+#include "state/machine/saved_results.h"
+
+/* All nodes must evict the same results, so changing these limits needs a new cluster version. */
+#define ONCE_AGE_MS              300000u
+#define ONCE_CLIENTS_BYTES_MAX   (32u << 20)
+#define ONCE_FORWARDED_BYTES_MAX (16u << 20)
+#define ONCE_FORGOTTEN_MAX       8000000u
+
+/* All remembered request ids. Initialise it with zeros. */
+struct once {
+    /* Results for ids of clients. `age_ms` is the clock for both tables, and `mark` is the latest
+     * wall-clock time seen. */
+    struct requests clients;
+    /* Results for ids of forwarding nodes. `mark` is the log index of the last evicted row. */
+    struct requests forwarded;
+    struct forgotten forgotten;
+    uint64_t clients_bytes_max, forwarded_bytes_max, forgotten_max;
+    bool is_strict; /* The rules of cluster version 3 apply. The state machine sets this flag */
+};
+
+int once_load(struct once *once, struct store *store);
+void once_free(struct once *once);
+
+/* Looks up the request id of a command in the log entry at `index`. If *ret_is_new is true, the
+ * caller must execute the command. Otherwise *ret_result is either the saved result, adapted to
+ * this command's operations, or a refusal with the store's current revision. */
+int once_check(struct once *once, const struct store *store, uint64_t index,
+               const struct command_view *command, struct state_result *ret_result,
+               bool *ret_is_new);
+/* Whether a command with an id would get a saved result, or has left a fingerprint. */
+bool once_has(struct once *once, const struct command_view *command);
+/* Keeps a copy of the result of a new command. */
+int once_save(struct once *once, uint64_t index, const struct command_view *command,
+              const struct state_result *result);
+/* Ends an entry: stores its results and forgets old ones. */
+int once_end(struct once *once, struct store *store, uint64_t index);
+
+#endif

@@ -1,0 +1,55 @@
+/* A table of the results of recent requests, by request id. deduplication.h decides how long results are
+ * kept.
+ *
+ * The results are in memory and in TIERS_SPACE_SYSTEM, with one row for each log entry. The row's
+ * key is the table's letter and the entry's index, big-endian. Functions that return an int return
+ * 0 or a TIERS_ code. All run on the Raft loop.
+ */
+#ifndef TIERKV_STATE_MACHINE_SAVED_RESULTS_H
+#define TIERKV_STATE_MACHINE_SAVED_RESULTS_H
+
+#include "state/machine/state.h"
+#include "state/machine/store.h"
+
+struct saved;
+struct saved_row;
+
+/* One table of saved results. Initialise it with zeros. */
+struct requests {
+    enum store_row letter;
+    struct saved **buckets;
+    size_t n_buckets, n;
+    struct saved_row *oldest, *newest;
+    struct saved_row *open; /* The row of the entry being applied; NULL until requests_begin */
+    uint64_t bytes;         /* Memory charged for all results; the same on all nodes */
+    /* Two numbers that the table's owner maintains. They are stored with each row, and loaded from
+     * the newest. */
+    uint64_t age_ms, mark;
+};
+
+/* Loads the table from the rows whose keys begin with `letter`. */
+int requests_load(struct requests *requests, struct store *store, enum store_row letter);
+void requests_free(struct requests *requests);
+
+/* Returns the saved result for a request id, or NULL. */
+const struct state_result *requests_find(const struct requests *requests, const void *id);
+/* Opens a row for the log entry at `index`, unless that row is already open. */
+int requests_begin(struct requests *requests, uint64_t index);
+/* Keeps a copy of the result in the open row. */
+int requests_add(struct requests *requests, const void *id, const struct state_result *result);
+/* Stores and closes the open row. `with_leading` also stores `n_leading` of each result, which
+ * releases before cluster version 3 cannot read. */
+int requests_end(struct requests *requests, struct store *store, bool with_leading);
+
+struct requests_oldest {
+    uint64_t index, age_ms;
+    size_t n;
+};
+/* Describes the oldest row. Returns false if there is at most one row, because the newest row is
+ * never removed. */
+bool requests_oldest(const struct requests *requests, struct requests_oldest *ret_oldest);
+/* Removes the oldest row. Copies its request ids to `ret_ids`, which must have room for them or be
+ * NULL. */
+int requests_remove(struct requests *requests, struct store *store, void *ret_ids);
+
+#endif

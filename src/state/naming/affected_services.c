@@ -1,0 +1,37 @@
+/* Lists the services that a change of the catalog affects. */
+#include "state/naming/affected_services.h"
+
+bool naming_reach_of_item(const struct naming_catalog *catalog, const struct naming_item *item,
+                          naming_reach_visit visit, void *context)
+{
+    if (item == NULL || item->kind == NAMING_SESSION_CHECK) {
+        return true;
+    }
+    if (item->kind == NAMING_SERVICE) {
+        return visit(context, item->name);
+    }
+    struct naming_cursor cursor;
+    naming_seek(catalog, NAMING_SERVICES, item->node,
+                item->kind == NAMING_CHECK && *item->service != '\0' ? item->service : NULL,
+                &cursor);
+    for (const struct naming_item *service; (service = naming_next(&cursor)) != NULL;) {
+        if (!visit(context, service->name)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Visits the services that the old and the new item of each change affect. Searching only the
+ * current catalog is enough: a removed or renamed service has its own element in the list of
+ * changes. */
+bool naming_reach_of_txn(const struct catalog_txn *txn, naming_reach_visit visit, void *context)
+{
+    for (size_t i = 0; i < txn->n_changes; i++) {
+        if (!naming_reach_of_item(&txn->catalog, txn->changes[i].before, visit, context) ||
+            !naming_reach_of_item(&txn->catalog, txn->changes[i].after, visit, context)) {
+            return false;
+        }
+    }
+    return true;
+}

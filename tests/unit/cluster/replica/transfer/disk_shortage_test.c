@@ -1,0 +1,53 @@
+/* When a node without room asks for a state again. */
+#include "lib/test.h"
+
+#include "cluster/replica/transfer/disk_shortage.h"
+
+#include <string.h>
+
+#define MIB       (UINT64_C(1) << 20)
+#define MINUTE_MS 60000
+
+static void it_waits_until_the_room_is_there(void **unused)
+{
+    const struct shortage_disk disk = {.directory = ".", .free_bytes = 3 * MIB};
+    struct shortage shortage = {0};
+    assert_false(shortage_lasts(&shortage, 0));
+    shortage_note(&shortage, &disk, UINT64_MAX / 2, 0);
+    assert_true(shortage_lasts(&shortage, 1));
+    shortage_note(&shortage, &disk, 3 * MIB + 1, 0);
+    assert_non_null(strstr(shortage.text, "has 3 MiB free, and needs 4 MiB"));
+    assert_false(shortage_lasts(&shortage, 1));
+    assert_string_equal(shortage.text, "");
+}
+
+/* In a day. */
+static unsigned attempts_count(uint64_t attempt_ms)
+{
+    struct shortage_disk disk = {.directory = ".", .free_bytes = UINT64_MAX / 2};
+    struct shortage shortage = {0};
+    unsigned n = 0;
+    for (uint64_t now_ms = 0; now_ms < 24 * 60 * MINUTE_MS; now_ms += MINUTE_MS) {
+        if (!shortage_lasts(&shortage, now_ms)) {
+            disk.at_ms = now_ms;
+            now_ms += attempt_ms;
+            shortage_note(&shortage, &disk, 0, now_ms);
+            n++;
+        }
+    }
+    return n;
+}
+
+static void it_rarely_tries_whether_the_state_has_shrunk(void **unused)
+{
+    assert_in_range(attempts_count(0), 140, 155);
+    assert_in_range(attempts_count(60 * MINUTE_MS), 2, 7);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(it_waits_until_the_room_is_there),
+        cmocka_unit_test(it_rarely_tries_whether_the_state_has_shrunk)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,146 @@
+/* Who is listed as a watcher, and for how long. */
+#include "core/watch/watcher_registry.h"
+
+#include "lib/test.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define KEYS(from, to)                                                                             \
+    (struct range_keys)                                                                            \
+    {                                                                                              \
+        (const void *)(from), (const void *)(to), strlen(from), strlen(to)                         \
+    }
+
+struct tally {
+    size_t n, client_len;
+    uint64_t revisions;
+};
+
+static void count(void *context, const struct spectator *spectator, uint64_t revision)
+{
+    struct tally *tally = context;
+    tally->n++;
+    tally->revisions += revision;
+    tally->client_len = strlen(spectator->client);
+}
+
+static struct tally tally_of(struct watcher_registry *audience, const char *from, const char *to)
+{
+    struct tally tally = {0};
+    watcher_registry_visit(audience, &KEYS(from, to), count, &tally);
+    return tally;
+}
+
+static struct seat *poll_begin(struct watcher_registry *audience, const char *client,
+                               uint64_t revision)
+{
+    const struct spectator spectator = {
+        .client = client, .user = "", .polls = true, .keys = KEYS("b", "d")};
+    return watcher_registry_enter(audience, &spectator, revision);
+}
+
+static void a_poll_stays_for_a_minute_and_counts_once(void **state)
+{
+    struct watcher_registry *audience = watcher_registry_new();
+    struct seat *gone = poll_begin(audience, "twin", 1), *other = poll_begin(audience, "twin", 10);
+    watcher_registry_leave(audience, gone, 1);
+    watcher_registry_leave(audience, other, 2);
+    watcher_registry_leave(audience, poll_begin(audience, "twin", 20), 3);
+    watcher_registry_sweep(audience, WATCHER_REGISTRY_VACANT_MS);
+    assert_int_equal(tally_of(audience, "", "").revisions, 21);
+    watcher_registry_sweep(audience, WATCHER_REGISTRY_VACANT_MS + 1);
+    assert_int_equal(tally_of(audience, "c", "e").revisions, 20);
+    assert_int_equal(tally_of(audience, "a", "b").n + tally_of(audience, "d", "").n, 0);
+    watcher_registry_free(audience);
+}
+
+static void ended_polls_and_their_names_are_bounded(void **state)
+{
+    enum { MOST = WATCHER_REGISTRY_VACANT_BYTES_MAX / WATCHER_REGISTRY_CLIENT_BYTES_MAX };
+    struct watcher_registry *audience = watcher_registry_new();
+    for (int i = 0; i < 2 * MOST; i++) {
+        char client[80];
+        snprintf(client, sizeof(client), "%063d\xc3\xa9", i);
+        watcher_registry_leave(audience, poll_begin(audience, client, 1), 1);
+    }
+    assert_in_range(tally_of(audience, "", "").n, MOST / 4, MOST);
+    assert_int_equal(tally_of(audience, "", "").client_len, 63);
+    watcher_registry_free(audience);
+}
+
+static struct seat *delivery_begin(struct watcher_registry *audience, const char *host,
+                                   uint64_t run, uint64_t revision)
+{
+    struct delivery_report report = {.command = "sync", .run = run};
+    snprintf(report.host, sizeof(report.host), "%s", host);
+    const struct spectator spectator = {
+        .client = "", .user = "", .polls = true, .keys = KEYS("b", "d"), .delivery = &report};
+    return watcher_registry_enter(audience, &spectator, revision);
+}
+
+static void a_delivery_replaces_only_its_own_report(void **state)
+{
+    struct watcher_registry *audience = watcher_registry_new();
+    watcher_registry_leave(audience, delivery_begin(audience, "other", 1, 1), 1);
+    struct seat *abandoned = delivery_begin(audience, "web", 2, 10);
+    struct seat *twin = delivery_begin(audience, "web", 3, 100);
+    watcher_registry_leave(audience, twin, 1);
+    watcher_registry_leave(audience, delivery_begin(audience, "web", 2, 20), 1);
+    assert_int_equal(tally_of(audience, "", "").revisions, 121);
+    watcher_registry_leave(audience, abandoned, 1);
+    watcher_registry_leave(audience, delivery_begin(audience, "web", 3, 200), 1);
+    assert_int_equal(tally_of(audience, "", "").revisions, 221);
+    /* After a restart */
+    watcher_registry_leave(audience, delivery_begin(audience, "other", 4, 2), 1);
+    assert_int_equal(tally_of(audience, "", "").revisions, 222);
+    watcher_registry_free(audience);
+}
+
+static void a_dismissed_process_is_not_listed(void **state)
+{
+    struct watcher_registry *audience = watcher_registry_new();
+    struct seat *open = delivery_begin(audience, "web", 1, 1),
+                *twin = delivery_begin(audience, "web", 2, 10);
+    watcher_registry_leave(audience, twin, 1);
+    watcher_registry_dismiss(audience, "stranger",
+                             &(struct delivery_report){.host = "web", .run = 2});
+    watcher_registry_dismiss(audience, "", &(struct delivery_report){.host = "web", .run = 1});
+    watcher_registry_leave(audience, open, 1);
+    watcher_registry_leave(audience, delivery_begin(audience, "web", 1, 100),
+                           1); /* It comes late */
+    assert_int_equal(tally_of(audience, "", "").revisions, 10);
+    watcher_registry_dismiss(audience, "", &(struct delivery_report){.host = "web", .run = 2});
+    assert_int_equal(tally_of(audience, "", "").n, 0);
+    watcher_registry_free(audience);
+}
+
+static void a_last_report_outlives_its_dismissal_and_a_restart(void **state)
+{
+    struct watcher_registry *audience = watcher_registry_new();
+    struct delivery_report report = {.command = "sync", .host = "web", .run = 1, .is_last = true};
+    const struct spectator spectator = {
+        .client = "", .user = "", .polls = true, .keys = KEYS("b", "d"), .delivery = &report};
+    struct tally left = {0};
+    watcher_registry_dismiss(audience, "", &report);
+    watcher_registry_leave(audience, watcher_registry_enter(audience, &spectator, 1), 1);
+    watcher_registry_dismiss(audience, "", &report);
+    report = (struct delivery_report){.command = "sync", .host = "web", .run = 2};
+    watcher_registry_leave(audience, watcher_registry_enter(audience, &spectator, 10), 1);
+    watcher_registry_visit_left(audience, &KEYS("", ""), count, &left);
+    assert_int_equal(left.revisions, 1);
+    assert_int_equal(tally_of(audience, "", "").revisions, 10);
+    watcher_registry_free(audience);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_poll_stays_for_a_minute_and_counts_once),
+        cmocka_unit_test(ended_polls_and_their_names_are_bounded),
+        cmocka_unit_test(a_delivery_replaces_only_its_own_report),
+        cmocka_unit_test(a_dismissed_process_is_not_listed),
+        cmocka_unit_test(a_last_report_outlives_its_dismissal_and_a_restart),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

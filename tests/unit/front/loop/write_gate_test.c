@@ -1,0 +1,225 @@
+/* Writes that wait for the check of their values: their order, the lanes, and how the wait ends. The test decides when
+ * a check is over. */
+#include "unit/front/server_fixture.h"
+
+#include "base/form/rule.h"
+#include "front/loop/write_gate.h"
+#include "lib/expect.h"
+#include "state/rules/change.h"
+#include "unit/front/raw_client.h"
+
+#include <semaphore.h>
+#include <stdatomic.h>
+#include <unistd.h>
+
+static struct published published;
+static sem_t may_end;
+static atomic_uint n_submitted, n_begun, n_compiled;
+static _Atomic char begun[16]; /* The first byte of each value */
+
+__typeof__(form_rule_check) check_held __asm__("__wrap_form_rule_check");
+__typeof__(form_schema_new) schema_counted __asm__("__wrap_form_schema_new");
+__typeof__(form_schema_free) schema_freed __asm__("__wrap_form_schema_free");
+__typeof__(gate_submit) submit_counted __asm__("__wrap_gate_submit");
+__typeof__(gate_submit) submit_real __asm__("__real_gate_submit");
+
+enum form_result check_held(const struct form_rule *rule, const struct form_key *key,
+                            struct form_fault *ret_fault)
+{
+    begun[n_begun % sizeof(begun)] = key->value_len > 0 ? *key->value : '-';
+    n_begun++;
+    while (sem_wait(&may_end) != 0) {
+    }
+    return FORM_FITS;
+}
+
+enum form_result schema_counted(const char *text, size_t n, struct form_schema **ret_schema,
+                                struct form_fault *ret_fault)
+{
+    n_compiled++;
+    *ret_schema = malloc(1);
+    return FORM_FITS;
+}
+
+void schema_freed(struct form_schema *schema)
+{
+    free(schema);
+}
+
+int submit_counted(struct request *request, struct replica_operation *operation)
+{
+    const int status = submit_real(request, operation);
+
+    n_submitted++;
+    return status;
+}
+
+static struct rule *rule_new(const char *prefix)
+{
+    char text[8], schema[] = "{}";
+    struct rule *rule;
+    size_t bytes;
+
+    snprintf(text, sizeof(text), "%s", prefix);
+    void *row = rule_row_encode(&(struct rule){.prefix = text,
+                                               .prefix_len = strlen(text),
+                                               .suffix = text,
+                                               .syntax = FORM_JSON,
+                                               .schema = schema},
+                                &bytes);
+    assert_int_equal(rule_row_decode(prefix, 1, row, bytes, &rule), RULES_ACCEPTED);
+    free(row);
+    return rule;
+}
+
+static int gate_set_up(void **state)
+{
+    struct rule *items[] = {rule_new("a/"), rule_new("b/")};
+    const struct rules *rules = rules_new(1, items, 2);
+
+    rules_publish_first(&published);
+    rules_publish(&published, rules);
+    rules_release(rules);
+    rule_release(items[0]);
+    rule_release(items[1]);
+    sem_init(&may_end, 0, 0);
+    n_submitted = n_begun = n_compiled = 0;
+    set_up(state);
+    struct fixture *f = *state;
+    f->options.rules = &published;
+    f->options.loops = 1;
+    return 0;
+}
+
+static void checks_end(unsigned n)
+{
+    for (unsigned i = 0; i < n; i++) {
+        sem_post(&may_end);
+    }
+}
+
+static int gate_tear_down(void **state)
+{
+    checks_end(sizeof(begun));
+    tear_down(state);
+    published_close(&published);
+    sem_destroy(&may_end);
+    return 0;
+}
+
+/* Returns the connection, once the gate has seen the write. */
+static int put_begin(const struct fixture *f, const char *key, char value)
+{
+    const char *text =
+        textf("PUT /key/%s HTTP/1.1\r\nhost: x\r\ncontent-length: 1\r\n\r\n%c", key, value);
+    const unsigned before = n_submitted;
+    const int fd = raw_connect(f->address);
+
+    raw_send(fd, text, strlen(text));
+    WAIT_UNTIL(n_submitted > before);
+    return fd;
+}
+
+static void put_end(int fd, const char *wanted)
+{
+    free(raw_read_until(fd, wanted));
+    close(fd);
+}
+
+static void the_writes_of_a_connection_keep_their_order_and_others_pass(void **state)
+{
+    struct fixture *f = start(state);
+    const int fd = raw_connect(f->address);
+
+    raw_http2_begin(fd);
+    raw_http2_request(fd, 1, "PUT", "/key/a/1");
+    raw_http2_request(fd, 3, "DELETE", "/key/a/1");
+    raw_http2_request(fd, 5, "PUT", "/key/last");
+    WAIT_UNTIL(n_submitted == 3);
+    expect(AT(f->address), "PUT /key/other 1", 200, "");
+    expect(AT(f->address), "GET /key/last", 404, "");
+    checks_end(1);
+    eventually(AT(f->address), "GET /key/last", 200, "");
+    expect(AT(f->address), "GET /key/a/1", 404, "");
+    close(fd);
+}
+
+static void a_full_lane_neither_blocks_nor_delays_another(void **state)
+{
+    ((struct fixture *)*state)->options.requests_in_flight_max = 6;
+    struct fixture *f = start(state);
+    const int fds[] = {put_begin(f, "a/1", '1'), put_begin(f, "a/2", '2'),
+                       put_begin(f, "a/3", '3')};
+
+    WAIT_UNTIL(n_begun == 1);
+    expect(AT(f->address), "PUT /key/a/4 4", 503,
+           "{'error':{'code':'busy','outcome':'not applied'}}");
+    const int other = put_begin(f, "b/1", 'b');
+    checks_end(2);
+    put_end(other, "200 OK");
+    assert_int_equal(begun[1], 'b');
+    checks_end(2);
+    for (size_t i = 0; i < 3; i++) {
+        put_end(fds[i], "200 OK");
+    }
+    assert_int_equal(n_compiled, 2);
+}
+
+static void the_write_of_a_client_that_left_is_dropped(void **state)
+{
+    struct fixture *f = start(state);
+    const int fd = raw_connect(f->address);
+
+    raw_http2_begin(fd);
+    raw_http2_request(fd, 1, "PUT", "/key/a/1");
+    WAIT_UNTIL(n_begun == 1);
+    raw_http2_reset(fd, 1);
+    raw_http2_request(fd, 3, "PUT", "/key/last");
+    WAIT_UNTIL(n_submitted == 2);
+    checks_end(1);
+    eventually(AT(f->address), "GET /key/last", 200, "");
+    expect(AT(f->address), "GET /key/a/1", 404, "");
+    close(fd);
+}
+
+static void a_write_whose_time_is_over_is_not_checked(void **state)
+{
+    ((struct fixture *)*state)->options.request_timeout_ms = 500;
+    struct fixture *f = start(state);
+
+    while (n_begun == 0) {
+        expect(AT(f->address), "PUT /key/a/1 1", 503, "");
+    }
+    put_end(put_begin(f, "a/2", '2'), "timeout");
+    put_end(put_begin(f, "a/2", '3'), "timeout");
+    checks_end(sizeof(begun));
+    eventually(AT(f->address), "PUT /key/a/4 4", 200, "");
+    assert_int_not_equal(begun[1], '2');
+    expect(AT(f->address), "GET /key/a/1", 404, "");
+}
+
+static void a_stop_answers_the_writes_that_wait(void **state)
+{
+    struct fixture *f = start(state);
+    const int first = put_begin(f, "a/1", '1'), second = put_begin(f, "a/2", '2');
+
+    stop_begin(f, 0);
+    put_end(first, "shutting_down");
+    put_end(second, "shutting_down");
+    checks_end(2);
+    stop_end(f);
+}
+
+#define GATE_TEST(name) cmocka_unit_test_setup_teardown(name, gate_set_up, gate_tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        GATE_TEST(the_writes_of_a_connection_keep_their_order_and_others_pass),
+        GATE_TEST(a_full_lane_neither_blocks_nor_delays_another),
+        GATE_TEST(the_write_of_a_client_that_left_is_dropped),
+        GATE_TEST(a_write_whose_time_is_over_is_not_checked),
+        GATE_TEST(a_stop_answers_the_writes_that_wait),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
