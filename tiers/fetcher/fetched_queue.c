@@ -14,50 +14,50 @@
 
 #define RETRY_MS 2000
 
-void fetched_queue_open(struct fetched_queue *lifts)
+void fetched_queue_open(struct fetched_queue *queue)
 {
-    pthread_mutex_init(&lifts->mutex, NULL);
+    pthread_mutex_init(&queue->mutex, NULL);
 }
 
-void fetched_queue_close(struct fetched_queue *lifts)
+void fetched_queue_close(struct fetched_queue *queue)
 {
-    for (size_t i = 0; i < lifts->n; i++) {
-        tiers_record_release(lifts->records[i]);
+    for (size_t i = 0; i < queue->n; i++) {
+        tiers_record_release(queue->records[i]);
     }
-    pthread_mutex_destroy(&lifts->mutex);
+    pthread_mutex_destroy(&queue->mutex);
 }
 
 /* ---- Functions for the fetcher thread ---- */
 
-bool fetched_queue_have_room(struct fetched_queue *lifts, size_t n)
+bool fetched_queue_have_room(struct fetched_queue *queue, size_t n)
 {
-    pthread_mutex_lock(&lifts->mutex);
+    pthread_mutex_lock(&queue->mutex);
     const bool have_room =
-        lifts->n + n <= FETCHED_QUEUE_MAX && lifts->bytes < FETCHED_QUEUE_BYTES_MAX;
-    pthread_mutex_unlock(&lifts->mutex);
+        queue->n + n <= FETCHED_QUEUE_MAX && queue->bytes < FETCHED_QUEUE_BYTES_MAX;
+    pthread_mutex_unlock(&queue->mutex);
     return have_room;
 }
 
-bool fetched_queue_are_done(struct fetched_queue *lifts)
+bool fetched_queue_are_done(struct fetched_queue *queue)
 {
-    return fetched_queue_have_room(lifts, FETCHED_QUEUE_MAX);
+    return fetched_queue_have_room(queue, FETCHED_QUEUE_MAX);
 }
 
-void fetched_queue_add(struct fetched_queue *lifts, const struct tiers_record *record)
+void fetched_queue_add(struct fetched_queue *queue, const struct tiers_record *record)
 {
     tiers_record_retain(record);
-    pthread_mutex_lock(&lifts->mutex);
-    assert(lifts->n < FETCHED_QUEUE_MAX);
-    lifts->records[lifts->n++] = record;
-    lifts->bytes += record->charge;
-    pthread_mutex_unlock(&lifts->mutex);
+    pthread_mutex_lock(&queue->mutex);
+    assert(queue->n < FETCHED_QUEUE_MAX);
+    queue->records[queue->n++] = record;
+    queue->bytes += record->charge;
+    pthread_mutex_unlock(&queue->mutex);
 }
 
-void fetched_queue_hand_over(struct fetched_queue *lifts)
+void fetched_queue_hand_over(struct fetched_queue *queue)
 {
-    pthread_mutex_lock(&lifts->mutex);
-    lifts->n_ready = lifts->n;
-    pthread_mutex_unlock(&lifts->mutex);
+    pthread_mutex_lock(&queue->mutex);
+    queue->n_ready = queue->n;
+    pthread_mutex_unlock(&queue->mutex);
 }
 
 /* ---- Functions for the mover thread ---- */
@@ -116,37 +116,37 @@ static int records_write(struct tiers *tiers, const struct tiers_record *const *
     return error;
 }
 
-static void first_remove(struct fetched_queue *lifts, size_t n)
+static void first_remove(struct fetched_queue *queue, size_t n)
 {
     size_t bytes = 0;
     for (size_t i = 0; i < n; i++) {
-        bytes += lifts->records[i]->charge;
-        tiers_record_release(lifts->records[i]);
+        bytes += queue->records[i]->charge;
+        tiers_record_release(queue->records[i]);
     }
-    pthread_mutex_lock(&lifts->mutex);
-    lifts->n -= n;
-    lifts->n_ready -= n;
-    lifts->bytes -= bytes;
-    memmove(lifts->records, lifts->records + n, lifts->n * sizeof(const struct tiers_record *));
-    pthread_mutex_unlock(&lifts->mutex);
+    pthread_mutex_lock(&queue->mutex);
+    queue->n -= n;
+    queue->n_ready -= n;
+    queue->bytes -= bytes;
+    memmove(queue->records, queue->records + n, queue->n * sizeof(const struct tiers_record *));
+    pthread_mutex_unlock(&queue->mutex);
 }
 
-size_t fetched_queue_promote(struct fetched_queue *lifts, struct mover *mover)
+size_t fetched_queue_promote(struct fetched_queue *queue, struct mover *mover)
 {
     struct tiers *tiers = mover->tiers;
-    pthread_mutex_lock(&lifts->mutex);
-    const size_t n = lifts->n_ready;
-    pthread_mutex_unlock(&lifts->mutex);
-    if (n == 0 || engine_now_ms(tiers) < lifts->retry_ms) {
+    pthread_mutex_lock(&queue->mutex);
+    const size_t n = queue->n_ready;
+    pthread_mutex_unlock(&queue->mutex);
+    if (n == 0 || engine_now_ms(tiers) < queue->retry_ms) {
         return 0;
     }
-    dirty_records_sort(lifts->records, n);
-    const int error = records_write(tiers, lifts->records, n);
+    dirty_records_sort(queue->records, n);
+    const int error = records_write(tiers, queue->records, n);
     if (error) {
         mover_index_failed(mover, error, "cold values could not be promoted");
-        lifts->retry_ms = engine_now_ms(tiers) + RETRY_MS;
+        queue->retry_ms = engine_now_ms(tiers) + RETRY_MS;
     }
-    first_remove(lifts, n);
+    first_remove(queue, n);
     fetcher_wake(tiers->fetcher);
     return error ? 0 : n;
 }

@@ -26,22 +26,22 @@ struct fetched_queue {
 };
 
 /* Initializes a queue, which the caller must have zeroed. */
-void fetched_queue_open(struct fetched_queue *lifts);
-void fetched_queue_close(struct fetched_queue *lifts);
+void fetched_queue_open(struct fetched_queue *queue);
+void fetched_queue_close(struct fetched_queue *queue);
 
 /* Whether `n` more records may be added. Fetcher thread only. */
-bool fetched_queue_have_room(struct fetched_queue *lifts, size_t n);
+bool fetched_queue_have_room(struct fetched_queue *queue, size_t n);
 /* Whether the queue is empty: the mover has finished with all records. Fetcher thread only. */
-bool fetched_queue_are_done(struct fetched_queue *lifts);
+bool fetched_queue_are_done(struct fetched_queue *queue);
 /* Appends a record, and retains it. The mover sees the record only after the next fetched_queue_hand_over.
  * Fetcher thread only. */
-void fetched_queue_add(struct fetched_queue *lifts, const struct tiers_record *record);
-void fetched_queue_hand_over(struct fetched_queue *lifts);
+void fetched_queue_add(struct fetched_queue *queue, const struct tiers_record *record);
+void fetched_queue_hand_over(struct fetched_queue *queue);
 
 /* Writes the handed-over values in one transaction, and wakes the fetcher. Skips values that have
  * changed or are already warm. Returns the number of records removed from the queue, including
  * skipped ones. On a failure it reports the error, drops the records and returns 0. Mover thread
  * only. */
-size_t fetched_queue_promote(struct fetched_queue *lifts, struct mover *mover);
+size_t fetched_queue_promote(struct fetched_queue *queue, struct mover *mover);
 
 #endif

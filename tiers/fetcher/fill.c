@@ -44,7 +44,7 @@ struct position {
 
 struct fill {
     struct tiers *tiers;
-    struct fetched_queue lifts;
+    struct fetched_queue fetched;
     _Atomic uint64_t segment;   /* The segment being emptied, or 0; for other threads */
     _Atomic uint64_t evacuated; /* The segment requested by fill_evacuate, or 0 */
     _Atomic uint64_t promoted;
@@ -66,7 +66,7 @@ struct fill *fill_new(struct tiers *tiers)
     struct fill *fill = calloc(1, sizeof(*fill));
     if (fill != NULL) {
         fill->tiers = tiers;
-        fetched_queue_open(&fill->lifts);
+        fetched_queue_open(&fill->fetched);
     }
     return fill;
 }
@@ -74,7 +74,7 @@ struct fill *fill_new(struct tiers *tiers)
 void fill_free(struct fill *fill)
 {
     if (fill != NULL) {
-        fetched_queue_close(&fill->lifts);
+        fetched_queue_close(&fill->fetched);
         free(fill);
     }
 }
@@ -167,7 +167,7 @@ bool fill_is_due(struct fill *fill)
 {
     const uint64_t now_ms = engine_now_ms(fill->tiers);
     update_pause(fill, now_ms);
-    if (!fetched_queue_are_done(&fill->lifts)) {
+    if (!fetched_queue_are_done(&fill->fetched)) {
         return false;
     }
     if (evacuation_is_due(fill) || sweep_is_due(fill, now_ms)) {
@@ -210,7 +210,7 @@ static int queue_item(struct fill *fill, struct warm_read *read, const struct co
     if (error || !now.cold || !copies_same_place(&now.location, &item->location)) {
         return 0;
     }
-    if (item_cost_bytes(item) > room->left_bytes || !fetched_queue_have_room(&fill->lifts, 1)) {
+    if (item_cost_bytes(item) > room->left_bytes || !fetched_queue_have_room(&fill->fetched, 1)) {
         room->is_too_small = room->is_untouched;
         return TIERS_BUSY;
     }
@@ -219,7 +219,7 @@ static int queue_item(struct fill *fill, struct warm_read *read, const struct co
     if (record == NULL) {
         return TIERS_NO_MEMORY;
     }
-    fetched_queue_add(&fill->lifts, record);
+    fetched_queue_add(&fill->fetched, record);
     tiers_record_release(record);
     room->left_bytes -= item_cost_bytes(item);
     room->is_untouched = false;
@@ -258,7 +258,7 @@ static int queue_piece(struct fill *fill, struct warm_read *read, struct positio
     }
 done:
     cold_piece_close(piece);
-    fetched_queue_hand_over(&fill->lifts);
+    fetched_queue_hand_over(&fill->fetched);
     return status == TIERS_NOT_FOUND ? 0 : status;
 }
 
@@ -293,7 +293,7 @@ void tiers_room_fill(struct tiers *tiers, bool fills)
 
 bool fill_promote(struct fill *fill, struct mover *mover)
 {
-    const size_t n = fetched_queue_promote(&fill->lifts, mover);
+    const size_t n = fetched_queue_promote(&fill->fetched, mover);
     engine_count(&fill->promoted, n);
     return n > 0;
 }

@@ -72,7 +72,7 @@ struct keep_warm {
     uint64_t spent_ms, ended_ms;
     uint64_t changes_seen, promoted_seen; /* changes_count() and `promoted` when the walk began */
 
-    struct fetched_queue lifts;
+    struct fetched_queue fetched;
 
     pthread_mutex_t mutex; /* Guards `prefixes`. No other lock is taken while it is held */
     struct prefixes *prefixes;
@@ -150,7 +150,7 @@ struct keep_warm *keep_warm_new(const struct tiers_key *prefixes, size_t n)
     }
     keep->walked = keep->prefixes;
     keep->walking = n > 0;
-    fetched_queue_open(&keep->lifts);
+    fetched_queue_open(&keep->fetched);
     pthread_mutex_init(&keep->mutex, NULL);
     return keep;
 }
@@ -176,7 +176,7 @@ void keep_warm_free(struct keep_warm *keep_warm)
     if (keep_warm == NULL) {
         return;
     }
-    fetched_queue_close(&keep_warm->lifts);
+    fetched_queue_close(&keep_warm->fetched);
     if (keep_warm->walked != keep_warm->prefixes) {
         free(keep_warm->walked);
     }
@@ -392,19 +392,19 @@ void keep_warm_stats(const struct tiers *tiers, struct tiers_stats *stats)
 bool keep_warm_takes(struct keep_warm *keep_warm, bool fits)
 {
     atomic_store(&keep_warm->no_room, !fits);
-    return fits && fetched_queue_have_room(&keep_warm->lifts, FETCH_BATCH_KEYS_MAX);
+    return fits && fetched_queue_have_room(&keep_warm->fetched, FETCH_BATCH_KEYS_MAX);
 }
 
 void keep_warm_offer(struct keep_warm *keep_warm, const struct tiers_record *record)
 {
-    fetched_queue_add(&keep_warm->lifts, record);
-    fetched_queue_hand_over(&keep_warm->lifts);
+    fetched_queue_add(&keep_warm->fetched, record);
+    fetched_queue_hand_over(&keep_warm->fetched);
 }
 
 bool keep_warm_promote(struct mover *mover)
 {
     struct keep_warm *keep = mover->tiers->keep_warm;
-    const size_t n = fetched_queue_promote(&keep->lifts, mover);
+    const size_t n = fetched_queue_promote(&keep->fetched, mover);
     engine_count(&keep->promoted, n);
     return n > 0;
 }

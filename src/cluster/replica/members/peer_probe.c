@@ -77,7 +77,7 @@ static enum peer_probe_result host_knock(const char *raft_address, bool listens_
     return result;
 }
 
-enum peer_probe_result knock(const char *raft_address, int wait_ms)
+enum peer_probe_result peer_probe(const char *raft_address, int wait_ms)
 {
     const enum peer_probe_result result =
         host_knock(raft_address, true, greeting, sizeof(greeting) - 1, wait_ms);

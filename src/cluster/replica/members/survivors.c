@@ -92,7 +92,7 @@ static bool peer_address_has_member(struct search *search, const char *raft_addr
     if (claims_is_placeholder(raft_address) || !settle(search, raft_address)) {
         return false;
     }
-    const enum peer_probe_result result = knock(raft_address, KNOCK_MS);
+    const enum peer_probe_result result = peer_probe(raft_address, KNOCK_MS);
     if (result == PEER_PROBE_NO_NODE ||
         (result == PEER_PROBE_WAITS && !any_member_admits(search, raft_address))) {
         return false;

@@ -43,7 +43,7 @@ static void expect_no_node(const char *answer)
     assert_int_equal(bind(program.listener, (const struct sockaddr *)&at, sizeof(at)), 0);
     assert_int_equal(listen(program.listener, 8), 0);
     assert_int_equal(pthread_create(&thread, NULL, program_run, &program), 0);
-    assert_int_equal(knock(address, WAIT_MS_MAX), PEER_PROBE_NO_NODE);
+    assert_int_equal(peer_probe(address, WAIT_MS_MAX), PEER_PROBE_NO_NODE);
     shutdown(program.listener, SHUT_RDWR);
     pthread_join(thread, NULL);
     close(program.listener);
