@@ -130,7 +130,9 @@ static int run(struct volume_series *series, uint64_t changes)
     free(outcome.bytes);
     printf("change_cpu_ns %.0f\nvolumes %zu\n", 1e9 * cpu / (double)changes, series->n_volumes);
     uint64_t last = series->writer.place.revision;
-    error = error == 0 ? queries_run(series, last > BACK ? last - BACK : 1, "back") : error;
+    if (error == 0) {
+        error = queries_run(series, last > BACK ? last - BACK : 1, "back");
+    }
     return error == 0 ? queries_run(series, UINT64_MAX, "last") : error;
 }
 
@@ -147,7 +149,9 @@ int main(int argc, char **argv)
                                                   .command_type = 1};
     struct volume_series series;
     int error = volume_series_open(&series, &options);
-    error = error == 0 ? run(&series, changes) : error;
+    if (error == 0) {
+        error = run(&series, changes);
+    }
     volume_series_close(&series);
     if (error != 0) {
         fprintf(stderr, "history_bench: %s\n", strerror(-error));

@@ -186,7 +186,9 @@ static int oldest_cut(void)
         version_store_sync(&period.replaced, true); /* Or that would take what the cut frees */
     period.journal.writer.bytes_max = BUSY_BYTES / 8;
     period.other_bytes = period.journal.options.bytes_max - period_bytes(&period) + 1;
-    error = error == 0 ? period_trim(&period, NOW_MS, UINT64_MAX, &wanted) : error;
+    if (error == 0) {
+        error = period_trim(&period, NOW_MS, UINT64_MAX, &wanted);
+    }
     period.journal.writer.bytes_max = usual;
     period.other_bytes = 0;
     promised->has_cut |= period.journal.n_volumes > 0;
@@ -199,7 +201,9 @@ static int all_trim(void)
     uint64_t wanted;
     int error = period.journal.writer.rows.n > 0 ? volume_series_finish(&period.journal) : 0;
     period.other_bytes = period.journal.options.bytes_max;
-    error = error == 0 ? period_trim(&period, NOW_MS, UINT64_MAX, &wanted) : error;
+    if (error == 0) {
+        error = period_trim(&period, NOW_MS, UINT64_MAX, &wanted);
+    }
     period.other_bytes = 0;
     return error;
 }

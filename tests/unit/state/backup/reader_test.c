@@ -79,7 +79,9 @@ static int read_all(const struct tape *tape, struct backup_reader *reader)
 {
     lseek(tape->fd, 0, SEEK_SET);
     int rv = backup_reader_open(reader, tape->fd);
-    rv = rv == 0 ? 1 : rv;
+    if (rv == 0) {
+        rv = 1;
+    }
     while (rv > 0) {
         rv = backup_reader_next(reader);
     }

@@ -405,7 +405,9 @@ static void every_damage_to_a_compressed_item_is_found(void **state)
         bytes[at] ^= bit;
         int error = warm_item_decode(&key, &data, &item);
         assert_true(at >= header_len || error == TIERS_CORRUPT);
-        error = error == 0 ? warm_value(read, &item, &value) : error;
+        if (error == 0) {
+            error = warm_value(read, &item, &value);
+        }
         assert_true(error == TIERS_CORRUPT || (error == 0 && flips));
         if (error == 0 && memcmp(value, plain, VALUE_BYTES) != 0) {
             assert_int_not_equal(record_digest(TIERS_SPACE_USER, key.mv_data, key.mv_size, value,

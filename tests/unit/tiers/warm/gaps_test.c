@@ -93,7 +93,9 @@ static enum verdict keys_read(struct fixture *f)
         size_t len = 0;
         int error = warm_next(read, TIERS_SPACE_USER, i > 0 ? key_of(i - 1) : "",
                               i > 0 ? key_bytes : 0, &key, &len, &item);
-        error = error == 0 && memcmp(key, key_of(i), len) != 0 ? TIERS_NOT_FOUND : error;
+        if (error == 0 && memcmp(key, key_of(i), len) != 0) {
+            error = TIERS_NOT_FOUND;
+        }
         verdict = worse(verdict, error, &item, i);
     }
     warm_read_close(read);
