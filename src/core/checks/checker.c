@@ -1,10 +1,12 @@
-/* The thread that runs health checks (interface in checker.h).
+/* The thread that runs health checks (interface in checker.h). A "task" is the leader's state for
+ * one check of the service catalog. A "run" is one execution of a check.
  *
  * The thread waits for network events, for operations that return from the replica, and for the
- * leader's questions. Several times a second it also does one pass of periodic work, called a turn:
+ * leader's requests to run a check. Several times a second it also does one pass of periodic work,
+ * called a turn:
  *
  * - If this node's leadership has changed, drop all tasks.
- * - On the leader, keep one task for each check of the catalog that the server runs.
+ * - On the leader, keep one task for each check that the server itself executes.
  * - End the runs that have timed out, and start the runs that are due.
  * - Ask the other voters about the checks that fail on this node.
  * - On the leader, record in the catalog which members are down.
@@ -41,7 +43,9 @@ struct checker {
     bool writes_members;
 
     /* The fields below are used only while this node leads. */
-    uint64_t stamp; /* The catalog's change stamp for checks when `tasks` was built */
+    /* The catalog's stamp when `tasks` was built. The stamp is a number that changes when the
+     * catalog's checks change. */
+    uint64_t stamp;
     uint64_t members_ms;
     /* Sorted like the catalog's index NAMING_CHECKS: by node, then by check id. */
     struct task **tasks;

@@ -59,7 +59,8 @@ json_int_t check_fingerprint(const struct naming_item *check);
  * leader starts both counts at zero. */
 struct check_streak {
     uint64_t successes, failures;
-    /* A success was seen, so `failures` misses no failure from before counting began. */
+    /* A success was seen since counting began. So `failures` covers the whole series of failures:
+     * none of them happened under an earlier leader. */
     bool is_whole;
 };
 

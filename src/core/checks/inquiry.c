@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* How long to wait for a silent voter. This leaves time for one lost question. */
+/* How long to wait for a silent voter. This leaves time to send a lost question once more. */
 #define SILENCE_MS 3000
 #define GRACE_MS   2000
 /* A voter whose catalog lags counts as abstaining after it has answered "unknown check" this many
@@ -153,7 +153,7 @@ enum inquiry_verdict inquiry_judge(const struct inquiries *inquiries, struct inq
 /* ---- Questions ---- */
 
 /* Builds the JSON list of the checks whose vote this voter still owes. A check that the voter has
- * already accepted is named only by its ticket number. */
+ * already agreed to run is named only by the serial number of its inquiry (`ticket`). */
 static json_t *checks_list(const struct inquiries *inquiries, size_t seat)
 {
     json_t *checks = json_array();

@@ -126,7 +126,7 @@ static size_t body_take(const char *bytes, size_t size, size_t n, void *context)
     return taken;
 }
 
-/* ---- Requests. These functions return false if memory is short ---- */
+/* ---- Preparing the request. Functions with a bool result return false if out of memory ---- */
 
 #define SET(option, value) (curl_easy_setopt(probe->transfer, CURLOPT_##option, value) == CURLE_OK)
 

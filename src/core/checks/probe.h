@@ -76,8 +76,8 @@ struct probe {
 /* Creates the libcurl transfer, and frees the previous one. Returns false if out of memory. The
  * caller must call probe_close() in either case. */
 bool probe_open(struct probe *probe);
-/* Gives up an address that has been silent for a quarter of the timeout, so that libcurl tries the name's next one.
- * Returns whether it did. */
+/* Aborts a connection attempt that has had no answer for a quarter of the check's timeout, so that
+ * libcurl tries the next address of the host name. Returns whether it aborted one. */
 bool probe_address_skip(struct probe *probe);
 /* Follows a redirect after a transfer has ended. Returns true if there is one; the caller then
  * calls probe_open() for the next request. */

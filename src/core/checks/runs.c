@@ -24,7 +24,7 @@
 #define BODY_MS 500
 
 struct run_place {
-    struct run *run; /* NULL after run_forget() */
+    struct run *run; /* The caller's handle for this run of a check; NULL after run_forget() */
     size_t index;
     bool has_skipped; /* An address that did not respond was skipped */
     /* No other address worked, so the probe has restarted, and now waits for the unresponsive

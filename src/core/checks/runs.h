@@ -36,8 +36,8 @@ void runs_locate(struct runs *runs, const char *raft_address);
 /* Returns the host part of the address given to runs_locate(). */
 const char *runs_host(const struct runs *runs);
 
-/* Returns whether a place is free, counting `taken` additional places as occupied. With `yields`,
- * the last quarter of the places is reserved for other runs. */
+/* Returns whether a place is free for a new run, counting `taken` additional places as occupied.
+ * `yields` means that the run has low priority, and may not use the last quarter of the places. */
 bool runs_have_place(const struct runs *runs, size_t taken, bool yields);
 bool runs_are_idle(const struct runs *runs);
 /* Starts a run of `check`, and copies the data that it needs. A place must be free. `leader_host`

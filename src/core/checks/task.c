@@ -44,7 +44,9 @@ struct task {
     /* Earliest time to ask the voters again during the current run. They are asked at most once per
      * check interval. */
     uint64_t ask_ms;
-    bool has_counted;    /* The voters' failure was already counted for the current run */
+    /* The check has failed on the other voters, and that was already counted as the failure of the
+     * current run. */
+    bool has_counted;
     uint64_t n_failures; /* Failed runs on this node that wait for the inquiry's verdict */
     char *cause;         /* Why the last run failed; may be NULL */
 };
@@ -182,7 +184,8 @@ static void task_run_ended(struct run *run, enum probe_result result, const char
     task->was_slow = took_ms >= SLOW_MS;
     task_schedule(task, now_ms);
     if (task->is_writing) {
-        return; /* Drop the result: the pending write makes the known status outdated */
+        /* Drop the result: a status write is in flight, so task->check->status is outdated. */
+        return;
     }
     if (result == PROBE_VOID) {
         inquiry_open(&task->context->inquiries, &task->inquiry, task->check);
@@ -198,7 +201,7 @@ static void task_run_ended(struct run *run, enum probe_result result, const char
 }
 
 /* Returns whether the run has taken so long that the voters should be asked. The limit grows with
- * the duration of the last success, so a service that is always slow is never overdue. */
+ * the duration of the last success, so that a slow service is not overdue at its usual speed. */
 static bool run_is_overdue(const struct task *task, uint64_t now_ms)
 {
     const uint64_t began_ms = task->run.began_ms;

@@ -42,7 +42,8 @@ static void errand_ended(struct run *run, enum probe_result result, const char *
     struct witness_errand *errand = (struct witness_errand *)run;
     errand->vote = votes[result];
     metrics_add(METRIC_CHECKS_WITNESSED, 1);
-    /* Send the cause only if the leader may have to write a new output for the check. */
+    /* Send the text that explains the result only if the leader may have to store it: the result
+     * differs from the check's status, or the check has no output text yet. */
     if (probe_status_of(result) != errand->check->status || *errand->check->output == '\0') {
         snprintf(errand->cause, sizeof(errand->cause), "%s", cause);
         utf8_repair(errand->cause, strlen(errand->cause));

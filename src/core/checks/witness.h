@@ -23,7 +23,8 @@
 #include "core/checks/runs.h"
 
 #define WITNESS_CHECKS_MAX 2048 /* Most checks in one question */
-/* Limit for the check names or causes in one message. Further entries wait for the next message. */
+/* Limit for the total size of the check names in one question, or of the `cause` texts in one
+ * answer. Further entries wait for the next message. */
 #define WITNESS_TEXT_BYTES 32768
 
 /* A voter's answer for one check. The numeric values are sent between nodes. */
@@ -36,7 +37,8 @@ enum witness_vote {
     WITNESS_CRITICAL,
 };
 
-/* The owner sets `replica` and `runs`, and zeroes the rest. */
+/* The health checks that this node runs for the leader. The owner sets `replica` and `runs`, and
+ * zeroes the rest. */
 struct witness {
     struct replica *replica;
     struct runs *runs;

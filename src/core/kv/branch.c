@@ -27,7 +27,9 @@ static bool op_permit(struct kv_call *call, const struct branch_op *op)
     switch (request->type) {
     case KV_BRANCH:
         return true;
-    case KV_PUT: /* A put that keeps the value or lease reveals whether the key exists */
+    /* A put that keeps the old value or lease needs the read right, because it reveals whether the
+     * key exists. */
+    case KV_PUT:
         reads = request->put.prev_kv || request->put.ignore_value || request->put.ignore_lease;
         break;
     case KV_DELETE:
@@ -190,8 +192,8 @@ static bool request_op_read(struct kv_call *call, struct branch_op *op)
         need.at = request->range.revision > 0 ? (uint64_t)request->range.revision : 0;
         need.values = select_values(&request->range);
         need.may_be_folder = folder_is_asked(&request->range, &op->span);
-        /* Limit the read only if no change of this transaction will be applied to its rows.
-         * Applying changes needs all rows of the range. */
+        /* Pass the request's limit and filters on to the read only if no write of this transaction
+         * has to be merged into its rows. That merge needs all rows of the range. */
         if (!call->txn.writes || need.at != 0 ||
             (request->range.limit > 0 && !op->span.single &&
              !follows_change(call->branching, op))) {

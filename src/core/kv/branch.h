@@ -22,7 +22,7 @@ struct branch_op {
      * set. */
     bool runs;
     struct kv_read *read; /* NULL if the operation reads nothing */
-    size_t change;        /* For a put or delete, its index among the command's changes */
+    size_t change;        /* For a put or delete, its index among the changes in the Raft command */
 
     /* The fields below are used only by a KV_BRANCH operation. */
     struct branch_op *failure, *end;
@@ -38,7 +38,7 @@ struct branching {
     struct branch_op *ops, *end;
     struct branch_compare *compares;
     size_t n_compares;
-    /* A selected put wants to keep the value or lease of a key that does not exist. */
+    /* A put that runs wants to keep the value or lease of a key that does not exist. */
     bool lacks_key;
 };
 
@@ -49,10 +49,11 @@ static inline bool branch_op_writes(const struct branch_op *op)
 
 /* Flattens the request into the arrays `ops` and `compares`, and validates it. */
 enum kv_error branch_layout(struct kv_call *call);
-/* These two functions are the `command` and `answer` callbacks of struct kv_plan. */
+/* branch_command() builds the Raft command for the operations that run. branch_results() builds the
+ * result of each of them. Both are callbacks of struct kv_plan. */
 enum kv_error branch_command(struct kv_call *call);
 enum kv_error branch_results(struct kv_call *call);
-/* Returns the change that a selected put operation writes. */
+/* Returns the change (key, value and metadata) that a put writes. op->runs must be set. */
 struct kv_change branch_put_change(const struct branch_op *op);
 
 #endif

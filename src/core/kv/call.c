@@ -1,6 +1,6 @@
-/* The life cycle of a call, which is the work on one request (see call.h). Also has the steps that
- * all calls share: failing, submitting an operation, satisfying the read level, and checking
- * rights. */
+/* The life cycle of a call, which is the work on one request (see call.h). Also has the helpers
+ * that all calls share: failing, submitting an operation to the replica, waiting until this node's
+ * state is fresh enough for a read, and checking rights. */
 #include "core/kv/call.h"
 
 #include "core/kv/kv.h"
@@ -9,10 +9,12 @@
 #include <assert.h>
 #include <stdatomic.h>
 
-/* Most retries after REPLICA_TOO_EARLY. Each follows one KV_STEP_WAIT. */
+/* Most retries of a command that is refused because not all members are known to support it
+ * (REPLICA_TOO_EARLY). The call pauses before each retry. */
 #define WAITS_MAX 30
-/* After this many conflicts in a row, a call asks the leader to reserve its keys. Most calls end
- * sooner, because a comparison that has become false needs no second command. */
+/* A conflict means that a concurrent write made the call's command fail. After this many conflicts
+ * in a row, the call asks the leader to hold back other writes of its keys. Most calls end sooner:
+ * on the retry they find their condition false, and write nothing. */
 #define CONFLICTS_BEFORE_RESERVING 2
 
 void kv_call_open(struct kv_call *call)
@@ -53,8 +55,8 @@ enum kv_step kv_next(struct kv_call *call)
         const enum kv_step step = call->resume(call);
         if (step == KV_STEP_DONE && call->error == KV_OK && call->then != NULL) {
             call->resume = call->then;
-            /* Clear `again` too, so that a retry for lack of memory cannot repeat the finished
-             * work. */
+            /* Also clear `again`, the function that restarts the call after a wait for memory.
+             * Otherwise such a restart would repeat the work that has just finished. */
             call->then = call->again = NULL;
             call->account.forces = call->txn.is_committed = false;
         } else if (step != KV_STEP_AGAIN) {

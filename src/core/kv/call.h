@@ -21,8 +21,8 @@ struct kv_host {
     /* Returns the users and roles. The result is valid until any of these callbacks is called
      * again. */
     const struct grants *(*grants)(struct kv_call *call);
-    /* Returns the rules for prefixes. The result is valid until this callback is called again, or
-     * until the next step. */
+    /* Returns the rules that are configured for key prefixes, such as quotas. The result is valid
+     * until this callback is called again, or until the next step. */
     const struct rules *(*rules)(struct kv_call *call);
     /* Checks rights like authorize(), and also counts and audits a denial. */
     enum verdict (*check)(struct kv_call *call, unsigned rights, struct scope scope);
@@ -54,7 +54,9 @@ struct kv_call {
     /* Fields that the runner sets. Pointers are borrowed. */
     const struct kv_host *host;
     struct tiers *tiers;
-    struct tiers_reader *reader;   /* Counts the keys of lists as accesses; NULL for no counting */
+    /* Through this reader, the keys that a list returns are reported to the engine as accessed. If
+     * NULL, they are not reported. */
+    struct tiers_reader *reader;
     struct list_sizes *list_sizes; /* Sizes of recent lists; required if `reader` is set */
     const struct replica *replica;
     const struct client_identity *identity;
@@ -66,15 +68,18 @@ struct kv_call {
 
     /* Fields that the API sets before it starts the call. */
     struct kv_freshness freshness;
-    bool redirects;      /* Fail with REPLICA_NOT_LEADER instead of forwarding to the leader */
-    bool peeks;          /* Reads do not count as accesses, and move no value between tiers */
-    bool awaits_upgrade; /* Retry for a few seconds after REPLICA_TOO_EARLY */
-    /* Never ask the leader to reserve keys after conflicts. Set for a transaction that retries
-     * without conditions, and so need not block other writers. */
+    bool redirects; /* Fail with REPLICA_NOT_LEADER instead of forwarding to the leader */
+    bool peeks;     /* Reads do not count as accesses, and move no value between tiers */
+    /* Retry for a few seconds if not all members are known to support the command
+     * (REPLICA_TOO_EARLY). */
+    bool awaits_upgrade;
+    /* Never ask the leader to hold back other writes of this call's keys, even after repeated
+     * conflicts with them. Set for a transaction that retries without conditions, and so need not
+     * block other writers. */
     bool gives_way;
     const _Atomic uint64_t *floor; /* Revisions below *floor count as compacted; may be NULL */
-    /* Unix time at which the caller's session token expires; 0 for never. A wait then fails with
-     * KV_UNKNOWN_CALLER. */
+    /* Unix time at which the caller's session token expires; 0 for never. A call that still waits
+     * at that time fails with KV_UNKNOWN_CALLER. */
     uint64_t login_end_ms;
     kv_resume *then; /* Optional function with which the call continues after it has succeeded */
     void *context;   /* User data for the API's own step functions */
@@ -88,8 +93,8 @@ struct kv_call {
     bool wants_secret; /* The call failed because it needs an earlier value of a secret key */
     uint64_t oldest;
     uint64_t revision; /* The store's revision, to be reported in the response */
-    /* After REPLICA_FORGOTTEN, the revision of the earlier request with the same id (saved_result.h); 0
-     * if unknown. */
+    /* If the call repeats a request whose result is no longer saved (REPLICA_FORGOTTEN): the
+     * revision of that earlier request, or 0 if unknown. */
     uint64_t recalled;
     /* This node has applied every entry that was committed when the read began. */
     bool is_confirmed;
@@ -108,7 +113,8 @@ struct kv_call {
 
     /* Arguments and results of the step that the runner carries out; see enum kv_step. */
     struct kv_bytes key, question;
-    struct kv_span span; /* The key range of the list that `question` identifies */
+    /* The key range of a list request. `question` holds the bytes that identify that request. */
+    struct kv_span span;
     struct tiers_range range;
     struct replica_operation *operation;
     struct kv_watch watch;
@@ -131,8 +137,8 @@ struct kv_call {
     bool has_no_result;
     unsigned waits, losses;
     unsigned conflicts; /* Consecutive commands that were refused because of concurrent writes */
-    /* Random id under which the leader reserves keys for this call after repeated conflicts;
-     * otherwise 0. See struct replica_operation. */
+    /* Random id under which the leader holds back other writes of this call's keys, after repeated
+     * conflicts with them; 0 until then. */
     uint64_t contender;
     /* Version of the users and roles at the last kv_grants_changed(), plus 1. */
     uint64_t grants_version;
@@ -157,8 +163,9 @@ bool kv_call_rewind(struct kv_call *call);
 struct replica_operation *kv_call_withdraw(struct kv_call *call);
 /* Frees the results after KV_STEP_DONE, so that a slow client does not keep them in memory. */
 void kv_call_answered(struct kv_call *call);
-/* Moves the encoded response `text` into a blob, and then calls kv_call_answered(). The caller
- * releases the blob. Returns NULL if memory ran out for the text or the blob. */
+/* Moves the encoded response `text` into a blob (a reference-counted buffer), and then calls
+ * kv_call_answered(). The caller releases the blob. Returns NULL if memory ran out for the text or
+ * the blob. */
 struct blob *kv_call_blob(struct kv_call *call, struct text *text);
 
 /* ---- Helpers for the code that implements steps ---- */

@@ -37,8 +37,9 @@
 
 #include <assert.h>
 
-/* Page sizes. A page's memory is charged before the page is read. A retry after a failed rebase
- * uses the _MAX sizes, because a result that fits in one page needs no history. */
+/* Page sizes. A page's memory is charged to the request's budget before the page is read. A retry
+ * after a failed rebase uses the _MAX sizes, because a result that fits in one page needs no
+ * history. */
 #define PAGE_KEYS      4096
 #define PAGE_BYTES     (1u << 20)
 #define PAGE_KEYS_MAX  10000
@@ -48,8 +49,8 @@
 /* Smaller page size for lists with a separator, where most keys of a page may collapse into one
  * folder row. */
 #define FOLDED_KEYS_MAX 256
-/* Number of extra keys to read beyond the limit. They cost less than reading a second page only to
- * count them. */
+/* Number of extra keys to read beyond the request's limit. If the span ends within them, no second
+ * page is needed to count its keys. */
 #define SLACK 8
 /* Reading a page with values costs about as much as this many single-key lookups. */
 #define PAGE_LOOKUPS 16
@@ -609,7 +610,8 @@ static enum kv_step page_borrow(struct kv_call *call)
         return kv_fail_memory(call);
     }
     for (size_t i = 0; i < fetch->n_read; i++) {
-        /* Another thread wrote the key, so it is probably not in this CPU's cache. */
+        /* Prefetch the key: another thread filled the page, so it is probably not in this CPU's
+         * cache. */
         __builtin_prefetch(call->range.rows[i].key);
         rows[i] = row_of_page(&call->range.rows[i]);
         rows[i].value.at = rows[i].value.n > 0 ? rows[i].value.at : "";

@@ -17,16 +17,20 @@ struct fetch {
     uint64_t at;                /* The revision to read at; 0 for the current one */
     bool is_at_own; /* `at` is a recent revision that the server chose, not the client */
     bool values;
-    /* The client has named `at` and will receive the values, so the rules for secrets apply
-     * (secret.h). */
+    /* The client has named `at` and will receive the values. So the fetch must check whether the
+     * client may see earlier values of secret keys (secret.h). */
     bool is_past;
-    bool relists; /* Report a denied secret value as KV_COMPACTED; see kv_list.relists */
-    size_t keep;  /* Most rows to return */
+    /* If an earlier value of a secret key is denied, fail with KV_COMPACTED, so that the client
+     * lists again at the current revision. */
+    bool relists;
+    size_t keep; /* Most rows to return */
     /* If not NULL, replaces `keep`: only the rows selected by this request's sort order, filters
      * and limit are needed. All keys are still counted. */
     const struct kv_range *search;
-    /* These options are as in struct kv_list. The separator is searched for after the first
-     * `prefix_len` bytes of a key. */
+    /* Keys that contain `separator` after their first `prefix_len` bytes are grouped into one row
+     * per folder. The fetch stops once the rows have `bytes_enough` bytes (0: no limit), and fails
+     * above `bytes_max`. `counts` asks for the number of keys in the whole span. `details` is
+     * passed on to the engine's range read. */
     struct kv_bytes separator;
     size_t prefix_len, bytes_enough, bytes_max;
     bool counts, details;
@@ -62,7 +66,7 @@ struct fetch {
     kv_resume *found;
     struct kv_span rest; /* The range that remains to be read or counted */
     struct kv_rows page; /* The page that is being rebased back, in call->scratch */
-    struct kv_rows best; /* The best rows of a search so far, in call->scratch */
+    struct kv_rows best; /* With `search`: the candidates for the result so far, in call->scratch */
     size_t best_bytes;   /* Size of call->scratch after `best` was last trimmed */
     uint64_t asked_at;   /* Saves `at` while the value of a row of `best` is looked up */
     size_t n_pages;

@@ -92,7 +92,9 @@ static enum kv_step next_taken(struct kv_call *call)
 /* Turns the version that the history has found into the result. */
 static enum kv_step version_taken(struct kv_call *call)
 {
-    if (call->record != NULL) { /* The engine's value is damaged: accept only the same version */
+    if (call->record != NULL) {
+        /* The engine has the wanted version, but its value is damaged. Accept the history's copy
+         * only if it has the same revision. */
         const uint64_t wanted = tiers_record_meta(call->record)->mod_revision;
         record_drop(call);
         if (call->status != 0 || call->reply->history->versions.n == 0 ||
@@ -145,7 +147,8 @@ static enum kv_step recent_taken(struct kv_call *call)
     }
     if (version->value == NULL) {
         /* The replaced value is not in memory. A sorted or filtered list restarts once, because
-         * from now on the engine keeps replaced values in memory. Other reads ask the history. */
+         * after such a query the engine keeps replaced values in memory. Other reads ask the
+         * history. */
         if (call->fetch.search != NULL && call->fetch.asked_at == 0 && call->losses == 0) {
             return key_end(call, true);
         }

@@ -34,8 +34,8 @@ struct kv_wait {
     bool doubts_future;
     bool reads_at_end; /* Return the keys even if the wait times out without a change */
     bool needs_keys;   /* Respond at once if the range is empty and the caller may read all of it */
-    /* If the folder is empty, then after one second also respond to a change of any readable key in
-     * its parent folder. */
+    /* For a prefix that ends with '/' (a folder) and has no keys: after one second, also respond to
+     * a change of any readable key in the parent folder. */
     bool widens;
 };
 
@@ -53,7 +53,7 @@ void kv_wait(struct kv_call *call, const struct kv_wait *wait);
  * it reads other state from memory. No keys are read, and no rights are checked. */
 void kv_catch_up(struct kv_call *call);
 
-/* ---- Single operations. Run the call immediately after starting it ---- */
+/* ---- Single replica operations. Hand the call to its runner right after these functions ---- */
 
 /* Applies `changes` if the conditions in `write` hold, without reading any key first. Copies all
  * bytes. The results are call->revision and call->written. Fails with KV_REFUSED if a condition is
@@ -113,7 +113,9 @@ void kv_branch(struct kv_call *call, const struct kv_branch *branch,
 struct kv_grant {
     uint64_t id; /* If 0, an id below 2^63 is derived from the request id, or chosen at random. */
     uint64_t ttl_ms;
-    const char *kind; /* Marks a lock's lease or a session (see lease_rule.h); may be NULL */
+    /* Text that is stored with the lease, and says what it is for: "lock", or the JSON fields of a
+     * Consul session. NULL for a plain lease. */
+    const char *kind;
     /* The fields below apply only to a session. */
     bool deletes;      /* Delete the keys that the session has locked when it ends */
     uint64_t delay_ms; /* How long nobody can lock its keys after the session has ended */

@@ -312,7 +312,8 @@ static enum kv_step handle_leader_reply(struct kv_call *call, kv_resume *then)
 {
     call->lease = (struct kv_lease){.id = call->lease.id, .exists = call->status == 0};
     if (call->status == REPLICA_NO_LEASE) {
-        /* Catch up, so that the reported revision includes the end of the lease. */
+        /* Wait until this node has caught up with the leader, so that the reported revision
+         * includes the end of the lease. */
         return kv_confirm(call, over_confirmed);
     }
     if (call->status != 0) {

@@ -32,8 +32,9 @@ struct leasing {
     struct kv_lease_use *use, *end, one;
     kv_resume *permitted;
     bool is_confirmed, renews;
-    size_t n_keys;           /* Number of the lease's keys checked so far */
-    uint64_t grants_version; /* Version of the users and roles when that check began */
+    size_t n_keys; /* Number of the lease's keys checked so far */
+    /* Version of the users and roles when the check of the lease's keys began. */
+    uint64_t grants_version;
     bool reads_all;
 };
 
@@ -60,7 +61,8 @@ uint64_t lease_id_choose(const struct kv_call *call);
 /* Requires RIGHT_ADMIN if the lease is the timer of a health check. Such a lease has no keys whose
  * rights protect it, and its id can be guessed. Returns false and sets call->error on a denial. */
 bool lease_id_permit(struct kv_call *call, uint64_t id);
-/* Checks `n` uses like kv_lease_permit(), and continues with `then`. May reorder `uses`. */
+/* Checks that the caller may use the lease in each of the `n` entries of `uses`, and continues with
+ * `then`. A denial is handled as in kv_lease_permit(). May reorder `uses`. */
 enum kv_step lease_permit(struct kv_call *call, struct kv_lease_use *uses, size_t n,
                           kv_resume *then);
 

@@ -161,8 +161,8 @@ static enum kv_step value_ask(struct kv_call *call)
     return kv_go(call, value_taken, KV_STEP_GET);
 }
 
-/* Returns whether the caller may see this locked key. A key that is not deleted when its holder
- * ends counts as ordinary data, and needs RIGHT_READ; RIGHT_LOCK is not enough. */
+/* Returns whether the caller may see this locked key. If the key outlives the lease that holds the
+ * lock, it counts as ordinary data, and needs RIGHT_READ; RIGHT_LOCK is not enough. */
 static bool is_shown(struct kv_call *call, const struct kv_row *row)
 {
     return row->claims.lease == row->claims.holder ||

@@ -96,7 +96,8 @@ static enum kv_step changes_taken(struct kv_call *call)
     const struct history_changes *found = call->status == 0 ? call->reply->changes : NULL;
 
     if (found == NULL || found->upto < call->revision) {
-        /* The recent changes are incomplete, so reading all keys of the lease is cheaper. */
+        /* The reply lacks some changes since the cached check. Drop the memo, and check all keys of
+         * the lease. */
         memo_of(call)->replica = NULL;
         call->leasing->reads_all = true;
         return keys_read(call);

@@ -49,9 +49,9 @@ static struct client_identity maker_of(const struct kv_lease *lease)
     return maker;
 }
 
-/* Returns whether the caller may use a lease that has no keys. Except for sessions, such a lease is
- * reserved for its creator only if that is a named user and not an administrator. No other creator
- * can be locked out of a lease. */
+/* Returns whether the caller may use a lease that has no keys. Its creator always may. Others may
+ * if it is not a session, and its creator is anonymous or an administrator: others cannot lock such
+ * a creator out by attaching keys. */
 bool lease_rule_allows_empty(struct kv_call *call, const struct kv_lease *lease)
 {
     const struct grants *grants = call->host->grants(call);

@@ -17,8 +17,9 @@
 #include "core/kv/request.h"
 #include "core/kv/step.h"
 
-/* Any one right of such a mask is enough. A caller with LEASE_RIGHTS on some key may create leases.
- * A caller with LEASE_RIGHTS_TO_LOOK on some key may read a lease by its id. */
+/* Masks of rights; the caller needs only one right of a mask. A caller with LEASE_RIGHTS on some
+ * key may create leases. A caller with LEASE_RIGHTS_TO_LOOK on some key may read a lease by its id.
+ */
 #define LEASE_RIGHTS         (RIGHT_WRITE | RIGHT_LOCK)
 #define LEASE_RIGHTS_TO_LOOK (RIGHT_READ | LEASE_RIGHTS)
 #define LEASE_ALL_KEYS       scope_keys("", 0, "", 0)

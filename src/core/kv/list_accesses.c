@@ -25,19 +25,23 @@
 #define LOOKUPS_PER_MS  2
 #define LOOKUP_BURST_MS 16000
 #define LOOKUP_STRIDE   64
-/* Only some uses of a shared response touch its keys: the first SAMPLE_FIRST uses, then one in
- * SAMPLE_STRIDE, and any use SAMPLE_PAUSE_MS or more after the last sample. */
+/* Reporting each key of a shared response to the engine is done only for a sample of the response's
+ * uses: the first SAMPLE_FIRST uses, then one in SAMPLE_STRIDE, and any use SAMPLE_PAUSE_MS or more
+ * after the last sampled one. */
 #define SAMPLE_FIRST    8
 #define SAMPLE_STRIDE   64
 #define SAMPLE_PAUSE_MS 250
-/* Most keys that one sample or one abandoned list looks up. The lookups block the event loop. */
+/* Most keys that are looked up in the engine for one use of a shared response, or for one list that
+ * was cancelled while reading. The lookups block the event loop. */
 #define STEP_KEYS_MAX 8192
 /* A response larger than 1/NOTED_PART of the memory budget is not cached, so its keys are not
  * saved. */
 #define NOTED_PART 16
-/* A list counts as short if it fits in 1/SHORT_PART of both the hot and the warm tier. */
+/* A list is "short" if it fits in 1/SHORT_PART of both the hot and the warm tier. A short list can
+ * count as a folder the first time that it is read. */
 #define SHORT_PART 16
-/* The values of an abandoned list may evict up to 1/STASH_PART of the hot tier. */
+/* If a list is cancelled while reading, the cold values read so far go into the hot tier for a
+ * retry. They may evict up to 1/STASH_PART of that tier. */
 #define STASH_PART 4
 
 /* The sampling state of a shared response. All threads that use the response update it without a
@@ -66,7 +70,8 @@ struct batch {
  * random, because a fixed stride could match the cycle in which clients read. */
 static bool lookups_take(size_t n, uint64_t now_ms)
 {
-    /* `paid` is the time until which the rate limit is used up, in units of one lookup. */
+    /* `paid` is the time until which the rate limit is used up, in units of 1/LOOKUPS_PER_MS
+     * milliseconds. Each lookup advances it by one. */
     static _Thread_local uint64_t paid, draws;
 
     if (paid > (now_ms + LOOKUP_BURST_MS) * LOOKUPS_PER_MS) {
@@ -97,7 +102,8 @@ static void batch_add(struct batch *batch, enum tiers_tier tier, struct tiers_ac
     batch->accesses[batch->n++] = access;
 }
 
-/* A read of a single key is excluded here, because the engine's lookup already counts it. */
+/* Returns whether the request lists a range of keys with their values. A read of a single key is
+ * excluded, because the engine's lookup already counts it as an access. */
 bool folder_is_asked(const struct kv_range *range, const struct kv_span *span)
 {
     return !span->single && !span->empty && !range->keys_only && !range->count_only;
@@ -313,8 +319,9 @@ void folder_count_shared(struct kv_call *call, const struct kv_page *page, uint6
     const bool is_sampled = turn <= SAMPLE_FIRST || turn % SAMPLE_STRIDE == 0 ||
                             now_ms >= sample->touched_ms + SAMPLE_PAUSE_MS;
     if (is_sampled) {
-        /* Note the list up to twice, so that it counts as repeated. A shared response is always a
-         * repeat, even if other lists have evicted its first entry from list_sizes. */
+        /* Record the list up to twice, because a long list counts as a folder only when it is
+         * repeated. A shared response is always a repeat, even if other lists have evicted its
+         * first entry from list_sizes. */
         bool is_folder = false;
         for (int i = 0; i < 2 && !is_folder; i++) {
             is_folder = list_sizes_note(call->list_sizes, &sample->part, limits_of(call));

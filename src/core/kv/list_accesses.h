@@ -18,8 +18,10 @@ bool folder_is_asked(const struct kv_range *range, const struct kv_span *span);
 struct folder_answer {
     const struct kv_span *span; /* The list's key range, starting where this page starts */
     const struct kv_rows *rows;
-    uint64_t count;  /* Number of keys in `span`, or a lower bound if that is unknown */
-    uint64_t filter; /* Identifies the way in which the list omits keys; 0 if it omits none */
+    uint64_t count; /* Number of keys in `span`, or a lower bound if that is unknown */
+    /* A number that tells apart lists of the same range which omit different keys (by rights,
+     * separator or filters); 0 if the list omits none. */
+    uint64_t filter;
     bool more;
 };
 
@@ -40,7 +42,7 @@ void folder_abandon(struct kv_call *call, bool is_reading);
 bool folder_keys_note(struct kv_call *call, const struct folder_answer *answer);
 
 /* Counts the use of a page that another call has read. Every use counts in the hit rates, but only
- * a sample of the uses touches the individual keys. */
+ * for a sample of the uses is each key reported to the tiers as accessed. */
 void folder_count_shared(struct kv_call *call, const struct kv_page *page, uint64_t now_ms);
 
 #endif

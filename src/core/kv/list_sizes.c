@@ -66,8 +66,9 @@ struct list_mark list_mark_of(struct kv_bytes key, struct kv_bytes to)
     return mark;
 }
 
-/* Returns whether `last` is beyond the key that the pass has reached. Equal marks of truncated keys
- * count as beyond, so that the size of a scan is never underestimated. */
+/* Returns whether `last` is beyond the key that the pass has reached. A list_mark is a key
+ * shortened to a fixed size. Equal marks that may have been truncated count as beyond, so that the
+ * size of a scan is never underestimated. */
 static bool gets_further(const struct entry *entry, const struct list_mark *last)
 {
     const int order = memcmp(last, &entry->reached, sizeof(*last));

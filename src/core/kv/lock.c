@@ -49,8 +49,8 @@ static struct replica_operation *release_new(const struct kv_lock *lock)
 /* ---- Acquiring ---- */
 
 /* Returns whether the record is ordinary data and not a lock. A lock's key is deleted when its
- * holder's lease ends. A key that a Consul session holds, or once held, is not, so it counts as
- * data. */
+ * holder's lease ends. A key that a Consul session holds, or once held, outlives the holder, so it
+ * counts as data. */
 static bool is_data(const struct tiers_record *record)
 {
     if (record == NULL) {
@@ -122,7 +122,8 @@ static enum kv_step lock_replied(struct kv_call *call)
         return kv_fail_with(call, KV_REPLICA, call->status);
     }
     if (call->status == REPLICA_REFUSED && lock->wait_ms == 0 && call->reply->refused_at == 0) {
-        /* The condition "not data" failed, perhaps in an earlier request with this id. */
+        /* The write's condition has failed: the key held ordinary data. This may be the saved
+         * result of an earlier request with the same id. */
         return end(call, KV_LOCK_DATA);
     }
     call->revision = call->reply->revision;

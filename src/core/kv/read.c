@@ -46,9 +46,11 @@ struct listing {
     struct kv_view view;  /* The parts of `rest` that the caller may read */
     uint64_t fingerprint; /* Hash of `view` if it omits forbidden keys; otherwise 0 */
     bool has_view;
-    uint64_t least;            /* Lowest revision that the response may have */
-    size_t encoded, counted;   /* Numbers of rows encoded, and reported to the tiers, so far */
-    bool is_judged, is_folder; /* Whether folder_judge() was called, and its result */
+    uint64_t least;          /* Lowest revision that the response may have */
+    size_t encoded, counted; /* Numbers of rows encoded, and reported to the tiers, so far */
+    /* Whether folder_judge() has classified the list, and whether the list then counts as a read of
+     * each key (a "folder") rather than as a scan. */
+    bool is_judged, is_folder;
 
     bool waits;
     struct kv_wait wait;
@@ -330,8 +332,9 @@ static void rows_count(struct kv_call *call, size_t end)
     }
 }
 
-/* Classifies the list as a folder or a scan (list_accesses.h), and saves its keys if the response will be
- * shared. Returns false if out of memory. */
+/* Decides whether the list counts as a read of each key (a "folder") or as a scan that moves no
+ * values between tiers. Also saves its keys if the response will be shared. Returns false if out of
+ * memory. */
 static bool rows_judge(struct kv_call *call)
 {
     struct listing *listing = call->listing;

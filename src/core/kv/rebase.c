@@ -29,8 +29,9 @@
  * target revision, and its version must be looked up. ROW_ABSENT: the key did not exist. */
 #define ROW_WANTED 0
 #define ROW_ABSENT UINT64_MAX
-/* Marker for a key that may or may not have existed. The row's `version` then holds a revision
- * before which the key was not deleted, or 0. */
+/* Marker in mod_revision for a key that may or may not have existed at the target revision. The
+ * row's `version` then holds the revision of the key's first known change after the target, or 0.
+ */
 #define ROW_DOUBTED (UINT64_MAX - 1)
 
 static bool is_judged(const struct rebase *rebase, const struct kv_row *row)
@@ -58,8 +59,9 @@ static enum kv_step history_failed(struct kv_call *call)
     return kv_fail(call, KV_REPLICA);
 }
 
-/* Replaces the row's value and metadata by those of `to`, but keeps its key and its placement
- * fields. A row that is rebased forward counts as hot. Returns false if out of memory. */
+/* Replaces the row's value and metadata by those of `to`, but keeps its key, `heat` and `is_gone`.
+ * Keeps its tier too, except that a row that is rebased forward counts as hot. Returns false if out
+ * of memory. */
 static bool row_set(const struct rebase *rebase, struct kv_row *row, struct kv_row to)
 {
     to.key = row->key;
@@ -270,8 +272,9 @@ static bool rows_rebase(struct kv_call *call, struct history_change *changes, si
     return true;
 }
 
-/* Marks the rows that are too new, but whose changes the history has all dropped. These keys were
- * not deleted, so their create_revision says whether they existed. */
+/* Sets ROW_ABSENT or ROW_WANTED in the rows that were modified after the target revision, but for
+ * which the history has no change left. The history knows all deletes, so these keys were not
+ * deleted, and their create_revision says whether they existed. */
 static void mark_rows_without_changes(const struct rebase *rebase)
 {
     for (size_t i = 0; i < rebase->rows->n; i++) {
@@ -300,8 +303,9 @@ static enum kv_step changes_ask(struct kv_call *call, uint64_t after, bool delet
                                      : rebase->values                ? HISTORY_VALUES
                                                                      : HISTORY_METADATA;
         operation->changes->deletes_only = deletes_only;
-        /* On its first attempt, a list at the current revision uses only changes in memory. It
-         * restarts once before it waits for the cold disk. */
+        /* On its first attempt, a list at the current revision uses only changes that are in
+         * memory. If these do not suffice, the list restarts, and may then wait for the history on
+         * the cold disk. */
         operation->changes->spares_disk = call->fetch.at == 0 && call->losses == 0 &&
                                           rebase->way != REBASE_COUNT && call->listing != NULL;
         operation->changes->is_of_present =

@@ -121,7 +121,9 @@ enum kv_compare_target {
      * lease is still alive. */
     KV_COMPARE_TOKEN,
     KV_COMPARE_HOLDER,
-    KV_COMPARE_IS_DATA, /* 1 if the key exists and is not a lock that is deleted with its holder */
+    /* 1 if the key holds ordinary data: it exists, and is not a lock that is deleted when the
+     * holder's lease ends. */
+    KV_COMPARE_IS_DATA,
 };
 
 /* One comparison of a transaction. For an absent key, all numeric targets are 0, and there is no

@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A response ends with the revision at which it reaches this size, or 1/16 of the memory budget if
- * that is less. */
+/* Soft limit for the size of a response: once it is reached, no further revision is added. If 1/16
+ * of the memory budget is less, that is the limit. */
 #define BYTES_ENOUGH ((size_t)1 << 20)
 
 static const void *bound_copy(char **room, struct kv_bytes bound)

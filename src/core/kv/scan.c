@@ -91,8 +91,8 @@ static enum kv_step walk_end(struct kv_call *call, struct kv_bytes next)
 
 static enum kv_step page_taken(struct kv_call *call);
 
-/* Requests the next page, starting at the first hinted and readable key at or after `from`. Ends
- * the walk if there is none. */
+/* Requests the next page. Starting at `from`, skips to the next candidate key in scan->hints (if
+ * set), and then to the next range that the caller may read. Ends the scan if nothing is left. */
 static enum kv_step page_ask(struct kv_call *call, struct kv_bytes from)
 {
     const struct kv_scan *scan = call->context;

@@ -43,8 +43,9 @@ struct kv_scan {
     } found;
 
     /* Optional hooks, which kv_locks() sets. */
-    kv_resume *prepare;          /* Runs before each walk; must continue with scan_walk() */
-    kv_resume *then;             /* Runs after the walk; must continue with scan_finish() */
+    /* Runs before the keys are read, also after a restart; must continue with scan_walk(). */
+    kv_resume *prepare;
+    kv_resume *then; /* Runs after the keys are read; must continue with scan_finish(). */
     const struct kv_rows *hints; /* If not NULL, only these sorted keys can match */
 
     /* Private to scan.c. */

@@ -1,4 +1,5 @@
-/* Hides the earlier values of keys under a secret rule from callers who lack RIGHT_ADMIN. */
+/* A rule can declare the keys of a prefix secret. This file hides the earlier values of such keys
+ * from callers who lack RIGHT_ADMIN. */
 #include "core/kv/secret.h"
 
 #include "state/rules/change.h"

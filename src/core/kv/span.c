@@ -57,7 +57,8 @@ bool span_make(struct arena *arena, struct kv_bytes key, struct kv_bytes range_e
     if (!bound(arena, &ret_span->from) || !bound(arena, &ret_span->to)) {
         return false;
     }
-    /* bound() has emptied `from` if no key can sort after it. */
+    /* If no key can sort after an overlong `from`, bound() has set its length to 0. The span is
+     * then empty. */
     ret_span->empty = ret_span->empty || ret_span->from.n == 0;
     return true;
 }

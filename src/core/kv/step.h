@@ -29,13 +29,15 @@ enum kv_step {
      * is too large. If page.blob stays NULL, the call reads the list itself. */
     KV_STEP_SHARE,
     KV_STEP_PUBLISH, /* Offer call->page to other calls, under the cache key call->question */
-    KV_STEP_OUTSIDE, /* Invoke the callback call->outside, whose owner resumes the call later */
+    /* Invoke the callback call->outside, which starts work outside this layer. The code that set
+     * the callback resumes the call later. */
+    KV_STEP_OUTSIDE,
 };
 
 enum kv_error {
     KV_OK,
-    KV_REPLICA,        /* The replica has failed; call->cause is a REPLICA_ code */
-    KV_TIERS,          /* The storage engine has failed; call->cause is a TIERS_ code */
+    KV_REPLICA,        /* A request to the replica has failed; call->cause is a REPLICA_ code */
+    KV_TIERS,          /* A read from the storage engine has failed; call->cause is a TIERS_ code */
     KV_OTHER,          /* An API's own step has failed; call->cause is that API's code */
     KV_UNKNOWN_CALLER, /* The caller's credentials are missing or no longer valid */
     KV_DENIED,         /* The caller lacks the rights in call->rights_lacked */

@@ -494,7 +494,8 @@ static enum kv_step command_replied(struct kv_call *call)
     }
     if (call->status == REPLICA_TOO_EARLY) {
         const bool was_too_early = txn->is_too_early;
-        /* The plan may now choose a command that older members support. */
+        /* Tell the plan that not all members are known to support its command. In the next attempt,
+         * it may choose one that older members support. */
         txn->is_too_early = true;
         if (was_too_early) {
             return kv_too_early(call, attempt_begin);
@@ -520,9 +521,9 @@ static enum kv_step command_replied(struct kv_call *call)
     return attempt_begin(call);
 }
 
-/* Returns whether a read that is only returned is rebased after the commit, instead of being
- * guarded. That is so after a conflict, or if the read has more keys than one guard can cover. Both
- * cases need the history. */
+/* Returns whether a read whose rows go into the response is rebased after the commit, instead of
+ * being guarded. That is so after a conflict, or if the read has more keys than one guard can
+ * cover. Both cases need the history. */
 static bool is_rebased_later(const struct kv_call *call, const struct kv_read *read)
 {
     const struct kv_txn *txn = &call->txn;
@@ -532,8 +533,8 @@ static bool is_rebased_later(const struct kv_call *call, const struct kv_read *r
             (read->count > COMMAND_RANGE_KEYS_MAX && !txn->is_unaided && has_history(call)));
 }
 
-/* Builds the command in txn->ops: the write's origin, guards for the returned rows, and then the
- * plan's guards and changes. */
+/* Builds the command in txn->ops: the write's author and note, guards for the rows of the response,
+ * and then the plan's guards and changes. */
 static enum kv_error command_make(struct kv_call *call)
 {
     struct kv_txn *txn = &call->txn;
@@ -629,8 +630,8 @@ static uint64_t latest_read(const struct kv_call *call)
 
     for (size_t i = 0; i < call->txn.n_reads; i++) {
         const struct kv_read *read = call->txn.reads[i];
-        /* An inexact read has the revision of its first page, but may contain rows up to the
-         * applied revision. */
+        /* The pages of an inexact read come from different revisions. read->revision is that of the
+         * first page, but later rows may be as new as the applied revision. */
         const uint64_t newest = read->is_inexact ? kv_applied(call) : read->revision;
         latest = read->at == 0 && newest > latest ? newest : latest;
     }
@@ -648,8 +649,9 @@ static enum kv_step reads_answer(struct kv_call *call)
     if (stale_find(txn) && !txn->is_unaided) {
         return stale_continue(call);
     }
-    /* The history cannot help, so verify the reads with a command of guards. A stale read skips
-     * this, because it must work without a leader. */
+    /* The history lacks the changes for a rebase, so verify the reads with a command that has only
+     * guards. A request with the read level KV_STALE skips this, because it must work without a
+     * leader. */
     if (stale_find(txn) && call->stale.index == 0) {
         return command_send(call);
     }

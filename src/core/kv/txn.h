@@ -38,7 +38,7 @@ struct kv_txn_options {
     size_t (*encoded_bytes)(const struct kv_row *row);
     struct kv_lease_use *uses; /* The leases that the request uses; access is checked first */
     size_t n_uses;
-    bool is_dry; /* Submit the commands as dry runs; see struct replica_operation */
+    bool is_dry; /* Dry run: the leader checks the commands, but does not put them into the log. */
     /* The plan never writes, and reads at the level in call->freshness. Other transactions are
      * always linearizable. */
     bool is_read_only;
@@ -56,10 +56,11 @@ struct kv_read {
     /* If a single key's value is damaged, set `is_unreadable` instead of failing. */
     bool tolerates_damage;
     bool is_shown; /* The rows are returned in the response */
-    bool
-        may_be_folder; /* This is a list with values, which is reported to the tiers (list_accesses.h). */
-    /* The request may change the key, so the lookup does not count as an access, unless `is_asked`
-     * is set. */
+    /* The read lists a range with its values, so its keys may count as accessed when the engine
+     * chooses their tiers (list_accesses.h). */
+    bool may_be_folder;
+    /* The request may change the key. The lookup then does not count as an access for the choice of
+     * the key's tier, unless `is_asked` is set. */
     bool is_written;
     bool is_asked; /* The client explicitly reads the key */
 

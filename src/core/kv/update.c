@@ -81,7 +81,8 @@ static struct replica_operation *update_operation(const struct kv_update *update
         ops[n++] = write_change(&(struct kv_change){.key = row->key,
                                                     .value = row->value,
                                                     .keeps_expiry = row->expires_ms != 0,
-                                                    /* Checked by the prefix's rules. */
+                                                    /* Passed explicitly, because the rules for the
+                                                     * key's prefix check the flags. */
                                                     .flags = row->flags,
                                                     .keeps_lease = true});
     }

@@ -88,12 +88,12 @@ static enum kv_step deletes_ask(struct kv_call *call, const struct kv_span *span
     return kv_submit(call, operation, deletes_taken);
 }
 
-/* Handles a summary that cannot rule out a delete. That happens for a key among many deleted ones,
- * such as a lock.
+/* Handles the case that the history's summary of deleted keys cannot rule out a delete in the gap.
+ * That happens for a key that sorts among many deleted keys, such as a lock.
  *
- * A single key that still exists needs no such proof, because its own revision shows any change.
- * For it, query an empty range instead. That query only verifies that the watcher's revision
- * belongs to this store, and was not lost in a restore.
+ * A watch of a single key that still exists needs no such proof, because the key's own revision
+ * shows any change. For such a watch, query an empty range instead. That query only verifies that
+ * the watcher's revision belongs to this store, and was not lost in a restore.
  */
 static enum kv_step deletes_missed(struct kv_call *call)
 {

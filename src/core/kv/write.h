@@ -28,8 +28,12 @@ enum kv_change_type {
 
 struct kv_change {
     enum kv_change_type type;
-    struct kv_bytes key;   /* For a range, its first key; empty to start at the lowest key */
-    struct kv_bytes value; /* For a range, its exclusive end; empty for no upper bound */
+    /* The key. For KV_CHANGE_DELETE_RANGE, the range's first key, or empty to start at the lowest
+     * key. */
+    struct kv_bytes key;
+    /* The value. For KV_CHANGE_DELETE_RANGE, the range's exclusive end, or empty for no upper
+     * bound. */
+    struct kv_bytes value;
     uint64_t flags, expires_ms, lease;
     bool keeps_flags, keeps_lease, keeps_expiry;
     bool ends_with_holder;
@@ -66,8 +70,9 @@ size_t kv_write_first(const struct kv_origin *origin);
 struct replica_operation *kv_catalog_operation(const struct kv_change *steps, size_t n);
 
 /* Builds an operation that erases earlier versions from the history. `keys` names the keys, as a
- * KV_CHANGE_DELETE or KV_CHANGE_DELETE_RANGE. The operation has `forward` and `everywhere` set. In
- * its result, `present` is the erasure's serial number. */
+ * KV_CHANGE_DELETE or KV_CHANGE_DELETE_RANGE. The operation is forwarded to the leader, and waits
+ * for the other members too (`everywhere`). In its result, `present` is the erasure's serial
+ * number. */
 struct replica_operation *kv_erase_operation(const struct kv_origin *origin,
                                              const struct kv_change *keys);
 

@@ -27,8 +27,10 @@ struct monitor {
     /* The state as last reported, for detecting changes. */
     uint64_t term;
     const char *policy;
-    struct replica_status cluster; /* Has no members until the node has caught up */
-    bool is_open;                  /* The log has said that RBAC is off */
+    /* The replica's status at the last poll; empty until the node has caught up with the Raft log.
+     */
+    struct replica_status cluster;
+    bool is_open; /* Access control (RBAC) is off, and the warning about it has been logged */
     /* The counters at the start of the current interval of the time series, and when that interval
      * ends. */
     struct totals totals;

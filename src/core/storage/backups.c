@@ -64,8 +64,10 @@ struct backup_stream {
     /* NULL once this stream has failed, or another stream has taken over. */
     struct snapshot *snapshot;
     int event_fd;
-    uint32_t part; /* Number of the first part to send */
-    bool goes_on;  /* The client resumes a download, and already has the header */
+    /* A backup consists of numbered parts of BACKUP_PART_BYTES before compression. This is the
+     * first part to send. */
+    uint32_t part;
+    bool goes_on; /* The client resumes a download, and already has the header */
     uint64_t revision;
     enum { STREAM_NEW, STREAM_WRITING, STREAM_WRITTEN, STREAM_FAILED } phase;
     unsigned char *ready; /* The next piece to send; NULL if it is not ready yet */
@@ -83,9 +85,12 @@ struct snapshot {
     struct tiers_checkpoint *checkpoint; /* Used only by the snapshot's thread */
     struct backup_stream *stream;        /* The current download; NULL if there is none */
     uint64_t began_ms, left_ms;          /* left_ms is when the last stream closed */
-    uint64_t erasure; /* Number of the last erasure of versions before the backup was requested. */
-    uint64_t turns;   /* Counts streams, and so identifies the current one */
-    bool complete;    /* The latest stream was given all bytes */
+    /* Serial number of the last erasure before the backup was requested. An erasure permanently
+     * removes earlier versions of keys. */
+    uint64_t erasure;
+    /* Incremented for each stream that attaches, so it identifies the current stream. */
+    uint64_t turns;
+    bool complete; /* The latest stream was given all bytes */
     bool closing, ended;
     struct thread thread;
     pthread_cond_t changed;

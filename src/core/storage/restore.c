@@ -23,8 +23,9 @@ static int engine_open(const char *warm_path, const char *cold_path, struct tier
     return tiers_open(&options, ret_tiers, NULL, 0);
 }
 
-/* Writes each key that `next` yields as one log entry. Skips the keys whose leases have ended, and
- * logs their number. Returns 0, a TIERS_ code, or the negative result of `next`. */
+/* Writes each key that `next` yields to the engine, each under a new log index. Skips the keys
+ * whose leases have ended, and logs their number. Returns 0, a TIERS_ code, or the negative result
+ * of `next`. */
 static int keys_set(struct tiers *tiers, storage_rollback_next next, void *context)
 {
     struct tiers_position position;
@@ -95,8 +96,8 @@ static int revision_advance(struct tiers *tiers, uint64_t revision,
         return error;
     }
     uint64_t last;
-    /* A wrong clock is ignored here, because the replica chooses a revision again, and warns about
-     * it. */
+    /* The new revision is derived from the clock. An implausible clock is ignored here, because the
+     * replica chooses a revision again, and then warns about the clock. */
     (void)bump_revision_choose(revision, &last);
     bump_revision(tiers, last);
     tiers_position_applied(tiers, ret_position);

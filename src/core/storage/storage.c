@@ -154,8 +154,8 @@ static struct tiers_options options_make(struct storage *storage, const struct c
     options.cold_dir = place->cold_path;
     options.hot_bytes = place->hot_bytes;
     options.warm_bytes = place->warm_bytes;
-    /* Pass only an explicit map size. Otherwise the engine may choose a smaller map if address
-     * space is short. */
+    /* Pass the size of the warm tier's memory map only if the user has set it. Without it, the
+     * engine is free to choose a smaller map if address space is short. */
     if (config->sources[CONFIG_SETTING_warm_map_bytes] != CONFIG_FROM_DEFAULT) {
         options.warm_map_bytes = config->warm_map_bytes;
     }
@@ -168,7 +168,8 @@ static struct tiers_options options_make(struct storage *storage, const struct c
         options.flush_bytes > place->dirty_bytes_max / 3) {
         options.flush_bytes = place->dirty_bytes_max / 3;
     }
-    /* Pass only an explicit flush interval. Otherwise the engine may wait longer under load. */
+    /* Pass the flush interval only if the user has set it. Without it, the engine is free to wait
+     * longer under load. */
     if (config->sources[CONFIG_SETTING_flush_interval] != CONFIG_FROM_DEFAULT) {
         options.flush_interval_ms = (uint32_t)config->flush_interval;
     }
@@ -184,7 +185,8 @@ static struct tiers_options options_make(struct storage *storage, const struct c
     options.placement_rule = place->placement;
     options.curve_off = !config->curve;
     options.long_keys = true;
-    /* Compression stays off until every member supports it; see state/machine/apply.c. */
+    /* Keep compression off for now. state/machine/apply.c turns it on once every member supports
+     * it. */
     options.compression_deferred = true;
     options.runs_deferred = true;
     options.repairs = true;

@@ -1,6 +1,6 @@
 /* Reads this node's copy of a value asynchronously. The read never waits for a repair, because two
- * members with the same damage would wait for each other. It does not count as an access for the
- * placement of the value. */
+ * members with the same damage would wait for each other. The read does not count as an access when
+ * the engine chooses the value's tier. */
 #include "cluster/replica/repair/private.h"
 #include "cluster/replica/replica_private.h"
 
@@ -8,7 +8,9 @@ static void on_readable(uv_poll_t *handle, int status, int events)
 {
     (void)status;
     (void)events;
-    tiers_reader_complete(handle->data); /* The loop's next turn handles the results */
+    /* The results of the reads are handled later, when the event loop calls repair_lookup_run()
+     * again. */
+    tiers_reader_complete(handle->data);
 }
 
 static int reader_open(struct repair *repair)

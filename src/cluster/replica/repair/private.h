@@ -10,14 +10,14 @@
 #include <stdatomic.h>
 #include <uv.h>
 
-/* The rate limit. The asking and the serving side each get a budget of REPAIR_TICK_BYTES per tick,
- * and can save up two ticks' worth. Work beyond the budget waits for the next tick. A request costs
- * the size of its part plus REPAIR_QUESTION_COST_BYTES. This allows 80 MiB or 40,000 requests a
- * second. */
+/* The rate limit. The asking and the serving side each get a budget of REPAIR_TICK_BYTES per timer
+ * tick, and can save up two ticks' worth. Work beyond the budget waits for the next tick. A request
+ * costs the value bytes that it transfers plus REPAIR_QUESTION_COST_BYTES. This allows 80 MiB or
+ * 40,000 requests a second. */
 #define REPAIR_TICK_BYTES          (8 << 20)
 #define REPAIR_QUESTION_COST_BYTES 2048
-/* The asking and the serving side each start no further value while their current values have this
- * total size. */
+/* The memory limit of the asking side, and of the serving side. Once the values that a side works
+ * on reach this total size, further values wait. Only the serving side exempts small values. */
 #define REPAIR_HELD_BYTES_MAX (32u << 20)
 #define REPAIR_MEMBERS_MAX    64 /* Sets of members are 64-bit masks */
 
@@ -33,7 +33,9 @@ struct repair_lookup {
 struct repair_member {
     raft_id id;
     uint64_t asked_ms;
-    uint64_t answered_ms; /* When the member last sent a part; 0: never, or it was slow since */
+    /* When the member last sent a part of a value; 0 if it never did, or has been slow to answer
+     * since. */
+    uint64_t answered_ms;
     bool owes;            /* The member has not answered since the last request */
     unsigned quiet_ticks; /* Ticks for which the member has owed an answer */
 };
@@ -74,13 +76,14 @@ struct repair {
 };
 
 /* Adds a frame of `bytes` bytes for the member `to`, and returns its buffer for the caller to fill.
- * The frame is sent by the end of the loop's turn. Returns NULL if memory runs out, and the frame
- * is then lost. */
+ * The frame is sent by the end of this iteration of the Raft loop. Returns NULL if memory runs out,
+ * and the frame is then lost. */
 unsigned char *repair_frame_add(struct repair *repair, enum forward_kind kind, raft_id to,
                                 uint64_t run, uint64_t number, size_t bytes);
 
-/* Starts reading the local copy of `value`, unless the read has begun. Call it in each turn until
- * it returns true, which means that the read is done. `value` must stay valid until then. */
+/* Starts reading the local copy of `value`, unless the read has begun. Call it in each iteration of
+ * the Raft loop until it returns true, which means that the read is done. `value` must stay valid
+ * until then. */
 bool repair_lookup_run(struct repair *repair, struct repair_lookup *lookup,
                        const struct tiers_damaged *value);
 /* Cancels the read or releases its record, and resets the lookup. May be called in any state. */

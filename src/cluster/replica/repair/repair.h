@@ -31,8 +31,8 @@ void repair_close(struct repair *repair);
 
 /* Handles a FORWARD_VALUE_WANTED or FORWARD_VALUE frame. */
 void repair_receive(struct replica *replica, const struct forward_frame *frame);
-/* Advances all repairs and answers, and sends their frames. Call it in each turn of the Raft loop.
- */
+/* Advances this node's repairs and its answers to other members, and sends the resulting frames.
+ * Call it in each iteration of the Raft loop. */
 void repair_turn(struct repair *repair);
 /* Refills the rate limits and checks the timeouts. Call it every REPLICA_HOUSEKEEPING_MS. */
 void repair_tick(struct repair *repair);

@@ -321,7 +321,8 @@ static int marker_note(void *context, const struct tiers_damaged *marker)
 }
 
 /* Writes the stream into the directories of `paths`, and fills in the values that the sender has
- * lost. After a failure, download->may_resume tells whether the stored part is still useful. */
+ * lost. After a failure, download->may_resume tells whether a later attempt can continue the
+ * partial state on disk. */
 static bool state_receive(struct download *download, const struct replica_state_paths *paths)
 {
     struct tiers_position position = {0};

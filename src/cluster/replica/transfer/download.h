@@ -19,7 +19,8 @@ struct download {
     struct thread thread;
     /* options->tiers is the node's present state, or NULL if that is not open. */
     const struct replica_options *options;
-    /* The directories of the present state if it is not open. NULL if it cannot be read. */
+    /* The warm and cold directories of the present state, if that state is not open. closed_warm is
+     * NULL if the state cannot be read. */
     const char *closed_warm, *closed_cold;
     struct preamble preamble;
     char address[256];
@@ -30,7 +31,8 @@ struct download {
     /* Since when the thread has been waiting for the sender, by clock_now_ms(); 0 if it is not
      * waiting. */
     _Atomic uint64_t waits_since_ms;
-    /* Position of the next byte in the stream. Its ticket is 0 if the sender cannot resume. */
+    /* Position of the next byte in the stream. place.ticket identifies the sender's checkpoint (the
+     * snapshot being sent), and is 0 if the sender cannot resume. */
     struct tiers_checkpoint_place place;
     uint64_t began_ms;
     bool is_refused; /* The last connect failed with ECONNREFUSED */
@@ -43,13 +45,13 @@ struct download {
     /* Temporary list of the values that the sender has lost (last_copies.h); NULL if there are
      * none. */
     FILE *markers;
-    bool is_damaged; /* Received data was corrupt, for example by its checksum */
+    bool is_damaged; /* Received data was corrupt; for example, a checksum was wrong */
     struct shortage_disk data_disk, cold_disk;
     char reason[512];
 };
 
-/* Connects to the sender, and receives its manifest. Fails without connecting while the disk is
- * known to lack space. */
+/* Connects to the sender, and receives the manifest, which says where the state belongs in the Raft
+ * log. Fails without connecting while the disk is known to lack space. */
 bool download_begin(struct download *download);
 /* Receives the state, and makes it the one for the next start. Values that the sender has lost are
  * taken from the present state, if it has them. `is_wanted`, unless NULL, is called just before the

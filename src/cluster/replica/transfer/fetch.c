@@ -177,9 +177,9 @@ static bool part_is_useless(const struct replica *replica)
            clock_now_ms() > replica->fetching.part_ms + PART_MS_MAX;
 }
 
-/* Handles a fetch that found this node's state new enough. If the log lacks the manifest's entry,
- * stores the manifest so that the next start continues the log from there. Returns whether it was
- * stored. */
+/* Handles a fetch that found this node's state new enough. The leader's manifest names a log entry
+ * by index and term. If this node's log lacks that entry, stores the manifest, so that the next
+ * start continues the log from there. Returns whether the manifest was stored. */
 static bool store_manifest_for_log(struct replica *replica, struct transfer_fetch *fetch)
 {
     const struct download *download = &fetch->download;

@@ -92,8 +92,9 @@ bool last_copies_note(struct download *download, const struct tiers_damaged *mar
     return true;
 }
 
-/* Returns the options for opening a state briefly. The engine checks no keys, scrubs nothing, and
- * starts no file format that the cluster does not use yet. */
+/* Returns the options for opening a state briefly. The engine then skips its integrity checks of
+ * keys and stored values, and does not start to write a file format that the cluster does not use
+ * yet. */
 static struct tiers_options options_of(const char *warm, const char *cold)
 {
     return (struct tiers_options){.warm_dir = warm,
@@ -114,7 +115,9 @@ static void side_close(const struct side *side)
         tiers_reader_close(side->reader);
     }
     if (side->opened != NULL) {
-        (void)tiers_close(side->opened); /* Errors do not matter: no log entry was applied */
+        /* Errors are ignored: this engine has applied no log entry that a failed close could lose.
+         */
+        (void)tiers_close(side->opened);
     }
 }
 

@@ -21,15 +21,17 @@ enum link_greeted {
     LINK_FAILED,
 };
 
-/* Does the client's TLS handshake on the connected socket, and sends the preamble
- * (peer/tls_greeting.h). After a failure, `reason` has the cause. */
+/* Does the client's TLS handshake on the connected socket, and sends the preamble, the first
+ * message of a connection between nodes (peer/tls_greeting.h). After a failure, `reason` has the
+ * cause. */
 enum link_greeted link_greet(struct link *link, struct tls *tls, const struct preamble *preamble,
                              char *reason, size_t reason_size);
 /* These two functions send or receive exactly `n` bytes. They return 0, or -1 with errno. With TLS,
  * only the side that called link_greet() may receive. */
 int link_send(struct link *link, const void *bytes, size_t n);
 int link_receive(struct link *link, void *ret_bytes, size_t n);
-/* Closes the socket and frees the rest. The link may then be used for another socket. */
+/* Closes the socket, and frees the TLS session and the buffer. The link may then be used for
+ * another socket. */
 void link_close(struct link *link);
 
 #endif

@@ -51,7 +51,8 @@
 /* How often a waiting transfer checks whether its open checkpoint is about to fill the SSD and
  * block writes. */
 #define LOOK_MS 100
-/* A connection on which the receiver made no progress counts as a wait of this length. */
+/* Penalty that is added to sending.waited_ms when the receiver reconnects without having made
+ * progress. This limits the number of such reconnects. */
 #define FRUITLESS_MS 30000
 
 /* The private state of a sending thread. */
@@ -152,8 +153,8 @@ static int bytes_send(struct sending *sending, const void *bytes, size_t n)
     return throttle(sending, n);
 }
 
-/* Starts a connection's stream: resets the flow control, and sends the ticket (if any) and the
- * manifest. */
+/* Starts a connection's stream: resets the flow control, and sends the ticket (the checkpoint's id
+ * for resuming, if any) and the manifest. */
 static int head_send(struct sending *sending)
 {
     const struct transfer_serving *serving = sending->serving;
@@ -554,8 +555,8 @@ static void manifest_answer(struct replica *replica, struct transfer_serving *se
 }
 
 /* Whether the transfer should wait only briefly for a disconnected receiver. This is so if an
- * erasure or another node waits for the transfer's end, or if the receiver is unlikely to come
- * back. */
+ * erasure (the removal of deleted data from the disks) is pending, if another node waits for a
+ * slot, or if the receiver is unlikely to come back. */
 static bool is_hurried(struct replica *replica, const struct transfer_serving *serving)
 {
     return replica->eraser.logged != replica->eraser.last ||

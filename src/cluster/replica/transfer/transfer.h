@@ -55,11 +55,13 @@ struct transfer_serving {
     bool allows_lost; /* Keys whose value is lost are sent without the value */
     raft_index hold;  /* The log must keep the entries after this index */
     uint64_t hold_until_ms;
-    uint64_t ticket;          /* Random id of the checkpoint; 0: the receiver cannot resume */
-    bool has_led;             /* This node was the leader when the transfer began */
-    bool is_abandoned;        /* The connection broke, and the receiver did not reconnect */
-    uint64_t wanted_until_ms; /* Until then, another node counts as waiting for a free slot */
-    _Atomic bool is_hurried;  /* The thread should wait only briefly for a reconnect */
+    uint64_t ticket;   /* Random id of the checkpoint; 0: the receiver cannot resume */
+    bool has_led;      /* This node was the leader when the transfer began */
+    bool is_abandoned; /* The connection broke, and the receiver did not reconnect */
+    /* Until this time, another node is assumed to wait for this transfer's end: it was refused
+     * because TRANSFERS_MAX was reached. */
+    uint64_t wanted_until_ms;
+    _Atomic bool is_hurried; /* The thread should wait only briefly for a reconnect */
     _Atomic bool ended;
 
     /* The sending thread. Its lock guards the fields below. It runs at normal priority, because the
@@ -71,7 +73,8 @@ struct transfer_serving {
     uint64_t next_offset;
     _Atomic bool has_next;
     raft_index asked; /* The thread wants the manifest of this index; 0: it wants none */
-    void *manifest;   /* The loop's answer; NULL: it has no manifest for that index */
+    /* The encoded manifest that the Raft loop built for `asked`; NULL if it could not build one. */
+    void *manifest;
     size_t manifest_bytes;
 };
 
@@ -98,14 +101,15 @@ struct transfer_fetching {
     struct transfer_fetch *fetch; /* NULL: no fetch is under way */
     bool done;                    /* A newer state is stored, for the next start */
     uint64_t after_ms, pause_ms;  /* When the next attempt may begin, and the pause before it */
-    uint64_t n_damaged;           /* Attempts that ended with a wrong checksum */
+    uint64_t n_damaged;           /* Attempts that failed because of corrupt data */
     struct shortage shortage;     /* Any lack of disk space that the last attempt found */
     bool has_part;                /* The disks may hold a partial state that can be resumed */
     uint64_t part_ms;             /* When that partial state was left or found, by clock_now_ms() */
     raft_index part_applied;      /* This node's applied log index at part_ms */
 };
 
-/* Looks for a partial state that an earlier run has left. Call it before the Raft loop runs. */
+/* Looks on disk for a partial state from before the node's last start. Call it before the Raft loop
+ * runs. */
 void transfer_fetch_open(struct replica *replica);
 /* Starts fetching the leader's state, unless a fetch is under way, one has just failed, or this
  * node cannot replace its state. Call it on the Raft loop. */

@@ -204,8 +204,8 @@ static bool batch_submit(struct replica *replica)
     }
     void *plain = NULL;
     if (!deletes) {
-        /* Compress all entries except those reserved for deletes, which followers recognize by
-         * their plain bytes. */
+        /* Compress the entry, unless it holds only deletes that were batched separately because
+         * disk space is short. Followers recognize such an entry by its uncompressed bytes. */
         entry = entry_compress(batcher->compressor, entry, &plain);
     }
     struct driver *driver = &replica->driver;

@@ -57,15 +57,17 @@ struct batcher {
 int batcher_open(struct replica *replica);
 void batcher_close(struct replica *replica);
 
-/* Queues a write that has passed all stages for the next log entry. The write must be in
- * OPERATION_ACTIVE. If this node does not lead, a call of batcher_suspend() must follow. */
+/* Queues a write for the next log entry. The write must have passed all checks of the write path,
+ * and be in OPERATION_ACTIVE. If this node does not lead, a call of batcher_suspend() must follow.
+ */
 void batcher_take(struct replica *replica, struct replica_operation *write);
 /* Counts the writes, pending or in flight, for which is_like(the write's command, `command`)
  * returns true. */
 uint64_t batcher_count(const struct batcher *batcher, bool (*is_like)(const void *, const void *),
                        const void *command);
-/* Puts pending writes into entries, as far as the log and the engine take them. Call it again at
- * lingers_until_ms and at throttle_until_ms. */
+/* Puts pending writes into log entries and submits these to Raft, until a limit on the rate, the
+ * space or the entries in flight is reached. Call it again at the times lingers_until_ms and
+ * throttle_until_ms. */
 void batcher_pump(struct replica *replica);
 /* Returns the uncompressed commands of an entry that is about to be applied. Decompresses the entry
  * into slot->plain, unless that is already set. If this fails, returns the raw payload, so that

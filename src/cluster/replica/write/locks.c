@@ -16,8 +16,8 @@
 #include <string.h>
 
 #define CHECK_EVERY_MS 1000
-/* Arrival times have this many steps per millisecond, so that writes of the same millisecond keep
- * their order. */
+/* A write's `arrival` is counted in units of 1/ARRIVALS_PER_MS milliseconds, so that writes of the
+ * same millisecond keep their order. */
 #define ARRIVALS_PER_MS 1024
 #define WAITED_MS_MAX   (UINT64_C(1) << 40)
 
@@ -172,8 +172,8 @@ int locks_result(struct replica *replica, struct replica_operation *operation, i
         (void)leases_renew(replica, op.lease);
     }
     if (*place != NULL) {
-        /* Check the lock even after a success, because a repeated request succeeds without taking
-         * it. */
+        /* Check whether the lock is free even if the write succeeded: a retry of an already applied
+         * request succeeds without taking the lock again. */
         (void)wake_if_free(replica, place);
     }
     return status;

@@ -20,8 +20,8 @@ struct lock;
 /* The queues of all awaited locks. Starts zeroed. Only locks.c writes it. */
 struct locks {
     struct lock *buckets[LOCKS_BUCKETS]; /* Hash table of the queues, by key */
-    uint64_t arrival;                    /* The arrival stamp of the latest write */
-    uint64_t check_ms;                   /* When to look at all queues next */
+    uint64_t arrival;  /* Arrival time of the latest write, made unique to order the waiters */
+    uint64_t check_ms; /* When to look at all queues next */
 };
 
 static inline bool locks_are_awaited(const struct queue *queue)
@@ -29,8 +29,9 @@ static inline bool locks_are_awaited(const struct queue *queue)
     return queue->loads[OPERATION_WAITS_FOR_LOCK].n > 0;
 }
 
-/* Runs the lock stage for a write with wait_ms. If others already wait for its lock, queues it and
- * returns STAGE_HOLD, or returns REPLICA_BUSY if too many wait. Otherwise returns STAGE_PASS. */
+/* Checks a write that is willing to wait for a lock (wait_ms > 0), before it is proposed. If others
+ * already wait for that lock, queues the write and returns STAGE_HOLD, or returns REPLICA_BUSY if
+ * too many wait. Otherwise returns STAGE_PASS, and the write continues. */
 int locks_take(struct replica *replica, struct replica_operation *operation);
 /* Handles the result of an applied write with wait_ms. Returns STAGE_HOLD if the write now waits
  * for its lock, or else the status for its requester. */
@@ -43,8 +44,8 @@ void locks_lease_ended(struct replica *replica, uint64_t lease);
 /* Ends waits that have timed out, renews the waiters' leases, and periodically checks all locks.
  * Call it every REPLICA_HOUSEKEEPING_MS. */
 void locks_turn(struct replica *replica);
-/* Passes all waiting writes on to the next stage. Call it when this node loses leadership or stops.
- */
+/* Empties all queues, and lets their writes continue on the write path (write.h). Call it when this
+ * node loses leadership or stops. */
 void locks_forget(struct replica *replica);
 
 #endif

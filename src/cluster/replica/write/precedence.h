@@ -19,7 +19,8 @@
 
 struct reservation;
 
-/* Further contenders get no reservation, until a slot is free at one of their later refusals. */
+/* The most reservations at a time. A further contender gets none, but has a new chance each time
+ * that its command is refused. */
 #define RESERVATIONS_MAX 64
 
 /* The reservations, and the writes that they hold back. Starts zeroed. Only precedence.c writes it.

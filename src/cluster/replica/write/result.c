@@ -1,5 +1,5 @@
-/* Completes a write: reports its result to the quota, precedence and lock stages, and then to its
- * requester. */
+/* Completes a write. Reports its result to the modules that track quotas, reserved keys
+ * (precedence.h) and lock waiters, and then to its requester. */
 #include "cluster/replica/write/result.h"
 
 #include "cluster/replica/operation_private.h"
@@ -12,8 +12,9 @@ void write_applied(struct replica *replica, struct replica_operation *write, uin
 {
     assert(write->state == OPERATION_ACTIVE && index > 0);
     quotas_settle(&replica->quotas, write, result->status != 0);
-    /* Queue a postponed write again, behind the pending writes. This way, a series of expensive
-     * commands delays other writes by only one entry at a time. */
+    /* The state machine has postponed the write instead of applying it. Queue it again, behind the
+     * pending writes. This way, a series of expensive commands delays other writes by only one
+     * entry at a time. */
     if (result->status == STATE_POSTPONED) {
         leases_postponed(replica, write);
         write_requeue(replica, write);

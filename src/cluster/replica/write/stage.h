@@ -33,9 +33,9 @@ enum write_stage {
 void stage_end(struct replica *replica, struct replica_operation *write, enum write_stage stage,
                int answer);
 
-/* Puts an active write on the path after WRITE_PRECEDENCE, so that it waits for no lock or
- * reservation. Used for the replica's own writes, and for writes that the state machine has
- * postponed. */
+/* Puts a write in OPERATION_ACTIVE on the write path after the stage WRITE_PRECEDENCE, so that it
+ * waits neither for a lock nor for keys reserved for another write. Used for the replica's own
+ * writes, and for writes that the state machine has postponed to a later entry. */
 void write_requeue(struct replica *replica, struct replica_operation *write);
 /* Proposes a command of the replica itself; nobody receives the result. Takes ownership of
  * `command`, which is from malloc, or NULL if memory ran out. Returns the lowest log index that the

@@ -9,8 +9,8 @@
 
 #include <assert.h>
 
-/* Lets a write with only_repeats pass if an earlier request with its id was applied or is on its
- * way through the log. */
+/* Checks a write that is allowed only as the retry of an earlier request (only_repeats). It passes
+ * if a request with its id was applied or is on its way through the log. */
 static int repetition_stage(struct replica *replica, const struct replica_operation *write)
 {
     const struct command_view command = command_view_of(write->command, write->command_bytes);
@@ -127,10 +127,10 @@ void write_take(struct replica *replica, struct replica_operation *write)
     stages_run(replica, write, WRITE_REPETITION);
 }
 
-/* Updates the quotas after a change of the rules. Pending writes may have been judged by outdated
- * rules, for example because a new leader takes writes before it has applied all entries. So they
- * pass the quota stage again. Writes in the log can no longer be refused, but count against the new
- * quotas. */
+/* Updates the quotas after the rules that define them have changed. Pending writes may have been
+ * judged by outdated rules, for example because a new leader takes writes before it has applied all
+ * entries. So they pass the quota stage again. Writes in the log can no longer be refused, but
+ * count against the new quotas. */
 void write_rules_follow(struct replica *replica)
 {
     if (!quotas_are_outdated(replica)) {

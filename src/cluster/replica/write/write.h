@@ -19,13 +19,14 @@
 
 /* Takes over a client's write, which is in OPERATION_ACTIVE, and runs it through the stages. */
 void write_take(struct replica *replica, struct replica_operation *write);
-/* If the rules have changed, updates the quotas and checks the pending writes against them again.
- * Call it after each applied entry. */
+/* If the rules that define the quotas have changed, updates the quotas and checks the pending
+ * writes against them again. Call it after each applied entry. */
 void write_rules_follow(struct replica *replica);
-/* Lets held writes continue if they can. Call it in each turn of the Raft loop. */
+/* Lets the writes that a stage has held back continue if they can. Call it in each iteration of the
+ * Raft loop. */
 void write_turn(struct replica *replica);
-/* Puts the writes that have passed all stages into log entries. Call it in each turn, after
- * write_turn(). */
+/* Puts the writes that have passed all stages into log entries. Call it in each iteration of the
+ * Raft loop, after write_turn(). */
 void write_pump(struct replica *replica);
 /* Call this when leadership is lost. Writes stop waiting for locks and reserved keys, and instead
  * wait briefly until the next leader is known. */
