@@ -1,8 +1,9 @@
-/* Checks that a cold directory belongs to an index, before the engine deletes or truncates any
- * segment in it (cold_owner.h).
+/* Checks that a cold directory belongs to the index in the warm directory, before the engine
+ * deletes or truncates any cold segment (cold_owner.h).
  *
- * 1. If both directories have the same *mark*, they belong to one store. A mark is a file with one
- *    line: MARK_MAGIC, and a random number twice in hexadecimal. A damaged mark counts as absent.
+ * 1. If the warm and the cold directory have the same *mark*, they belong to one store. A mark is a
+ *    file with one line: MARK_MAGIC, and a random number twice in hexadecimal. A damaged mark
+ *    counts as absent.
  * 2. Otherwise the records of one segment are compared with the index.
  * 3. In both cases, the newest segments must have no record that is newer than the index.
  *

@@ -1,9 +1,10 @@
-/* Checks whether a cold directory belongs to an index. The engine must know this before it opens
- * the cold tier, which deletes or truncates the segments that the index does not account for.
+/* Checks whether a cold directory belongs to the index in the warm directory. The engine must know
+ * this before it opens the cold tier, which deletes or truncates the segments that the index does
+ * not account for.
  *
- * Both directories have a file ".store" with the same random number. Without that proof, as in the
- * directories of releases 0.1 to 0.3, the records in the segments must agree with the index. A
- * directory without records belongs to no store, so any index may use it.
+ * The warm and the cold directory each have a file ".store" with the same random number. Without
+ * that proof, as in the directories of releases 0.1 to 0.3, the records in the segments must agree
+ * with the index. A directory without records belongs to no store, so any index may use it.
  *
  * Runs on the caller's thread, before the engine starts.
  */

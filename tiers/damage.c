@@ -44,12 +44,16 @@ struct damaged {
     bool is_loss_reported; /* The loss of the value has been reported */
     /* Pause after the last attempt. If above 0, the value is lost or its repair is postponed. */
     uint64_t pause_ms;
-    char *awaited; /* If the repair is postponed: who has not answered. Otherwise NULL */
+    /* If the repair is postponed: text that names the sources of a good copy that have not answered
+     * yet. Otherwise NULL. */
+    char *awaited;
     uint64_t due_ms;
     const struct tiers_record *copy; /* The good copy, in state DAMAGED_SUPPLIED */
     bool is_for_reader;              /* A reader was waiting when the copy was supplied */
     enum tiers_space space;
-    struct warm_item item; /* Only metadata, lease and lock, digest and length are set */
+    /* The value's index entry. Only `meta`, `claims` (lease and lock), `digest` and `value_len` are
+     * set. */
+    struct warm_item item;
     size_t key_len;
     unsigned char key[];
 };
@@ -355,8 +359,8 @@ bool damage_tolerate(struct tiers *tiers, int error)
     }
     warm_usage(tiers->warm, &usage);
     damage_index_note(tiers);
-    /* Do not continue if the index still has the old format of one row per key. A damaged row may
-     * have a wrong key, and so hide the right key. */
+    /* Tolerate the damage only if no part of the index still has the old format of one row per key.
+     * In such a row the key itself may be damaged, so that the real key would seem absent. */
     return usage.rows == 0;
 }
 
@@ -671,8 +675,8 @@ size_t damage_losses_take(struct damage *damage, struct tiers_damaged *ret_first
 {
     size_t n = 0;
     pthread_mutex_lock(&damage->mutex);
-    /* Report no losses once the program has stopped making attempts: it has not asked anybody for a
-     * copy of these values. */
+    /* Report no losses after the program has unregistered its repair callback. Attempts then fail
+     * without a search for a good copy, so they prove no loss. */
     const bool has_left = damage->was_attended && damage->found == NULL;
     for (size_t i = 0; i < damage->n && !has_left; i++) {
         struct damaged *damaged = damage->list[i];

@@ -20,8 +20,8 @@ struct damage;
 struct damage *damage_new(void); /* Returns NULL if out of memory */
 void damage_free(struct damage *damage);
 
-/* Adds the item's value to the list. Uses only the item's metadata, lease and lock, digest and
- * length. */
+/* Adds the value of the index entry `item` to the list of damaged values. Uses only the item's
+ * `meta`, `claims` (lease and lock), `digest` and `value_len`. */
 void damage_note(struct tiers *tiers, enum tiers_space space, const void *key, size_t key_len,
                  const struct warm_item *item);
 /* Calls damage_note and damage_await in one step, for a reader that has met a damaged value.
@@ -36,10 +36,11 @@ int damage_meet(struct tiers *tiers, enum tiers_space space, const void *key, si
  *   TIERS_CORRUPT   the value is lost, or its repair is postponed
  */
 int damage_await(struct tiers *tiers, uint64_t digest, const struct tiers_record **ret_record);
-/* Returns true if the value is lost, and false if a good copy may still arrive. Use it to tell the
- * two cases of TIERS_CORRUPT apart. */
+/* Returns true if the value is lost, and false if a good copy may still arrive. After TIERS_CORRUPT
+ * from damage_await, this tells a lost value from a postponed repair. */
 bool damage_is_lost(struct damage *damage, uint64_t digest);
-/* Like tiers_repair_lost, but also copies the values whose repair is postponed. */
+/* Copies up to `n_max` entries whose value is lost or whose repair is postponed, and returns their
+ * number. */
 size_t damage_failing(struct damage *damage, struct tiers_damaged *ret_damaged, size_t n_max);
 
 /* Records that the index is damaged, so that tiers_index_is_damaged returns true. */
@@ -67,8 +68,8 @@ void damage_remove(struct tiers *tiers, uint64_t digest, bool is_repaired);
 /* Records whether the mover's last write of good copies has failed. While that is so, any thread
  * may evict the copies that readers have asked for. */
 void damage_stuck_set(struct damage *damage, bool is_stuck);
-/* Returns true if a value was left out for lack of room, and the list is now at most half full. A
- * true result clears that condition. */
+/* Returns true if a damaged value is missing from the list for lack of room, and the list is now at
+ * most half full. After a true result, returns false until another value finds no room. */
 bool damage_was_missed(struct damage *damage);
 /* Counts the values that were lost since the last call, and copies the first. */
 size_t damage_losses_take(struct damage *damage, struct tiers_damaged *ret_first);

@@ -45,10 +45,11 @@
 #define ROW_KEYS_MAX 16384
 /* The longest value for which engine_short_record makes a record. */
 #define SHORT_VALUE_BYTES_MAX 4096
-/* A generation with this many keys may wait longer for its flush: see generation_is_old. */
+/* A generation with at least this many keys may wait longer for its flush, as long as writes keep
+ * coming (generation_is_old). */
 #define BUSY_KEYS 2048
-/* Thresholds of engine_heat_is_worth_copying: access statistics are copied if they are this small,
- * or if the warm tier is this many times larger. */
+/* Access statistics are worth saving or sending if they take at most HEAT_BYTES_SMALL, or if the
+ * warm tier is at least DATA_PER_HEAT_MIN times their size (engine_heat_is_worth_copying). */
 #define HEAT_BYTES_SMALL  (1u << 20)
 #define DATA_PER_HEAT_MIN 8
 
@@ -204,8 +205,9 @@ bool engine_current_hot(struct tiers *tiers, uint64_t hash, enum tiers_space spa
     return held != NULL;
 }
 
-/* Looks up a key's current version in the hot tier, the preloads and the warm tier, in this order.
- * The caller releases ret_current->record, also after an error. */
+/* Looks up a key's current version in the hot tier, the preloads (index entries that other threads
+ * have read in advance) and the warm tier, in this order. The caller releases ret_current->record,
+ * also after an error. */
 static int current_get(struct tiers *tiers, uint64_t hash, enum tiers_space space, const void *key,
                        size_t key_len, struct engine_current *ret_current)
 {
@@ -684,8 +686,8 @@ static void writes_prefetch(struct tiers *tiers, const uint64_t *hashes,
         tracker_prefetch(heat_tracker(tiers->heat), hashes[i]);
     }
     n = hot_prefetch_writes(tiers->hot, hashes, TIERS_SPACE_USER, keys, n, missing);
-    /* Look up the keys that the hot tier lacks in one batch, but only if the index is in memory.
-     * Otherwise a preload reads them. */
+    /* Look up the keys that the hot tier lacks in one batch, but only if the index is assumed to be
+     * in memory. Reading index entries from disk in advance is left to the threads of preload.c. */
     if (n > 1 && tiers->n_preloaded == 0 && residency_assumed(&tiers->residency) &&
         warm_read_refresh(tiers->apply_read) == 0) {
         warm_batch_run(tiers->apply_read, NULL, missing, n);
@@ -856,9 +858,9 @@ uint64_t tiers_reusable_bytes(struct tiers *tiers, enum tiers_tier tier)
 {
     switch (tier) {
     case TIERS_TIER_WARM:
-        /* An open checkpoint keeps free pages from being reused. They still count if
-         * tiers_room_keep has set a reserve, because the checkpoint is then aborted before writes
-         * run out of space. */
+        /* An open checkpoint keeps free pages from being reused. The pages still count as reusable
+         * if tiers_room_keep has set a reserve of disk space, because the checkpoint is then
+         * aborted before writes run out of space. */
         return atomic_load(&tiers->exports) > 0 && atomic_load(&tiers->kept_free_bytes) == 0
                    ? 0
                    : warm_free_bytes(tiers->warm);

@@ -56,7 +56,8 @@ struct mover;
 struct profiler;
 struct reader_pool;
 
-/* Number of threads for preloads, and so the limit on their concurrent reads of the index. */
+/* Number of threads for *preloads*, and so the limit on their concurrent reads. A preload reads the
+ * index entries of keys in advance, so that the applier need not wait for the disk. */
 #define ENGINE_PRELOAD_THREADS 16
 
 /* Each reader has its own set of these counters, and so has the mover. tiers_stats adds them up. */
@@ -114,7 +115,8 @@ static inline void engine_count(_Atomic uint64_t *counter, uint64_t n)
 /* The options that tiers_resize changes. Any thread reads them. */
 struct engine_budgets {
     _Atomic uint64_t hot_bytes, warm_bytes, flush_bytes, dirty_bytes_max;
-    /* The configured limit. After a resize, dirty_bytes_max falls to this value flush by flush. */
+    /* The configured limit on unflushed bytes. After a resize has lowered it, dirty_bytes_max
+     * follows in steps, one for each flush. */
     _Atomic uint64_t dirty_bytes_wanted;
 };
 
@@ -128,7 +130,8 @@ struct tiers {
     _Atomic uint64_t lent_bytes;      /* Hot-tier memory lent to compaction */
     _Atomic uint64_t loan_bytes;      /* Hot-tier memory lent by tiers_hot_loan_set */
     atomic_bool resized;              /* Set by tiers_resize, and cleared by the mover */
-    /* The index may switch to sorted runs as soon as compression begins. */
+    /* True if tiers_compression_begin may also switch the index to its newer format, sorted runs.
+     */
     atomic_bool may_have_runs;
     struct hot *hot;
     struct dirty *dirty;
@@ -164,21 +167,23 @@ struct tiers {
      * the log could not repeat that, so the generation is flushed at once. */
     bool covers_damage;
     int apply_error; /* A group failed half-way: its generation must never be flushed */
-    /* Callback set by tiers_apply_observe, or NULL. */
+    /* Called with the new record after each change, or NULL. Set by tiers_apply_observe. */
     void (*changed)(void *context, const struct tiers_record *record);
     void *changed_context;
-    /* Callback set by tiers_apply_observe_former, or NULL. */
+    /* Called with the old record of a changed user key, if that record is at hand. Set by
+     * tiers_apply_observe_former, or NULL. */
     void (*former)(void *context, const struct tiers_record *record);
     void *former_context;
-    bool wants_formers; /* Set by tiers_apply_want_formers */
+    /* Also read short old values from the warm tier for the `former` callback. */
+    bool wants_formers;
     /* The version being replaced while `changed` runs; tiers_apply_former returns it. */
     const struct engine_current *replacing;
     tiers_resized sized;
     void *sized_context;
-    /* Callback set by tiers_observe_keys, or NULL. */
+    /* Called with each user key that changes, or NULL. Set by tiers_observe_keys. */
     void (*key_changed)(void *context, const void *key, size_t key_len);
     void *key_changed_context;
-    struct { /* The arguments of tiers_apply_observe_replaced */
+    struct { /* Callback for each replaced version whose revision is at most revision_max. */
         uint64_t revision_max;
         tiers_replaced call;
         void *context;
@@ -193,16 +198,19 @@ struct tiers {
 
     /* Why the engine has failed, if the error code alone does not tell. */
     _Atomic enum tiers_finding cause;
-    _Atomic int stopped;             /* The error that stopped the engine, or 0 */
-    atomic_bool no_space;            /* The last flush found the warm tier's disk or map full */
-    atomic_bool hot_has_room;        /* Readers may admit keys that were read only once */
+    _Atomic int stopped;  /* The error that stopped the engine, or 0 */
+    atomic_bool no_space; /* The last flush found the warm tier's disk or map full */
+    /* The hot tier has room, so readers may add keys to it that were read only once. */
+    atomic_bool hot_has_room;
     _Atomic unsigned admit_heat_min; /* Heat that a key needs to enter a full hot tier */
     /* Minimum heat at which readers offer a cold value to the mover for promotion. */
     _Atomic unsigned promote_heat_min;
-    /* Highest heat that is demoted, as of the last decision. tiers_placement reports it. */
+    /* The highest heat at which values move to the cold tier, as the mover last chose it.
+     * tiers_placement reports it. */
     _Atomic unsigned demote_heat_max;
     atomic_bool demoting;
-    /* Placement rank that a cold value needs to displace another value from a faster tier. */
+    /* The score from `placement_rule` that a cold value needs to displace another value from a
+     * faster tier. */
     _Atomic unsigned deserving_rank;
     const struct tiers_rule *placement_rule;
 
@@ -216,8 +224,8 @@ struct tiers {
     struct engine_counters retired;  /* Summed counters of the closed readers */
     struct engine_counters counters; /* The mover's counters */
     _Atomic uint64_t cold_get_ms; /* When a client last read one key from the cold disk; 0: never */
-    /* Counts of the background reads for hints from other nodes (tiers/hints.h). These reads do not
-     * count as hits, but they affect placement. */
+    /* Counts of the background reads of keys that other nodes have reported as being read
+     * (tiers/hints.h). These reads do not count as hits, but they affect placement. */
     _Atomic uint64_t hinted_reads, hinted_cold_reads;
 };
 
@@ -247,8 +255,7 @@ static inline uint64_t engine_index_room(uint64_t budget_bytes)
     return budget_bytes / 4 * 3;
 }
 
-/* Lowers dirty_bytes_max towards dirty_bytes_wanted; call it after a flush, on any thread. Defined
- * in resize.c. */
+/* Lowers dirty_bytes_max towards dirty_bytes_wanted; call it after a flush, on any thread. */
 void engine_dirty_limit_lower(struct tiers *tiers);
 
 uint64_t engine_now_ms(const struct tiers *tiers);
@@ -261,8 +268,8 @@ void engine_event(const struct tiers *tiers, enum tiers_event_level level, const
 /* Stops the engine for good: it returns TIERS_STOPPED from now on. Only the first call is reported.
  * Mover thread. */
 void engine_fail(struct tiers *tiers, int error, const char *what);
-/* Takes this thread's note of the check that has caused `error`, for the end of a log line. The
- * text is empty unless the error is TIERS_CORRUPT. */
+/* Returns and clears this thread's record of which integrity check has failed, as text to append to
+ * a log line. The text is empty unless `error` is TIERS_CORRUPT. */
 struct damage_site engine_damage_site(int error);
 /* Classifies the error that has stopped the engine, or has made tiers_open fail. */
 enum tiers_finding engine_finding_of(const struct tiers *tiers, int error);
@@ -350,13 +357,14 @@ bool engine_preloaded(const struct tiers *tiers, uint64_t hash, enum tiers_space
 void engine_preloaded_written(struct tiers *tiers, uint64_t hash,
                               const struct tiers_record *record);
 
-/* As tiers_apply_ready, but does not ask for on_ready. */
+/* Returns true if the engine can take more changes now. Unlike tiers_apply_ready, a false result
+ * does not arrange a later call of the on_ready callback. */
 bool engine_ready(struct tiers *tiers);
 
 /* Opens a reader that counts no accesses and moves no values. Defined in reader.c. */
 int reader_open_quiet(struct tiers *tiers, struct tiers_reader **ret_reader);
-/* Opens a reader whose reads move values between tiers, but neither count as hits nor produce hints
- * for other nodes. Defined in reader.c. */
+/* Opens a reader whose reads move values between tiers, but neither count as hits nor are reported
+ * to other nodes (tiers/hints.h). Defined in reader.c. */
 int reader_open_unlisted(struct tiers *tiers, struct tiers_reader **ret_reader);
 
 /* Wakes the readers that await repairs. Any thread may call this. Defined in reader.c. */

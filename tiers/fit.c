@@ -59,7 +59,8 @@ static bool memory_has_room(const struct tiers_fit_tier *fit, const struct hot_s
                             const struct warm_usage *warm)
 {
     /* Real evictions override the estimate, since one shard may be full before the others. After
-     * evictions, report room only once deletes or a larger budget have made plenty of it. */
+     * evictions, report room only if the data needs at most a quarter of the limit, as after
+     * deletes or with a larger budget. */
     if (hot->evictions > 0 && !memory_holds_all(hot, warm)) {
         return fit->bytes <= fit->moves_from_bytes / 4;
     }

@@ -62,8 +62,8 @@ void tiers_keep_limit(struct tiers *tiers, uint64_t bytes_max)
     atomic_store(&tiers->kept->bytes_max, bytes_max);
 }
 
-/* Adds up the stored and the pending versions. Both are read under the mutex, so that a version
- * whose flush is just ending is counted at least once. */
+/* Counts the kept versions: those in the index plus the pending ones. Both counts are read under
+ * the mutex, so that a version whose flush is just ending is counted at least once. */
 void tiers_kept_count(struct tiers *tiers, struct tiers_kept_status *ret_status)
 {
     struct kept *kept = tiers->kept;

@@ -14,8 +14,8 @@
 
 #define KEPT_CHAINS (1u << 14)
 
-/* A version that a coming flush must keep. Until its successor is flushed, the index still has this
- * version as the key's ordinary entry. */
+/* A *pending* version: a replaced version that a coming flush must store as a kept version. Until
+ * its successor is flushed, the index still has it as the key's ordinary entry. */
 struct kept_pending {
     struct kept_pending *next;  /* Next newer entry in the list of all pending versions */
     struct kept_pending *older; /* Next older entry in the same hash chain */
@@ -24,7 +24,8 @@ struct kept_pending {
     uint64_t revision;
     /* The successor's record, which provides the key and the replacing revision. */
     const struct tiers_record *by;
-    /* The replacing revision has replaced many keys. Only the mover uses this. */
+    /* The revision that replaced this version also changed many other keys. Only the mover uses
+     * this. */
     bool is_one_of_many;
 };
 
@@ -42,7 +43,7 @@ struct kept {
     atomic_bool has_begun;
     _Atomic uint64_t bytes_max;
     /* Input for tiers_keep: the new record, and the revision of the version that it replaces. Valid
-     * only on the applier's thread, inside a tiers_replaced callback. */
+     * only on the thread that applies changes, inside a tiers_replaced callback. */
     const struct tiers_record *by;
     uint64_t revision;
 
@@ -58,8 +59,8 @@ struct kept {
     struct kept_erasure *erasures, *last_erasure;
     size_t n_erasures;
     uint64_t erased_all; /* All versions replaced at or before this revision are erased; 0: none */
-    /* Released versions that the mover must remove, each as a tombstone with its key and revision.
-     */
+    /* Versions that the program no longer needs, and that the mover must remove. Each is given as a
+     * tombstone with its key and revision. */
     const struct tiers_record **released;
     size_t n_released, released_capacity;
     size_t n_releasing; /* n_released, plus the versions that the mover is removing now */

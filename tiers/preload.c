@@ -36,7 +36,8 @@
 #define ITEMS_FIRST    64
 /* tiers_preload_clear frees the arrays if they have grown beyond this many items. */
 #define ITEMS_KEPT_MAX 1024
-/* While the index seems to be in memory, one announced key out of this many is checked. */
+/* While the index seems to be in memory, one announced key out of this many is used to test whether
+ * its index pages really are. */
 #define SAMPLE_KEYS 64
 /* Memory limit for the records that a preload keeps for the observers of replaced versions. */
 #define RECORDS_BYTES_MAX (8u << 20)
@@ -72,9 +73,11 @@ struct tiers_preload {
     uint32_t *slots;
     unsigned char *keys;
     size_t key_bytes, key_bytes_capacity;
-    size_t n_unknown; /* Items since the last run that are left to the threads */
-    size_t n_started; /* Items that earlier runs have dealt with */
-    bool has_missed;  /* A page was missing, and the index does not fit into memory */
+    /* Number of items added since the last run that the pool's threads must read. */
+    size_t n_unknown;
+    /* Number of items, from the start of `items`, that earlier runs have taken up. */
+    size_t n_started;
+    bool has_missed; /* An index page was not in memory, and the index is too large to fit there. */
     bool has_ranges;
     unsigned sample_turn;
     struct warm_residency residency;

@@ -61,7 +61,8 @@ static int keys_scan(struct tiers *tiers, enum tiers_space space, const void *fr
         return TIERS_INVALID;
     }
     /* Hold apply_mutex while opening the view, because the background thread may otherwise take the
-     * newest records for a flush. Inside a group, the applier already holds the mutex. */
+     * newest records for a flush. Between tiers_apply_begin and tiers_apply_end, the applier
+     * already holds the mutex. */
     bool is_outside = !tiers->apply_group;
     if (is_outside) {
         pthread_mutex_lock(&tiers->apply_mutex);

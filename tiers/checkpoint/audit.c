@@ -1,6 +1,8 @@
-/* Checks the cold records of a checkpoint against the digests in the index. See checkpoint/audit.h.
+/* Checks each cold record of a checkpoint against the digest in its *item*, the key's entry in the
+ * index. See checkpoint/audit.h.
  *
- * A record's own checksum is not enough: earlier releases have demoted damaged values unchecked.
+ * A record's own checksum is not enough: earlier releases moved values to the cold tier unchecked,
+ * so a damaged value could get a valid checksum.
  */
 #include "checkpoint/audit.h"
 

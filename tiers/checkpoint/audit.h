@@ -1,5 +1,6 @@
-/* Checks the cold records of a checkpoint against their items. The sender and every receiver do it in the same way.
- * One thread. */
+/* Checks each cold record of a checkpoint against its *item*, the key's entry in the index. A
+ * record is *live* if an item points to it. The sender and every receiver check in the same way.
+ * Only one thread may use a struct checkpoint_audit. */
 #ifndef TIERS_CHECKPOINT_AUDIT_H
 #define TIERS_CHECKPOINT_AUDIT_H
 
@@ -16,8 +17,8 @@ struct checkpoint_audit {
     /* Called for a record that no item points to. May be NULL. */
     void (*dead)(void *context, const struct cold_location *place);
     void *context;
-    /* The total size of the live records so far, including those given to `misfit`. A missing
-     * record makes it too low. */
+    /* The total size of the live records so far, including those given to `misfit`. If the final
+     * total is below what the index expects, a record is missing or damaged. */
     uint64_t live_bytes;
     struct cold_stream stream; /* The caller feeds the segment's bytes into this parser */
 };

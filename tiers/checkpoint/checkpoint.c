@@ -1,8 +1,10 @@
 /* Writes the state as a stream: see include/tiers/checkpoint.h.
  *
- * First come the rows of the index, from one snapshot. Then come the cold segments (segments.c), and
- * last the heat of the keys. A sealed segment never changes, and an active one only grows. The mover
- * deletes none while a checkpoint is open (`exports` in engine.h). Runs on the caller's thread and blocks.
+ * First come the rows of the index, from one snapshot; the row of a key is its *item*. Then come
+ * the cold segments (segments.c), and last the *heat*, the statistics of how often keys are read.
+ *
+ * The segments need no snapshot: their files only grow, and the engine deletes none while a
+ * checkpoint is open (`exports` in engine.h). Runs on the caller's thread and blocks.
  */
 #include "tiers/checkpoint.h"
 
@@ -16,8 +18,8 @@
 #include <string.h>
 
 #define HEAT_WORDS_A_FRAME 4096
-/* A checkpoint is not aborted for lack of disk space until writes have used this much since its
- * opening. */
+/* A checkpoint is not aborted for lack of disk space until the engine's writes have used this much
+ * space since the checkpoint was opened. */
 #define TAKEN_BYTES_MIN (1u << 20)
 /* Extra disk space to keep free, because the caller's log may allocate this much at once. */
 #define MARGIN_BYTES_MIN (24u << 20)
@@ -104,8 +106,10 @@ void tiers_checkpoint_observe_lost(struct tiers_checkpoint *checkpoint,
     checkpoint->lost_context = context;
 }
 
-/* Compares the free disk space with a margin, which grows with the space used since the checkpoint
- * was opened. Unflushed records count double, because a flush may take twice their size. */
+/* Returns true if the open checkpoint, which keeps pages from being reused, is about to fill the
+ * disk. The free space must cover the reserve and a margin, which grows with the space used since
+ * the checkpoint was opened. Unflushed records count double, because a flush may take twice their
+ * size. */
 bool tiers_checkpoint_is_in_the_way(const struct tiers_checkpoint *checkpoint)
 {
     struct tiers *tiers = checkpoint->tiers;
@@ -205,8 +209,9 @@ static int row_write(struct tiers_checkpoint *checkpoint, enum warm_copy_table t
     return 0;
 }
 
-/* Checks a row, replaces a damaged value, and writes the row. After a lost value that is not
- * allowed, rows are only checked, so that all losses are reported. */
+/* Checks a row, replaces a damaged value, and writes the row. If a value was lost and `allows_lost`
+ * is false, the stream will fail. Later rows are then only checked, so that all losses are
+ * reported. */
 static int row_take(struct tiers_checkpoint *checkpoint, enum warm_copy_table table,
                     struct warm_copy_row *row)
 {
@@ -217,7 +222,9 @@ static int row_take(struct tiers_checkpoint *checkpoint, enum warm_copy_table ta
         int error;
         if (row->item.stored != NULL) {
             error = checkpoint_row_repair(checkpoint, (enum tiers_space)table, row);
-        } else { /* The item is a substitute for a lost one, and has no encoded form yet */
+        } else {
+            /* The salvage of a damaged index has made this item in place of a lost one, so it has
+             * no encoded form yet. */
             error = checkpoint_row_encode(&checkpoint->repairs, row, &row->item);
         }
         if (error) {
@@ -366,8 +373,8 @@ static int bytes_pass(void *context, const void *bytes, size_t n)
                             n - skipped);
 }
 
-/* Writes all frames except the end frame. Fails at once if the checkpoint cannot be written again,
- * or has a lost value that is not allowed. */
+/* Writes all frames except the end frame. Fails at once if an earlier call has made the checkpoint
+ * unusable (`is_spoiled`), or if a value is known to be lost and `allows_lost` is false. */
 static int write_content(struct tiers_checkpoint *checkpoint)
 {
     if (checkpoint->is_spoiled) {

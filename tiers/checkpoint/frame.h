@@ -28,14 +28,16 @@ enum checkpoint_frame_type {
 };
 
 #define CHECKPOINT_MAGIC "TKVSTAT" /* 8 bytes, with the terminating zero */
-/* The lowest version. A stream's version is this plus its enum warm_copy_needs. */
+/* The lowest format version. A stream's version is this plus a value of enum warm_copy_needs, which
+ * says which newer features the index uses. */
 #define CHECKPOINT_VERSION              1
 #define CHECKPOINT_BEGIN_BYTES          40 /* Magic, u64 version, index, revision, state hash */
 #define CHECKPOINT_ROWS_PREFIX_BYTES    4
 #define CHECKPOINT_SEGMENT_PREFIX_BYTES 16
 #define CHECKPOINT_ROW_BYTES            8 /* The two lengths before each key and its row */
 
-/* Frames have at most this size. A larger row gets a frame of its own. */
+/* The payload of an ordinary frame has at most this size. A larger row gets an oversized frame of
+ * its own. */
 #define CHECKPOINT_FRAME_BYTES 262144u
 /* No frame is larger: room for a value of the largest size with its key and metadata. */
 #define CHECKPOINT_FRAME_BYTES_MAX (TIERS_VALUE_BYTES_MAX + 65536u)

@@ -47,8 +47,8 @@ struct install {
     int segment_fd;         /* The file of that segment; -1: none is open */
     uint64_t segment_end;   /* Bytes written to the segment so far */
     int warm_fd;            /* The warm directory */
-    int heat_fd;            /* The heat file; -1: not yet created */
-    uint64_t heat_end;      /* 64-bit words written to the heat file so far */
+    int heat_fd; /* The heat file, which holds the keys' read statistics; -1: not yet created. */
+    uint64_t heat_end; /* 64-bit words written to the heat file so far */
     XXH3_state_t *heat_hash;
 };
 
@@ -63,8 +63,9 @@ static int index_result(const struct checkpoint_receiver *receiver, int error)
                            tiers_strerror(error));
 }
 
-/* Whether the installation records its progress. A stream of the old format without runs cannot
- * resume: its dictionaries come last, so its values are checked only then. */
+/* Whether the installation records its progress, so that it can resume. That needs a ticket, and a
+ * stream format from WARM_COPY_RUNS on. Older formats send the compression dictionaries after the
+ * rows, so the values of a partial stream cannot be checked. */
 static bool is_resumable(const struct install *install)
 {
     return install->noted.ticket != 0 && install->needs >= WARM_COPY_RUNS;
@@ -299,7 +300,8 @@ static int progress_note(struct install *install)
     return 0;
 }
 
-/* Reports the lost values in the stored part of the index again, for a resumed installation. */
+/* Calls the `lost` callback again for each lost value among the rows that were stored before the
+ * installation resumed. */
 static int markers_report(struct install *install)
 {
     struct checkpoint_receiver *receiver = &install->receiver;

@@ -1,7 +1,8 @@
 /* Declarations shared by the files that write a checkpoint.
  *
  * A *writing* is one call that writes the stream. A checkpoint has several writings if a transfer
- * resumes. A *marker* is a row that has the key and metadata of a lost value.
+ * resumes. An *item* is a key's row in the index. A *marker* is a row that has the key and metadata
+ * of a lost value.
  */
 #ifndef TIERS_CHECKPOINT_PRIVATE_H
 #define TIERS_CHECKPOINT_PRIVATE_H
@@ -33,7 +34,7 @@ struct checkpoint_repairs {
 struct tiers_checkpoint {
     struct tiers *tiers;
     struct warm_copy *copy;
-    /* The salvaged view of a damaged index. NULL without tiers_checkpoint_skip_hidden. */
+    /* The readable part of a damaged index. NULL unless tiers_checkpoint_skip_hidden was called. */
     struct warm_readable *readable;
     struct tiers_position position;
     uint64_t free_bytes; /* Free space on the warm tier's disk when the checkpoint was opened */
@@ -55,9 +56,10 @@ struct tiers_checkpoint {
     /* The remaining fields belong to the current writing. */
     tiers_checkpoint_sink sink;
     void *context;
-    bool is_repeatable; /* The caller is tiers_checkpoint_write_again */
-    uint64_t skip;      /* Bytes still to skip before the sink gets any */
-    uint64_t passed;    /* Bytes of the stream produced so far, without skipped segments */
+    /* Each writing must produce the same bytes; set by tiers_checkpoint_write_again. */
+    bool is_repeatable;
+    uint64_t skip;   /* Bytes still to skip before the sink gets any */
+    uint64_t passed; /* Bytes of the stream produced so far, without skipped segments */
     struct checkpoint_writer writer;
     unsigned char *payload; /* The payload of the frame that is being filled; it has `n` bytes */
     size_t n;
@@ -77,7 +79,8 @@ void checkpoint_repairs_close(struct checkpoint_repairs *repairs);
  * any. */
 int checkpoint_losses_refuse(struct tiers_checkpoint *checkpoint);
 bool checkpoint_leaves_out(const struct tiers_checkpoint *checkpoint, uint64_t segment);
-/* Whether the stream has another row in place of this cold item. */
+/* Whether the stream sends this cold item as a marker or with its value inside the row, because the
+ * value or its segment is damaged. */
 bool checkpoint_replaces(const struct tiers_checkpoint *checkpoint, const struct warm_item *item);
 /* Requests a repair of the row's value, waits for it, and returns the good record. The caller
  * releases the record. Returns TIERS_CORRUPT if the value is lost, and TIERS_BUSY if the key has

@@ -12,9 +12,9 @@
 
 #include <unistd.h>
 
-/* Whether the segment's dictionary may contain pieces of the values of `keys`. A missing file or an
- * unreadable header counts as no: writing the stream meets the same damage, and does not send that
- * dictionary. */
+/* Whether the segment's dictionary may contain pieces of the values of `keys`. Returns false if the
+ * file is missing or its header is unreadable: the code that writes the stream meets the same
+ * damage, and so does not send that dictionary. */
 static bool segment_may_have(struct tiers_checkpoint *checkpoint, uint64_t id,
                              const struct key_ranges *keys)
 {
@@ -58,8 +58,9 @@ int tiers_checkpoint_open_purged(struct tiers *tiers, struct tiers_checkpoint **
 {
     struct tiers_checkpoint *checkpoint = NULL;
     struct key_ranges keys = {0};
-    /* Get the keys before the snapshot is taken, since a purge that ends after the snapshot forgets
-     * its keys. */
+    /* Get the key ranges of the running purges before the snapshot is taken. Otherwise a purge
+     * could end in between, and its ranges would be missed although the snapshot still has the old
+     * dictionaries. */
     mover_purge_keys(tiers->mover, &keys);
     int error = tiers_flush(tiers);
     if (error != 0) {

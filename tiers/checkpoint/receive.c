@@ -173,8 +173,8 @@ static int rows_read(struct checkpoint_receiver *receiver)
     return error;
 }
 
-/* Runs once after the last row: checks the state hash, calls the `rows_end` callback, and asks
- * whether the segments have room. */
+/* Runs once after the last row: checks the state hash, calls the `rows_end` callback, and asks the
+ * `room` callback whether the cold segments fit on the disk. */
 static int rows_end(struct checkpoint_receiver *receiver)
 {
     if (receiver->has_all_rows) {

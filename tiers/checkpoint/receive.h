@@ -27,9 +27,9 @@ struct checkpoint_keeper {
                const struct warm_copy_row *row, bool is_open);
     /* Called after the last row. Must call checkpoint_inline_check for the open inline rows. */
     int (*rows_end)(struct checkpoint_receiver *receiver);
-    /* Looks up the item that may point to a cold record: see struct checkpoint_audit. */
+    /* Looks up the index entry that may point to a cold record, or returns TIERS_NOT_FOUND. */
     int (*find)(void *receiver, const struct cold_item *record, struct warm_item *ret_item);
-    /* Called after each frame of rows, of a segment or of the heat. The frame is in
+    /* Called after each frame of rows, of a segment or of read statistics. The frame is in
      * `receiver->reader`. May be NULL. */
     int (*frame)(struct checkpoint_receiver *receiver);
     /* Called after the last cold record, before the final checks. May be NULL. */

@@ -93,8 +93,9 @@ static size_t header_make(struct checkpoint_remake *remake)
     return COLD_BLOCK_BYTES;
 }
 
-/* Puts a dead record of zeros into `bytes`, for the start of a gap between live records, and
- * returns its size. A gap that is too short for a record was padding, and gets plain zeros. */
+/* Fills the first part of a gap between live records: puts a dummy record of zeros into
+ * remake->bytes, and returns its size. A gap that is too short for a record was padding, and gets
+ * plain zeros. */
 static size_t filler_make(struct checkpoint_remake *remake, uint64_t gap_bytes)
 {
     static const unsigned char zeros[FILLER_BYTES + FILLER_BYTES_MIN];

@@ -22,7 +22,8 @@
 /* The wait for the repair of one value polls with these pauses, for about half a minute in all. */
 #define PAUSE_NS   1000000
 #define PAUSES_MAX 30000
-/* The first pauses are shorter, and double: most reads need only the disk. */
+/* This many pauses at the start are shorter, each twice as long as the last, because most reads
+ * wait only for the disk and not for a repair. */
 #define PAUSES_SHORT 5u
 /* The limit on remembered patches. A later writing fails at the first replaced row beyond it. */
 #define PATCHES_MAX 65536
@@ -201,8 +202,9 @@ int checkpoint_copy_get(struct tiers_checkpoint *checkpoint, enum tiers_space sp
         }
     }
     tiers_reader_await_repairs(repairs->reader);
-    /* Report the damage here, because the read may be served from memory and not notice it. Skip
-     * that for a segment that is left out, since most of its values may be intact. */
+    /* Report the damage here, because the read below may be served from memory and not notice it.
+     * Do not report a value of a damaged segment that the stream omits: most values there may be
+     * intact. */
     if (!row->item.cold || !checkpoint_leaves_out(checkpoint, row->item.location.segment)) {
         damage_note(checkpoint->tiers, space, row->key, row->key_len, &row->item);
     }

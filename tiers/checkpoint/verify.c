@@ -19,7 +19,9 @@ struct verifying {
     /* The sorter's first entry belongs to the latest record. The entry is dropped once that record
      * is checked. */
     bool has_found;
-    uint64_t live_bytes; /* `audit.live_bytes` before the latest record */
+    /* The value that receiver->audit.live_bytes had before the latest record was checked. If it has
+     * grown since, the record was readable. */
+    uint64_t live_bytes;
 };
 
 static int ledger_result(const struct checkpoint_receiver *receiver, int error)

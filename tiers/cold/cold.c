@@ -270,7 +270,8 @@ static int active_sync(struct cold *cold)
     return 0;
 }
 
-/* Seals the active segment. The caller has made sure that no write to it is under way. */
+/* Truncates the active segment to `bytes` and closes it, so that it gets no more appends. The
+ * caller has made sure that no write to it is under way. */
 static void active_close(struct cold *cold, uint64_t bytes)
 {
     /* Frees preallocated blocks. If this fails, the next open does it. */

@@ -45,8 +45,9 @@ struct cold_options {
     bool as_found; /* Open only for scanning: treat all segment files as known, and change none */
 };
 
-/* A segment that the index knows. cold_open deletes other segment files: a crash left them behind.
- * If a known one is missing or shorter than `bytes`, it returns TIERS_CORRUPT. */
+/* A *known* segment: one that the index lists. cold_open deletes other segment files, which a crash
+ * has left behind. If a known segment is missing or shorter than `bytes`, cold_open returns
+ * TIERS_CORRUPT, unless `accepts_damage` is set. */
 struct cold_known {
     uint64_t id;
     uint64_t bytes;
@@ -98,22 +99,24 @@ int cold_append_frame(struct cold *cold, enum tiers_space space, const void *key
  * sync or when all buffers are full. So alternating reads and appends cause no extra seeks. The
  * deferred writes are issued a few at a time, so that readers can use the disk in between. */
 void cold_hold(struct cold *cold, bool holds);
-/* Any thread. Whether a cold_reader has read within the last seconds. */
+/* Returns true if a cold_reader has submitted a read within the last few seconds. Any thread may
+ * call this. */
 bool cold_is_in_demand(const struct cold *cold);
 
 /* Starts writing the buffered records, so that a cold_sync soon afterwards waits less. That
  * cold_sync reports any failure. */
 void cold_flush(struct cold *cold);
 
-/* Makes all appended records durable. After 0, every location returned so far may be stored.
- * `touched` receives the ids and sizes of the segments that grew since the last sync, sealed ones
- * included. *n is its capacity on entry, and the number of segments on return (0: there was nothing
- * to sync).
+/* cold_sync makes all appended records durable. If it returns 0, every location returned so far may
+ * be stored. `touched` receives the ids and sizes of the segments that grew since the last sync,
+ * sealed ones included. *n is its capacity on entry, and the number of segments on return (0: there
+ * was nothing to sync).
  *
  * One sync covers at most COLD_TOUCHED_MAX segments; beyond that cold_append returns TIERS_BUSY.
  * After a failed fsync (TIERS_IO) the engine must stop: appends, syncs and scans return
- * TIERS_STOPPED from then on. On a watched disk (cold/health.h) it counts as a failed write instead.
- * Other errors are those of cold_append. */
+ * TIERS_STOPPED from then on. But if the program monitors the disk (tiers_cold_watch), a failed
+ * fsync counts as a failed write. Other errors are those of cold_append.
+ */
 #define COLD_TOUCHED_MAX 64
 int cold_sync(struct cold *cold, struct cold_known *touched, size_t *n);
 
@@ -155,7 +158,7 @@ void cold_abandon(struct cold *cold);
 void cold_seal(struct cold *cold);
 
 /* Returns how many more bytes fit on the disk before it counts as short of space. `kept_bytes` is
- * the reserve of tiers_room_keep. */
+ * the space that the program wants to keep free (tiers_room_keep). */
 uint64_t cold_room_spare(const struct cold *cold, uint64_t kept_bytes);
 /* Reserves disk space for compaction, whose copies will free more than they take. Returns how much
  * of `bytes` it could reserve. There is only one such claim at a time, and cold_room_claim_end ends
@@ -257,8 +260,9 @@ int cold_segment_open(const struct cold *cold, uint64_t id, int *ret_fd);
  * Always returns true unless tiers_cold_watch was called. Any thread may call this. */
 bool cold_segment_is_prepared(struct cold *cold, uint64_t id);
 /* Opens the segment's file and loads its dictionary, so that cold_segment_is_prepared becomes true.
- * May block on the disk; any thread may call this. Returns TIERS_IO if the disk is suspended and
- * another thread already waits for it. Other failures show when the segment is read. */
+ * May block on the disk; any thread may call this. Returns TIERS_IO if the program has declared the
+ * disk as failing (tiers_cold_suspend), and another thread already waits for the disk here. Other
+ * failures show when the segment is read. */
 int cold_segment_prepare(struct cold *cold, uint64_t id);
 
 /* Bytes of all records ever appended, abandoned ones included. */

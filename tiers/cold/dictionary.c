@@ -41,7 +41,7 @@ struct cold_samples {
     size_t sample_keys_bytes, sample_keys_capacity;
     uint64_t seen;        /* Number of values that were eligible for sampling */
     uint64_t seen_bytes;  /* Total size of the values offered since the last training */
-    uint64_t begin_bytes; /* Sampling begins after this many bytes */
+    uint64_t begin_bytes; /* Sampling begins once `seen_bytes` reaches this value. */
     unsigned failures;    /* Number of consecutive trainings that gave no dictionary */
 };
 

@@ -33,7 +33,8 @@ struct cold_dictionary {
     unsigned char *bytes;
     struct ZSTD_CDict_s *compressor;
     struct ZSTD_DDict_s *decompressor;
-    /* The keys of the training samples, which a purge needs (warm/purge.h). NULL if the
+    /* The keys of the training samples. A purge, which erases old values from disk, uses them to
+     * tell whether the dictionary may contain parts of those values (warm/purge.h). NULL if the
      * dictionary was loaded from disk. */
     unsigned char *sample_keys;
     size_t sample_keys_bytes;

@@ -273,7 +273,7 @@ bool cold_files_delete(struct cold_files *files, uint64_t id)
 {
     pthread_mutex_lock(&files->lock);
     size_t i = items_find(files, id);
-    /* Stays valid after the unlock, because only this thread frees files. */
+    /* `file` stays valid after the unlock, because only this thread frees a struct cold_file. */
     struct cold_file *file = NULL;
     if (i < files->n && files->items[i]->id == id) {
         file = files->items[i];

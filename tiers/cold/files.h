@@ -27,8 +27,8 @@ struct cold_file {
     /* The segment was truncated, so a reader may still hold a location beyond its end. This field
      * never changes. */
     bool shortened;
-    /* If `deleted`: the number of leading bytes that stay on disk, because a shortened segment has
-     * replaced this one. */
+    /* If `deleted`: the number of leading bytes that stay on disk. It is 0 unless
+     * cold_files_shorten has replaced this struct by one for the shorter file. */
     uint64_t kept_bytes;
     bool dictionary_known;
     uint32_t dictionary; /* Id of the segment's dictionary if dictionary_known; 0: none */

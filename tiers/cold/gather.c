@@ -9,7 +9,8 @@
  * 3. After the last read, the locations return to their original order. cold_gather_get then
  *    verifies and decodes each record.
  *
- * If a read fails, the unread records of that segment are left out.
+ * If a read fails, the remaining records of that segment stay unread, and cold_gather_get returns
+ * TIERS_STALE for them.
  */
 #include "cold/gather.h"
 
@@ -30,8 +31,8 @@
 struct cold_gather {
     struct cold *cold;
     size_t capacity;
-    /* The records' locations, at the start of the memory. A location with `bytes` 0 was left out.
-     */
+    /* The records' locations, at the start of the allocation that also holds the records. `bytes`
+     * is set to 0 for a record that stays unread after a read error. */
     struct gather_place *places;
     size_t n, n_read, n_taken;
     size_t used;        /* Bytes reserved for the records, which fill the memory from its end */

@@ -35,16 +35,17 @@ bool cold_gather_add(struct cold_gather *gather, const struct cold_location *loc
 /* Performs the next disk read, of at most a megabyte, and adds its size to *bytes. Returns
  * TIERS_NOT_FOUND once all records are read.
  *
- * After any other error, the unread records of segment *ret_segment are left out, and the caller
- * may continue. TIERS_STALE means that the segment was deleted or truncated.
+ * After any other error, the unread records of segment *ret_segment are skipped, and the caller may
+ * continue. TIERS_STALE means that the segment was deleted or truncated.
  */
 int cold_gather_read(struct cold_gather *gather, uint64_t *bytes, uint64_t *ret_segment);
 
-/* Verifies and decodes the current record, and also sets its compressed `frame`. The pointers stay
- * valid as for cold_scan_next. Returns TIERS_NOT_FOUND after the last record.
+/* Verifies and decodes the current record, and also sets its compressed `frame`. The pointers in
+ * *ret_item are valid until the next record is decoded, here or by a scan. Returns TIERS_NOT_FOUND
+ * after the last record.
  *
  * Other errors concern only this record, and ret_item->location is still set. TIERS_STALE means
- * that its segment was deleted, or that cold_gather_read has left it out.
+ * that its segment was deleted, or that cold_gather_read has skipped the record after an error.
  */
 int cold_gather_get(struct cold_gather *gather, struct cold_item *ret_item);
 void cold_gather_advance(struct cold_gather *gather);

@@ -21,7 +21,8 @@
 #include <unistd.h>
 
 #define PROBE_NAME ".probe"
-/* Unreadable places that are closer than this count as one. */
+/* A *place* is the byte range of one read in a segment. Unreadable places that are closer than this
+ * count as one. */
 #define PLACES_APART_BYTES (64u << 10)
 /* A failed write makes the check fail for this long. The engine retries the write much sooner, if
  * it still has something to write. */

@@ -24,7 +24,8 @@ struct cold_health {
     atomic_bool watched, suspended;
     _Atomic uint64_t reads, writes; /* Numbers of completed operations */
     atomic_uint n_preparing;        /* Threads in cold_segment_prepare */
-    _Atomic int write_error;        /* errno of the last write or sync; 0 if it succeeded */
+    /* errno of the last write or sync if it shows a failure of the disk, else 0. */
+    _Atomic int write_error;
     _Atomic uint64_t write_failed_ms;
 
     /* Guards changes of `bad` and `n_bad`. While it is held, no other lock is taken and no I/O is
@@ -45,8 +46,9 @@ struct cold_health *cold_health_of(struct cold *cold);
 void cold_health_read(struct cold_health *health, const struct cold_place *place, int error);
 void cold_health_written(struct cold_health *health, int error);
 
-/* Checks the disk, as described at tiers_cold_check. With cold_options.accepts_damage, a missing
- * segment is no failure, and *ret_missing gets its id. */
+/* Checks that the directory is still there and that the disk works. If `writes` is true, also
+ * writes a probe file. Returns 0, TIERS_NOT_FOUND (files are gone) or TIERS_IO. With
+ * cold_options.accepts_damage, a missing segment is no failure, and *ret_missing gets its id. */
 int cold_health_check(struct cold *cold, bool writes, uint64_t *ret_missing, char *error_text,
                       size_t error_text_size);
 

@@ -21,7 +21,8 @@
  * cold_write_rest frees the others. */
 #define COLD_BUFFERS_KEPT 4
 
-/* At most this many scans read ahead: one of compaction, one of the scrubber. */
+/* At most this many scans read ahead: enough for compaction and for the scrubber, which verifies
+ * segments in the background. */
 #define COLD_SCANS_AHEAD_MAX 2
 /* Number of read-ahead requests that one scan may have under way. */
 #define COLD_SCAN_READS_AHEAD 2
@@ -57,14 +58,16 @@ struct cold_touched {
 /* Disk space that cold_room_claim has reserved for compaction; all zeros if there is none. */
 struct cold_claim {
     uint64_t bytes;
-    uint64_t leaves_bytes; /* Appends that use the claim still leave this much of the disk free */
+    /* Appends that use this reservation must still leave this much of the disk free. */
+    uint64_t leaves_bytes;
     bool is_used;
 };
 
 struct cold {
-    /* Shared between threads. Fields without such a note belong to the mover. */
+    /* The segment files, shared between threads. Only the mover changes the fields below, unless
+     * they are atomic or their comment says "shared". */
     struct cold_files files;
-    struct cold_health health; /* Shared between threads */
+    struct cold_health health; /* Whether the disk works. Shared between threads */
     uint64_t segment_bytes;
     uint32_t read_depth;
     uint32_t read_queue;
@@ -73,7 +76,8 @@ struct cold {
     /* Time until which cold_is_in_demand returns true. Shared between threads. */
     _Atomic uint64_t demand_ms;
 
-    struct cold_dictionaries dictionaries; /* Shared between threads */
+    /* Cache of loaded zstd dictionaries. Shared between threads. */
+    struct cold_dictionaries dictionaries;
 
     /* Threads that do the I/O where io_uring is refused; shared by all rings. */
     struct uring_threads *threads;
@@ -131,8 +135,9 @@ void cold_write_rest(struct cold *cold);
 
 /* ---- cold/room.c ---- */
 
-/* Returns true if the current appends may take `bytes` more of the disk, counting the claim if they
- * use it. *ret_spare_bytes gets the space that is available without the claim. */
+/* Returns true if the current appends may take `bytes` more of the disk. They may use the space
+ * reserved for compaction only while cold->claim.is_used is set. *ret_spare_bytes gets the space
+ * that is available without that reservation. */
 bool cold_room_has(const struct cold *cold, uint64_t bytes, uint64_t *ret_spare_bytes);
 
 /* ---- Error messages ---- */

@@ -36,7 +36,8 @@
 /* A submit starts the queued requests once there are this many. */
 #define BATCH_REQUESTS 16
 
-/* A reader that has waited this long for a suspended disk starts no further reads. */
+/* While the program has declared the disk as failing (tiers_cold_suspend), a reader refuses new
+ * requests once it has waited this long for a read to complete. */
 #define SILENT_MS_MAX 1000
 
 struct fetch {
@@ -127,8 +128,8 @@ int cold_reader_open(struct cold *cold, int event_fd, struct cold_reader **ret_r
     if (status != 0) {
         goto fail;
     }
-    /* Discard the error text: cold_open also opens a ring, and has already reported why that fails.
-     */
+    /* Discard the error text of uring_open. cold_open has opened a ring before, and would have
+     * reported a lasting cause. */
     char error_text[1];
     status = uring_open(cold->threads, cold->read_depth, event_fd, &reader->ring, error_text,
                         sizeof(error_text));

@@ -46,8 +46,9 @@ uint64_t cold_room_claim(struct cold *cold, uint64_t bytes)
     const uint64_t free_bytes = disk_free(cold, &disk_bytes);
     const uint64_t left_bytes = free_bytes / 2 < RESERVE_BYTES ? free_bytes / 2 : RESERVE_BYTES;
     cold->claim.bytes = bytes < free_bytes - left_bytes ? bytes : free_bytes - left_bytes;
-    /* Let the appends exceed the claim by half of the unclaimed reserve. Copies may be larger than
-     * their originals, and others write to the disk, too. */
+    /* Let compaction exceed its claim by half of `left_bytes`, the space that was meant to stay
+     * free. Copied records may be larger than their originals, and others write to the disk, too.
+     */
     cold->claim.leaves_bytes = left_bytes / 2;
     return cold->claim.bytes;
 }

@@ -242,7 +242,8 @@ static unsigned find_free_buffer(const struct cold *cold)
 void cold_write_rest(struct cold *cold)
 {
     struct cold_buffer *filling = &cold->buffers[cold->filling];
-    /* Without an active segment, the buffered bytes were abandoned. */
+    /* Without an active segment, any bytes left in the buffer do not count: they belong to records
+     * that were dropped, as by cold_abandon. */
     bool buffered = cold->active != NULL && filling->length > 0;
     if (!cold->in_hurry || buffered || cold_write_drain(cold) != 0) {
         return;

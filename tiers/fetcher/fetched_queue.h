@@ -19,8 +19,8 @@ struct fetched_queue {
     pthread_mutex_t mutex;
     const struct tiers_record *records[FETCHED_QUEUE_MAX];
     size_t n, bytes;
-    /* Number of records at the front that were handed over. The mover writes them, and then removes
-     * them. */
+    /* Number of records at the front that fetched_queue_hand_over has made visible to the mover.
+     * The mover writes these records, and then removes them. */
     size_t n_ready;
     uint64_t retry_ms; /* Earliest time for a write after a failure. Mover thread only */
 };

@@ -45,8 +45,9 @@
 /* The disk counts as shared for this long after a reader has used it. */
 #define SHARED_MS    2000
 #define PAUSE_MS_MAX 10000
-/* Extra pause after a step of filling (fill.h) on a shared disk. The step's duration may understate
- * its load on the disk, because the page cache reads ahead. */
+/* Extra pause after a step of filling, which promotes cold values into spare room of the warm tier
+ * (fill.h), while other readers use the cold disk. The step's duration may understate its load on
+ * the disk, because the page cache reads ahead. */
 #define SHARED_PIECE_PAUSE_MS 100
 /* Rate limit for fetched keys, so that the mover thread can keep up even with a fast cold disk. */
 #define KEYS_PER_MS 8
@@ -70,7 +71,8 @@ struct fetcher {
     uint64_t reader_used_ms;
 
     struct fetch_list hinted, kept;
-    bool kept_turn;           /* The two lists alternate; true if the keep-warm list is next */
+    /* Batches alternate between `hinted` and `kept`, the keep-warm list; true if `kept` is next. */
+    bool kept_turn;
     uint64_t fetch_ms;        /* Earliest time for the next batch */
     uint64_t shared_until_ms; /* The cold disk counts as shared until this time */
     uint64_t disk_reads_seen;
@@ -265,8 +267,8 @@ static bool keep_warm_batch_is_due(struct fetcher *fetcher)
     return fetcher->kept.n > 0 && keep_warm_takes(fetcher->tiers->keep_warm, values_fit(fetcher));
 }
 
-/* Does one step of filling (fill.h), which reads a piece of a cold segment. Returns false if no
- * step is due, or the warm tier has no room. */
+/* Reads one piece of a cold segment, whose values are to fill spare room in the warm tier (fill.h).
+ * Returns false if no such read is due, or the warm tier has no room. */
 static bool piece_fetch(struct fetcher *fetcher)
 {
     struct fill *fill = fetcher->tiers->fill;
@@ -346,7 +348,8 @@ static void in_memory_add(void *context, uint64_t hash, const struct tiers_recor
 }
 
 /* Callback for heat_file_save: stores the next key hashes of the hot tier, and returns their
- * number. Stops once the array is half full, so that the last hash bucket still fits. */
+ * number. The walk yields a whole hash bucket at a time, so it stops once the array is half full,
+ * to leave room for all keys of a bucket. */
 static size_t in_memory_next(void *context, uint64_t *ret_hashes, size_t n_max)
 {
     struct in_memory *found = context;

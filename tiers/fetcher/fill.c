@@ -45,7 +45,8 @@ struct position {
 struct fill {
     struct tiers *tiers;
     struct fetched_queue fetched;
-    _Atomic uint64_t segment;   /* The segment being emptied, or 0; for other threads */
+    /* The segment being emptied, or 0. Other threads read it through fill_segment. */
+    _Atomic uint64_t segment;
     _Atomic uint64_t evacuated; /* The segment requested by fill_evacuate, or 0 */
     _Atomic uint64_t promoted;
     atomic_bool is_off;
@@ -251,8 +252,8 @@ static int queue_piece(struct fill *fill, struct warm_read *read, struct positio
         status = queue_item(fill, read, &item, room);
     }
     warm_read_end(read);
-    /* Skip a value that is too large even for an empty step, so that it does not block the later
-     * values. */
+    /* Skip a value that does not fit even as the first of its step, so that it does not block the
+     * later values. */
     if (room->is_too_small) {
         at->offset = cold_piece_offset(piece);
     }

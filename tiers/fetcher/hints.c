@@ -200,7 +200,8 @@ static void hot_found(void *context, uint64_t hash, const struct tiers_record *r
         return;
     }
     const unsigned heat = heat_estimate(found->heat, hash);
-    /* Check for reads, because a new key may stay in the hot tier although nobody reads it. */
+    /* Send a hint only for a key that was read. A newly written key may be in the hot tier although
+     * nobody reads it. */
     if ((was_read || heat > 0) && record->space == TIERS_SPACE_USER && !record->tombstone) {
         (void)queue_add(&found->queue, heat, record);
     }

@@ -32,7 +32,7 @@ struct hint_queue {
 
 struct hints {
     /* For each source, whether to gather its hints. HINT_WARM is switched off while its queue is
-     * full. So under heavy load only a sample of the warm reads pays for a hint. */
+     * full. So under heavy load only some of the warm reads spend time on making a hint. */
     atomic_bool wanted[HINT_SOURCES_N];
     _Atomic uint64_t taken_ms; /* Time of the last call of tiers_hints_take */
     atomic_bool repeat;

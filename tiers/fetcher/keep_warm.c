@@ -54,7 +54,8 @@ struct figures {
 };
 
 struct keep_warm {
-    /* Totals of the last complete walk, or of the current walk once they are higher. */
+    /* The published totals for the keys under the prefixes: those of the last complete walk, or of
+     * the current walk once they are higher. */
     struct figures figures;
     atomic_bool no_room;
     _Atomic uint64_t promoted;

@@ -40,12 +40,12 @@ void heat_free(struct heat *heat);
  * time, but others may count accesses meanwhile. */
 void heat_resize(struct heat *heat, size_t sketch_bytes, size_t tracker_bytes);
 const struct tracker *heat_tracker(const struct heat *heat);
-/* Makes the tracker ignore repeated reads in a burst: see joins_bursts in heat/tracker.h. Call it
- * before other threads use `heat`. */
+/* Makes the tracker stop counting a key's reads that follow each other closely, once the key has
+ * two reads (joins_bursts in heat/tracker.h). Call it before other threads use `heat`. */
 void heat_bursts_join(struct heat *heat);
 
 /* Both functions count one read, and return the new estimate, 1 to HEAT_MAX. Use heat_touch_listed
- * for a read that is part of a list. */
+ * for a key that is read as part of a range of keys. */
 unsigned heat_touch(struct heat *heat, uint64_t key_hash);
 unsigned heat_touch_listed(struct heat *heat, uint64_t key_hash);
 /* Records an overwrite in the key's access history. The heat does not rise. */
@@ -54,8 +54,9 @@ void heat_touch_written(struct heat *heat, uint64_t key_hash);
  * write. Use it for hits in the hot tier, because only a sample of those reaches heat_touch. */
 void heat_read_confirm(struct heat *heat, uint64_t key_hash);
 
-/* Returns how often a key was read for the first time after an overwrite. Busy keys do not count.
- * So this estimates the reads whose value would have been cold without the overwrite. */
+/* Returns the number of reads, over all keys, that were the first read after an overwrite. Keys
+ * that were also read just before the overwrite, and at least twice, are not counted. So this
+ * estimates the reads whose value would have been cold without the overwrite. */
 uint64_t heat_writes_read(const struct heat *heat);
 
 /* Returns the key's access history, with the hit density for a value of `stored_bytes`.
@@ -74,8 +75,9 @@ void heat_prefetch(const struct heat *heat, uint64_t key_hash);
 /* Returns the key's heat, 0 to HEAT_MAX, without counting an access. */
 unsigned heat_estimate(const struct heat *heat, uint64_t key_hash);
 
-/* Ages the sketch by the `accesses` since the last call, so that each counter is halved about once in
- * `half_life` accesses. Leaves out the halvings that heat_touch has done. One thread at a time. */
+/* Ages the sketch by the `accesses` since the last call, so that each counter is halved about once
+ * in `half_life` accesses. The halvings that heat_touch has done meanwhile count towards this. Only
+ * one thread may call it at a time. */
 void heat_age(struct heat *heat, uint64_t accesses, uint64_t half_life);
 
 size_t heat_bytes(const struct heat *heat);

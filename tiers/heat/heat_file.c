@@ -40,8 +40,8 @@ static bool header_fits(int fd, const struct heat *heat, XXH3_state_t *hash)
     return XXH3_64bits_update(hash, header, sizeof(header)) == XXH_OK;
 }
 
-/* Reads all words of the file. Adds them to `hash` unless that is NULL, and stores them in `heat`
- * if `load` is set. Returns false on failure. */
+/* Reads all 64-bit words of statistics from the file. Adds them to `hash` unless that is NULL, and
+ * stores them in `heat` if `load` is set. Returns false on failure. */
 static bool words_read(int fd, struct heat *heat, XXH3_state_t *hash, bool load)
 {
     unsigned char bytes[PIECE_WORDS * 8];

@@ -27,8 +27,8 @@
 #define EXTRA_MASK  UINT64_C(0x1F)
 
 /* GAP_LISTED together with a count below 2 encodes tiers_key_use.listed: the key's only read was
- * part of a list. Such a key starts with the low recency RECENCY_LISTED. So a scan over all keys
- * evicts its own entries, and not those of keys in use. */
+ * part of a range read. Such a key starts with the low recency RECENCY_LISTED. So a scan over all
+ * keys evicts its own entries, and not those of keys in use. */
 #define GAP_LISTED     (USE_MAX - 1)
 #define RECENCY_LISTED 3
 
@@ -223,8 +223,9 @@ void tracker_census(const struct tracker *tracker, uint64_t keys, uint32_t ret_k
 uint64_t tracker_words_merged(uint64_t a, uint64_t b)
 {
     for (unsigned from = 0; from < TRACKER_KEYS_PER_WORD; from++) {
-        /* Choose the entry of `a` to compete with. Prefer the same key, since growing a table
-         * duplicates keys. Otherwise take the least used entry. */
+        /* Choose the entry of `a` that this entry of `b` replaces if it is used more. Prefer an
+         * entry for the same key, since growing a table duplicates keys. Otherwise take the least
+         * used entry. */
         unsigned place = 0;
         for (unsigned i = 0; i < TRACKER_KEYS_PER_WORD; i++) {
             if (tag_at(a, i) == tag_at(b, from)) {

@@ -21,7 +21,8 @@
 
 struct use_aging {
     unsigned ticks;
-    /* How many of `ticks` do not apply to keys whose recency is RECENCY_SLOW or lower. */
+    /* Keys that have long been unused (recency at most RECENCY_SLOW) age more slowly: only by
+     * `ticks` - `skipped`. */
     unsigned skipped;
     bool halve; /* Whether to halve the read counts */
 };
@@ -36,12 +37,13 @@ struct tracker {
     bool joins_bursts;
 };
 
-/* Kinds of access. USE_LIST is a read as part of a list. USE_REPEAT is a read that raises the count
- * even if joins_bursts is set. */
+/* Kinds of access. USE_LIST is a read as part of a range of keys. USE_REPEAT is a read that raises
+ * the count even if joins_bursts is set. */
 enum use_kind { USE_READ, USE_WRITE, USE_LIST, USE_REPEAT };
 
-/* Counts one access. Returns the key's history before this access, without density and sizes. A
- * write of an unknown key is not recorded if it would evict a key that is being read. */
+/* Counts one access. Returns the key's access history before this access; its density and size
+ * fields are 0. A write of an unknown key is not recorded if it would evict a key with recent or
+ * many reads. */
 struct tiers_key_use tracker_touch(const struct tracker *tracker, uint64_t key_hash,
                                    enum use_kind kind);
 struct tiers_key_use tracker_get(const struct tracker *tracker, uint64_t key_hash);
@@ -57,8 +59,8 @@ static inline size_t tracker_word_of(const struct tracker *tracker, uint64_t key
     return key_hash * TRACKER_BUCKET_WORDS & (tracker->n_words - 1);
 }
 
-/* Counts the keys of the sample by their density_state. `keys` is the number of keys in the store,
- * from which the number of unused keys is estimated. */
+/* Counts how many keys of the sample are in each class of access history (density_state). `keys` is
+ * the number of keys in the store, from which the number of unused keys is estimated. */
 void tracker_census(const struct tracker *tracker, uint64_t keys,
                     uint32_t ret_keys[DENSITY_STATES]);
 

@@ -72,9 +72,9 @@ static inline struct hot_entry *hot_entry_at(uint64_t slot)
     return (struct hot_entry *)(uintptr_t)address;
 }
 
-/* Returns one bit for each slot that may have this hash. There are no branches, because the
- * processor could not predict them. So it can go on with the next instructions while it waits for
- * the bucket. A free slot has tag 0 and may match. */
+/* Returns one bit for each slot whose tag matches this hash. A free slot has tag 0 and may match.
+ * The code avoids branches, which would be unpredictable, so that the processor can run ahead while
+ * the bucket loads from memory. */
 static inline unsigned hot_slots_matching(const struct hot_bucket *bucket, uint64_t hash)
 {
     const uint64_t tag = hot_tag_of(hash);

@@ -35,7 +35,9 @@ struct dirty {
     uint64_t frozen_index;
     _Atomic uint64_t bytes;
 
-    pthread_mutex_t lock; /* Guards the queue and the limit */
+    /* Guards the queue of frozen generations, and `limit`: the first log index that may not be
+     * flushed. */
+    pthread_mutex_t lock;
     uint64_t limit;
     struct dirty_generation *oldest;
     struct dirty_generation *newest;
@@ -151,8 +153,8 @@ static int records_reserve(struct dirty *dirty)
     return 0;
 }
 
-/* Keeps a replaced record alive until its generation is freed, because a view (dirty_view.h) may
- * still point to it. */
+/* Keeps a replaced record alive until its generation is freed, because a scan's snapshot of the
+ * buffer (dirty_view.h) may still point to it. */
 static int record_keep(struct dirty_generation *active, const struct tiers_record *record)
 {
     if (!array_reserve(&active->kept, &active->kept_capacity, active->n_kept + 1)) {

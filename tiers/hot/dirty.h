@@ -90,8 +90,8 @@ bool dirty_may_flush(struct dirty *dirty, uint64_t index);
 /* Whether the flush limit holds back the oldest frozen generation. Any thread. */
 bool dirty_held_back(struct dirty *dirty);
 
-/* Access for views. The caller of the first two functions must be the applier, or have locked it
- * out.
+/* Access for views. The caller of dirty_frozen and dirty_active must be the applier, or hold the
+ * lock that keeps the applier from running.
  *
  * - dirty_frozen returns the number of frozen generations. If there are at most `n_max`, it stores
  *   them in `generations`, oldest first, and takes a reference to each.

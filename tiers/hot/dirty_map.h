@@ -1,10 +1,10 @@
-/* Finds the record of a key in the active generation of the dirty buffer. Maps the hash of a key to
- * the number of its record.
+/* Finds a key's record in the active generation, the newest batch of unflushed records (dirty.h).
+ * Maps the hash of the key to the record's *number*, its index in the generation's array.
  *
  * This is a hash table with open addressing; nothing is ever removed. It doubles when three
- * quarters of its places are used. To keep each insertion short, the old table stays beside the new
- * one, and each insertion copies a few of its places. Only the applier's thread uses it. Fails only
- * if out of memory.
+ * quarters of its *places* (slots) are used. To keep each insertion short, the old table stays
+ * beside the new one, and each insertion copies a few of its places. Only the thread that applies
+ * changes uses it. Fails only if out of memory.
  */
 #ifndef TIERS_HOT_DIRTY_MAP_H
 #define TIERS_HOT_DIRTY_MAP_H

@@ -28,7 +28,9 @@ struct dirty_run {
 };
 
 struct dirty_order {
-    size_t n_taken; /* Records with a lower number than this are in runs. Needs exclusive access */
+    /* The first `n_taken` records of the generation's array have been put into runs. Needs
+     * exclusive access. */
+    size_t n_taken;
     /* A bitmap of the first `n_taken` records. A bit is set if the record was replaced after it
      * entered a run. Needs exclusive access. */
     uint64_t *changed;
@@ -41,8 +43,9 @@ struct dirty_order {
 void dirty_order_open(struct dirty_order *order);
 void dirty_order_close(struct dirty_order *order);
 
-/* Notes that the record with this number is being replaced. Returns true if a run points to the old
- * record, which must then live as long as its generation. Needs exclusive access. */
+/* Notes that the record at index `number` of the generation's array is being replaced. Returns true
+ * if a run points to the old record, which must then live as long as its generation. Needs
+ * exclusive access. */
 static inline bool dirty_order_replaces(struct dirty_order *order, size_t number)
 {
     if (number >= order->n_taken) {

@@ -156,7 +156,8 @@ void naming_select(const struct naming_catalog *catalog, const struct naming_que
     assert(query->subject < NAMING_OF_SESSIONS);
     if (query->filter != NULL && naming_is_of_one_service(query) &&
         !query->filter->shows(query->filter, query->name)) {
-        /* Return at once, so that timing does not tell a hidden service from an absent one. */
+        /* The filter hides this service from the client. Return at once, so that the response time
+         * does not reveal whether the service exists. */
         return;
     }
     const char *name = query->subject >= NAMING_OF_INSTANCES ? query->name : NULL;

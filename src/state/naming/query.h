@@ -1,6 +1,7 @@
 /* Queries on the catalog of services, and the means to tell which changes may affect their results.
- * An *instance* is one registration of a service on a node. The functions are pure, and any thread
- * may call them. */
+ * An *instance* is one registration of a service on a node. An *item* is an entry of the catalog,
+ * such as a node, an instance or a health check. The functions are pure, and any thread may call
+ * them. */
 #ifndef TIERKV_STATE_NAMING_QUERY_H
 #define TIERKV_STATE_NAMING_QUERY_H
 
@@ -45,7 +46,8 @@ struct naming_query {
     const char *id;
     struct naming_texts tags;      /* Tags that an instance must all have */
     struct naming_texts node_meta; /* Name/value pairs that the node's metadata must contain */
-    unsigned unwanted;             /* A bit for each status that is left out */
+    /* Bit (1 << status) excludes the matches with that status from the result. */
+    unsigned unwanted;
     struct naming_condition *condition;
     const struct naming_filter *filter;
 };
@@ -86,8 +88,8 @@ uint64_t naming_fingerprint(const struct naming_catalog *catalog, const struct n
  * The result of a query can change only if its topic is touched. */
 #define NAMING_TOPICS 65536
 uint32_t naming_topic(enum naming_subject subject, const char *name);
-/* Returns the topic of a query. All queries with a filter share one topic, so that they reveal
- * nothing about a hidden name. */
+/* Returns the topic of a query. All queries with a filter share one topic, so that a client cannot
+ * learn from its topic when a particular hidden service changes. */
 uint32_t naming_topic_of_query(const struct naming_query *query);
 /* Calls `touch` for each topic that the item affects, possibly more than once. Call it for both the
  * old and the new item of a change, with the catalog after all changes. */

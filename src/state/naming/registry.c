@@ -1,5 +1,9 @@
-/* Publishes the catalog of services to other threads, records the revision at which each topic last
- * changed (its "stamp"), and wakes the listeners. */
+/* Publishes the catalog of services to other threads, and wakes the listeners after changes.
+ *
+ * A *topic* is a number that stands for a set of queries. A change *touches* the topics whose
+ * results it may affect. A topic's *stamp* is the revision of the last such change. Listeners are
+ * only told the *group* of a topic, which is topic % NAMING_GROUPS.
+ */
 #include "state/naming/registry.h"
 
 #include <pthread.h>

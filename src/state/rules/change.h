@@ -69,8 +69,8 @@ bool rules_change_decode(const void *bytes, size_t n, struct rules_change *ret_c
 int rule_row_decode(const char *name, uint64_t version, const void *row, size_t bytes,
                     struct rule **ret_rule);
 
-/* Checks the change's conditions and the limit on the number of rules. Does not validate its row.
- */
+/* Checks the change's conditions and the limit on the number of rules, against the rule set
+ * `before`. Does not validate change->row. */
 enum rules_refusal rules_change_check(const struct rules *before,
                                       const struct rules_change *change);
 /* Builds the rule set that results from applying the change to `before`. Returns an enum

@@ -22,7 +22,8 @@
 #define RULE_NAME_BYTES_MAX   255
 #define RULE_SUFFIX_BYTES_MAX 64
 #define RULES_CLUSTER_VERSION 3
-/* Below this cluster version, all members validate values as release 0.4 does. */
+/* The cluster version from which the option RULE_SETTINGS (see enum rule_kind) is used. Below it,
+ * all members validate values as release 0.4 does. */
 #define RULES_SETTINGS_CLUSTER_VERSION 4
 
 /* A rule applies to the keys that begin with `prefix` and end with `suffix`. All strings are UTF-8.
@@ -100,12 +101,14 @@ static inline const struct rules *rules_renew(struct published *published, const
 /* Returns the rule with this name, or NULL. The rule is valid as long as `rules`. */
 const struct rule *rules_find(const struct rules *rules, const char *name);
 
-/* Stores the rules of these kinds that match the key in `ret_matches`, and returns their number. A
- * key without rules costs one look-up.
+/* Stores the rules that match the key and have one of the bits in `kinds` in `ret_matches`, and
+ * returns their number. A key without rules costs one look-up.
  *
- * Keys under FORM_STAGE, the folder of rollouts, are special. A candidate there also matches the
- * secrecy rules of its real key. A format rule applies there only if its prefix lies within
- * FORM_STAGE, because a rollout's plan is not a document, and the real keys are checked anyway.
+ * Keys under FORM_STAGE are special. That folder holds the plans of rollouts (gradual changes of a
+ * value), and their new values. The new value for key K is stored at FORM_STAGE + K, and also
+ * matches the secrecy rules of K. A format rule applies in the folder only if its prefix lies
+ * within FORM_STAGE, because a plan is not a user's document, and writes to K itself are checked
+ * anyway.
  */
 size_t rules_match(const struct rules *rules, unsigned kinds, const void *key, size_t key_len,
                    const struct rule *ret_matches[static RULES_MAX]);
@@ -115,8 +118,8 @@ bool rules_is_secret(const struct rules *rules, const void *key, size_t key_len)
 struct rule_refusal {
     enum { RULE_BREAKS_FORM, RULE_OVER_BYTES, RULE_OVER_KEYS, RULE_OVER_RATE } cause;
     char rule[RULE_NAME_BYTES_MAX + 1];
-    struct form_fault fault; /* Details. Its message is set for every cause */
-    uint64_t retry_after_ms; /* When to retry; only set for RULE_OVER_RATE */
+    struct form_fault fault; /* Details of the refusal. fault.message is set for every cause. */
+    uint64_t retry_after_ms; /* How long to wait before a retry; only set for RULE_OVER_RATE. */
     size_t key_len;
     unsigned char key[];
 };
