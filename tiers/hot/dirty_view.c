@@ -1,9 +1,11 @@
-/* Iterates over a snapshot of the dirty records in key order (hot/dirty_view.h).
+/* Iterates in key order over a snapshot of the dirty records: the writes that are not yet flushed
+ * to the warm tier (hot/dirty_view.h).
  *
- * The records come from several sorted arrays: one for each frozen generation, and the runs of the
- * active generation (hot/dirty_order.h). The view keeps one cursor (struct place) for each array,
- * in a heap with the lowest key at its top. If several arrays have a key, the newest record is
- * returned, and the others are skipped.
+ * Dirty records are grouped into *generations*. The active generation takes new writes, and the
+ * frozen generations wait for their flush. The view reads one sorted array for each frozen
+ * generation, and several (*runs*, hot/dirty_order.h) for the active generation. It keeps one
+ * cursor (struct place) for each array, in a heap with the lowest key at its top. If several arrays
+ * have a key, the newest record is returned, and the others are skipped.
  *
  * Fails only if out of memory. Only one thread may use a view.
  */

@@ -1,7 +1,8 @@
-/* The dirty records in key order, as they were at one moment.
+/* A view is a snapshot of the dirty records (writes not yet flushed to the warm tier), in key
+ * order.
  *
- * A view merges the sorted generations, and shows the newest record of each key. It stays as it is
- * while the applier and the mover go on, and keeps the records alive.
+ * It shows the newest record of each key, and keeps these records allocated. It does not change
+ * while the applier thread adds further writes, or the mover thread flushes them.
  */
 #ifndef TIERS_HOT_DIRTY_VIEW_H
 #define TIERS_HOT_DIRTY_VIEW_H

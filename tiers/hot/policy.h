@@ -1,6 +1,7 @@
-/* The eviction policy of one hot shard: an instance that has the clean entries of the shard. During
- * a switch, a second instance has the entries that were not handed over yet. The caller holds the
- * shard's lock. */
+/* The eviction policy of one shard of the hot tier. One instance of a policy (such as LRU) tracks
+ * the shard's clean entries: those that are on disk, and so may be evicted. During a *switch* to
+ * another policy, the old instance keeps the entries that have not yet moved to the new instance.
+ * The caller holds the shard's lock. */
 #ifndef TIERS_HOT_POLICY_H
 #define TIERS_HOT_POLICY_H
 
@@ -39,7 +40,8 @@ void hot_policy_close(struct hot_policy *policy);
 
 /* Whether a record of this size may be cached. */
 bool hot_policy_admits(const struct hot_policy *policy, uint32_t size);
-/* Announces an entry that is about to enter. Call it before asking for victims to make room. */
+/* Tells the policy that hot_policy_enter will follow for `entry`. Call it before evicting other
+ * entries to make room. */
 void hot_policy_prepare(struct hot_policy *policy, const struct hot_entry *entry);
 void hot_policy_enter(struct hot_policy *policy, struct hot_entry *entry);
 void hot_policy_leave(struct hot_policy *policy, struct hot_entry *entry, bool evicted);

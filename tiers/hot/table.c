@@ -1,7 +1,8 @@
-/* The hash table of a hot shard, by linear hashing: see hot/table.h. An insertion splits a bucket
- * if there are HOT_BUCKET_LOAD entries per bucket. hot/bucket.h tells how to find a bucket, and
- * what a slot holds.
- */
+/* The hash table of one shard of the hot tier. It uses linear hashing: an insertion splits one
+ * bucket if there are HOT_BUCKET_LOAD entries per bucket. Buckets are allocated in arrays called
+ * *segments*. Each *slot* of a bucket holds the address of an entry and a *tag*: some bits of the
+ * entry's hash (hot/bucket.h). The further entries of a full bucket are chained behind the entry in
+ * its last slot. */
 #include "hot/table.h"
 
 #include "base/prefetch.h"
@@ -25,7 +26,8 @@ static uint64_t slot_of(const struct hot_entry *entry)
     return hot_tag_of(entry->node.key_hash) | address;
 }
 
-/* Whether the hash of the slot's entry has this bit. */
+/* Whether `bit` is set in the hash of the slot's entry. Reads the entry only if the tag does not
+ * include that bit. */
 static bool hash_has(uint64_t slot, uint64_t bit)
 {
     uint64_t in_tag = (((uint64_t)1 << HOT_TAG_BITS) - 1) << HOT_TAG_SHIFT;
@@ -107,8 +109,8 @@ static void bucket_clear(struct hot_bucket *bucket)
     }
 }
 
-/* Returns the position of the segment's first bucket: its index plus HOT_BUCKETS_MIN
- * (hot/bucket.h). */
+/* Returns the index of the segment's first bucket, plus HOT_BUCKETS_MIN. hot/bucket.h addresses all
+ * buckets with this offset. */
 static size_t segment_number(unsigned segment)
 {
     return (size_t)(HOT_PARTS + segment % HOT_PARTS)

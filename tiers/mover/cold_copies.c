@@ -110,7 +110,8 @@ bool mover_copies_take(struct mover *mover, const struct copies *copies,
         pending_add(&mover->copies, &copies->touched[i]);
     }
     if (copies->error && copies->step == COPIES_LOOK_UP) {
-        /* The look-up may have run on another thread, so this thread's note is not its cause. */
+        /* Clear the thread-local record of where damage was found, so that it is not logged with
+         * this error. The failed look-up may have run on another thread. */
         damage_site_clear();
         mover_index_failed(mover, copies->error, texts->look_up);
     } else if (copies->error) {

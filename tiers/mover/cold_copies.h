@@ -30,7 +30,8 @@ struct mover_copies {
     struct rate rate;        /* Rate limit for appends to the cold tier */
     uint64_t appended_bytes; /* Total bytes charged to `rate` so far */
     uint64_t retry_ms;       /* After a failure, the time when demotion resumes */
-    bool one_by_one;         /* The last index update has failed, so prepare no batches ahead */
+    /* The last index update has failed, so finish each batch before preparing the next. */
+    bool one_by_one;
     /* Segments that have grown, but whose new sizes are not yet committed to the index. */
     struct cold_known pending[MOVER_PENDING_MAX];
     size_t n_pending;
@@ -43,7 +44,8 @@ struct copies {
     struct cold_known touched[COLD_TOUCHED_MAX]; /* Segments that grew */
     size_t n_touched;
     uint64_t appended_bytes; /* Value of cold_appended_bytes() after the batch */
-    int error;               /* 0, or the error of `step`. After an error no pointer may move */
+    /* 0, or the error of `step`. After an error, the index must not be pointed to the copies. */
+    int error;
     enum copies_step step;
 };
 

@@ -234,8 +234,8 @@ static bool compaction_begin(struct mover *mover, const struct warm_segment *seg
     return false;
 }
 
-/* Scans the segment again from its start, and verifies each record. Moved records are dead by
- * now. */
+/* Restarts the scan of the segment, this time verifying each record. The index no longer points to
+ * the records that the first scan has moved, so they are not copied twice. */
 static void compaction_repeat(struct mover *mover)
 {
     struct compaction *compaction = mover->compaction.current;

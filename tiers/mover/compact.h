@@ -16,8 +16,9 @@ struct warm_segment;
 /* State of a thorough compaction, which runs on request and also rewrites segments with few dead
  * records. */
 struct compact_thorough {
-    uint64_t id_end; /* Only segments below this id are covered. 0 after the end */
-    int failure;     /* The last error, or 0 */
+    /* Only segments with a lower id are rewritten. 0 if no thorough compaction is running. */
+    uint64_t id_end;
+    int failure; /* The last error, or 0 */
     unsigned n_failures;
 };
 
@@ -30,14 +31,16 @@ struct compact_cramped {
 
 /* State of merging segments in key order. */
 struct compact_order {
-    struct compact_pass *pass; /* The running pass, or NULL */
-    unsigned passes_left;      /* Includes the running pass */
+    /* The running pass, or NULL. A pass plans which segments to merge, and then merges them. */
+    struct compact_pass *pass;
+    /* How many passes this merge may still make, including the running pass. */
+    unsigned passes_left;
     bool is_asked;
     bool has_begun;         /* A merge has begun since the engine was opened */
     uint64_t demoted_bytes; /* Total demoted bytes when the last merge began */
     uint64_t check_ms;      /* Earliest start of an automatic merge */
-    uint64_t rest_ms;       /* Earliest time for the next step */
-    int failure;            /* The last error of this merge, or 0 */
+    uint64_t rest_ms; /* The merge pauses between its steps; the current pause ends at this time */
+    int failure;      /* The last error of this merge, or 0 */
 };
 
 struct mover_compaction {
@@ -100,8 +103,8 @@ bool mover_order_has(const struct mover *mover, uint64_t id);
 int mover_segment_drop(struct mover *mover, uint64_t id, bool *ret_dropped);
 int mover_tail_drop(struct mover *mover, uint64_t id, uint64_t offset);
 
-/* Returns the index of the segment to compact next, or `n` for none (compact_choice.c). Seals the
- * active segment if it deserves compaction. */
+/* Returns the index of the segment to compact next, or `n` for none (compact_choice.c). If the
+ * segment that takes new records needs compaction, seals it first, which closes it for appends. */
 size_t mover_compact_next(struct mover *mover, const struct warm_segment *segments, size_t n);
 /* Returns the index of the segment with the smallest share of live bytes, among those that are less
  * than half alive and not excluded. Returns `n` if there is none. Has no side effects. */

@@ -272,7 +272,7 @@ static void batch_end(struct compact_batch *batch)
     /* Sort, because a write transaction needs its keys in ascending order. A key may occur twice:
      * with its current version, and with a replaced version that is kept for the history. */
     qsort(batch->moved, batch->n, sizeof(*batch->moved), moved_compare);
-    /* The records found so far are saved, whatever has stopped the scan. */
+    /* Sync the copies made so far, even if an error of the scan has ended the batch. */
     copies_sync(&batch->copies, batch->mover->tiers->cold, batch->n > 0);
     cold_hold(batch->mover->tiers->cold, false);
 }

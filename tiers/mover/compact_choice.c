@@ -13,8 +13,9 @@
 #define SMALL_GAIN_SHARE 10
 /* Allowance for a segment's header, dictionary and padding, which compaction cannot free. */
 #define OVERHEAD_BYTES (2 * COLD_BLOCK_BYTES + COLD_DICTIONARY_BYTES_MAX)
-/* The active segment is sealed early only if it has this many dead bytes, if all its records are
- * dead, or on request. */
+/* The active segment, which takes new records, must be sealed before it can be compacted. That
+ * needs at least this many dead bytes, unless all its records are dead, it is damaged, or
+ * compaction was requested. */
 #define ACTIVE_DEAD_BYTES_MIN (1u << 20)
 
 static double live_share(const struct warm_segment *segment)

@@ -33,8 +33,9 @@
 #define CHECK_MS     600000
 #define PASSES_ASKED 4
 
-/* Memory for sorting records. OWN_BYTES is always available, because this merge prepares no batches
- * ahead as compact.c does. The rest is borrowed from the hot tier's budget. */
+/* Memory for sorting records. OWN_BYTES is always available: compact.c would use that much to
+ * prepare batches ahead, which this merge does not do. Further memory (LENT_BYTES_*) is borrowed
+ * from the hot tier's budget. */
 #define OWN_BYTES         (8u << 20)
 #define LENT_BYTES_WANTED (56u << 20)
 #define LENT_BYTES_MAX    (248u << 20)

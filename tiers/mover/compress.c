@@ -41,8 +41,9 @@ bool mover_dictionary_train(struct mover *mover)
     if (for_warm) {
         cold_dictionary_use(tiers->cold, warm_dictionary_newest(tiers->warm));
     }
-    /* Store which keys have trained the dictionary, for purges. A lack of space or memory is
-     * tolerated here: it only costs the next purge more work. */
+    /* Store the keys whose values have trained the dictionary, because a purge (which erases all
+     * traces of a value) must know them. A lack of space or memory is tolerated here: it only costs
+     * the next purge more work. */
     error = warm_sample_keys_put(tiers->warm, cold_dictionary_current(tiers->cold));
     if (error && error != TIERS_NO_SPACE && error != TIERS_NO_MEMORY) {
         engine_fail(tiers, error, "a dictionary could not be stored");

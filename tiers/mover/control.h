@@ -17,14 +17,18 @@ struct mover_control {
     unsigned untold;    /* Threshold changes that are not logged yet */
     unsigned promote_heat_told;
     unsigned admit_heat_told;
-    uint64_t reads_seen; /* This and the next two fields: the counters at the start of the window */
+    /* This and the next two fields: the totals of reads, cold reads and admissions to the hot tier
+     * at the start of the window. */
+    uint64_t reads_seen;
     uint64_t reads_cold_seen;
     uint64_t admitted_seen;
-    bool refusal_told; /* The event about refused io_uring was sent */
+    bool refusal_told; /* The warning that the kernel refuses io_uring has been logged */
     /* The fields below are atomic, because any thread may read them through mover_placement. */
     _Atomic uint64_t changed_ms; /* When the thresholds last changed */
-    _Atomic unsigned reason;     /* enum controller_reason of the last step */
-    _Atomic unsigned admission;  /* enum controller_admission of the last step */
+    /* The controller's reason for the current promotion threshold (enum controller_reason). */
+    _Atomic unsigned reason;
+    /* The controller's reason for the current admission threshold (enum controller_admission). */
+    _Atomic unsigned admission;
     _Atomic uint64_t promote_us_max;
 };
 

@@ -48,8 +48,8 @@ void controller_histogram_add(struct controller_histogram *histogram, unsigned h
  * histogram. */
 void controller_histogram_fade(struct controller_histogram *histogram, uint64_t budget_bytes);
 
-/* While `writes_alone` is set (see below), the ranks up to this one are reserved for unread values.
- */
+/* While writes far outnumber reads (controller_input.writes_alone), only values that nobody has
+ * read get the ranks from 0 to this number. */
 #define CONTROLLER_UNREAD_RANK_MAX 1
 
 struct controller_input {
@@ -59,7 +59,8 @@ struct controller_input {
     uint64_t warm_free_bytes; /* Unused bytes of the LMDB map */
     struct controller_histogram histogram;
     bool first_round; /* First round since startup: the histogram may cover only the first keys */
-    /* Merges remove garbage at once, so that even the garbage fits into the budget. */
+    /* The warm tier frees the space of demoted values at once, by merging, so that this dead space
+     * does not take it over its budget. */
     bool merges_at_once;
     /* Writes far outnumber reads, so first try a round that demotes only unread values. */
     bool writes_alone;
@@ -142,8 +143,10 @@ struct controller_state {
     unsigned calm_windows;
     unsigned admit_extra_heat; /* Heat that a full hot tier requires beyond the minimum of 2 */
     unsigned quiet_windows;
-    unsigned cut_heat;     /* Highest rank that demotion took recently */
-    unsigned cut_patience; /* Number of windows with `aged` to skip before cut_heat falls */
+    unsigned cut_heat; /* Highest rank that demotion took recently */
+    /* While nothing is demoted, cut_heat falls as the access statistics age
+     * (controller_window.aged). This many such windows are skipped before each fall. */
+    unsigned cut_patience;
     unsigned cut_waited;
 };
 
@@ -156,8 +159,10 @@ struct controller_window {
     bool demoted;             /* Values were demoted in this window */
     unsigned demote_heat_max; /* If `demoted`: the highest rank of the last demoted batch */
     bool aged;                /* The access statistics were aged, so ranks may have fallen */
-    bool eager, exact;        /* Properties of the placement policy: see struct tiers_rule */
-    bool warm_has_room;       /* The warm tier is far below its budget */
+    /* From the placement policy. `eager`: one read is enough for promotion. `exact`: its ranks
+     * reliably tell which of two values is more useful. */
+    bool eager, exact;
+    bool warm_has_room; /* The warm tier is far below its budget */
     uint64_t warm_values;
 };
 
@@ -175,8 +180,8 @@ struct controller_thresholds {
 void controller_step(struct controller_state *state, const struct controller_window *window,
                      struct controller_thresholds *ret_thresholds);
 
-/* Whether the hot tier has room, so that keys read only once may enter. `has_room` is the last
- * answer. */
+/* Whether the hot tier has room, so that keys read only once may enter. Pass the result of the
+ * previous call as `has_room`, for hysteresis. */
 bool controller_hot_has_room(bool has_room, uint64_t used_bytes, uint64_t budget_bytes);
 
 #endif

@@ -48,7 +48,8 @@ struct mover_troubles {
         uint64_t wait_ms; /* Current pause between attempts; 0 before the first attempt */
         enum trouble_try tried;
         struct read_failures failures, absences;
-        /* Action for the next search, and for the running search. */
+        /* What the next search (`wanted`) and the running search (`searched`) do with the keys that
+         * point into this segment. */
         enum trouble_search wanted, searched;
     } segments[MOVER_TROUBLES_MAX];
     size_t n;
@@ -67,9 +68,10 @@ void mover_trouble_forget(struct mover *mover, uint64_t segment);
 bool mover_trouble_waits(struct mover *mover, uint64_t segment, uint64_t now_ms);
 /* Returns the id of a segment that is due for an attempt, or 0. */
 uint64_t mover_trouble_due(struct mover *mover, uint64_t now_ms);
-/* Asks the next search to give up the segment's damaged records, for a purge. If the file is gone,
- * only replaced versions that wait for the history are given up, and only if it held no current
- * value. Returns true if the state is TROUBLE_DAMAGED; otherwise the segment may have to stay. */
+/* Asks the next search to mark the segment's damaged records as lost, so that a purge can delete
+ * the file. In state TROUBLE_GONE, this affects only old versions that the history has yet to copy,
+ * and only if the file held no current value. Returns true if the state is TROUBLE_DAMAGED;
+ * otherwise the segment may have to stay. */
 bool mover_trouble_condemn(struct mover *mover, uint64_t segment);
 /* Stops the running search from giving up further records of the segment for a purge. Call it when
  * the search meets a record that must stay, since the segment then cannot be deleted anyway. */

@@ -61,8 +61,9 @@ uint64_t mover_warm_load(struct mover *mover, const struct warm_usage *usage)
 {
     const uint64_t tolerated = mover_garbage_tolerated(usage);
     const uint64_t index_room = engine_index_room(mover_warm_budget(mover));
-    /* Cap the tolerated garbage together with the index. That garbage grows with the index, so it
-     * must not take the room of the values either. */
+    /* The index, and the garbage that is too little to be worth a merge (`tolerated`), together
+     * count only up to `index_room`. Both grow with the number of keys, and must leave part of the
+     * budget to the values. */
     const uint64_t staying =
         usage->index_bytes + (usage->garbage_bytes < tolerated ? usage->garbage_bytes : tolerated);
     return usage->used_bytes - usage->garbage_bytes - usage->index_bytes +
@@ -91,12 +92,13 @@ bool mover_demote_due(struct mover *mover)
     }
     if (load + mover_promote_waiting_bytes(mover) > budget && !demotion->active) {
         demotion->active = true;
-        /* A partial round must not count as in vain. Nor must the first round after startup, which
-         * only learns the ranks. */
+        /* Mark the round if it starts in the middle of the keys, or is the first after startup,
+         * which only learns the ranks. Such a round does not add to rounds_in_vain, even if it
+         * frees little. */
         demotion->joined_round = mover->hand.key_len > 0 || demotion->rounds == 0;
     }
-    /* Start afresh after tiers_resize: new keep-warm prefixes may release values that had to stay.
-     */
+    /* Forget the unsuccessful rounds after tiers_resize. That call may have changed the keep-warm
+     * prefixes, so that more values can be demoted. */
     if (atomic_exchange(&mover->tiers->resized, false)) {
         demotion->rounds_in_vain = 0;
         demotion->exhausted_bytes = 0;
@@ -257,8 +259,8 @@ static bool values_prepare(void *context, unsigned n)
     return batch->copies.error == 0 && !batch->last;
 }
 
-/* Whether batch `n` should follow `current`, whose pointers are about to move. Assumes that each
- * batch until then frees as much as `current`. */
+/* Whether to prepare batch `n` too: no other work must go first, and demotion will still be urgent
+ * by then. Assumes that each unfinished batch before `n` frees as much as `current`. */
 static bool batch_is_wanted(const struct run *run, const struct demote_batch *current, unsigned n)
 {
     struct mover *mover = run->mover;

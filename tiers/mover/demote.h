@@ -11,11 +11,14 @@ struct warm_usage;
 /* State of demotion. It scans the keys in *rounds*, each from the first key to the last. */
 struct mover_demotion {
     bool active; /* Demotion is running. Set above the budget, and cleared a little below it */
-    /* Demotion began in the middle of this round, so the round cannot count as in vain. */
+    /* This round does not add to rounds_in_vain, even if it frees little. Set if demotion began or
+     * its settings changed in mid-round, and for the first round after startup. */
     bool joined_round;
     uint64_t rounds;
-    bool in_window;      /* Values were demoted in the controller's current time window */
-    unsigned rank_taken; /* Highest demoted rank in the last batch that demoted anything */
+    bool in_window; /* Values were demoted in the controller's current time window */
+    /* The highest rank (priority for staying warm) among the values of the last batch that demoted
+     * any. */
+    unsigned rank_taken;
     uint64_t round_keys; /* Values demoted in this round */
     uint64_t round_room; /* Bytes of the warm tier freed in this round */
     /* Values that this round has skipped, but that a higher threshold would demote. */

@@ -181,8 +181,9 @@ static void update_decision(const struct demote_batch *batch)
     struct warm_usage usage;
     warm_usage(mover->tiers->warm, &usage);
     uint64_t budget = mover_warm_budget(mover);
-    /* Compute the load as if the tolerated amount of garbage existed already. Demoted values become
-     * garbage, and up to that amount garbage still counts against the budget. */
+    /* Demoted values stay in the warm tier as garbage, and merges do not remove the first
+     * `tolerated` bytes of it. So compute the tier's usage as if at least that much garbage existed
+     * already. */
     const uint64_t tolerated = mover_garbage_tolerated(&usage);
     struct warm_usage filled = usage;
     filled.garbage_bytes = number_most(usage.garbage_bytes, tolerated);
@@ -344,8 +345,8 @@ void demote_batch_drop(struct demote_batch *batch)
     }
 }
 
-/* Shortens the batch to the limits of its final decision. A batch that was collected ahead may have
- * more than needs to be demoted by now. */
+/* Shortens the batch to the size limits in batch->decision. If its items were collected while the
+ * previous batch was written, there may be more than need to be demoted by now. */
 static void batch_cut(struct demote_batch *batch)
 {
     uint64_t bytes = 0;
@@ -366,7 +367,8 @@ static void batch_cut(struct demote_batch *batch)
     }
 }
 
-/* Appends the batch. Collects the following items into `ahead` (may be NULL). */
+/* Appends the values that `batch` demotes to the cold tier. Meanwhile collects the candidates of
+ * the next batch into `ahead`, unless that is NULL. */
 static void append_and_collect(struct demote_batch *batch, struct demote_batch *ahead)
 {
     size_t n = batch->n;

@@ -25,7 +25,9 @@ struct demote_hand {
     unsigned char key[TIERS_LONG_KEY_BYTES_MAX];
     size_t key_len; /* Length of `key`, the last key visited; 0 before the first key */
     struct controller_histogram histogram;
-    struct controller_decision decision; /* The controller's latest decision */
+    /* The latest result of controller_decide: the highest rank to demote, and the size limits for a
+     * batch. */
+    struct controller_decision decision;
 };
 
 /* An item of the index that the batch may demote. `key` points into demote_batch.keys, and the

@@ -24,9 +24,10 @@
 #define RESERVE_SHARE     16
 #define RESERVE_BYTES_MAX (64ull << 20)
 
-/* Counts of one flush. */
+/* What one flush has written or lost, for the bookkeeping after its commit. */
 struct flushed {
-    /* A record marks its key as unreadable (tiers_hide), so the scrubber must list that key. */
+    /* Some flushed record marks its key as unreadable (tiers_hide). The background check of the
+     * index must then find that key, and list it for repair. */
     bool hides_keys;
     uint64_t keys;
     uint64_t bytes; /* Total size of keys and values */
@@ -240,8 +241,9 @@ bool mover_flush_due(struct mover *mover)
     if (dirty_oldest(tiers->dirty) != NULL) {
         return true;
     }
-    /* tiers_flush_limit blocks the oldest generation. Closing another generation would not help,
-     * and would lead to many small runs in the index. */
+    /* The oldest generation lies beyond the log index up to which tiers_flush_limit allows flushes.
+     * Closing another generation would not help, and would only lead to many small flushes later.
+     */
     if (dirty_held_back(tiers->dirty)) {
         return false;
     }

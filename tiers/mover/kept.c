@@ -22,8 +22,8 @@
 
 #include <stdlib.h>
 
-/* When room is short, revisions that replace more than FEW_KEYS keys lose their old versions first.
- */
+/* If one revision replaces more keys than this, its old versions may fill the size limit for kept
+ * versions only to 100 %. Other old versions are accepted up to 125 %. */
 #define FEW_KEYS        1024
 #define INDEX_SHARE     8
 #define INDEX_BYTES_MIN (64u << 20)
@@ -66,8 +66,9 @@ static int pendings_compare(const void *a, const void *b)
     return dirty_compare(x->by, TIERS_SPACE_USER, tiers_record_key(y->by), y->by->key_len);
 }
 
-/* Lists the pending versions that the log entries up to `index` have replaced, sorted by key. Also
- * sets their is_one_of_many. The caller frees the array. */
+/* Lists the pending versions that the log entries up to `index` have replaced, sorted by key. Sets
+ * is_one_of_many where one revision has replaced more than FEW_KEYS of them. The caller frees the
+ * array. */
 static int pendings_list(struct kept *kept, uint64_t index, struct kept_pending ***ret_list,
                          size_t *ret_n)
 {

@@ -12,7 +12,9 @@ struct mover_kept {
     uint64_t retry_ms;
     /* If not 0, all versions that were replaced up to this revision are being removed. */
     uint64_t gives_up_until;
-    uint64_t erased_all; /* Revision of the last kept_erase_all that was carried out */
+    /* kept_erase_all requests the removal of all versions replaced up to a revision. This is the
+     * revision of the last completed request. */
+    uint64_t erased_all;
     /* Cursor for removing a key range: the last key visited. hand_len is 0 while no removal is
      * under way. */
     unsigned char hand[TIERS_LONG_KEY_BYTES_MAX];
@@ -24,12 +26,12 @@ struct mover_kept {
  * up. Errors are as for warm_put. */
 int mover_kept_flush(struct tiers *tiers, struct warm_write *write, uint64_t index,
                      uint64_t *ret_n_lost);
-/* Drops the flushed versions from the pending list, and counts the losses. Call it after the flush
- * has committed. */
+/* Frees the in-memory list of the versions that mover_kept_flush has handled, and adds `n_lost` to
+ * the count of lost versions. Call it after the flush has committed. */
 void mover_kept_flushed(struct tiers *tiers, uint64_t index, uint64_t n_lost);
 
-/* Removes some versions that are released, erased or given up. Returns true if there is more to do
- * at once. */
+/* Removes some kept versions: those that the history no longer needs, that a purge erases, or that
+ * must go for lack of disk space. Returns true if there is more to do at once. */
 bool mover_kept_step(struct mover *mover);
 /* Whether versions remain to be removed for the purge with this serial number, or for an earlier
  * purge. */

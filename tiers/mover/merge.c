@@ -35,9 +35,9 @@
 #define RETRY_MS     1000
 #define HALVINGS_MAX 8
 
-/* Each BUSY_BYTES_PER_MS flushed bytes add a millisecond of busy time, up to BUSY_MS_MAX. The tier
- * is calm if at most CALM_MS of that time are left, and less than CALM_DIRTY_BYTES await a flush.
- */
+/* The write load is measured as a balance of "busy time", which runs down with the clock. Every
+ * BUSY_BYTES_PER_MS flushed bytes add a millisecond, up to BUSY_MS_MAX. The tier is calm if the
+ * balance is at most CALM_MS, and less than CALM_DIRTY_BYTES await a flush. */
 #define BUSY_BYTES_PER_MS 8
 #define BUSY_MS_MAX       3000
 #define CALM_MS           1000
@@ -69,8 +69,8 @@
  * flush. */
 #define CATCH_UP_FACTOR 6
 
-/* Holes are punched only when the free pages exceed this size, and a share of the used pages. The
- * next writes would need a smaller amount again. */
+/* Normally, holes are punched only when the free pages exceed this size, and a share of the used
+ * pages. Fewer free pages are not worth it, because the next writes will reuse them. */
 #define FREE_BYTES_CALM (8u << 20)
 #define FREE_BYTES_BUSY (128u << 20)
 /* If the disk has less than DISK_SHORT_BYTES free, holes are punched as soon as the free pages
@@ -140,8 +140,8 @@ static uint64_t flood_garbage_max(struct mover *mover, const struct warm_usage *
     return bytes > live / 4 ? bytes : 0;
 }
 
-/* Returns the garbage limit outside a flood, in bytes. While the tier is busy, garbage may take it
- * an eighth over its budget. */
+/* Returns the garbage limit outside a flood, in bytes. While the warm tier is busy, the limit lets
+ * the tier exceed its budget by about an eighth. */
 static uint64_t garbage_max(struct mover *mover, const struct warm_usage *usage, bool calm)
 {
     const uint64_t live = usage->block_bytes - usage->garbage_bytes;

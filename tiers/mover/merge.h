@@ -30,7 +30,8 @@ struct mover_merges {
     uint64_t holes_hand;
     /* Bytes of free pages that the last hole punching could not release. */
     uint64_t free_bytes_left;
-    unsigned char moved_key[TIERS_LONG_KEY_BYTES_MAX]; /* The key of the last mover_merge_follow */
+    /* The key up to which demotion or compaction has last left garbage (mover_merge_follow). */
+    unsigned char moved_key[TIERS_LONG_KEY_BYTES_MAX];
     size_t moved_key_len;
     /* The fields below track a request by mover_merge_all. */
     unsigned rounds_asked;

@@ -13,8 +13,8 @@
 #include "fetcher/hints.h"
 #include "mover/private.h"
 
-/* A passing value with this heat is promoted while it is in memory. That takes about 24 hits, since
- * only a sample of them adds heat. */
+/* A passing value is promoted without waiting for its eviction once its heat (the count of its
+ * recent reads) reaches this. That takes about 24 hits, since only a sample of hits is counted. */
 #define POPULAR_HEAT 4
 
 /* A value may not pass if it exceeds the mean size by this factor. It would evict too many others
@@ -243,7 +243,8 @@ static void record_review(struct mover *mover, const struct tiers_record *record
     }
 }
 
-/* Reviews the next buckets of the hot tier, until a batch of promotions is full or the round ends. */
+/* Reviews up to REVIEW_BUCKETS further buckets of the hot tier. Stops early if a batch of
+ * promotions is full, or after the last bucket. */
 static void review_step(struct mover *mover)
 {
     struct mover_passing *passing = &mover->passing;

@@ -117,9 +117,9 @@ void mover_purge_keys(struct mover *mover, struct key_ranges *ret_keys)
 
 /* ---- The phases ---- */
 
-/* Waits until all changes before the request are durable. Requests a flush again whenever the
- * durable index has moved, because a flush of older changes also clears the request of
- * mover_flush_soon. */
+/* Returns PURGE_RESTS until all changes applied before the purge request are durable, and then 0.
+ * Calls mover_flush_soon again whenever the durable index has moved, because any flush clears that
+ * function's flag, even a flush of older changes. */
 static int flush_step(struct mover *mover)
 {
     struct mover_purge *purge = &mover->purge;
@@ -154,8 +154,8 @@ static int sample_keys_step(struct mover *mover)
     return warm_dictionaries_retire_if_needed(tiers->warm);
 }
 
-/* Rewrites the warm values that need a retiring dictionary. Waits while a long-lived snapshot is
- * open, because rewriting would then make the file grow. */
+/* Does one step of rewriting the warm values whose compression dictionary is about to be removed.
+ * Waits while a long-lived snapshot is open, because rewriting would then make the file grow. */
 static int sweep_step(struct mover *mover)
 {
     struct warm *warm = mover->tiers->warm;
@@ -220,7 +220,8 @@ static int merge_step(struct mover *mover)
     return PURGE_GOES_ON;
 }
 
-/* Waits until no reader can see what the earlier phases have removed. */
+/* Returns 0 once no reader's snapshot can see the data that the earlier phases have removed. Until
+ * then returns PURGE_RESTS, or an error. */
 static int snapshots_await(struct mover *mover)
 {
     struct mover_purge *purge = &mover->purge;
@@ -266,7 +267,9 @@ static int slack_step(struct mover *mover)
         mover->tiers->cause = TIERS_FOUND_READ_ERROR;
     }
     if ((error == TIERS_CORRUPT && !damage_tolerate(mover->tiers, error)) || error == TIERS_IO) {
-        damage_site_clear(); /* The wiper's text already names the check */
+        /* Keep engine_fail from appending which check has found the damage. The error text says
+         * that already. */
+        damage_site_clear();
         engine_fail(mover->tiers, error, warm_scrub_error_text(purge->wiper));
     }
     if (error == TIERS_NOT_FOUND) {

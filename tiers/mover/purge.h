@@ -44,7 +44,7 @@ struct purge_cold {
     uint64_t id_end;        /* Segments from this id on are newer than the pass, and clean */
     uint64_t segment;       /* Id of the current segment */
     struct cold_scan *scan; /* Open scan of the current segment, or NULL */
-    bool has_kept;          /* A file could not be cleaned */
+    bool has_kept;          /* A segment file could not be cleaned, so the pass must be repeated */
 };
 
 struct mover_purge {

@@ -215,8 +215,9 @@ static int search_step(struct mover *mover)
     return error ? error : PURGE_GOES_ON;
 }
 
-/* Drives the compaction of the current segment until its file is gone, or has to be kept. Calls
- * mover_compact_step directly, because other work may take compaction's regular turn. */
+/* Does one step of compacting the current segment, or moves on if its file is deleted or cannot be
+ * cleaned. Calls mover_compact_step directly, because the mover's loop may postpone compaction for
+ * other work. */
 static int rewrite_step(struct mover *mover)
 {
     struct purge_cold *cold = &mover->purge.cold;

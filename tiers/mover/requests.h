@@ -22,7 +22,9 @@ struct mover_requests {
     uint64_t flush_done;
     uint64_t flush_goal; /* Log index that must be durable for the last ticket */
     bool limit_abandoned;
-    bool flush_held_back; /* tiers_flush_limit blocks the callers of mover_flush */
+    /* The callers of mover_flush need a log index beyond the limit that tiers_flush_limit has set.
+     */
+    bool flush_held_back;
     int flush_status;
     /* Number of reads that have met damage and are not logged yet. damaged_location belongs to the
      * first of them. */
@@ -41,7 +43,8 @@ bool mover_requests_await(struct mover *mover, uint64_t ms_max);
  * stopping. */
 bool mover_is_called(struct mover *mover);
 
-/* Whether a caller waits for a flush. `ret_ticket` is for mover_flush_answer. */
+/* Whether a thread waits in mover_flush for a flush that is allowed now. Stores the last ticket in
+ * *ret_ticket; pass it to mover_flush_answer after the flush. */
 bool mover_flush_wanted(struct mover *mover, uint64_t *ret_ticket);
 /* Whether a flush should ignore the flush interval: writes are blocked, or tiers_flush_soon was
  * called since the last flush. */

@@ -1,14 +1,15 @@
-/* Scrubbing: reads all cold segments again and again, slowly. So damage is found while other
- * nodes still have intact copies. It takes turns with the scrubber of the warm tier's file
- * (mover/scrub_warm.c). Both share one limit. Mover thread.
+/* Scrubbing: reads all cold segments again and again, slowly. So damage is found while other nodes
+ * still have intact copies. It alternates with the scrubber of the warm tier's file
+ * (mover/scrub_warm.c), and the two share one rate limit. Runs on the mover thread.
  *
- * The happy path: a pass goes over all segments by ascending id, and verifies every record's
- * checksum. It begins at a different segment after each start. One step reads a megabyte. Steps run
- * when nothing else is due, or after many steps of other work. The next pass begins an interval
- * after the start of the last.
+ * A *pass* goes over all segments by ascending id, and verifies every record's checksum. The first
+ * pass after startup begins at a pseudo-random segment. One step reads a megabyte. Steps run when
+ * nothing else is due, or after many steps of other work. A pass begins scrub_interval_ms after the
+ * start of the previous pass.
  *
- * Failures: damage is counted and reported once per segment and pass. The segment is noted, so that
- * compaction saves its intact records. The scrubber continues with the next segment.
+ * Failures: damage is counted and reported once per segment and pass. The segment is added to the
+ * table of damaged segments, so that compaction saves its intact records. The scrubber continues
+ * with the next segment.
  */
 #include "mover/private.h"
 

@@ -140,7 +140,9 @@ bool mover_scrub_warm_step(struct mover *mover)
         warm_scrub_tolerate(scrub->pass, hidden_found);
     }
     error = warm_scrub_step(scrub->pass, STEP_BYTES, &pages);
-    damage_site_clear(); /* The scrubber's text already names the check */
+    /* Keep later log messages from appending which check has found damage. The scrubber's error
+     * text says that already. */
+    damage_site_clear();
     pages_tell(mover, &pages);
     if (error == TIERS_NO_MEMORY) {
         return false;

@@ -1,8 +1,8 @@
-/* The standby: a standby thread that flushes while the mover thread is blocked on the cold disk.
- * Without flushes, writes would soon stop, although they do not need that disk.
+/* The standby is a thread that flushes while the mover thread is blocked on the cold disk. Without
+ * flushes, writes would soon stop, although they do not need that disk.
  *
- * The standby runs only while the cold disk is suspended. A blocked mover may hold a snapshot of the
- * warm tier. LMDB then cannot reuse pages, so its file grows, and that file never shrinks. The
+ * The standby runs only while the cold disk is suspended. A blocked mover may hold a snapshot of
+ * the warm tier. LMDB then cannot reuse pages, so its file grows, and that file never shrinks. The
  * standby therefore stops flushing once the file has grown by warm_bytes, or by GROWTH_BYTES_MIN if
  * that is more.
  *

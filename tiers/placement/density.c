@@ -19,8 +19,9 @@
 
 #define KINDS ((size_t)2 * DENSITY_GAPS)
 
-/* Half-lives of the sums, in ticks. The state of unused keys forgets faster, because first reads
- * come in bursts, and there are many to learn from. */
+/* Half-lives of the decaying sums, in ticks. The sums for keys without any access history
+ * (DENSITY_UNUSED) decay faster, because first reads come in bursts, and are numerous enough for a
+ * quick estimate. */
 #define HALF_LIFE_TICKS        96
 #define UNUSED_HALF_LIFE_TICKS 6
 
@@ -111,8 +112,8 @@ static void rates_guess(const struct density *density, double ret_rates[][DENSIT
     }
 }
 
-/* The expected course of a key while it has one particular age. Any access moves the key to another
- * state. */
+/* What is expected to happen to a key at one age, until it grows older or an access moves it to
+ * another state. */
 struct stay {
     double rate;  /* Reads per tick */
     double ticks; /* Expected time that the key spends at this age */
@@ -177,7 +178,8 @@ void density_ranks(const struct density *density, float ret_ranks[DENSITY_STATES
     const size_t unread = state_of(KINDS - 1, 0, 0);
     ages_rank(&density->of[unread], guesses[0], &ret_ranks[unread]);
     const struct density_sums *unused = &density->of[DENSITY_UNUSED];
-    /* Double the rate of the unused keys. If first reads go on at their pace, as in a scan, a key
-     * waits on average for half the time in which all keys are read. */
+    /* Rank the keys without any access history by twice their measured read rate. If first reads go
+     * on at this rate, as in a scan, all these keys are read within 1/rate, and the average key
+     * waits half as long. */
     ret_ranks[DENSITY_UNUSED] = rank_of(2 * unused->reads / (unused->key_ticks + 1));
 }

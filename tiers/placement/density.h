@@ -19,8 +19,9 @@
  * replaced. */
 #define TICKS_PER_TURNOVER 12
 
-/* A key's recency falls by one in each tick. From RECENCY_SLOW down, it falls only once in
- * TICKS_PER_SLOW_STEP ticks. So its 16 values cover several turnovers. */
+/* A key's recency is a number from 0 to 15, which an access sets to 15. It falls by one in each
+ * tick. From RECENCY_SLOW down, it falls only once in TICKS_PER_SLOW_STEP ticks, so that it lasts
+ * for several turnovers. */
 #define RECENCY_SLOW        5
 #define TICKS_PER_SLOW_STEP 6
 

@@ -6,8 +6,9 @@
 
 #include <string.h>
 
-/* The highest rank of the policies that count reads. Promotion needs a higher rank than demotion
- * takes, so values of this rank never replace each other. */
+/* The highest rank of the policies "frequency" and "scan". A cold value is promoted only if it
+ * ranks above the values being demoted, so values that have reached this rank never displace each
+ * other from the warm tier. */
 #define RANK_SETTLED (USE_MAX - 2)
 
 /* Ranks by the read count, like TinyLFU. Suits steady popularity, and loops. */

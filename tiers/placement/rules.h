@@ -14,7 +14,8 @@ static inline unsigned placement_rank(const struct tiers_rule *rule, struct tier
 extern const struct tiers_rule *const placement_rule_default;
 
 /* Returns the rank that a cold value needs for promotion, if demotion takes the ranks up to `cut`.
- * `eager` and `exact` are the flags of struct tiers_rule. */
+ * An `eager` policy promotes after one read. An `exact` policy has ranks that are reliable enough
+ * to need no margin above the cut. */
 static inline unsigned placement_rank_needed(bool eager, bool exact, unsigned cut)
 {
     if (eager) {

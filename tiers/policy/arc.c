@@ -40,7 +40,8 @@ static struct policy *arc_create(uint64_t capacity)
         return NULL;
     }
     arc->capacity = capacity;
-    /* The cases in arc_victim limit the ghosts more tightly than these capacities. */
+    /* These capacities are only upper bounds. arc_victim drops keys from the ghost lists earlier.
+     */
     arc->b1 = ghost_new(capacity);
     arc->b2 = ghost_new(2 * capacity);
     if (arc->b1 == NULL || arc->b2 == NULL) {

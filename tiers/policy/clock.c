@@ -1,7 +1,7 @@
-/* CLOCK with one reference bit, as FIFO with reinsertion (Corbato, "A Paging Experiment with the
- * Multics System", 1968). A hit only sets a bit. The hand clears bits until it finds an entry that
- * was not used since the last round. With more bits, hits count up and the hand counts down.
- */
+/* The CLOCK eviction policy, as FIFO with reinsertion (Corbato, "A Paging Experiment with the
+ * Multics System", 1968). A hit only increments the entry's counter (policy_node.mark), which has
+ * one bit by default. The oldest entry is evicted if its counter is 0. Otherwise its counter is
+ * decremented, it moves to the head of the queue, and the next entry is tried. */
 #include "list.h"
 #include "types.h"
 

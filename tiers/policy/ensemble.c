@@ -55,8 +55,9 @@ struct policy {
     uint64_t accesses; /* Accesses since `misses` was last halved */
     size_t leader;
     bool changed; /* The leader has changed at least once */
-    /* Finds a node by its key hash, with open addressing. A node with mark 0 did not fit into the
-     * table, and is evicted only when it is the oldest. */
+    /* A hash table with open addressing, which finds a node by its key hash. policy_node.mark is 0
+     * if the table had no room for the node. Such a node stays in `kept` when the leader evicts its
+     * key. */
     struct policy_node **table;
     uint64_t table_size; /* A power of two */
     uint64_t table_used;

@@ -32,7 +32,8 @@ struct ghost {
 
 static uint32_t *bucket_of(const struct ghost *ghost, uint64_t key_hash)
 {
-    /* The low bits may have chosen the shard of the cache, so use high ones. */
+    /* Skip the low bits of the hash. A sharded cache may have used them to select the shard, and
+     * they would then be equal for all keys in this list. */
     return &ghost->buckets[(key_hash >> 24) & (ghost->n_slots - 1)];
 }
 

@@ -34,8 +34,8 @@ struct shadow {
 
 static struct entry **bucket_of(struct entry **buckets, uint64_t n_buckets, uint64_t key_hash)
 {
-    /* Mix all bits of the hash. Its low bits may have selected a shard, and its high bits the
-     * sample of keys, so neither are evenly distributed. */
+    /* Mix all bits of the hash. The caller may have selected this shadow's keys by their low bits
+     * (sharding) or by their high bits (sampling), so those bits may not be evenly distributed. */
     return &buckets[((key_hash * 0x9e3779b97f4a7c15u) >> 20) & (n_buckets - 1)];
 }
 

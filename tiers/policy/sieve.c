@@ -1,7 +1,8 @@
-/* SIEVE (Zhang, Yang, Yue, Vigfusson, Rashmi, "SIEVE is Simpler than LRU", NSDI 2024). A FIFO queue
- * with a hand that moves from tail to head, and stays where it has evicted. Survivors keep their
- * place, so that new entries are sorted out faster than old ones.
- */
+/* The SIEVE eviction policy (Zhang, Yang, Yue, Vigfusson, Rashmi, "SIEVE is Simpler than LRU", NSDI
+ * 2024). Entries form a FIFO queue, and a hit sets the entry's `mark`. A cursor, the *hand*, moves
+ * from tail to head and clears the marks. It evicts the first unmarked entry, and continues from
+ * there next time. Entries never move in the queue, so unused new entries are evicted sooner than
+ * old ones. */
 #include "list.h"
 #include "types.h"
 

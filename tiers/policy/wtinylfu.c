@@ -115,8 +115,9 @@ static void move(struct policy *lfu, struct policy_node *node, unsigned list)
     policy_list_push(list_of(lfu, list), node);
 }
 
-/* Ends a period. The window continues to grow or shrink while the hit rate rises, and turns round
- * when it falls. After a large change of the hit rate the steps are large again. */
+/* Ends a period, and resizes the window by one step. The size keeps changing in the same direction
+ * unless the hit rate has fallen. The steps get smaller, until a large change of the hit rate
+ * resets them. */
 static void climb(struct policy *lfu)
 {
     double hit_rate = (double)lfu->period_hits / (double)lfu->period_accesses;
@@ -155,9 +156,9 @@ static void count_access(struct policy *lfu, bool hit)
     }
 }
 
-/* Counts the key. Ages all counts after a number of accesses that grows with the cache, so that
- * formerly popular keys do not stay for ever. Hits in the window are not counted: a short burst
- * does not make a key popular. */
+/* Counts an access of the key in the sketch. Halves all counts after a number of accesses that
+ * grows with the cache, so that formerly popular keys do not stay for ever. Not called for hits in
+ * the window: a short burst does not make a key popular. */
 static void count_key(struct policy *lfu, uint64_t key_hash)
 {
     sketch_add(lfu->sketch, key_hash);

@@ -31,7 +31,8 @@
 /* Limit for the samples of one step: this many times the average, but at least STEP_SAMPLES_MIN. */
 #define STEP_BURST       4
 #define STEP_SAMPLES_MIN 64
-/* A key is heavy if it has more than 1/8 of a step's samples. */
+/* A key with more than 1/HEAVY_PART of a step's samples is "heavy". It is excluded from sampling if
+ * the step has too many samples. */
 #define HEAVY_PART 8
 /* A sampling rate is multiplied by RAISE_FACTOR when the point's keys and samples are both below
  * 1/RAISE_PART of their limits. */

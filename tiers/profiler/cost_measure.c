@@ -1,10 +1,9 @@
-/* Measures the input of the cost model on a running engine: sizes and curves
- * (include/tiers/cost.h).
+/* Measures the input of the cost model (include/tiers/cost.h) on a running engine: the sizes of the
+ * data, and *curves*, which give the share of reads that a tier of each size would answer.
  *
- * The model needs the share of reads that a given amount of data on disk answers. It comes from the
- * curve of LRU, with bytes of memory converted to bytes on the SSD. The warm tier adds one measured
- * point: the share of reads that did not need the cold tier. Any thread. Fails only while there are
- * no measurements.
+ * The warm tier's curve is derived from the hit rates that the profiler predicts for LRU, with
+ * bytes of memory converted to bytes on the SSD. One measured point is added: the share of reads
+ * that did not need the cold tier. Any thread. Fails only while there are no measurements.
  */
 #include "tiers/cost.h"
 
@@ -61,8 +60,8 @@ static void sizes_measure(struct tiers *tiers, const struct tiers_placement *pla
     double stored = fmin((double)stats.warm_stored_bytes, used), cold = cold_stored_bytes(&stats);
     double per_byte = stored > 0 ? (used - keys * INDEX_BYTES_PER_KEY) / stored : PER_BYTE_MAX;
 
-    /* Clamp the ratio to a plausible range. All used space beyond the values is counted as index.
-     */
+    /* Clamp the SSD bytes per stored byte to a plausible range. All used space beyond the values is
+     * counted as index. */
     per_byte = fmin(fmax(per_byte, 1), PER_BYTE_MAX);
     input->index_bytes = (used - stored * per_byte) / WARM_FILL;
     measured->warm_bytes = stored * per_byte / WARM_FILL;
@@ -72,8 +71,9 @@ static void sizes_measure(struct tiers *tiers, const struct tiers_placement *pla
     double split = fmin(cold * LEAF_PER_BYTE, cold + (double)stats.cold_keys * HALF_PAGE_BYTES);
     double cold_on_ssd = fmax(cold * per_byte, split) / WARM_FILL;
     input->data_bytes = measured->warm_bytes + cold_on_ssd;
-    /* If there are no cold values to measure, assume a ratio of 1. A cold record's header takes
-     * about as much as the free space in pages on the SSD. */
+    /* Compute the bytes on the cold disk for each byte that the same values would take on the SSD.
+     * Without cold values to measure, assume 1: a cold record's header takes about as much as the
+     * free space in pages on the SSD. */
     input->hdd_bytes_per_byte = cold_on_ssd > 0 ? (double)stats.cold_live_bytes / cold_on_ssd : 1;
     input->memory_bytes =
         (double)(stats.warm_value_bytes + stats.cold_value_bytes) + keys * MEMORY_BYTES_PER_KEY;
@@ -150,8 +150,8 @@ int tiers_cost_measure(struct tiers *tiers, struct tiers_cost_input *input,
     const struct tiers_placement_hits *hits = &placement.windows[TIERS_PLACEMENT_WINDOWS - 1];
     uint64_t reads = hits->hot + hits->warm + hits->cold;
     if (placement.cold.keys > 0 && reads >= READS_MIN) {
-        /* Attribute the measured hits to the warm tier's size, or to the hot tier's if that holds
-         * more values. */
+        /* Add the share of reads that did not reach the cold tier as a point of the curve. Its size
+         * is that of the warm tier, or of the hot tier if that holds more values. */
         double held = fmax(measured.warm_bytes, measured.hot_bytes * disk_bytes_per_memory_byte);
         point_measure(&filled.value_curve, held, 1 - (double)hits->cold / (double)reads);
     }

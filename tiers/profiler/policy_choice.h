@@ -12,8 +12,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The margin: a better policy must raise the hit rate by the first number, and avoid the share of
- * misses that the second number gives. */
+/* To count as better, a policy must raise the hit rate by at least POLICY_CHOICE_MARGIN, and also
+ * avoid at least the fraction POLICY_CHOICE_MARGIN_MISSES of the current policy's misses. */
 #define POLICY_CHOICE_MARGIN        0.004
 #define POLICY_CHOICE_MARGIN_MISSES 0.03
 #define POLICY_CHOICE_LEAD_WINDOWS  3

@@ -27,7 +27,9 @@ struct profiler {
     bool automatic;
     struct cache_model *model; /* NULL if nothing is sampled. Only the profiler thread uses it */
     uint64_t model_hot_bytes;
-    uint64_t samples_before; /* Samples counted by earlier models, before a resize */
+    /* Samples counted by earlier cache models. The model is replaced when the hot tier is resized.
+     */
+    uint64_t samples_before;
     uint64_t reads_seen;
     uint64_t dropped_seen;
     uint64_t due_ms; /* When profiler_simulate makes its next step */

@@ -1,9 +1,10 @@
-/* The profiler: watches the load on its own thread.
+/* The profiler is a thread that predicts the hot tier's hit rates, and counts the hits of all tiers
+ * in the last minutes.
  *
- * It feeds the sampled accesses of readers and applier into the cache model, and keeps the hits of
- * the last minutes. For the policy "auto" it also chooses the policy of the hot tier; the mover then
- * makes the switch. The sample rates of the model bound its time. The number of tracked keys bounds
- * its memory to about 10 MiB.
+ * It feeds a sample of the reads and writes into the cache model, which simulates each eviction
+ * policy at several sizes. With the setting "auto", it also chooses the hot tier's policy; the
+ * mover thread then makes the switch. The sampling rates limit its processor time. The number of
+ * tracked keys limits its memory to about 10 MiB.
  *
  * It is not part of the mover: one step of the mover may wait for a disk for seconds, and samples
  * would be lost.

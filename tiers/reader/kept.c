@@ -141,8 +141,9 @@ static int item_take(struct reading *reading, const struct tiers_kept *version,
                      struct warm_item *ret_item, const struct tiers_record **ret_record)
 {
     const void *value = NULL;
-    /* Check for an erasure before taking the snapshot, because the mover forgets an erasure once it
-     * has removed the erased versions. */
+    /* Check whether a purge is erasing this version. Do so before taking the snapshot: the mover
+     * drops the purge's request once it has deleted the versions, so a later check could miss it
+     * while the snapshot still has the version. */
     if (kept_is_erased(reading->tiers->kept, version->key, version->key_len, version->until)) {
         return TIERS_NOT_FOUND;
     }

@@ -1,16 +1,18 @@
 /* Reads that have to wait: for a thread of the pool, which looks into the warm tier, or for the
- * cold disk.
+ * cold disk. Such a read is an *operation*, and each wait is one of its *steps*.
  *
  * An operation copies the key and goes to the pool or to the cold reader. Completed operations are
  * first collected, then answered, because a caller's `done` may start and cancel other reads. If
- * the pool returns a pointer into the cold tier, the operation goes on to the cold reader. If
- * compaction moved the record before it was read (TIERS_STALE), the look-up starts again from hot.
+ * the pool finds that the value is cold, the operation goes on to the cold reader. If compaction
+ * moved the record before it was read (TIERS_STALE), the look-up starts again in the hot tier.
  *
  * An operation that meets a damaged value is parked until the attempt to repair it has ended.
  *
- * Each of the two disks has its own limit on operations, so that a slow one refuses only its own reads.
+ * The SSD and the cold disk each have their own limit on operations, so that a slow disk does not
+ * block reads from the other disk.
  *
- * Failures: TIERS_BUSY at such a limit. Errors of the tiers are passed on. */
+ * Failures: TIERS_BUSY at such a limit. Errors of the tiers are passed on.
+ */
 #include "reader/private.h"
 
 #include "damage.h"
@@ -226,7 +228,8 @@ static int damage_handle(struct operation *operation, int status,
     return status == TIERS_CORRUPT ? failure : status;
 }
 
-/* Looks the key up again and starts the next step, until compaction no longer interferes. */
+/* Looks the key up again, and starts the next step if needed. Repeats this if compaction has moved
+ * the cold record again. Returns TIERS_BUSY after ATTEMPTS_MAX attempts. */
 static int operation_retry(struct operation *operation, const struct tiers_record **ret_record)
 {
     int error = TIERS_STALE;

@@ -152,7 +152,8 @@ static void match_find(const struct page_query *query, const unsigned char *byte
     }
 }
 
-/* Sets the row's `tier` and `heat`. */
+/* Sets the row's `tier` to the fastest tier that has the value, and its `heat` to the estimate of
+ * the key's recent reads. */
 static void details_find(const struct page_query *query, const struct row *found,
                          struct tiers_row *row)
 {

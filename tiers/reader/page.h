@@ -20,7 +20,8 @@ struct page_query {
     /* Values may be read from the cold disk. If false, a page that needs that disk ends with
      * TIERS_PENDING. */
     bool reads_cold;
-    /* Points into the arrays `separator` and `contains` below. */
+    /* The caller's options. Their `separator` and `contains` point to the copies in the arrays
+     * below. */
     struct tiers_range_options options;
     size_t from_len;
     size_t to_len;

@@ -268,8 +268,8 @@ bool reader_pool_submit(struct reader_pool *pool, struct reader_job *job)
     const bool follows = job->may_follow && (queue->first != NULL || queue->n_running > 0) &&
                          ++pool->n_followers % FOLLOWERS_MAX != 0;
     const bool needs_thread = is_counted && !follows;
-    /* A woken thread counts as idle until it runs, and its job is still in the queue. So idle
-     * threads beyond the queued jobs are free. */
+    /* Wake an idle thread. Also start a new thread unless there are more idle threads than queued
+     * jobs, because n_idle still includes threads that were just woken for these jobs. */
     bool wake = needs_thread && pool->n_idle > 0;
     if (needs_thread && pool->n_idle <= pool->n_queued && pool->n_workers < pool->n_workers_max) {
         pool_worker_add(pool);

@@ -4,7 +4,8 @@
  *   lookup.c      look-ups on the reader's own thread
  *   operation.c   reads that wait for a disk
  *   range.c       ordered lists
- *   touch.c       peeks (reads that count as no access) and touches (the reverse)
+ *   touch.c       peeks, which read a key without counting an access, and touches, which
+ *                 count an access without returning the value
  *
  * Only the reader's thread may use this state, except for the parts that a job in the thread pool
  * works on.
@@ -22,8 +23,10 @@ struct query {
     const void *key;
     size_t key_len;
     uint64_t hash;
-    uint64_t ticket; /* Set by the miss in the hot tier; lets hot_admit detect a write since then */
-    bool skips_hot;  /* Do not look in the hot tier. Allowed only while tiers_reader.quiet is set */
+    /* The write counter that hot_get returned on a miss. hot_admit compares it, to refuse a value
+     * that may have been overwritten since. */
+    uint64_t ticket;
+    bool skips_hot; /* Do not look in the hot tier. Allowed only while tiers_reader.quiet is set */
     bool awaits_repair;
     /* The access that tiers_reader_touch is counting, else NULL. All look-ups of that call share
      * one snapshot. access->value may belong to another version of the key */
@@ -65,7 +68,9 @@ struct tiers_reader {
     struct warm_read *warm_read;
     struct cold_reader *cold_reader;
     int event_fd;
-    bool quiet; /* Reads count as no accesses and move no values; for tiers_each and peeks */
+    /* Reads are not counted in the access statistics, and move no values between tiers. Used by
+     * peeks, for example. */
+    bool quiet;
     /* A read of a damaged value waits for its repair. Other threads read this flag under
      * registry_mutex. */
     bool awaits_repairs;
@@ -161,7 +166,7 @@ int reader_get_waiting(struct tiers_reader *reader, enum tiers_space space, cons
  *
  *   0               *ret_record is set
  *   TIERS_PENDING   the value is cold, and *ret_item has its location
- *   TIERS_CORRUPT   the value of *ret_item is damaged; if *ret_item is zeroed, the index is
+ *   TIERS_CORRUPT   the value of *ret_item is damaged, or the index if *ret_item is all zeros
  */
 int reader_warm_get(struct warm_read *snapshot, const struct query *query, bool prefetch,
                     struct tiers_record **ret_record, struct warm_item *ret_item);

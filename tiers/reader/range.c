@@ -67,11 +67,12 @@ struct range_read {
     size_t n_submitted; /* How many values of page.cold have been submitted */
     size_t n_reading;   /* Submitted values whose read has not completed */
     uint64_t last_run;  /* reader_ranges.runs_begun when this page last started a run */
-    /* The page was cancelled, but its cold values go into the hot tier for a retry
-     * (tiers_reader_range_abandon). */
+    /* The caller has cancelled the page with tiers_reader_range_abandon. The cold values already
+     * read are offered to the hot tier, so that a retry is faster. */
     bool is_abandoned;
     uint64_t evict_bytes;
-    /* In the list of spare structs: the memory of this struct and all after it. */
+    /* While this struct waits for reuse in reader_ranges.spare: the bytes that it and all later
+     * structs of that list hold. */
     size_t spare_bytes;
     struct page page;
     struct page_query query; /* Must be last, because range_new does not clear its key buffers */

@@ -2,8 +2,8 @@
  * missing there (residency.h). Cannot fail. */
 #include "reader/residency.h"
 
-/* A file that did not fit needs this part of its size as spare room before it counts as fitting.
- * This keeps the result from switching back and forth. */
+/* After the file did not fit into memory, it counts as fitting again only with 1/ROOM_DIVISOR of
+ * its size to spare. This keeps the result from switching back and forth. */
 #define ROOM_DIVISOR 8
 
 void residency_miss(struct residency *residency)

@@ -22,7 +22,8 @@
 
 struct residency {
     atomic_bool assumed;
-    atomic_bool missed; /* A page was missing since the last step */
+    /* A reader has found a page missing from memory since the last residency_step. */
+    atomic_bool missed;
     _Atomic uint16_t epoch;
     atomic_bool fits; /* The file fits into memory */
     /* Consecutive steps in which the file fitted and no page was missing. Mover thread only. */
@@ -30,7 +31,7 @@ struct residency {
     uint64_t available_bytes; /* The available memory at the last step. Mover thread only */
 };
 
-/* A struct of zeros is the initial state. */
+/* Initialise struct residency with zeros. */
 
 static inline bool residency_assumed(const struct residency *residency)
 {

@@ -23,8 +23,8 @@ struct rows {
     enum tiers_space space;
     /* Exclusive end of the range, or empty for no end. The caller owns its bytes. */
     struct tiers_key to;
-    /* Optional: skip unreadable keys instead of failing. Also call warm_read_skip_damage on the
-     * snapshot. */
+    /* Skip keys that damage has made unreadable, instead of failing. A caller that sets this must
+     * also call warm_read_skip_damage on the snapshot. */
     bool passes_damage;
     size_t passed;                    /* Tombstones of the view that were skipped so far */
     const struct tiers_record *dirty; /* The next record of the view, or NULL at its end */
