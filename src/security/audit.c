@@ -70,8 +70,8 @@ static struct audit_text text_of(const char *name, const char *text)
     return (struct audit_text){name, text, strlen(text)};
 }
 
-/* Each *_tell() function fills in the event for one kind of operation, and returns the event's
- * name. It returns NULL if the operation gets no line. */
+/* key_tell() and the functions after it, up to op_tell(), each fill in the audit event for one kind
+ * of operation. They return the event's name, or NULL if the operation is not recorded. */
 static const char *key_tell(const struct command_op *op, struct audit_event *event)
 {
     static const char *const names[] = {[COMMAND_OP_PUT] = "put",

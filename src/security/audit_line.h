@@ -19,16 +19,17 @@ struct audit_event {
     uint64_t time_ms;
     bool has_source;
     struct source source;
-    struct audit_change change; /* Its index is 0 if the event is not a change */
-    uint64_t lease, count;      /* Each is omitted from the line if it is 0 */
+    /* The applied command that the event records; its index is 0 for other events. */
+    struct audit_change change;
+    uint64_t lease, count; /* Each is omitted from the line if it is 0 */
     struct audit_text texts[AUDIT_TEXTS_MAX];
 };
 
 /* Formats an event, without a newline. The caller frees the result. Returns NULL if memory runs
  * out. */
 char *audit_line_write(const struct audit_event *event);
-/* Parses the id of the change that a line records. Returns false if the line is not about a change.
- */
+/* Parses the id of the applied command that a line records. Returns false if the line has no such
+ * id. */
 bool audit_line_read(const char *line, size_t n, struct audit_change *ret_change);
 
 #endif

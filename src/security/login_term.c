@@ -1,6 +1,7 @@
-/* Remembers how far their uses have extended the session tokens of etcd's API. The table has a
- * fixed size. If it is full, the token that was extended least loses its extension. So clients that
- * log in for each request do not evict a client that keeps using its token. */
+/* Each use of a session token of etcd's API extends the token's lifetime. This file stores the
+ * extended expiry times in a set-associative table of fixed size. If a set is full, the token that
+ * was extended least loses its extension. So clients that log in for each request do not evict a
+ * client that keeps using its token. */
 #include "security/login_term.h"
 
 #include "base/number.h"

@@ -1,6 +1,10 @@
 /* Checks passwords on a background thread, with rate limits on wrong ones. The limits are checked
- * again when a login leaves the queue. So sending many guesses at once gains nothing. Many
- * connections with the same right password cost one hash. */
+ * when a login is queued, and again when it leaves the queue. So sending many guesses at once gains
+ * nothing. Right passwords are remembered, so many logins with the same one cost one hash.
+ *
+ * There are two queues, which the thread serves in turn. The queue `familiar` has the logins of
+ * users who have logged in from that address before, and the requests to hash a new password.
+ */
 #include "security/logins.h"
 
 #include "base/clock.h"

@@ -1,4 +1,4 @@
-/* Renders the rule of a key prefix as JSON. */
+/* Renders a rule as JSON. A rule sets quotas and a value format for the keys under a prefix. */
 #include "security/rule_json.h"
 
 static int limit_add(json_t *object, const char *name, uint64_t limit)

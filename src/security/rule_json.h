@@ -1,4 +1,5 @@
-/* A rule as JSON, for the API and the audit trail. */
+/* A rule as JSON, for the API and the audit trail. A rule sets quotas and a value format for the
+ * keys under a prefix. */
 #ifndef TIERKV_SECURITY_RULE_JSON_H
 #define TIERKV_SECURITY_RULE_JSON_H
 

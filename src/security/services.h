@@ -1,6 +1,8 @@
-/* Rights on services, for Consul's API and for DNS. Pure; any thread.
+/* Access rights on the services of the catalog, for Consul's API and for DNS. The functions do no
+ * I/O, and any thread may call them.
  *
- * Names of services are equal whatever their case. So a grant is compared with the name in lower case. */
+ * Service names are case-insensitive, so rights are checked against the name in lower case.
+ */
 #ifndef TIERKV_SECURITY_SERVICES_H
 #define TIERKV_SECURITY_SERVICES_H
 

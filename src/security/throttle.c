@@ -17,7 +17,8 @@ struct place {
 struct throttle {
     uint64_t seed;
     uint64_t interval_us;
-    /* An event is allowed while a bucket's whole_us is at most this far in the future. */
+    /* An event is allowed while the time at which its bucket is full again (whole_us) is at most
+     * this far in the future. */
     uint64_t ahead_us_max;
     struct place sets[SETS][WAYS];
 };

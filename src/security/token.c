@@ -21,8 +21,8 @@
 #define RENEWALS_MS     (12 * 3600 * 1000ull)
 #define LOGIN_BYTES_MAX (TIME_BYTES + GRANTS_NAME_BYTES_MAX + 1 + TIME_BYTES + MAC_BYTES)
 _Static_assert(PREFIX_BYTES + (LOGIN_BYTES_MAX + 2) / 3 * 4 < TOKEN_TEXT_BYTES, "a login fits");
-/* A sliding login is one that each use extends. A connection records a use at most this many times
- * within the token's lifetime. */
+/* A sliding login is one that each use extends. token_identify() lets its caller cache the result
+ * for 1/USES_NOTED of the token's remaining lifetime. Uses within that time are not recorded. */
 #define USES_NOTED 256
 
 /* Writes the prefix and the bytes in base64url, which needs no escapes in a URL or a shell. */
@@ -61,7 +61,9 @@ struct lifetime {
     /* The time beyond which no renewal extends; 0 if the token was never renewed. */
     uint64_t last_ms;
     bool slides;
-    uint64_t id; /* Set by login_read(): see struct login_term */
+    /* Set by login_read(): identifies a sliding login in the table of extended expiry times; 0 for
+     * other logins. */
+    uint64_t id;
 };
 
 static bool login_write(const struct grants_user *user, struct lifetime lifetime,

@@ -1,6 +1,7 @@
-/* Collects accesses from all threads, and writes them in the order of their times. Each tracing
- * thread has a lane: a hasher and a ring buffer. The list of lanes only grows, so the writing
- * thread walks it without a lock. */
+/* Collects the accesses to keys (reads, writes and deletes) from all threads. A background thread
+ * writes them to the trace file, in the order of their times. Each tracing thread has a lane: a
+ * hasher for keys and a ring buffer. The list of lanes only grows, so the writing thread walks it
+ * without a lock. */
 #include "runtime/access_trace/trace.h"
 
 #include "base/clock.h"
@@ -203,8 +204,8 @@ static void trace_free(void *owner)
     free(trace);
 }
 
-/* Computes the id of the secret, which is the hash of the empty string. No key is empty, so the id
- * reveals no key's hash. Returns the cause of a failure, or NULL. */
+/* Computes an id for the secret with which keys are hashed: the hash of the empty string. No key is
+ * empty, so the id reveals no key's hash. Returns the cause of a failure, or NULL. */
 static const char *hash_id_find(const struct hasher_secret *secret, uint32_t *ret_id)
 {
     struct hasher *hasher = hasher_new(secret);

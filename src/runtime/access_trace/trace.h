@@ -1,9 +1,12 @@
-/* The access trace: a line for each read, write and delete of a sample of the users' keys, for tierbench.
- * Keys are hashed with a secret. No line has a value, a user or an address. format.h has the text.
+/* The access trace: a file with a line for each read, write and delete of a sample of the users'
+ * keys, as input for tierbench. Keys are hashed with a secret. No line has a value, a user or an
+ * address. format.h defines the format of the lines.
  *
- * Each thread that traces has a lane. It hashes the key, and puts the access into a ring of its own: no
- * lock, no system call. A further thread merges the rings by time, and writes the file. If a ring is full
- * or the file takes nothing, accesses are lost; a metric and a later line count them. */
+ * Each thread that traces has a lane: its own hasher and ring buffer. So tracing an access needs no
+ * lock and no system call. A further thread merges the rings by time, and writes the file. If a
+ * ring is full or the file cannot be written, accesses are lost; a metric and a later line count
+ * them.
+ */
 #ifndef TIERKV_RUNTIME_ACCESS_TRACE_TRACE_H
 #define TIERKV_RUNTIME_ACCESS_TRACE_TRACE_H
 
@@ -18,10 +21,11 @@ struct tiers_record;
 
 /* The strings need to stay valid only during access_trace_open(). */
 struct access_trace_options {
-    const char *path;           /* "-" is standard output */
-    const char *secret_path;    /* The file of the hash secret; created if it is missing */
-    uint32_t sample_millionths; /* Share of the keys: 1 to ACCESS_TRACE_SAMPLE_ALL */
-    uint64_t bytes_max;         /* Size limit for a regular file; at least 4096 */
+    const char *path;        /* "-" is standard output */
+    const char *secret_path; /* The file of the hash secret; created if it is missing */
+    /* The share of the keys that is traced: 1 to ACCESS_TRACE_SAMPLE_ALL. */
+    uint32_t sample_millionths;
+    uint64_t bytes_max; /* Size limit for a regular file; at least 4096 */
     /* On the disks of these directories the trace leaves `spare_bytes` free. Each may be NULL */
     const char *spared_directories[2];
     uint64_t spare_bytes;

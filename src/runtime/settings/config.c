@@ -231,9 +231,9 @@ static void source_describe(const struct loading *loading, const struct config *
     }
 }
 
-/* Returns a setting's default. For data_dir that is $STATE_DIRECTORY, which systemd and our
- * container image set, unless it lists several directories. Unlike a flag in the unit, such a
- * default can be overridden by the configuration file. */
+/* Returns a setting's default. For data_dir that is $STATE_DIRECTORY, unless the variable is unset
+ * or lists several directories. systemd and our container image set it. Unlike a --data-dir flag in
+ * the systemd unit, a default can be overridden by the configuration file. */
 static const char *default_text(enum config_setting setting)
 {
     const char *state =

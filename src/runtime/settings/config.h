@@ -34,12 +34,12 @@ enum config_source {
 struct config {
 #define CONFIG_FIELD_text(field)     char *field;
 #define CONFIG_FIELD_list(field)     char *field;
-#define CONFIG_FIELD_prefixes(field) char *field; /* See config_prefixes.h */
+#define CONFIG_FIELD_prefixes(field) char *field; /* Comma-separated key prefixes */
 #define CONFIG_FIELD_figures(field)  char *field;
 #define CONFIG_FIELD_choice(field)   char *field;
 #define CONFIG_FIELD_u64(field)      uint64_t field;
 #define CONFIG_FIELD_bytes(field)    uint64_t field;
-#define CONFIG_FIELD_share(field)    uint64_t field; /* 0: auto */
+#define CONFIG_FIELD_share(field)    uint64_t field; /* In bytes; 0 means "auto" */
 #define CONFIG_FIELD_ms(field)       uint64_t field; /* In milliseconds */
 #define CONFIG_FIELD_fraction(field) uint64_t field; /* In millionths */
 #define CONFIG_FIELD_flag(field)     bool field;
@@ -59,11 +59,12 @@ int config_load(struct config *config, int argc, char **argv, enum config_action
                 char *error_text, size_t error_text_size);
 void config_close(struct config *config);
 
-/* Bytes of the largest write that the settings allow, as the replica counts them. */
+/* Returns the size in bytes of the largest write that the settings allow, encoded as a command for
+ * the Raft log. */
 uint64_t config_write_bytes_max(const struct config *config);
-/* Returns how much longer than idle_timeout a connection may rest between requests. Jobs and load
- * balancers reuse connections after exactly a minute, so the default must outlast that. Returns 0
- * if the user has set idle_timeout. */
+/* Returns how much longer than idle_timeout a connection may be idle between requests. The default
+ * idle_timeout is one minute, and periodic jobs and load balancers reuse connections after exactly
+ * that time. Returns 0 if the user has set idle_timeout. */
 uint32_t config_idle_grace_ms(const struct config *config);
 
 /* Prints the help for the settings that matter to most users. With `all`, prints every setting,

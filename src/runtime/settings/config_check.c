@@ -186,10 +186,11 @@ uint32_t config_idle_grace_ms(const struct config *config)
     return config->sources[CONFIG_SETTING_idle_timeout] == CONFIG_FROM_DEFAULT ? GRACE_MS : 0;
 }
 
-/* Computes the size of the largest command, as command/codec.c encodes it: a header, and for each
- * key a header, the key and its value. In a JSON body, quotes, colon and comma take the place of a
- * key's header, so the command may be longer than the body. Keys count with at most 511 bytes, so
- * that the settings of earlier releases stay valid. */
+/* Computes the size of the largest write, as command/codec.c encodes it: a header, and for each key
+ * a header, the key and its value. A JSON request body needs only KEY_JSON bytes of punctuation for
+ * each key, less than the key's header, so the encoded write may be longer than the body. A key
+ * counts as 511 bytes although it may be longer, so that the settings of earlier releases stay
+ * valid. */
 uint64_t config_write_bytes_max(const struct config *config)
 {
     enum { HEAD = 16, KEY_HEAD = 24, KEY_BYTES_MAX = 511, KEYS_MAX = 4096, KEY_JSON = 6 };
@@ -198,8 +199,8 @@ uint64_t config_write_bytes_max(const struct config *config)
     return put > post ? put : post;
 }
 
-/* Checks that operations_bytes_max can hold the largest write. The node admits one write beyond
- * that limit, so this keeps its memory bounded. */
+/* Checks that operations_bytes_max, the memory for waiting writes, can hold the largest write. The
+ * node admits one write beyond that limit, so the excess is then at most the limit itself. */
 static int writes_check(struct config_objection *objection, const struct config *config)
 {
     const uint64_t least = config_write_bytes_max(config);

@@ -15,15 +15,15 @@ struct unit {
     const char *others; /* Other spellings, in lower case, a blank around each */
 };
 
-/* Each table has its largest unit first, so that printing takes the largest that fits. Parsing
- * stops at the unit with the empty suffix. */
+/* Each table has its largest unit first, so that printing takes the largest that divides the
+ * number. For parsing, the unit with the empty suffix marks the end of a table. */
 static const struct unit units_plain[] = {{"", 1, ""}};
 static const struct unit units_bytes[] = {{"TiB", UINT64_C(1) << 40, " t tb ti "},
                                           {"GiB", UINT64_C(1) << 30, " g gb gi "},
                                           {"MiB", UINT64_C(1) << 20, " m mb mi "},
                                           {"KiB", UINT64_C(1) << 10, " k kb ki "},
                                           {"", 1, " b byte bytes "}};
-/* The time units for printing. Days are left out, so that 168h is printed as it is. */
+/* The time units for printing. There is no unit for days, so that 168h is not printed as 7d. */
 static const struct unit units_ms[] = {
     {"h", 3600000, ""}, {"m", 60000, ""}, {"s", 1000, ""}, {"ms", 1, ""}};
 

@@ -5,8 +5,8 @@
 
 #include <string.h>
 
-/* A reload changes these fields of `struct config` without a lock, so only the main thread may read
- * them. */
+/* A reload changes the settings listed here in `struct config` without a lock, so only the main
+ * thread may read their fields. */
 bool config_is_reloadable(enum config_setting setting)
 {
     return setting == CONFIG_SETTING_log_level || setting == CONFIG_SETTING_log_format ||
@@ -36,8 +36,8 @@ static void reloadables_swap(struct config *a, struct config *b)
 static bool setting_is_same(const struct config *a, const struct config *b,
                             enum config_setting setting)
 {
-    /* For warm_bytes the source matters too: the default shrinks on a small disk, but the same
-     * number does not if the user sets it. */
+    /* For warm_bytes it also matters where the value came from: the node lowers the default on a
+     * small disk, but not a value that the user has set, even if it equals the default. */
     if (setting == CONFIG_SETTING_warm_bytes && a->sources[setting] != b->sources[setting]) {
         return false;
     }

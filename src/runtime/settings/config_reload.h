@@ -14,7 +14,7 @@ struct config_changes {
 bool config_is_reloadable(enum config_setting setting);
 
 /* A callback that puts the new values into force; `config` of config_reload() has them already.
- * Returns 0, or -1 with the reason in `error_text` if it has changed nothing. */
+ * Returns 0, or -1 with the reason in `error_text`. If it fails, it must have changed nothing. */
 typedef int config_apply(void *context, char *error_text, size_t error_text_size);
 
 /* Reads flags, environment and file again, and applies the reloadable settings. On failure, returns

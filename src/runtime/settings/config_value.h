@@ -1,4 +1,5 @@
-/* One setting: its row of the table, and its value as text. Used by the config_*.c files only. */
+/* One setting: its row of the table in config_table.h, and the parsing and printing of its value.
+ */
 #ifndef TIERKV_RUNTIME_SETTINGS_CONFIG_VALUE_H
 #define TIERKV_RUNTIME_SETTINGS_CONFIG_VALUE_H
 

@@ -204,7 +204,8 @@ static bool clients_set(SSL_CTX *context, const struct material *material)
     static char protocols[] = "\2h2\10http/1.1\10http/1.0";
     static const unsigned char session_context[] = "tierkv";
     SSL_CTX_set_alpn_select_cb(context, on_protocols, protocols);
-    /* Saves memory, since most connections are idle. */
+    /* Frees a connection's buffers while it is idle. This saves memory, since most connections are
+     * idle. */
     SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS);
     return SSL_CTX_set_session_id_context(context, session_context, sizeof(session_context)) == 1 &&
            SSL_CTX_set_num_tickets(context, 1) == 1 &&
@@ -246,7 +247,7 @@ static bool own_set(SSL_CTX *context, const struct side_material *side)
 }
 
 /* Disables session resumption between peers. Their connections are few and last long, so each gets
- * the full check. */
+ * a full handshake with a certificate check. */
 static bool peers_set(SSL_CTX *context)
 {
     SSL_CTX_set_options(context, SSL_OP_NO_TICKET);

@@ -1,5 +1,5 @@
-/* Reads this node's certificates, keys and certificate authorities, and checks that they fit
- * together. */
+/* Reads this node's TLS material: its certificates, keys and certificate authorities. Checks that
+ * they fit together. There is one set for each side: connections with clients, and with peers. */
 #include "security/tls/material.h"
 
 #include "base/clock.h"
@@ -97,8 +97,8 @@ static int signature_check(const struct tls_side_options *options, const struct 
             return tls_problem_set(problem, options->certificate,
                                    "an authority of its chain lacks the usage %s", roles[i][1]);
         }
-        /* Tolerate a revocation of the certificate that is already in use, so that the list's other
-         * revocations take effect. */
+        /* If a revocation list names the certificate that this node already uses, accept the files
+         * anyway. Otherwise the list's other revocations would not take effect. */
         if (result != X509_V_OK && (result != X509_V_ERR_CERT_REVOKED || side->is_new)) {
             return tls_problem_set(problem, options->certificate,
                                    "no authority in %s vouches for the certificate: %s",
@@ -115,11 +115,12 @@ static bool is_vouched_for(const struct material *material, const struct side_ma
             chain_verify(&material->sides[TLS_PEERS].verifier, side, "ssl_server") == X509_V_OK);
 }
 
-/* Checks the chain that this node shows to clients. An unknown issuer is normally fine, since
- * clients may trust authorities that this node does not know.
+/* Checks the certificate chain that this node shows to clients. An unknown issuer is normally fine,
+ * since clients may trust authorities that this node does not know.
  *
- * But joining nodes use this port too. They trust the configured authorities, and the system's only
- * if none is configured for clients. So a renewal is refused if it would lock them out.
+ * But joining nodes also connect to the client port. If an authority is configured for clients,
+ * they trust only the configured authorities, not those of the operating system. In that case, if
+ * the configured authorities accepted the previous chain, they must accept the new one too.
  */
 static int served_chain_check(const char *path, const struct material *material,
                               const struct material *previous, struct tls_problem *problem)
@@ -192,7 +193,7 @@ static int host_check(const struct tls_side_options *options, X509 *certificate,
 }
 
 /* Reads and checks this node's certificate and key for clients or for peers. `former` is the
- * material in use, and is all zeros at the start. */
+ * material in use; it is all zeros when the node starts. */
 static int own_read(const struct tls_side_options *options, enum tls_side which,
                     const struct side_material *former, struct side_material *side, int64_t now_s,
                     struct tls_problem *problem)

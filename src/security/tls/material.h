@@ -13,15 +13,16 @@ struct side_material {
     EVP_PKEY *key;
     struct pem_certificates authorities; /* Empty if no authority is configured */
     struct verifier verifier;            /* Checks certificates against `authorities` */
-    bool is_new; /* The chain differs from the one that was in use when it was read */
+    /* `chain` differs from the chain that the node used before these files were read. */
+    bool is_new;
 };
 
 struct material {
     struct side_material sides[TLS_SIDES];
 };
 
-/* Reads and checks all files. `previous` is the material in use, and is all zeros at the start.
- * Returns 0 or -1. Call material_free() also after -1. */
+/* Reads and checks the files that `options` names. `previous` is the material in use; it is all
+ * zeros when the node starts. Returns 0 or -1. Call material_free() also after -1. */
 int material_read(const struct tls_side_options options[static TLS_SIDES],
                   const struct material *previous, struct material *ret_material,
                   struct tls_problem *problem);

@@ -6,8 +6,9 @@
 
 #include <openssl/x509.h>
 
-/* Returns the certificate's node names if `as_node` is set, and otherwise all its names; see struct
- * tls_names. The caller frees them. Returns NULL if there is no name, or no memory. */
+/* Returns the names in a certificate, which the caller frees. With `as_node`, these are the node
+ * names: NAME for each DNS name NAME.node.tierkv. Otherwise they are the common name and the
+ * alternative names. Returns NULL if there is no name, or no memory. */
 struct tls_names *names_read(const X509 *certificate, bool as_node);
 
 #endif

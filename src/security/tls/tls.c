@@ -17,7 +17,8 @@
 
 #define HOST_BYTES 256
 #define LOOK_MS    250
-/* Refused files are tried again after this time, since a certificate may have become valid. */
+/* A failed reload is repeated after this time even if no file has changed, since a certificate's
+ * validity period may have begun meanwhile. */
 #define RETRY_MS 2000
 #define DAY_MS   (UINT64_C(24) * 3600 * 1000)
 
@@ -90,8 +91,8 @@ static int node_check(struct tls *tls, const struct material *material, struct t
     return result;
 }
 
-/* Tries each new certificate in a handshake. Only that shows all that OpenSSL demands of keys,
- * signatures and the size of a chain. */
+/* Tests each new certificate with a handshake in memory. OpenSSL checks some of its requirements on
+ * keys, signatures and the size of a chain only during a handshake. */
 static int contexts_try(const struct tls *tls, const struct material *material,
                         SSL_CTX *const contexts[static TLS_USES], struct tls_problem *problem)
 {
@@ -227,8 +228,8 @@ static void chores_do(struct tls *tls)
     const uint64_t now_ms = clock_now_ms();
     files_look(tls, now_ms);
     expiries_warn(tls, now_ms);
-    /* Renew the contexts daily. Their key for session tickets can decrypt recorded sessions, so it
-     * must not live long. */
+    /* Rebuild the contexts daily, which replaces their key for session tickets. A stolen ticket key
+     * can decrypt recorded sessions, so no key may stay in use for long. */
     struct tls_problem problem;
     if (now_ms >= tls->renew_ms && contexts_renew(tls, &tls->material, &problem) == 0) {
         tls->renew_ms = now_ms + DAY_MS;

@@ -27,9 +27,10 @@ struct tls;
 enum tls_side { TLS_CLIENTS, TLS_PEERS, TLS_SIDES };
 enum tls_mode { TLS_OFF, TLS_OPTIONAL, TLS_REQUIRED };
 enum tls_use {
-    TLS_SERVE_CLIENTS, /* A client certificate is optional, and may come from either authority */
-    TLS_SERVE_PEERS,   /* The calling node needs a certificate from the peers' authority */
-    TLS_CALL_PEERS,    /* The called node needs a certificate from the peers' authority */
+    /* A client may show a certificate, from the clients' or the peers' authority. */
+    TLS_SERVE_CLIENTS,
+    TLS_SERVE_PEERS, /* The calling node needs a certificate from the peers' authority */
+    TLS_CALL_PEERS,  /* The called node needs a certificate from the peers' authority */
     TLS_USES,
 };
 
@@ -59,8 +60,8 @@ void tls_close(struct tls *tls);
 enum tls_mode tls_mode(const struct tls *tls, enum tls_side side);
 /* Returns the options of one side. They are valid as long as `tls`, which must not be NULL. */
 const struct tls_side_options *tls_side_options(const struct tls *tls, enum tls_side side);
-/* Whether the certificate that this node shows to its peers is that of the node with this name. If so, later
- * certificates must have the name, too. */
+/* Returns whether the certificate that this node shows to its peers has the node name `name`. If
+ * so, later reloads refuse a peer certificate that lacks this name. */
 bool tls_claim_node(struct tls *tls, const char *name);
 /* Copies the first node name from this node's peer certificate. Returns false if there is none. */
 bool tls_node_name(struct tls *tls, char ret_name[static TLS_NAME_BYTES]);

@@ -1,7 +1,10 @@
-/* Checks certificates against a file of authorities and revocation lists, as `openssl verify -crl_check_all` does.
+/* Checks certificates against a file of authorities and revocation lists. Any thread may use a
+ * verifier. The check is that of `openssl verify -crl_check_all`, with three differences:
  *
- * It differs in three points. An authority whose issuer is not in the file is trusted like a root. An authority
- * needs no list. Its newest list counts, even outside the list's dates. Any thread may use a verifier. */
+ * - An authority whose issuer is not in the file is trusted like a root.
+ * - An authority need not have a revocation list.
+ * - An authority's newest revocation list applies even if it has expired or is not valid yet.
+ */
 #ifndef TIERKV_SECURITY_TLS_VERIFIER_H
 #define TIERKV_SECURITY_TLS_VERIFIER_H
 

@@ -46,7 +46,8 @@ struct backup_former {
     uint32_t key_len, value_len;
     uint64_t revision, created, version; /* `created` and `version` are 0 if unknown */
     uint64_t flags, expires_ms;
-    uint64_t lease, holder, token; /* The key's lease and lock: see struct tiers_claims */
+    /* The key's lease, the lease that holds the key's lock, and the lock's fencing token. */
+    uint64_t lease, holder, token;
 };
 void backup_former_encode(const struct backup_former *former,
                           unsigned char ret_head[BACKUP_FORMER_BYTES]);
@@ -63,9 +64,11 @@ struct backup_head {
     /* The earlier revision that a restore returns to; 0 if no former keys follow the state. */
     uint64_t as_of;
     bool has_history; /* The history follows the state. Never set together with as_of */
-    /* Lost values were left out. `tierkv backup` clears this flag if nothing was lost. */
+    /* The backup may lack values that the node could not read. `tierkv backup` clears this flag if
+     * no value is missing. */
     bool may_lack_values;
-    /* The node's index was damaged, so unknown keys or internal records are missing. */
+    /* The node's index was damaged, so the backup lacks some keys or internal records. It is not
+     * known which ones. */
     bool lacks_hidden;
     bool lacks_versions;     /* The history was damaged, so some earlier versions are missing */
     uint64_t expected_bytes; /* Estimate of the uncompressed bytes that follow */

@@ -11,7 +11,8 @@ struct backup_reader {
     uint32_t parts;       /* Number of parts read so far */
     uint64_t bytes;       /* File offset of the end of the last complete part */
     uint64_t plain_bytes; /* Uncompressed size of all parts read so far */
-    /* The end of the state was read; or, after backup_reader_appendix, the end of the backup. */
+    /* An end marker was read: that of the saved state or, after backup_reader_appendix, that of the
+     * appendix. */
     bool ended;
     /* Why the last call failed: "is …" or "cannot …", to print after the name of the file. */
     char error_text[160];

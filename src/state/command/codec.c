@@ -358,8 +358,8 @@ void command_entry_end(struct command_entry_writer *writer)
 
 /* ---- Decoding ---- */
 
-/* Whether a lease follows the header of this encoded operation. A guard never has a lease: it uses
- * the whole options byte for its comparison. */
+/* Whether a lease id follows the header of this encoded operation. A guard (a condition of a
+ * transaction) never has a lease: it uses the whole options byte for its comparison. */
 static bool has_lease(const unsigned char *op)
 {
     return (op[1] & COMMAND_HAS_LEASE) != 0 && op[0] != COMMAND_OP_GUARD;
@@ -387,7 +387,7 @@ void command_view_next(struct command_view *view, struct command_op *ret_op)
 }
 
 /* Parses the header of a command without checking it. `size` must cover at least the header and the
- * signature. */
+ * signature, which is the client's address and user name at the command's end. */
 static struct command_view view_of(const unsigned char *command, size_t size)
 {
     return (struct command_view){.type = (enum command_type)command[0],

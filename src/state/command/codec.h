@@ -24,7 +24,7 @@ struct command_view {
 int command_decode(const void *bytes, size_t size, struct command_view *ret_view);
 /* Makes a view of a command that is known to be valid. Checks nothing. */
 struct command_view command_view_of(const void *bytes, size_t size);
-/* Returns the next operation. Call it n_ops times at most. */
+/* Decodes the next operation into *ret_op. Call it n_ops times at most. */
 void command_view_next(struct command_view *view, struct command_op *ret_op);
 
 /* Replaces the time_ms of a valid encoded command. In a transaction it also shifts the expiry
@@ -38,15 +38,16 @@ void command_time_set(void *command, uint64_t time_ms, uint64_t start_ms);
 void command_op_erase(unsigned char *op);
 /* Whether the operation sets a user key, in a WRITE or a TXN. */
 bool command_op_puts(const struct command_op *op);
-/* Whether the operation acquires a lock or campaigns in an election. Clients of etcd do both by a
- * put with a lease. Their put either has an empty value, or follows a guard in its command
+/* Whether the operation acquires a lock or campaigns in an election. Clients of etcd do either by a
+ * put with a lease. That put has an empty value, or follows a condition in its transaction
  * (`is_guarded`). */
 static inline bool command_op_acquires(const struct command_op *op, bool is_guarded)
 {
     return op->type == COMMAND_OP_LOCK ||
            (op->type == COMMAND_OP_PUT && op->lease != 0 && (op->value_len == 0 || is_guarded));
 }
-/* Whether a valid command has a note or COMMAND_KEEP_EXPIRY, which release 0.2 cannot decode. */
+/* Whether a valid command is a transaction with a COMMAND_OP_NOTE (the reason for the change, as
+ * text) or the option COMMAND_KEEP_EXPIRY. Release 0.2 can decode neither. */
 bool command_notes_or_keeps(const void *command, size_t bytes);
 
 struct command_entry_view {
@@ -57,7 +58,7 @@ struct command_entry_view {
 /* Validates a log entry, and makes a view of it. Returns 0, or TIERS_CORRUPT if the bytes are not
  * exactly one entry of valid commands. */
 int command_entry_decode(const void *entry, size_t bytes, struct command_entry_view *ret_view);
-/* Returns the next command. Call it `count` times at most. */
+/* Sets *ret_command to a view of the next command. Call it `count` times at most. */
 void command_entry_view_next(struct command_entry_view *view, struct command_view *ret_command);
 
 /* Whether applying this entry may need more space for user keys. Returns true if the entry puts a

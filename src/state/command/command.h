@@ -111,7 +111,7 @@
 #include <stdint.h>
 
 /* Limit on the operations of a command. A transaction may have this many changes, plus this many
- * guards. */
+ * guards. A guard is a condition on keys, which must hold for the changes to be applied. */
 #define COMMAND_OPS_MAX          4096
 #define COMMAND_REQUEST_BYTES    16
 #define COMMAND_AUTHOR_BYTES_MAX 64
@@ -142,7 +142,8 @@ enum command_type {
     COMMAND_COMPACT = 12, /* Marks the versions before a revision as compacted: see state_hooks */
     COMMAND_NAMING = 13,  /* Changes services, their nodes and their checks atomically */
     COMMAND_GRANT = 14,   /* Changes users and roles */
-    COMMAND_CLOCK = 16, /* Records the cluster's clock: see state_clock. Needs cluster version 3 */
+    /* Records the cluster's clock, by which keys expire. Needs cluster version 3. */
+    COMMAND_CLOCK = 16,
     /* Erases earlier versions of keys: see state_erasure. Needs cluster version 3. */
     COMMAND_ERASE = 17,
     COMMAND_RULE = 18, /* Sets or removes the rule for a prefix. Needs cluster version 3 */
@@ -166,13 +167,16 @@ enum command_import_step {
     COMMAND_IMPORT_KEYS,
     COMMAND_IMPORT_END,
     COMMAND_IMPORT_ABORT,
-    COMMAND_IMPORT_NOTE, /* Records a finished copy. Its `run` holds the other store's revision */
+    /* Records that a copy from another store has finished. The field `run` of the command's guard
+     * (see the table above) holds that store's revision. */
+    COMMAND_IMPORT_NOTE,
 };
 
 enum command_import_refusal {
     COMMAND_IMPORT_NOT_EMPTY = 1,
     COMMAND_IMPORT_OTHER_SOURCE,
-    COMMAND_IMPORT_OVERTAKEN, /* An abort, another run or a later step has superseded this step */
+    /* This step of the import is outdated by an abort, a new attempt or a later step. */
+    COMMAND_IMPORT_OVERTAKEN,
 };
 #define COMMAND_IMPORT_SOURCE_BYTES_MAX 128
 #define COMMAND_IMPORT_HEAD_BYTES       16
@@ -207,15 +211,16 @@ enum command_option {
     COMMAND_KEEP_EXPIRY = 32, /* The key keeps its expires_ms */
 };
 
-/* An option of COMMAND_OP_REQUEST, from cluster version 3 on: a refusal is not remembered, so the
- * client can retry with the same request id. */
+/* An option of COMMAND_OP_REQUEST, from cluster version 3 on: if the command is refused, that
+ * result is not saved under its request id. So the client can retry with the same id. */
 #define COMMAND_REQUEST_WAITS 2
 
 /* Flags in the result of a successful command that has a client's request id, from cluster version
  * 3 on. */
 enum command_mark {
-    COMMAND_KEPT = 1,    /* Set in every such result */
-    COMMAND_CHANGED = 2, /* The command changed something, and took the revision in the result */
+    COMMAND_KEPT = 1, /* Always set if the command succeeded and has a client's request id */
+    /* The command changed something, and the result has the revision of that change. */
+    COMMAND_CHANGED = 2,
     /* The result comes from an earlier command with the same id, whose contents may have differed.
      */
     COMMAND_REPEATED = 4,
@@ -230,13 +235,15 @@ enum command_field {
     COMMAND_KEY_LEASE,
     COMMAND_HOLDER,
     COMMAND_LOCK_TOKEN,
-    COMMAND_IS_DATA, /* 1 if the key exists and is not a lock that is deleted with its holder */
+    /* 1 if the key exists, unless it is a lock key that is deleted when its holder's lease ends. */
+    COMMAND_IS_DATA,
 };
 enum command_comparison { COMMAND_EQUAL, COMMAND_NOT_EQUAL, COMMAND_LESS, COMMAND_GREATER };
 #define COMMAND_GUARD(field, comparison) ((uint8_t)((field) | (comparison) << 4))
 #define COMMAND_ANY_NUMBER               UINT64_MAX
 
-/* Flags of a lease. A session's lock delay is stored in the bits above them. */
+/* Flags of a lease. The bits above them hold a Consul session's lock delay: the time after the
+ * session's end during which nobody can acquire its locks. */
 enum command_lease {
     COMMAND_LEASE_RELEASES = 0, /* When the lease ends, the keys that it has locked stay */
     COMMAND_LEASE_DELETES = 1,  /* When the lease ends, the keys that it has locked are deleted */

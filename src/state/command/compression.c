@@ -11,9 +11,9 @@
 #define HEAD_BYTES       16
 #define ALIGNMENT        8
 
-/* The zstd level; negative levels are the fast ones. Level -3 shrinks JSON to a quarter, and costs
- * a third of the time that it saves on checksums. Level 1 shrinks JSON to a sixth, but takes twice
- * as long. */
+/* The zstd level; negative levels are the fast ones. Level -3 shrinks JSON to a quarter. The
+ * smaller entry is faster to checksum, which saves three times the time that compressing takes.
+ * Level 1 shrinks JSON to a sixth, but takes twice as long. */
 #define LEVEL (-3)
 /* An entry must shrink by a quarter, or it stays uncompressed. A smaller saving costs more
  * processor time than it gains elsewhere. For example, entries with random values of 256 bytes

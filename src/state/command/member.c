@@ -1,8 +1,8 @@
 /* Builds the commands that change members and the cluster, and converts members and the cluster id
  * to and from JSON.
  *
- * Ids are hexadecimal strings in JSON, because the library's integers end at 2^63. Unknown fields
- * are ignored, so that a later release may add some.
+ * Ids are hexadecimal strings in JSON, because the integers of the JSON library (Jansson) end at
+ * 2^63. Unknown fields are ignored, so that a later release may add some.
  */
 #include "state/command/member.h"
 

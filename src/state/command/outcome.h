@@ -57,7 +57,8 @@ struct outcome {
     bool failed; /* An allocation failed, so the outcome is incomplete */
 };
 
-/* Whether the history needs the outcome of the entry: true unless the entry has only plain puts. */
+/* Whether the history needs the outcome of the entry. True unless the entry has only plain puts,
+ * which are the puts of a COMMAND_WRITE. */
 bool outcome_is_needed(struct command_entry_view entry);
 
 void outcome_begin(struct outcome *outcome);

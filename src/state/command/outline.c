@@ -8,12 +8,12 @@
 
 #include <stdlib.h>
 
-/* A larger buffer is freed at the next call, so that one large entry does not hold memory for ever.
- */
+/* outline_make() frees a buffer above this size instead of reusing it, so that one large entry does
+ * not hold memory for ever. */
 #define KEPT_BYTES_MAX (256u << 10)
 
-/* Appends the items of one command, and updates the outline's flags. `number` is the index of the
- * command in the entry. Returns false if memory runs out. */
+/* Appends an outline_item for the keys of one command, and updates the outline's flags. `number` is
+ * the index of the command in the entry. Returns false if memory runs out. */
 static bool command_add(struct outline_buffer *buffer, struct outline *outline,
                         struct command_view *command, uint32_t number)
 {
@@ -26,9 +26,9 @@ static bool command_add(struct outline_buffer *buffer, struct outline *outline,
         command_view_next(command, &op);
         outline->needs_outcome |= command->type != COMMAND_WRITE || op.type != COMMAND_OP_PUT;
         outline->has_names |= op.type == COMMAND_OP_AUTHOR || op.type == COMMAND_OP_NOTE;
-        /* Skip keys that the entry's outcome lists anyway. Also skip a key that repeats the
-         * previous one: the history stores its oldest versions (its "shelves") as two puts of the
-         * same key. */
+        /* Skip the key if the entry needs an outcome: that separate record of the entry's effects
+         * lists the changed keys anyway. Also skip a key that equals the previous one. Such pairs
+         * occur because the history stores a key's oldest version as two puts of that key. */
         if ((outline->needs_outcome && !has_id) ||
             key_compare(op.key, op.key_len, before, before_len) == 0) {
             continue;

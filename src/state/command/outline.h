@@ -15,8 +15,10 @@ struct outline {
     size_t entry_bytes; /* Uncompressed size of the entry's commands */
     size_t n_commands;
     uint64_t first_ms, last_ms; /* First and latest time of the commands; 0 if none has a time */
-    bool needs_outcome;         /* The entry has more than plain puts: see outcome_is_needed */
-    bool has_names;             /* A command has an author or a note */
+    /* The entry has more than puts of COMMAND_WRITE, so the history also needs the record of its
+     * effects on keys (outcome.h). */
+    bool needs_outcome;
+    bool has_names; /* A command says who made the change (author) or why (note) */
 };
 
 /* The key of a put in a COMMAND_WRITE, or the cluster id of a COMMAND_CLUSTER_INIT or

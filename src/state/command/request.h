@@ -15,7 +15,7 @@
 #include "state/command/command.h"
 
 #define COMMAND_VERSION_OF_STRICT_IDS 3
-/* The leader reports elapsed time in a request only once at least this much has passed. */
+/* The leader fills in the elapsed time (`expires_ms` above) only if it is at least this long. */
 #define COMMAND_ELAPSED_MS_MIN 1000
 
 /* Whether a valid command carries a request id. */
@@ -38,7 +38,8 @@ void *command_with_request(const void *command, size_t bytes,
  * carry a request id. */
 void command_request_since_set(void *command, uint64_t index);
 void command_request_elapsed_set(void *command, uint64_t elapsed_ms);
-/* Sets the option COMMAND_REQUEST_WAITS in a command that carries a request id. */
+/* Sets the option COMMAND_REQUEST_WAITS: if the command is refused, the client can retry it with
+ * the same request id. The command must carry an id. */
 void command_request_waits_set(void *command);
 
 #endif

@@ -10,8 +10,8 @@
 
 struct tiers;
 
-/* Whether a guard, lock, unlock or range of a valid command touches a hidden key. Any thread may
- * call this. Waits for the SSD only while the index is damaged. */
+/* Whether a valid command is a transaction in which a condition, lock, unlock or key range touches
+ * a hidden key. Any thread may call this. Waits for the SSD only while the index is damaged. */
 bool hidden_keys_are_needed(struct tiers *tiers, const void *command, size_t bytes);
 
 #endif

@@ -1,5 +1,6 @@
-/* Classifies the rows of the system space for a salvage, which drops the unreadable keys of a
- * damaged index. One table says whether each kind of row may be lost, and what reports call it. */
+/* Classifies rows for a salvage, which drops the unreadable keys of a damaged index. A row is an
+ * internal record, such as a user or a lease, in the engine's system key space. One table says
+ * whether each kind of row may be lost, and what reports call it. */
 #include "state/damage/salvage.h"
 
 #include "base/bytes.h"
@@ -61,8 +62,9 @@ static bool range_may_have(const struct tiers_loss *range, const struct kind *ki
             key_compare(first, strlen(first), range->before.bytes, range->before.len) < 0);
 }
 
-/* Whether all rows that a lost range may have contained can be dropped. A row that needs a
- * replacement counts as vital here, because it cannot be replaced without knowing its key. */
+/* Whether all rows that a lost range may have contained can be dropped. False also for a kind of
+ * row that a salvage must replace (TIERS_SALVAGE_REPLACED), because that needs the row's exact key.
+ */
 bool salvage_range_is_spare(const struct tiers_loss *range)
 {
     for (const struct kind *kind = kinds; kind < KINDS_END; kind++) {

@@ -21,7 +21,8 @@
 
 enum tiers_salvage_role salvage_role(const void *key, size_t key_len);
 bool salvage_range_is_spare(const struct tiers_loss *range);
-/* Writes the value that replaces a lost erasure row: an erasure of all keys. Returns its size. */
+/* Writes the value that replaces a lost erasure row. Such a row names the keys whose earlier
+ * versions must be erased; the replacement names all keys. Returns the value's size. */
 size_t salvage_stand_in(const void *key, size_t key_len, uint64_t revision,
                         unsigned char ret_value[TIERS_STAND_IN_BYTES_MAX]);
 /* Returns a human-readable name for the kind of a row, such as "user" or "lease". */

@@ -72,8 +72,9 @@ struct grants_change {
     size_t n_grants;
     /* Enables access control if this change creates the first administrator. */
     bool enables;
-    /* Also adds the user root with the role root, unless that user exists: see
-     * identity_is_founder(). */
+    /* Also adds the user root with the role root, unless that user exists. A certificate for the
+     * name "root" then keeps its rights when access control is enabled: see identity_is_founder().
+     */
     bool adds_root;
 };
 

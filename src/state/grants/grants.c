@@ -182,7 +182,8 @@ struct grants *grants_draft(const struct grants *grants)
     return draft;
 }
 
-/* Loads the "switch" row into the draft: whether access control is enabled, and the version. */
+/* Parses the stored JSON that says whether access control is enabled (the "switch" row), and sets
+ * draft->enabled and draft->version from it. */
 static int switch_set(struct grants *draft, const char *row, size_t bytes)
 {
     json_t *json = NULL;

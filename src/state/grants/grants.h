@@ -98,8 +98,8 @@ struct grants_token_place {
 struct grants {
     atomic_uint references;
     uint64_t version; /* Number of changes so far */
-    /* Access control is enabled for all clients. Otherwise only untrusted clients are checked: see
-     * struct client_identity. */
+    /* Access control is enabled for all clients. If false, trusted clients, such as those on this
+     * machine, may do everything, and only the others' rights are checked. */
     bool enabled;
     struct grants_items users, roles;
     size_t n_tokens;

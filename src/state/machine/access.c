@@ -75,7 +75,8 @@ int access_apply(struct access *access, struct command_view command,
         command_view_next(&command, &op);
     }
     struct grants *after;
-    /* A change copies the list of all users, so its cost grows with their number. */
+    /* Count this change towards the limit on the work of one log entry. A change copies the list of
+     * all users, so its cost grows with their number. */
     access->store->entry_work += access->grants->users.n / 4;
     const int refusal = grants_change_apply(access->grants, op.value, op.value_len, &after);
     if (refusal == GRANTS_NO_MEMORY) {

@@ -13,8 +13,14 @@
  * tier of a key. A command that changes nothing takes no revision. The exception is cluster version
  * 0, where every write takes a revision, because nodes of release 0.1 apply the same entries.
  *
- * To *preload* is to read index pages in the background, so that applying does not wait for the
- * SSD.
+ * Terms:
+ *
+ * - The *cluster version* names the set of features that all members support.
+ * - A *row* is an internal record in the engine's system key space.
+ * - To *preload* is to read index pages in the background, so that applying does not wait for the
+ *   SSD.
+ * - A *reset* starts a new cluster with the data of one member.
+ * - A *salvage* drops the unreadable keys of a damaged index.
  */
 #include "state/command/codec.h"
 #include "state/command/compression.h"
@@ -42,8 +48,8 @@
 
 #define CLUSTER_VERSION_KEY "level"
 #define COMPACTED_KEY       "compacted"
-/* Number of revisions that a reset of the cluster skips if the command gives no target, as in
- * release 0.2. */
+/* Number of revisions that a reset skips if its command does not name the last revision to skip.
+ * The commands of release 0.2 never name it. */
 #define RESET_BUMP        1000000
 #define VERSION_OF_LIMITS 2
 #define VERSION_OF_KEEP   2
@@ -59,18 +65,20 @@ struct state {
     struct command_decompressor *decompressor;
     uint64_t cluster_version;
     uint64_t compacted; /* Versions before this revision count as compacted */
-    /* Log index of the last salvage: see state_salvaged. UINT64_MAX means that reconcile_run must
-     * still run. */
+    /* Log index at which the last salvage happened. UINT64_MAX means that reconcile_run() must
+     * still make the rows consistent after a salvage. */
     uint64_t salvaged;
-    uint64_t erasures;     /* Serial number of the last erasure */
+    uint64_t erasures;     /* Serial number of the last COMMAND_ERASE */
     uint64_t index;        /* Log index of the current entry */
     uint64_t skipped_last; /* The last revision that the current COMMAND_CLUSTER_RESET skips */
-    /* An entry is being applied. Hooks must not call the functions that are only allowed between
-     * entries. */
+    /* An entry is being applied. Asserts use this flag to catch callbacks in `hooks` that call a
+     * function which is only allowed between entries. */
     bool is_applying;
     bool members_changed; /* The current entry has changed members, cluster id or version */
-    bool is_repeated;     /* The current command was not executed because of its request id */
-    bool import_changed;  /* The current entry has begun or ended an import */
+    /* The current command was skipped: its request id was already known, or could not be accepted.
+     */
+    bool is_repeated;
+    bool import_changed; /* The current entry has begun or ended an import */
     struct state_import import;
     struct state_copies copies;
     struct cluster cluster;
@@ -80,16 +88,18 @@ struct state {
     struct once once;
     struct effects effects;
     struct state_hooks hooks;
-    struct preload preload; /* Preloads for the entries up to the log index `preloaded` */
+    struct preload preload; /* Preloads the pages for the log entries up to index `preloaded` */
     uint64_t preloaded;
-    /* The bytes of the entry at index `preloaded` while `decoded` is its view; otherwise NULL. This
-     * cache saves decoding most entries twice. */
+    /* The raw log entry at index `preloaded`, if `decoded` still holds its decoded form; otherwise
+     * NULL. With this cache, most entries are decoded only once for preloading and applying. */
     const void *decoded_entry;
     struct command_entry_view decoded;
-    struct preload leases; /* Used by state_leases_preload */
+    struct preload leases; /* Preloads the rows of leases, for state_leases_preload() */
     uint64_t leases_id;    /* The lease that `leases` is preloading, if leases.has_ranges is set */
-    struct preload expiring;    /* Preloads the rows that state_expiring reads */
-    uint64_t expiring_until_ms; /* The time up to which `expiring` preloads; 0 if it is idle */
+    /* Preloads the rows that list keys by expiry time, for state_expiring(). */
+    struct preload expiring;
+    /* The latest expiry time that `expiring` preloads; 0 if it is idle. */
+    uint64_t expiring_until_ms;
     struct preload readers[STATE_READERS];
 };
 
@@ -479,8 +489,9 @@ static int apply_new(struct state *state, const struct command_view *command,
     }
 }
 
-/* Adds the details to a successful result that are needed to give a client's retry the same
- * response: see struct state_result. */
+/* Completes a successful result with the details from which a client's retry can get the same
+ * response. `refused_at` gets the flags of enum command_mark. For a COMMAND_GRANT, `present` gets
+ * the version of the users and roles, and whether access control is enabled. */
 static void marks_add(const struct state *state, enum command_type type,
                       struct state_result *result)
 {
@@ -615,9 +626,10 @@ static int apply_compact(struct state *state, struct command_view *command, int 
     return compacted_set(state, revision);
 }
 
-/* Applies one step of an import, and marks all revisions below import->floor as compacted.
- * Otherwise etcd clients could mistake this cluster's history for that of the source. Setting
- * changes_lost makes watchers query the history, where they learn of the floor. */
+/* Applies one step of an import from another store, and marks all revisions below import->floor as
+ * compacted. Otherwise etcd clients could mistake this cluster's history for that of the other
+ * store. Setting changes_lost makes watchers query the history, where they learn of the compaction.
+ */
 static int apply_import(struct state *state, const struct command_view *command,
                         struct state_result *ret_result)
 {
@@ -813,8 +825,8 @@ bool state_ranges_preload(struct state *state, enum state_reader reader,
                           void *context)
 {
     struct preload *preload = &state->readers[reader];
-    /* Announce up to twice: in the first round the engine may only find out that pages are not in
-     * memory. */
+    /* Call `announce`, which names the ranges to preload, up to twice. While the engine believes
+     * that the index is in memory, the first call only tests that belief, and preloads nothing. */
     for (int i = 0; i < 2 && !preload->has_ranges; i++) {
         preload->has_ranges = tiers_preload_is_needed(preload->engine);
         announce(context, preload->engine);

@@ -1,10 +1,12 @@
-/* Applies changes to the catalog of nodes, services and health checks, and stores them.
+/* Applies changes to the catalog of nodes, services and health checks, and stores them. Each of
+ * these *items* is stored as one row in the engine.
  *
- * 1. Run the command's steps on a copy of the catalog (naming/catalog_txn.h). If a step is refused,
- *    discard the copy.
+ * 1. Run the command's operations (*steps*) on a copy of the catalog (naming/catalog_txn.h). If a
+ *    step is refused, discard the copy.
  * 2. For each changed item, write its row, and start or end its lease. The *timer* of a check is a
  *    lease.
- * 3. *Touch* the topics of each changed item: mark the queries whose results may have changed.
+ * 3. *Touch* the topics of each changed item. A *topic* stands for a group of queries, and touching
+ *    it notes that their results may have changed.
  * 4. At the end of the log entry, add the cluster's members, and publish the catalog to other
  *    threads.
  */
@@ -254,8 +256,9 @@ static int step_apply(struct names *names, struct catalog_txn *txn, const struct
     struct naming_item item;
     enum naming_refusal refusal = NAMING_INVALID;
     const enum naming_verb verb = *(const unsigned char *)op->key;
-    /* Refuse the newer verbs below cluster version 2 (has_limits). A member of release 0.2 refuses
-     * them, and all members must agree. */
+    /* Refuse the kinds of steps from NAMING_PROBE on, unless the cluster version is at least 2
+     * (has_limits). A member of release 0.2 refuses them, and all members must compute the same
+     * result. */
     const bool is_known = verb < NAMING_PROBE || names->store->has_limits;
     if (op->value_len <= NAMING_ITEM_BYTES_MAX &&
         naming_item_decode(op->value, op->value_len, &item)) {
@@ -294,7 +297,8 @@ int names_apply(struct names *names, struct command_view command, struct state_r
         ret_result->refused_at = ret_result->status != 0 ? i : 0;
     }
     if (error == 0 && ret_result->status == 0) {
-        /* Lift the limit: ending the transaction removes at most one node for each change. */
+        /* Turn off the limit on the number of changes. The rest is bounded anyway:
+         * catalog_txn_end() removes at most one catalog node for each change so far. */
         txn.changes_max = 0;
         error = catalog_store(names, &txn);
     }

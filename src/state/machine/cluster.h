@@ -8,7 +8,8 @@
 #include "state/machine/member_table.h"
 
 /* The keys in TIERS_SPACE_SYSTEM that hold the cluster's id, and its id before the last reset. A
- * reset writes CLUSTER_KEY_BEFORE first. */
+ * reset (COMMAND_CLUSTER_RESET) starts a new cluster with a new id and one member. It writes
+ * CLUSTER_KEY_BEFORE first. */
 #define CLUSTER_KEY        "cluster"
 #define CLUSTER_KEY_BEFORE "cluster/before"
 

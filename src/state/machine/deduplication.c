@@ -1,4 +1,5 @@
-/* Deduplicates commands by their request ids. deduplication.h has the rules.
+/* Deduplicates commands by their request ids. deduplication.h has the rules. Results are saved in
+ * two tables: one for ids that clients chose, and one for ids of nodes that forward a request.
  *
  * 1. once_check looks up the id. A repetition gets the saved result, or STATE_FORGOTTEN if that was
  *    evicted.
@@ -71,8 +72,9 @@ static void age_by_wall_clock(struct once *once, uint64_t time_ms)
     clients->mark = time_ms > clients->mark ? time_ms : clients->mark;
 }
 
-/* Returns the lowest age stamp that has not expired. The leader reports elapsed time in steps, so a
- * row may seem one step older than it is. Rows are therefore kept one step longer. */
+/* Returns the lowest age stamp that has not expired. From cluster version 3 on, the age advances
+ * only after COMMAND_ELAPSED_MS_MIN have passed, so a row may seem that much older than it is. Rows
+ * are therefore kept that much longer. */
 static uint64_t age_kept_ms(const struct once *once)
 {
     const uint64_t span_ms = ONCE_AGE_MS + (once->is_strict ? COMMAND_ELAPSED_MS_MIN : 0);
@@ -81,7 +83,8 @@ static uint64_t age_kept_ms(const struct once *once)
 
 /* ---- Repeated commands ---- */
 
-/* The number of operations before the guards: the id, the author and the note. */
+/* Counts the operations at the start of a command that only describe it: its request id, its author
+ * and its note. */
 static uint32_t leading_count(struct command_view command)
 {
     uint32_t n = 0;
@@ -109,8 +112,9 @@ static bool has_counts(struct command_view command)
 }
 
 /* Adapts the saved result `first` to a repeated command. A result refers to operations by index,
- * and the repetition may add or omit an author or a note, so the indexes are shifted. If the saved
- * counts cannot belong to this command, the status becomes STATE_FORGOTTEN. */
+ * and the repetition may add or omit an author or a note, so the indexes are shifted. `counts` has
+ * the number of deleted keys for each operation. If its length does not fit this command, the
+ * status becomes STATE_FORGOTTEN. */
 static int adapt_saved_result(const struct state_result *first, const struct command_view *command,
                               struct state_result *ret_result)
 {
@@ -177,8 +181,8 @@ int once_check(struct once *once, const struct store *store, uint64_t index,
     const struct command_op request = request_of(*command);
     *ret_is_new = false;
     if (request.expires_ms != 0) {
-        /* The leader reports elapsed time. Open a row to store the new age, even if all commands of
-         * the entry are refused. */
+        /* In this field the leader reports the time that has elapsed. Open a row to store the new
+         * age, even if all commands of the entry are refused. */
         age_add(once, request.expires_ms);
         const int error = requests_begin(&once->clients, index);
         if (error != 0) {
@@ -268,7 +272,8 @@ static int clients_end(struct once *once, struct store *store, uint64_t index)
     return 0;
 }
 
-/* Evicts old rows of forwarded results, and then stores the entry's row with the updated mark. */
+/* Evicts old rows of forwarded results, and then stores the current log entry's row. That row
+ * includes `mark`, the log index of the last evicted row. */
 static int forwarded_end(struct once *once, struct store *store)
 {
     struct requests *forwarded = &once->forwarded;

@@ -1,5 +1,6 @@
-/* Collects the changes of user keys while a log entry is applied, for the history and for watchers.
- */
+/* Collects the changes of user keys while a log entry is applied. Watchers get a list of the
+ * changed records. The history gets the entry's *outcome*: an encoded record of which keys changed,
+ * with their revisions and metadata. */
 #include "state/machine/effects.h"
 
 #include "base/array.h"
@@ -26,8 +27,9 @@ static void change_keep(struct effects *effects, const struct tiers_record *reco
     effects->changes[effects->n_changes++] = record;
 }
 
-/* Engine callback for each changed key. Adds the change to the outcome and to the list of changes,
- * and calls the key_changed hook, as far as each is wanted. */
+/* Engine callback for each changed key. Adds the change to the outcome, adds it to the list of
+ * changes, and calls the key_changed hook. Each of the three happens only if effects->wanted asks
+ * for it. */
 static void changed(void *context, const struct tiers_record *record)
 {
     struct effects *effects = context;
@@ -58,8 +60,9 @@ static void changed(void *context, const struct tiers_record *record)
     }
 }
 
-/* Engine callback for the version that a change replaces. Reports it to the hook, and retains it
- * while the limits allow. */
+/* Engine callback for the old version of a key that a change replaces. Passes it to the
+ * key_replaced hook, and retains it in `formers`, up to EFFECTS_FORMERS_MAX records and
+ * FORMERS_BYTES_MAX bytes. */
 static void former_keep(void *context, const struct tiers_record *record)
 {
     struct effects *effects = context;

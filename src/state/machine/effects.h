@@ -1,6 +1,10 @@
-/* Collects the changes of a log entry while it is applied: see struct state_effects. The engine
- * reports each changed key through a callback, which is installed only if the hooks ask for
- * changes. Runs on the Raft loop. */
+/* Collects the changes of user keys while a log entry is applied: see struct state_effects.
+ * Watchers get a list of the changed records. The history gets the entry's *outcome*: an encoded
+ * record of which keys changed, with their revisions and metadata.
+ *
+ * The engine reports each changed key through a callback, which is installed only if struct
+ * state_hooks asks for changes. Runs on the Raft loop.
+ */
 #ifndef TIERKV_STATE_MACHINE_EFFECTS_H
 #define TIERKV_STATE_MACHINE_EFFECTS_H
 
@@ -15,12 +19,13 @@ struct effects {
     struct tiers *tiers;
     bool observes; /* The callback for changed keys is installed in the engine */
     struct state_hooks wanted;
-    bool with_expiry;  /* Outcomes include the expiry times of keys: see outcome_add */
-    bool needed;       /* The history needs the outcome of the present entry */
-    bool is_muted;     /* Changes are ignored, because they belong to an import */
-    uint32_t command;  /* Index of the current command in its entry */
-    uint64_t time_ms;  /* Time of the current command, by the cluster's clock */
-    bool is_unordered; /* The current command does not list the keys that it changes */
+    bool with_expiry; /* Outcomes include the expiry times of keys: see outcome_add */
+    bool needed;      /* The history needs the outcome of the present entry */
+    bool is_muted;    /* Changes are ignored, because they belong to an import */
+    uint32_t command; /* Index of the current command in its entry */
+    uint64_t time_ms; /* Time of the current command, by the cluster's clock */
+    /* The current command changes keys without naming them, as the end of a lease does. */
+    bool is_unordered;
     struct outcome outcome;
     struct outline_buffer outline_buffer;
     const struct outline *outline;

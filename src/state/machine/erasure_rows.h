@@ -12,8 +12,9 @@
 #include "state/machine/store.h"
 
 /* Number of erasures that are kept. Each further erasure removes the oldest row. */
-#define ERASURE_ROWS_MAX       8192
-#define ERASURE_ROWS_EARLY_MAX 256 /* The limit below cluster version COMMAND_VERSION_OF_REPAIR */
+#define ERASURE_ROWS_MAX 8192
+/* Replaces ERASURE_ROWS_MAX while the cluster version is lower than COMMAND_VERSION_OF_REPAIR. */
+#define ERASURE_ROWS_EARLY_MAX 256
 
 /* Calls `visit` for each stored erasure, the oldest first. */
 int erasure_rows_each(struct store *store, state_erasure_visit visit, void *context);

@@ -18,7 +18,8 @@
 
 #define BUCKETS       (1u << 19)
 #define DISTANCE_MASK ((uint64_t)FORGOTTEN_CHUNKS * FORGOTTEN_CHUNK_IDS - 1)
-/* The most blocks that expire with one log entry. An entry adds at most one block. */
+/* The most blocks that are removed while one log entry is applied. That is enough to keep up, since
+ * an entry adds at most one block. */
 #define EXPIRED_MAX 32
 
 struct forgotten_block {

@@ -1,4 +1,5 @@
-/* Applies the steps of a migration from another store, which import.h lists.
+/* Applies the steps of a migration from another store, the *source*. import.h lists the steps. A
+ * *run* is one attempt at an import; it has an id, and numbers its steps.
  *
  * The progress is stored in one row. Its value has six little-endian u64 (flags, run, number,
  * ended, floor, began_ms), and then the name of the source.
@@ -60,7 +61,8 @@ static int refuse(struct state_result *result, enum command_import_refusal refus
     return 0;
 }
 
-/* Takes the next revision, or `least` if that is higher. */
+/* Advances the store's revision for the current command: by one, or to `least` if that is higher.
+ */
 static void revision_take(struct store *store, uint64_t least)
 {
     tiers_revision_skip(store->tiers, least > 0 ? least - 1 : 0);

@@ -292,14 +292,16 @@ static int keys_collect_up_to(struct store *store, uint64_t id, size_t bytes_max
     const int more = key_rows_scan(store, STORE_ROW_LEASE_KEY, id, id + 1, visit_key,
                                    &(struct key_each){key_collect, ret_ending}, &has_passed);
     if (has_passed) {
-        /* If this is a replay, deleting the skipped key originally took a revision. */
+        /* A damaged row was skipped. If the log is being replayed, the row's key was probably
+         * deleted when this command first ran, which took a revision. So take one now too. */
         (void)store_revision_guess(store);
     }
     return more;
 }
 
-/* Collects the keys of the lease that the current command will delete or unlock, and counts them as
- * work. Returns 0 if these are all its keys, 1 if more remain, or a TIERS_ code. */
+/* Collects the keys of the lease that the current command will delete or unlock, and counts them
+ * towards the limit on the work of one log entry. Returns 0 if these are all its keys, 1 if more
+ * remain, or a TIERS_ code. */
 static int keys_collect(struct store *store, const struct state_lease *lease,
                         struct ending *ret_ending)
 {
@@ -328,8 +330,8 @@ static int delete_key_row(struct store *store, uint64_t lease, const void *key, 
     return store_row_delete(store, row, sizeof(row));
 }
 
-/* Deletes or unlocks one key of a lease that ends. Starts the key's lock delay, if the lease has
- * one. */
+/* Deletes or unlocks one key of a lease that ends. If the lease holds the key's lock and has a lock
+ * delay, starts that delay, during which nobody can acquire the lock. */
 static int key_end(struct store *store, const struct state_lease *lease, const void *key,
                    size_t key_len)
 {
@@ -358,8 +360,9 @@ static int key_end(struct store *store, const struct state_lease *lease, const v
         bool existed;
         return store_delete(store, key, key_len, &existed);
     }
-    /* The key stays. Its lock counts as free once the lease is gone, but the leader must still
-     * rewrite a key that names an ended session (an "orphan"). */
+    /* The key stays, and its lock counts as free once the lease is gone. If the lease is a Consul
+     * session, list the key as an "orphan": it still names the session as its holder, so the leader
+     * must rewrite it later. */
     if (holds && lease->is_session) {
         error = session_orphan_add(store, lease->id, key, key_len);
         if (error != 0) {

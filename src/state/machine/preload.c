@@ -19,7 +19,8 @@
 
 #include <string.h>
 
-/* Once this many operations are announced, no further entry joins the preload. */
+/* Once the announced log entries have this many operations, no further entry is added to the same
+ * preload. */
 #define OPS_ENOUGH 1024
 /* The fixed cost of a scan, counted in keys. A scan may have to skip many deleted keys. */
 #define SCAN_KEYS 128
@@ -176,8 +177,9 @@ static void checks_add(struct preload *preload, const struct names *names, const
     }
 }
 
-/* Announces the rows that may be removed together with the item: all rows of its node with a higher
- * enum naming_kind. */
+/* Announces the rows that may be removed together with a catalog item. The kinds of items are
+ * ordered: node, service, check, session check. This announces all rows of the item's node whose
+ * kind comes after the item's. */
 static void dependents_add(struct preload *preload, const struct naming_item *item)
 {
     const struct naming_item node = {.kind = NAMING_NODE, .node = item->node};
@@ -324,13 +326,15 @@ static void commands_add(struct preload *preload, const struct names *names, uin
     }
     static const enum store_row of_ids[] = {STORE_ROW_REQUESTS, STORE_ROW_FORWARDED,
                                             STORE_ROW_FORGOTTEN};
-    /* An entry with request ids appends a row to their tables, and may remove the oldest rows. */
+    /* Request ids are remembered in these three tables. An entry with ids may append a row to each,
+     * and remove the oldest rows. So announce both ends of each table. */
     for (size_t i = 0; has_requests && i < sizeof(of_ids) / sizeof(of_ids[0]); i++) {
         numbered_add(preload, of_ids[i], index);
         numbered_add(preload, of_ids[i], 0);
     }
     if (ended_ms != 0) {
-        /* Ending a session also removes expired lock delays: see session_delays_sweep. */
+        /* Ending a session also removes the rows of expired lock delays (the times during which an
+         * ended session's locks cannot be acquired). */
         rows_add(preload, STORE_ROW_DELAY, 1, ended_ms, COMMAND_RANGE_KEYS_MAX, false);
     }
 }
@@ -339,7 +343,8 @@ bool preload_entry(struct preload *preload, const struct names *names, uint64_t 
                    struct command_entry_view entry)
 {
     if (!tiers_preload_is_needed(preload->engine)) {
-        /* In this first pass the engine only samples whether the pages are in memory. */
+        /* The engine assumes that the index is in memory. So this pass preloads nothing, and only
+         * lets the engine test some of the pages. */
         commands_add(preload, names, index, entry);
         if (!tiers_preload_is_needed(preload->engine)) {
             return false;
@@ -354,8 +359,8 @@ bool preload_entry(struct preload *preload, const struct names *names, uint64_t 
 
 void preload_leases(struct preload *preload, uint64_t lease, size_t keys_max)
 {
-    /* Announce up to twice: the first time, the engine may only find out that pages are not in
-     * memory. */
+    /* Announce up to twice. While the engine assumes that the index is in memory, the first
+     * announcement only tests that assumption, and preloads nothing. */
     for (int i = 0; i < 2 && !preload->has_ranges; i++) {
         if (lease == 0) {
             rows_add(preload, STORE_ROW_LEASE, 0, UINT64_MAX, UINT32_MAX, false);
@@ -371,8 +376,8 @@ void preload_expiring(struct preload *preload, uint64_t until_ms, size_t n_max)
     preload->scan_keys_max = SCAN_KEYS + n_max;
     rows_add(preload, STORE_ROW_EXPIRES, 0, until_ms, n_max, true);
     if (!preload->has_ranges) {
-        /* The engine has only sampled a page. Announce again, in case that page was not in memory.
-         */
+        /* The engine assumed that the index is in memory, and used the announcement only to test a
+         * page. If that page was missing, a second announcement starts the preload. */
         rows_add(preload, STORE_ROW_EXPIRES, 0, until_ms, n_max, true);
     }
 }

@@ -1,13 +1,13 @@
 /* Checks and deletes the key ranges of one transaction.
  *
  * 1. ranges_open cuts the key space at all range bounds, into disjoint *pieces*.
- * 2. ranges_check scans each piece in a range once, and checks the guards and limits. It may refuse
- *    the transaction.
+ * 2. ranges_check scans each piece in a range once, and checks the limits and the transaction's
+ *    conditions on ranges (*guards*). It may refuse the transaction.
  * 3. ranges_delete scans the pieces that may have keys again, and deletes those keys.
  *
  * A scan also has to skip deleted keys that are not yet flushed. Their number differs between
- * nodes, so no limit may count them. To bound that cost, no piece is scanned more often than
- * necessary.
+ * nodes, and all nodes must refuse the same transactions, so no limit may count them. To bound that
+ * cost, no piece is scanned more often than necessary.
  */
 #include "state/machine/ranges.h"
 
@@ -123,8 +123,8 @@ static int key_count(void *context, const struct tiers_row *row)
 }
 
 /* Counts the keys of a piece, unless that was done before, and adds them to the transaction's
- * totals. If a replay meets damage, marks the command as doubtful (see replay_doubts.h), and counts only
- * the readable keys. */
+ * totals. If a replay of the log meets a damaged index, counts only the readable keys, and sets
+ * store->is_doubtful: the command's original result is then unknown. */
 static int piece_check(struct ranges *ranges, struct store *store, struct piece *piece,
                        bool deletes)
 {

@@ -1,8 +1,9 @@
-/* Makes the state consistent again after a salvage has dropped unreadable rows. reconcile.h lists
- * the cases.
+/* Makes the state consistent again after a salvage, which drops the unreadable keys and internal
+ * records (*rows*) of a damaged index. reconcile.h lists the cases.
  *
  * 1. For each user key with a lease, a lock or an expiry time, recreate missing leases and rows.
- * 2. In the catalog, recreate missing timers, and remove items whose parent or session is lost.
+ * 2. In the catalog of services, recreate the missing timers of health checks, which are leases.
+ *    Remove the items whose parent (node, service or check) or session is lost.
  * 3. Record in the row SALVAGED_KEY that the work is done.
  *
  * An error stops the work, which the next start repeats. A scan callback must not change the store,
@@ -68,9 +69,9 @@ static int ensure_row(struct store *store, enum store_row kind, uint64_t number,
     return store_row_put(store, row, sizeof(row), key, key_len);
 }
 
-/* Handles a locked key that is not listed among the keys of its holder. If the holder's lease is
- * still alive, the row was lost, and is recreated. Otherwise the key is recorded as an orphan (see
- * session.h). */
+/* Handles a locked key that is not listed among the keys of `holder`, the lease that locked it. If
+ * that lease is still alive, the listing row was lost, and is recreated. Otherwise the key is
+ * recorded as an orphan: a key that names an ended holder, and that the leader rewrites later. */
 static int holder_reconcile(struct store *store, uint64_t holder, const void *key, size_t key_len)
 {
     bool lasts = false, is_over = false;
@@ -86,9 +87,9 @@ static int holder_reconcile(struct store *store, uint64_t holder, const void *ke
                       key, key_len);
 }
 
-/* Recreates the missing leases and rows of one user key. A lock's holder is recreated as a session.
- * The key may outlive its holder, and only the end of a session releases the lock visibly for all
- * clients. */
+/* Recreates the missing leases and rows of one user key. The lease that holds the key's lock is
+ * recreated as a Consul session. The key may outlive that lease, and only after the end of a
+ * session is the key rewritten, so that all clients see the lock released. */
 static int key_reconcile(struct store *store, const void *key, size_t key_len)
 {
     struct store_key found;

@@ -6,8 +6,9 @@
 
 #include <time.h>
 
-/* The latest plausible Unix time, in the year 2223. Its microseconds become a revision, and
- * JavaScript's integers are exact up to 2^53, which leaves 10^15 revisions. */
+/* The latest plausible Unix time, in the year 2223. The time in microseconds becomes the store's
+ * revision. JavaScript's integers are exact only up to 2^53, and this limit leaves 10^15 revisions
+ * below that. */
 #define SECONDS_MAX INT64_C(8000000000)
 #define BUMP_GUESS  100000000
 
@@ -44,10 +45,11 @@ int rollback_open(struct tiers *tiers, struct store *ret_store)
     return tiers_scan(tiers, TIERS_SPACE_SYSTEM, "a", 1, NULL, 0, row_load, ret_store);
 }
 
-/* Checks whether the lease and the lock (`claims`) of an earlier version still exist. Clears the
- * lock if its holder has ended. Sets *ret_ends if the key must stay absent, because it was deleted
- * with its lease or its holder. The state does not tell whether an ended session deleted its keys,
- * so such a key counts as deleted unless it still exists. */
+/* Checks whether the lease of a key's earlier version, and the lease that held its lock, still
+ * exist. Both are in `claims`. Clears the lock if its holder has ended. Sets *ret_ends if the key
+ * must stay absent, because it was deleted when one of these leases ended. The state does not tell
+ * whether an ended holder deleted its keys, so such a key counts as deleted unless it still exists.
+ */
 static int claims_check(struct store *store, const struct rollback_key *earlier,
                         struct tiers_claims *claims, bool *ret_ends)
 {

@@ -50,9 +50,10 @@ int rollback_open(struct tiers *tiers, struct store *ret_store);
  * is out of range. */
 int rollback_put(struct store *store, uint64_t index, const struct rollback_key *earlier);
 
-/* Deletes the plans and candidates of rollouts, which may have been aborted since the backup. Keys
- * without a lease in the rollouts' folder belong to the user, and stay. Each deletion uses up one
- * log index. Returns 0 or a TIERS_ code. */
+/* Deletes the keys of unfinished rollouts (staged changes of a value), because a rollout may have
+ * been aborted since the backup. These are the keys with a lease under the prefix FORM_STAGE; the
+ * other keys there belong to the user, and stay. Each deletion uses up one log index. Returns 0 or
+ * a TIERS_ code. */
 int rollback_rollouts(struct tiers *tiers);
 
 #endif

@@ -106,7 +106,8 @@ int rule_rows_apply(struct rule_rows *rows, struct command_view command,
     }
     struct rules_change change;
     const struct rules *after = NULL;
-    /* A change sorts all rules, so its cost grows with their number. */
+    /* Count this change towards the limit on the work of one log entry. A change sorts all rules,
+     * so its cost grows with their number. */
     rows->store->entry_work += rows->rules->n;
     int refusal = RULES_INVALID;
     if (rules_change_decode(op.value, op.value_len, &change)) {

@@ -22,8 +22,9 @@ struct requests {
     struct saved_row *oldest, *newest;
     struct saved_row *open; /* The row of the entry being applied; NULL until requests_begin */
     uint64_t bytes;         /* Memory charged for all results; the same on all nodes */
-    /* Two numbers that the table's owner maintains. They are stored with each row, and loaded from
-     * the newest. */
+    /* deduplication.c maintains these two numbers. `age_ms` is the clock by which results expire.
+     * `mark` is the latest wall-clock time seen or, in the table of forwarded requests, the log
+     * index of the last evicted row. Both are stored with each row, and loaded from the newest. */
     uint64_t age_ms, mark;
 };
 

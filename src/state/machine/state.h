@@ -2,7 +2,10 @@
  * members, users, rules and services in memory. Only this module changes replicated data. A result
  * depends only on the state and the log entry.
  *
- * The *Raft loop* is the one thread that applies entries.
+ * - The *Raft loop* is the one thread that applies entries.
+ * - A *guard* is a condition of a transaction.
+ * - A *reset* starts a new cluster with the data of one member.
+ * - A *salvage* drops the unreadable keys of a damaged index.
  */
 #ifndef TIERKV_STATE_MACHINE_STATE_H
 #define TIERKV_STATE_MACHINE_STATE_H
@@ -32,7 +35,9 @@ enum state_status {
     STATE_TOO_MANY,     /* The command would touch too many keys: see COMMAND_RANGE_KEYS_MAX */
     STATE_MORE,      /* LEASE_END has handled only some keys; the leader repeats it for the rest */
     STATE_TOO_EARLY, /* Not all members know this command: see COMMAND_CLUSTER_VERSION */
-    STATE_POSTPONED, /* Does not fit into this entry; the leader proposes the command again */
+    /* Skipped, mostly because the entry has reached its limit of work; the leader proposes the
+     * command again. */
+    STATE_POSTPONED,
     STATE_FORGOTTEN, /* The request may have been executed before; its result is gone (deduplication.h) */
     STATE_TOO_MANY_IDS, /* There is no room to remember the request id */
     STATE_IMPORTING,    /* An import is running, and blocks other writes: see state_import */
@@ -47,7 +52,8 @@ struct state_result {
      * `refused_at` holds bits of enum command_mark. Other commands have their own uses for
      * `present`: see for example replica_grant_new(). */
     uint32_t refused_at;
-    /* In a saved result, the number of operations before the guards; 0 if unknown. */
+    /* In a result that is saved under a request id: how many operations at the command's start hold
+     * the id, the author and the note; 0 if unknown. */
     uint32_t n_leading;
     uint64_t present;
     /* The number of keys that each operation has changed, if the command is a transaction with a
@@ -111,7 +117,7 @@ struct state_import {
 
 #define STATE_COPIES_MAX 64
 
-/* A finished copy from or to another store: see finished_copies.h. */
+/* A finished import of keys from another store, or export to one: see finished_copies.h. */
 struct state_copy {
     /* The revisions at which this cluster and the other store had the same keys. */
     uint64_t revision, other_revision;
@@ -156,7 +162,9 @@ struct state_hooks {
     /* Called before applying an entry whose effects will have `outcome_needed` set. Requires
      * `outcomes`. */
     void (*outcome_due)(void *context, uint64_t index);
-    bool outcomes; /* This flag and the next two request optional fields of struct state_effects */
+    /* Fill in `outcome` and `outline` of struct state_effects. The next two flags do the same for
+     * its fields `changes` and `formers`. */
+    bool outcomes;
     bool changes, formers;
 };
 void state_hooks_set(struct state *state, const struct state_hooks *hooks);

@@ -261,8 +261,9 @@ int store_put(struct store *store, const struct command_op *op, uint64_t flags,
     const struct indexed_fields was =
         old != NULL ? indexed_fields_of(old) : (struct indexed_fields){0};
     if (store->is_doubtful) {
-        /* Write no expiry row, because expiry must not delete a key whose state is unknown. The
-         * lease's row is safe: ending a lease only takes a revision for a hidden key. */
+        /* Write no expiry row, because expiry must not delete a key whose state is unknown. Listing
+         * the key under its lease is safe: the end of a lease does not delete a hidden key, it only
+         * takes a revision. */
         const int error = update_rows_for_put(store, op, &was, 0, claims);
         if (error != 0) {
             return error;
@@ -288,7 +289,8 @@ int store_put(struct store *store, const struct command_op *op, uint64_t flags,
 int store_put_meta(struct store *store, const struct command_op *op, const struct tiers_meta *meta,
                    const struct tiers_claims *claims, const struct store_key *old)
 {
-    /* The caller handles the store's revision; the key gets those in `meta`. */
+    /* The caller must have set the store's revision already. The key gets its revisions from
+     * `meta`. */
     assert(store->taken);
     const struct indexed_fields was =
         old != NULL ? indexed_fields_of(old) : (struct indexed_fields){0};

@@ -28,7 +28,7 @@ struct store {
     struct tiers *tiers;
     uint64_t revision;         /* The latest revision */
     uint64_t time_ms;          /* Time of the current command, by the cluster's clock */
-    bool taken;                /* The current command has taken `revision` */
+    bool taken;                /* The current command has already advanced `revision` */
     uint64_t expires_first_ms; /* No key expires before this time */
     struct state_clock clock;
     /* Some key may have a lease, a lock or an expiry time. While this is false, writes can skip the
@@ -43,9 +43,10 @@ struct store {
      * see replay_doubts.h. */
     bool is_doubtful;
     struct doubts doubts;
-    bool entry_is_doubtful; /* A replayed command of this entry called store_revision_guess */
-    bool has_swept;         /* The current entry has already removed expired lock delays */
-    size_t entry_work;      /* Work of the current entry so far, in keys */
+    /* Damage hides whether some replayed command of this log entry originally changed anything. */
+    bool entry_is_doubtful;
+    bool has_swept; /* The current log entry has already removed the rows of expired lock delays */
+    size_t entry_work; /* Work of the current entry so far, in keys */
     /* Number and total length of the keys of the leases that the current command has ended. */
     size_t n_ended, ended_bytes;
 };
@@ -54,7 +55,8 @@ struct store {
  * itself begin with lower-case letters instead. */
 enum store_row {
     STORE_ROW_ACCESS = 'A', /* Users and roles: see access.h */
-    STORE_ROW_DELAY = 'D',  /* Lock delays: see session.h */
+    /* Lock delays, in which an ended session's locks cannot be acquired: see session.h. */
+    STORE_ROW_DELAY = 'D',
     STORE_ROW_ORPHAN = 'O',
     STORE_ROW_ERASURE = 'E', /* Erasures of earlier versions: see erasure_rows.h */
     STORE_ROW_LEASE_KEY = 'K',
@@ -93,8 +95,8 @@ static inline void store_command(struct store *store)
 }
 /* Returns the revision of the current command. The command's first call takes the next revision. */
 uint64_t store_revision(struct store *store);
-/* Like store_revision, if damage makes it unknown whether the command changes anything. A replay
- * records the revision as a guess: see replay_doubts.h. */
+/* Like store_revision, for when damage hides whether the command changes anything. During a replay
+ * it also records that the command may originally have taken no revision: see replay_doubts.h. */
 uint64_t store_revision_guess(struct store *store);
 
 /* Whether a command may continue although a read has failed with `error`. Only the sole member of a

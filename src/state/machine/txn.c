@@ -1,12 +1,12 @@
 /* Applies a transaction in two passes, so that nothing ever has to be rolled back:
  *
- * 1. Check all guards, locks, leases and limits against the state before the transaction. The first
- *    failed check refuses the transaction.
+ * 1. Check all *guards* (the transaction's conditions), locks, leases and limits against the state
+ *    before the transaction. The first failed check refuses the transaction.
  * 2. Apply all changes with one revision. An error here is fatal.
  *
  * If damage makes a checked key unreadable, the sole member of a cluster refuses with STATE_HIDDEN.
- * In a replay the transaction becomes *doubtful* instead: its result is unknown, and pass 2 makes
- * its keys unreadable (see replay_doubts.h).
+ * While it replays its log after a restart, the transaction becomes *doubtful* instead: its
+ * original result is unknown, and pass 2 makes its keys unreadable (see replay_doubts.h).
  */
 #include "state/machine/txn.h"
 
@@ -16,8 +16,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
-/* The fixed work charged for a transaction with ranges, counted in keys. Its scans may have to skip
- * many deleted keys. */
+/* A transaction with ranges counts as this many extra keys towards the limit on the work of one log
+ * entry. Its scans may have to skip many deleted keys. */
 #define RANGES_WORK 128
 
 /* ---- Guards ---- */
@@ -75,8 +75,9 @@ static int check_lease(struct store *store, uint64_t lease, int *ret_status)
     return error;
 }
 
-/* Checks that the key to be locked has no lock delay, and that the lease exists. Locks with
- * COMMAND_LOCK_ENDS ignore the delay, because fencing tokens protect them. */
+/* Checks that the locking lease exists, and that the key is not in a lock delay: the time after its
+ * last holder's end in which nobody may lock it. Locks with COMMAND_LOCK_ENDS ignore the delay,
+ * because fencing tokens protect them. */
 static int check_lock(struct store *store, const struct command_op *op, int *ret_status)
 {
     bool delayed = false;
@@ -91,8 +92,10 @@ static int check_lock(struct store *store, const struct command_op *op, int *ret
     return check_lease(store, op->lease, ret_status);
 }
 
-/* Whether a guard may originally have had another result than in this replay. A guard whose
- * revision still matches is reliable, because a client only names revisions that it has seen. */
+/* Whether a guard may originally have had another result than in this replay. After damage,
+ * replayed revisions may be too high, and an overwritten key may have lost its create revision and
+ * version. A guard whose revision still matches the key's is reliable, because a client only names
+ * revisions that it has seen. */
 static bool is_doubtful(const struct store *store, const struct command_op *op,
                         const struct store_key *key)
 {

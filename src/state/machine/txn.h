@@ -1,5 +1,5 @@
-/* Transactions: if all guards hold, all changes are applied with one revision. Runs on the Raft
- * loop. */
+/* Transactions: if all their conditions (guards) hold, all their changes are applied with one
+ * revision. Runs on the Raft loop. */
 #ifndef TIERKV_STATE_MACHINE_TXN_H
 #define TIERKV_STATE_MACHINE_TXN_H
 

@@ -1,6 +1,7 @@
-/* Runs the steps of a command on a private copy of the catalog, and records each changed item.
- * Removing an item also removes the items that depend on it. After a failure (txn->failed), no
- * further change is made.
+/* Runs the operations (*steps*) of a command on a private copy of the catalog, and records each
+ * changed *item*: a node, a service, a health check, or a session's dependency on a check. Removing
+ * an item also removes the items that depend on it. After a failure (txn->failed), no further
+ * change is made.
  *
  * The list of changes keeps a reference to each removed or replaced item. So pointers to items stay
  * valid as long as the transaction.
@@ -148,8 +149,9 @@ static void check_set(struct catalog_txn *txn, const struct naming_item *before,
     }
 }
 
-/* Sets the status of a check. The output is replaced only if the status changes, or if a probed
- * check has no output yet. If the catalog is full, the new output is dropped. */
+/* Sets the status of a health check. Its output text is replaced only if the status changes, or if
+ * the leader runs the check (NAMING_PROBED) and it has no output yet. If the catalog is full, the
+ * new output is dropped. */
 static void status_set(struct catalog_txn *txn, const struct naming_item *before, uint64_t status,
                        const char *output)
 {
@@ -354,8 +356,9 @@ void catalog_txn_lease_ended(struct catalog_txn *txn, uint64_t lease)
     }
 }
 
-/* Removes the agent nodes that the transaction has left empty. Clients keep appearing with new
- * addresses, so their empty nodes would otherwise fill the catalog. */
+/* Removes each catalog node that stands for a client (NAMING_OF_AGENT), if the transaction has
+ * removed its last item. Clients keep appearing with new addresses, so their empty nodes would
+ * otherwise fill the catalog. */
 void catalog_txn_end(struct catalog_txn *txn)
 {
     for (size_t i = 0; i < txn->n_changes; i++) {

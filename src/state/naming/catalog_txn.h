@@ -88,7 +88,8 @@ enum naming_refusal catalog_txn_step(struct catalog_txn *txn, enum naming_verb v
                                      const struct naming_item *item);
 /* Updates the catalog after a lease has ended, which is either a check's timer or a session. */
 void catalog_txn_lease_ended(struct catalog_txn *txn, uint64_t lease);
-/* Removes agent nodes that have become empty. Call it after the last step. */
+/* Removes each catalog node that stands for a client (NAMING_OF_AGENT) and has lost its last item.
+ * Call it after the last step. */
 void catalog_txn_end(struct catalog_txn *txn);
 void catalog_txn_free(struct catalog_txn *txn);
 

@@ -23,10 +23,13 @@ enum naming_kind { NAMING_NODE, NAMING_SERVICE, NAMING_CHECK, NAMING_SESSION_CHE
 enum naming_status { NAMING_PASSING, NAMING_WARNING, NAMING_CRITICAL };
 
 enum naming_flag {
-    /* A node that stands for a client. It is removed together with its last item. */
+    /* A node that stands for a client, in place of its Consul agent. The node is removed together
+     * with its last service or check. */
     NAMING_OF_AGENT = 1,
     NAMING_TAG_OVERRIDE = 2, /* A flag of a service that is only stored and returned to clients */
-    NAMING_LIMIT = 4,        /* Changes the meaning of a NAMING_EXPECT step: see catalog_txn.h */
+    /* Makes a NAMING_EXPECT condition require that the command has so far affected only the
+     * services listed in `tags`: see catalog_txn.h. */
+    NAMING_LIMIT = 4,
     NAMING_PROBED = 8,       /* A check that the leader runs: see checks/definition.h */
     NAMING_MEMBER_DOWN = 16, /* The check of a member that is down: see checks/report.h */
 };
@@ -63,7 +66,8 @@ struct naming_item {
     /* The service is removed after the check has been critical this long; 0 means never. */
     uint64_t deregister_ms;
 
-    uint64_t lease;             /* For a check: its timer, or 0. For a session check: its session */
+    /* For a check: the lease that serves as its timer, or 0. For a session check: its session. */
+    uint64_t lease;
     uint64_t created, modified; /* Revisions of the creation and of the last visible change */
 };
 
