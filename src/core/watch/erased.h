@@ -1,10 +1,11 @@
-/* Records the latest erasures of earlier versions, for the watch hubs (hub.h) of all event loops. A
- * hub may still hold erased versions among its recent changes. So it checks here first, and serves
- * an affected watcher from the history instead.
+/* Records the latest erasures. An erasure removes the earlier versions of a range of keys from the
+ * history. Each event loop caches recent changes for its watchers (hub.h), and that cache may still
+ * hold erased versions. So a loop checks here first, and serves an affected watcher from the
+ * history instead.
  *
  * An erasure takes effect for all loops as soon as it is added. The functions are thread-safe. A
- * mutex is held only for one copy or a few comparisons, and a lookup takes it only for a watcher
- * that is behind an erasure.
+ * mutex is held only for one copy or a few comparisons. A lookup takes it only if it asks for
+ * changes that precede the latest erasure.
  */
 #ifndef TIERKV_CORE_WATCH_ERASED_H
 #define TIERKV_CORE_WATCH_ERASED_H

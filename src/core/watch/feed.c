@@ -1,10 +1,9 @@
 /* Passes the changes of each applied log entry from the Raft thread to the event loops that serve
- * watches.
+ * watches. Each loop has a queue, called its "port".
  *
- * feed_put() builds one reference-counted struct changes, and queues it at each loop's "port". It
- * wakes a loop only if the loop may be watching one of the keys, or if many entries have piled up.
- * If a queue is full or memory runs out, the entry is dropped, and its revision is recorded in
- * port->lost.
+ * feed_put() builds one reference-counted struct changes, and adds it to each port. It wakes a loop
+ * only if the loop may be watching one of the keys, or if many entries have piled up. If a queue is
+ * full or memory runs out, the entry is dropped, and its revision is recorded in port->lost.
  */
 #include "core/watch/feed.h"
 
@@ -323,8 +322,8 @@ void feed_put(struct feed *feed, const struct tiers_record *const *records, size
     struct delivery *deliveries = changes != NULL ? (struct delivery *)(void *)(changes + 1) : NULL;
     unsigned begun = atomic_load(&feed->begun);
     if (changes != NULL) {
-        /* If the feed was restarted, earlier changes may be missing, so the entry covers only its
-         * own revisions. */
+        /* If feed_begin() was called since the last entry, entries may have been skipped. `before`
+         * then says that this object covers only its own revisions. */
         const uint64_t first = changes->n > 0 ? revision_of(changes->records[0]) : revision;
         changes->before = begun == feed->run ? feed->last : first - 1;
         changes->revision = revision;
@@ -380,15 +379,16 @@ int feed_fd(const struct feed *feed, size_t port)
 struct changes *feed_take(struct feed *feed, size_t port_number, uint64_t *ret_lost)
 {
     struct port *port = &feed->ports[port_number];
-    /* Read `lost` before the inbox. Every entry that was queued before that loss is then already in
-     * the inbox. */
+    /* Read `lost`, the revision of the last dropped entry, before taking from the inbox. Every
+     * entry that was queued before the dropped one is then already in the inbox. */
     uint64_t lost = atomic_load(&port->lost);
     if (port->next == NULL) {
         port->next = inbox_take(port->inbox);
     }
     if (port->next == NULL) {
         if (atomic_load(&port->lost) != lost) {
-            /* inbox_take() may have consumed the wake-up for the new loss. */
+            /* Another entry was dropped meanwhile, and inbox_take() may have consumed the wake-up
+             * for it. So wake the loop again. */
             inbox_wake(port->inbox);
         }
         *ret_lost = lost;

@@ -38,8 +38,9 @@ struct feed *feed_new(size_t n_ports);
 /* Frees the feed, which may be NULL. No other thread may still use it. */
 void feed_free(struct feed *feed);
 
-/* Publishes the changes of one entry, with the arguments of replica_options.on_changes. Only the
- * Raft thread calls it. No entry with changes may be skipped between two calls, unless feed_begin()
+/* Queues the changes of one log entry for the loops. `records` are the new versions; if it is NULL,
+ * the entry counts as dropped. `formers` are versions that the entry replaced. Only the Raft thread
+ * calls this function. No entry with changes may be skipped between two calls, unless feed_begin()
  * was called. */
 void feed_put(struct feed *feed, const struct tiers_record *const *records, size_t n,
               uint64_t revision, const struct tiers_record *const *formers, size_t n_formers);
@@ -47,8 +48,8 @@ void feed_put(struct feed *feed, const struct tiers_record *const *records, size
  * to resume calling feed_put(). */
 void feed_begin(struct feed *feed);
 
-/* Returns the record of erasures that may affect the feed's entries. It is valid as long as the
- * feed. */
+/* Returns the list of key ranges whose earlier versions were recently erased. The feed's entries
+ * may still hold such versions. The list is valid as long as the feed. */
 struct erased *feed_erased(struct feed *feed);
 
 /* Returns the memory of the entries that are queued for the slowest loop. Any thread may call it.

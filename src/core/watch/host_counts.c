@@ -32,8 +32,9 @@ static enum host_counts_state state_of(const struct delivery_report *report)
 static enum host_counts_state poll_judge(const struct spectator *spectator, uint64_t now_ms)
 {
     const struct delivery_report *report = spectator->delivery;
-    /* Skip ordinary watchers, and polls for a rollout's plan. A host may poll for the plan on one
-     * node, and for its keys on another. */
+    /* Skip watchers that send no report, and polls for the plan of a staged rollout (keys below
+     * FORM_STAGE). A host may poll for the plan on one node and for its keys on another, and must
+     * not be counted on both nodes. */
     if (report == NULL || (spectator->keys.from_len >= FORM_STAGE_BYTES &&
                            memcmp(spectator->keys.from, FORM_STAGE, FORM_STAGE_BYTES) == 0)) {
         return HOST_COUNTS_STATES;

@@ -1,7 +1,9 @@
-/* Delivers changes of keys to the watchers of one event loop. hub.h explains why none is missed or
- * repeated.
+/* A hub delivers changes of keys to the watchers of one event loop. hub.h explains why no change is
+ * missed or repeated. The "feed" (feed.h) brings the changes from the Raft thread. A "page" is a
+ * batch of events for a watcher, and a watcher's "position" is the revision up to which it has seen
+ * everything.
  *
- * - hub_put() takes a log entry from the feed (feed.h), stores it in `recent`, and marks the
+ * - hub_put() takes a log entry from the feed, stores it in the ring buffer `recent`, and marks the
  *   watchers of its keys as "behind".
  * - A watcher that is behind, and is ready for more data, joins the queue `due`.
  * - hub_run() gives each due watcher one page of events from `recent`. If `recent` lacks them, it
@@ -25,7 +27,7 @@
 /* A page with more events needs the approval of options.admit, and its buffer is freed at the end
  * of hub_run(). */
 #define EVENTS_KEPT_MAX 4096
-/* Most concurrent history queries. Further watchers wait. */
+/* The maximum number of concurrent history queries. Further watchers wait. */
 #define READINGS_MAX 4
 
 /* A watched key range, shared by all watchers of exactly that range. */

@@ -39,7 +39,9 @@ struct watch_event {
     size_t key_len, value_len;
     bool deleted; /* If set, only the key and `revision` are valid */
     uint64_t revision;
-    uint64_t created, version; /* Both are 0 if the history does not know them */
+    /* The revision that created the key, and the key's version number. Both are 0 if the history
+     * does not know them. */
+    uint64_t created, version;
     uint64_t flags, expires_ms;
     const struct tiers_claims *claims; /* The key's lease and lock; NULL if it has neither */
 };
@@ -84,8 +86,8 @@ struct watcher {
     struct watcher_link queue;   /* Link in a queue of the hub; `newer` is NULL if not queued */
     struct hub_reading *reading; /* The history query in progress, or NULL */
     uint64_t position;           /* The watcher has seen everything up to this revision */
-    bool behind;                 /* If false, it has also seen everything up to hub->position */
-    bool ready;                  /* The watcher can accept a page */
+    bool behind; /* If false, the watcher has seen everything up to hub->position too */
+    bool ready;  /* The watcher can accept a page */
 };
 
 /* A history query for the changes that one watcher has missed. */
@@ -108,8 +110,8 @@ struct hub_options {
      * watchers wait. If this callback is NULL, there is no limit. */
     bool (*admit)(void *context, size_t bytes);
     struct interest *interest; /* The hub records its watched ranges here; may be NULL */
-    /* Recent erasures of versions. Changes that they affect are read from the history. May be NULL.
-     */
+    /* The key ranges whose earlier versions were recently erased. `recent` may still hold those
+     * versions, so the affected changes are read from the history. May be NULL. */
     struct erased *erased;
 };
 

@@ -31,11 +31,12 @@ enum watcher_registry_api {
 #define WATCHER_REGISTRY_WORD_BYTES_MAX    16
 
 /* The status that a `tierkv sync`, `render` or `exec` process reports with its polls. The strings
- * are UTF-8. */
+ * are UTF-8. Some fields concern a rollout, in which new values (the "candidate") are tried on some
+ * hosts before all hosts get them. */
 struct delivery_report {
     const char *command; /* The command's name, as a static string */
-    /* Identifies the process; 0 if unknown. A later report with the same `run` replaces the earlier
-     * one. */
+    /* Identifies the process; 0 if unknown. A report replaces an earlier report with the same
+     * `run`. */
     uint64_t run;
     uint64_t serial;                /* Increases whenever the process's report changes */
     uint64_t read, applied, failed; /* Last revisions read, applied, and failed to apply */
@@ -43,7 +44,9 @@ struct delivery_report {
     char host[WATCHER_REGISTRY_HOST_BYTES_MAX + 1];
     char failure[WATCHER_REGISTRY_FAILURE_BYTES_MAX +
                  1]; /* Error message; empty if nothing has failed */
-    bool is_last; /* The final report of an exiting process; see watcher_registry_visit_left(). */
+    /* This is the final report of an exiting process. Only watcher_registry_visit_left() lists such
+     * reports. */
+    bool is_last;
     bool is_unaffected; /* The rollout's candidate values have not changed this process's output. */
     /* The process takes part in rollouts. Each of the next four strings may be empty. */
     bool in_rollouts;
@@ -54,8 +57,8 @@ struct delivery_report {
      * checks have been passing. In `hidden`, bit i % 32 is set if change i of the rollout does not
      * reach the process's output. */
     uint64_t failed_checks, healthy_ms, hidden;
-    /* If not 0, this report is not a poll. It says that the process has been applying a change for
-     * this long. */
+    /* If not 0, the process is not waiting for changes. It has been busy applying a change for this
+     * many milliseconds. */
     uint64_t busy_ms;
 };
 

@@ -146,8 +146,8 @@ static bool answer_begin(struct dns_answer *answer, const uint8_t *query, size_t
     } else if (class != ns_c_in && class != ns_c_any) {
         answer->rcode = ns_r_refused;
     } else {
-        /* The response so far ends with the question: its last label "consul", its type and its
-         * class. */
+        /* Find the name "consul" by counting back from the end of the response so far. The response
+         * ends with the queried name, followed by a type and a class of two bytes each. */
         answer->zone = answer->response.length - 2 * NS_INT16SZ - (sizeof("consul") + 1);
         question_set(answer, answer->query.name);
     }
@@ -237,8 +237,9 @@ static void servers_answer(struct dns_answer *answer, const struct dns_instance 
             instances[n_servers++] = instances[i];
         }
     }
-    /* Over UDP, a server is added only if its address fits too, because a resolver can retry a
-     * truncated response over TCP. Over TCP, the servers take priority over their addresses. */
+    /* Over UDP, an SRV or NS record is added only if its target's address fits too, because a
+     * resolver can retry a truncated response over TCP. Over TCP, these records take priority over
+     * the addresses. */
     struct dns_servers servers = {.section = ns_s_an,
                                   .owner = answer->response.owner,
                                   .type = ns_t_srv,
@@ -285,8 +286,8 @@ static void addresses_answer(struct dns_answer *answer, const struct dns_instanc
 }
 
 /* Whether there may be subdomains of a name that has no record itself. The answer must then not be
- * NXDOMAIN, which would deny all subdomains too (RFC 8020). A label such as _tcp always counts,
- * because it may follow any service name. */
+ * NXDOMAIN, which would deny all subdomains too (RFC 8020). Returns true for a name such as
+ * _tcp.service.consul without a look-up, because any service name may precede it. */
 static bool is_inner(const struct dns_answer *answer, const struct dns_names *names,
                      struct dns_question question, struct dns_instance *instances)
 {

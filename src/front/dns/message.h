@@ -19,8 +19,8 @@
 
 /* The largest query that is accepted. This size fits into one packet on all common networks. */
 #define DNS_QUERY_BYTES_MAX 1232
-/* The largest UDP response, if the client announces that it accepts this size. HAProxy does, and
- * never retries over TCP. */
+/* The largest UDP response, if the client announces that it accepts this size. HAProxy announces
+ * this size, and never retries a truncated response over TCP. */
 #define DNS_UDP_BYTES_MAX     8192
 #define DNS_MESSAGE_BYTES_MAX 65535
 
@@ -55,8 +55,8 @@ struct dns_response {
     size_t length, size;
     uint16_t counts[ns_s_max]; /* Records in each section */
     size_t record;             /* Where the data of the current record begins */
-    size_t owner;              /* Offset of the name to which answers belong */
-    enum dns_fault fault;      /* The first error. All later writes are ignored */
+    size_t owner; /* Offset in `bytes` of the domain name for which answer records are added */
+    enum dns_fault fault; /* The first error. All later writes are ignored */
     bool truncated;
 };
 

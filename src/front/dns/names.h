@@ -17,9 +17,10 @@
 struct dns_instance {
     const char *node;
     const char *node_address; /* An IP address or the name of a host */
-    const char *node_meta;    /* Name, value, name, value …, each NUL-terminated */
-    size_t n_node_meta;       /* Number of pairs in `node_meta` */
-    const char *address;      /* If empty, `node_address` applies */
+    /* The node's metadata: name, value, name, value …, each NUL-terminated. */
+    const char *node_meta;
+    size_t n_node_meta;  /* Number of pairs in `node_meta` */
+    const char *address; /* The instance's own address. If empty, `node_address` applies */
     uint16_t port;
     uint16_t weight;
 };

@@ -25,7 +25,7 @@
 #define LENGTH_BYTES   2 /* Size of the length prefix of each message */
 
 struct reply {
-    size_t length, sent; /* Both count the length prefix too */
+    size_t length, sent; /* Bytes in total and bytes sent so far, including the length prefix */
     uint8_t bytes[LENGTH_BYTES + DNS_MESSAGE_BYTES_MAX];
 };
 

@@ -48,8 +48,8 @@ struct grpc_call {
     /* Streaming calls only: how long the caller's session token is valid. Unlimited if the caller
      * has none. */
     struct login_term login;
-    /* Size limit of a request message, both before and after decompression. `admit` may lower it.
-     */
+    /* Size limit of a request message, both before and after decompression. The callback
+     * grpc_api.admit may lower it. */
     size_t message_bytes_max;
     /* Streaming calls only: the client's name, from the header tierkv-client or else user-agent. */
     char client[WATCHER_REGISTRY_CLIENT_ROOM];

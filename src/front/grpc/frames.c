@@ -177,8 +177,9 @@ static void text_keep(char *out, size_t size, const uint8_t *value, size_t n)
     out[n] = '\0';
 }
 
-/* Returns the stream whose headers are being read, and creates it on first use. Creating it fixes
- * the method, so a later :path is ignored. Returns NULL if memory runs out. */
+/* Returns the stream whose headers are being read, and creates it on first use. Once the stream
+ * exists, its method cannot change, so a later :path is ignored. Returns NULL if memory runs out.
+ */
 static struct grpc_stream *stream_need(struct grpc_session *session, int32_t id)
 {
     struct grpc_stream *stream = nghttp2_session_get_stream_user_data(session->http2, id);

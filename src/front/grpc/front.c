@@ -143,7 +143,8 @@ void grpc_look(struct connection *connection, uint64_t now_ms)
     connection->receiving = session->n_receiving > 0;
     connection->answering = session->rest != NULL || session->unsent_bytes > 0;
     if (!h2o_linklist_is_empty(&session->emptied) && session->rest == NULL) {
-        /* These streams may be waiting for room in the memory budget, so let them try again. */
+        /* The streams in `emptied` wait to send more, perhaps only because memory was short. Let
+         * them try again. */
         grpc_session_wake(session);
     }
     if (session->n_streams > 0 && waiting_is_hopeless(session->front->loop, now_ms)) {

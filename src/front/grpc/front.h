@@ -14,8 +14,9 @@
 struct connection;
 struct loop;
 
-/* A callback that serves HTTP/1.1 on `fd` as if `client` had opened that connection: see relay.h.
- * If there is no room for another connection, it closes `fd` and returns false. */
+/* A callback that serves HTTP/1.1 on `fd` as if `client` had opened that connection. HTTP/2
+ * requests that are not gRPC are forwarded through `fd` (relay.h). If there is no room for another
+ * connection, the callback closes `fd` and returns false. */
 typedef bool grpc_adopt(const struct connection *client, int fd);
 
 /* Sets up the gRPC state of the loop. Returns 0, or -1 if memory runs out. */
@@ -29,7 +30,8 @@ void grpc_begin(struct connection *connection);
 /* Ends the calls whose deadline has passed, and sends all pending output. The loop calls this in
  * each iteration. */
 void grpc_turn(struct loop *loop);
-/* Whether a session has pending work, so that the loop's next iteration should not block. */
+/* Whether an HTTP/2 connection has pending work, so that the loop's next iteration should not
+ * block. */
 bool grpc_is_due(const struct loop *loop);
 /* The periodic check of a gRPC connection, called by server/connection_monitor.c. Records in `connection` how
  * much memory it holds, and whether it is receiving or sending. Ends streaming calls that require a

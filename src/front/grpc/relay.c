@@ -162,9 +162,9 @@ static void response_take(struct grpc_stream *stream, const char *bytes, size_t 
     }
 }
 
-/* Whether the memory budget is used up, and the connection already has enough data to send. The
- * original responses count in the budget, and large copies of them for many streams would exceed
- * it. */
+/* Whether the memory budget is used up, and the connection already has enough data to send.
+ * Relaying copies a response that the HTTP/1.1 server already holds in memory. Large copies for
+ * many streams would then exceed the budget. */
 static bool is_short_of_memory(const struct grpc_stream *stream)
 {
     const struct budget *budget = stream->call.loop->server->budget;

@@ -52,8 +52,8 @@ struct request_head {
     bool is_post, is_grpc, compresses, needs_leader;
     bool has_timeout, timeout_is_wrong;
     uint64_t timeout_ms;
-    /* The path and the grpc-encoding, kept for the error message. Each is set only if the server
-     * does not support it, and may be truncated. */
+    /* The request's path and its grpc-encoding, for an error message; each may be truncated. `path`
+     * is set only for an unknown method, and `encoding` only for an unsupported encoding. */
     char path[128], encoding[32];
     bool has_stream; /* The stream exists, so `method` can no longer change */
     /* The remaining fields describe a plain HTTP request for relay.c. */
@@ -76,11 +76,12 @@ struct grpc_session {
     /* The number of all streams, and of those with an incomplete request or message. */
     size_t n_streams, n_receiving;
     size_t held_bytes, unsent_bytes; /* Memory and unsent output of all streams */
-    size_t inflated_bytes;           /* Decompressed bytes of the current read */
-    char *rest;                      /* Output that the socket has not yet accepted, or NULL */
+    /* Bytes of messages decompressed since the current read of the socket began. */
+    size_t inflated_bytes;
+    char *rest; /* Output that the socket has not yet accepted, or NULL */
     size_t rest_bytes, rest_sent;
     struct request_head head;
-    bool heard; /* Input has arrived since the last grpc_look() */
+    bool heard; /* Input has arrived since the last periodic check by grpc_look() */
     /* When grpc_look() last noticed input, or else when the session was opened. */
     uint64_t heard_ms;
     bool asked; /* The client was idle, so a PING tests whether it is alive */

@@ -25,9 +25,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The size of an endpoint's private state is rounded up to a multiple of this step, so that a spare
- * stream can be reused for other methods. Streams that need SPARE_CLASSES steps or more are not
- * kept. */
+/* The size of an endpoint's private state is rounded up to a multiple of this, so that a spare
+ * stream can be reused for other methods. A closed stream whose rounded size reaches SPARE_CLASSES
+ * * SPARE_STEP_BYTES is freed instead of reused. */
 #define SPARE_STEP_BYTES 512
 #define SPARES_BYTES_MAX (3u << 20)
 /* A spare stream keeps its buffers only if they are at most this large. */
@@ -137,7 +137,8 @@ void grpc_stream_count(struct grpc_stream *stream)
 {
     struct grpc_session *session = stream->session;
     const size_t held = stream_bytes(stream) + HTTP2_STREAM_BYTES;
-    /* Count the sent part of the buffer too, because it is freed only together with the rest. */
+    /* While any output is unsent, count the sent part of the output buffer too, because it still
+     * occupies memory. */
     const size_t unsent = grpc_stream_unsent(stream) > 0 ? stream->message_at : 0;
     const bool receiving = !stream->ended && !stream->input_ended &&
                            (envelope_is_partial(&stream->in) ||
@@ -289,8 +290,8 @@ bool grpc_has_room(struct grpc_call *call)
     return false;
 }
 
-/* Records the result and the latency of a call in the metrics. A call counts as failed if the
- * server is at fault, and as refused if the client is. */
+/* Records the result and the latency of a call in the metrics. UNAVAILABLE, DEADLINE_EXCEEDED and
+ * RESOURCE_EXHAUSTED count as "failed", and all other errors as "refused". */
 static void result_count(const struct grpc_stream *stream)
 {
     const int code = stream->code;

@@ -10,7 +10,8 @@
  * exact text. */
 #define GRPC_NO_LEADER "etcdserver: no leader"
 
-/* The header that identified the caller. If a request has both, the higher value wins. */
+/* The header that identified the caller. If a request has both `authorization` and `token`, the
+ * header that is later in this enum wins. */
 enum grpc_credential { CREDENTIAL_NONE, CREDENTIAL_AUTHORIZATION, CREDENTIAL_TOKEN };
 
 struct grpc_stream {
@@ -40,14 +41,16 @@ struct grpc_stream {
     enum grpc_credential credential;
     bool begun;           /* The request headers are complete */
     bool compresses;      /* The client may send compressed messages */
-    bool wants_room;      /* The endpoint waits for its callback `sent` */
+    bool wants_room;      /* The endpoint has paused sending, and waits for its callback `sent` */
     bool answering;       /* The response was submitted to libnghttp2 */
     bool input_ended;     /* The client has finished sending */
     bool receiving;       /* The stream counts in session->n_receiving */
     bool ended;           /* `code` is set, and the endpoint sends no more */
     bool lists_encodings; /* The response gets the header grpc-accept-encoding */
     bool is_http;         /* The request is plain HTTP, not gRPC */
-    struct relay *relay;  /* Relays a plain HTTP request. NULL if it was refused at once */
+    /* State for passing a plain HTTP request on to the HTTP/1.1 server. NULL for gRPC, and for a
+     * request that was refused at once. */
+    struct relay *relay;
     int code, http_status;
     struct text reason; /* The status message, percent-encoded for grpc-message */
     struct deadline deadline;

@@ -17,8 +17,9 @@ struct http_api {
      * sends nothing, if that API uses the default JSON errors. May be NULL. */
     bool (*answer_error)(h2o_req_t *req, struct loop *loop, int status, const char *code,
                          const char *message);
-    /* Serves a request to the port metrics_listen: writes the page to `body`, and returns the HTTP
-     * status. Runs on that port's own thread. */
+    /* Serves a request that arrived on the separate port for metrics (the setting metrics_listen).
+     * Writes the response to `body`, and returns the HTTP status. Runs on the thread that serves
+     * that port. */
     int (*open_page)(struct http_server *server, const char *path, const char *query,
                      struct text *body);
 };

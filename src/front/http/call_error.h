@@ -5,9 +5,9 @@
 
 #include "front/loop/runner.h"
 
-/* Sends the error response for the runner's failed call. The caller must handle KV_TIERS itself.
- * With `is_write`, the response says whether the write may have been applied. The runner may be
- * freed by this call. */
+/* Sends the error response for the failed call in runner->call. Must not be used for the error
+ * KV_TIERS (a storage error). With `is_write`, the response says whether the write may have been
+ * applied. This function may free `runner`. */
 void respond_call_error(struct runner *runner, bool is_write);
 
 #endif

@@ -1,5 +1,5 @@
-/* Attaches a caller (front/loop/caller.h) to an HTTP request, checks its rights, and sends the
- * responses that refuse it. Runs on the event loop's thread. */
+/* Attaches a caller (the client's identity and address) to an HTTP request, checks the caller's
+ * rights, and sends the responses that refuse a caller. Runs on the event loop's thread. */
 #ifndef TIERKV_FRONT_HTTP_CALLER_H
 #define TIERKV_FRONT_HTTP_CALLER_H
 
@@ -15,8 +15,8 @@ struct http_caller {
 };
 
 /* Allocates the request's caller, which caller_of() returns from then on. h2o_req_t has no field
- * for user data. Its list of environment variables stays empty, so that list's pointer holds the
- * caller. */
+ * for user data, so the pointer is stored in req->env.entries. This server does not use that list
+ * of environment variables. */
 static inline struct caller *caller_new(h2o_req_t *req)
 {
     struct http_caller *caller = h2o_mem_alloc_pool(&req->pool, sizeof(*caller));

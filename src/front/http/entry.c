@@ -21,8 +21,9 @@
 #define REQUEST_MS_MAX (24 * 60 * 60 * 1000)
 /* A body below this size is parsed without reserving room in the memory budget. */
 #define PARSED_FREE_BYTES 4096
-/* The most headers in a request. libh2o enforces this limit only for HTTP/1. See guard_stand_in()
- * for HTTP/2 header blocks that have too many bytes. */
+/* The most headers in a request. libh2o enforces this limit only for HTTP/1. guard_stand_in()
+ * replaces an HTTP/2 header block that has too many bytes by a block with too many headers, so that
+ * this file refuses it too. */
 #define HEADER_FIELDS_MAX 100
 
 static void count_method(const h2o_req_t *req)
@@ -131,9 +132,9 @@ static void on_parser_room(void *own, h2o_req_t *req, struct loop *loop, struct 
         respond_no_room(req, loop);
         return;
     }
-    /* Hold the reservation by its size, because the endpoint may free the request, and `room` with
-     * it. The bytes can be returned right afterwards: endpoints parse the body at once, and free
-     * the JSON tree. */
+    /* The endpoint may free the request, and the reservation `room` with it. So replace `room` by a
+     * plain charge of the same size to the memory budget. The charge can be undone right after the
+     * call, because endpoints parse the body at once and free the JSON tree. */
     const size_t bytes = room->bytes;
     room_force(loop->server, bytes);
     room_leave(room);
@@ -146,9 +147,9 @@ static bool path_begins(const h2o_req_t *req, const char *prefix, size_t n)
     return req->path.len >= n && memcmp(req->path.base, prefix, n) == 0;
 }
 
-/* Handles a request with a large body. Sends the refusal or redirect that was decided while the
- * body arrived. Otherwise first reserves memory for parsing the body, unless the body is a raw
- * value. */
+/* Handles a request with a large body. If a refusal or a redirect was decided while the body
+ * arrived, sends it. Otherwise passes the request on, after reserving memory for parsing the body.
+ * A body that is the raw value of a key needs no such memory. */
 static void handle_large_body(h2o_req_t *req, struct loop *loop)
 {
     const h2o_iovec_t body = req->entity;
@@ -220,8 +221,8 @@ void http_configure(struct http_server *server)
     h2o_config_init(config);
     config->server_name = h2o_iovec_init(H2O_STRLIT("tierkv"));
     /* Up to this limit, endpoints answer an oversized body with 413 themselves. Bytes beyond the
-     * limit are not buffered. Over HTTP/1, libh2o then refuses the request. Over HTTP/2, the
-     * endpoint still does (guard_body.h). */
+     * limit are not buffered. Such a request is refused by libh2o over HTTP/1, and by the endpoint
+     * over HTTP/2 (guard_body.h). */
     config->max_request_entity_size = 2 * intake_body_bytes_max(server) + 65536;
     /* This timeout can be long, because server/connection_monitor.c closes idle and stalled connections. */
     config->http1.req_timeout = REQUEST_MS_MAX;

@@ -1,10 +1,10 @@
 /* Compresses the blobs of responses with gzip (RFC 1951 and 1952), without blocking the event loop
- * for long.
+ * for long. A blob is a reference-counted buffer that several responses may send.
  *
  * - A response whose blob is not yet compressed waits in loop->compressing.
- * - Each iteration of the loop compresses about one slice. Every slice is compressed on its own,
- *   and ends at a byte boundary. So no zlib state outlives an iteration, and slices can follow any
- *   other deflate blocks.
+ * - Each iteration of the loop compresses about one slice (SLICE_BYTES) of a blob. Every slice is
+ *   compressed on its own, and ends at a byte boundary. So no zlib state outlives an iteration, and
+ *   slices can follow any other deflate blocks.
  * - The finished result is attached to the blob, for all responses that share the blob.
  * - Each response adds the gzip header, its own prefix and suffix as uncompressed blocks, and the
  *   trailer.
@@ -80,8 +80,8 @@ static bool slice_deflate(const char *bytes, size_t n, struct text *out)
 }
 
 /* Returns a reference to the compression of `blob` that another response has begun, or else begins
- * a new one. Returns NULL if memory runs out. The search is skipped for a blob of one slice, which
- * is complete before the next response has its turn. */
+ * a new compression. Returns NULL if memory runs out. A blob of one slice is compressed all at
+ * once, so no unfinished compression is searched for it. */
 static struct deflation *deflation_join(const struct loop *loop, const struct blob *blob)
 {
     for (h2o_linklist_t *link = loop->compressing.prev;
@@ -165,7 +165,7 @@ static uLong crc_add(uLong crc, h2o_iovec_t text)
 }
 
 /* Sends a response whose blob is compressed: the gzip header, `before`, the compressed blob,
- * `after`, and the trailer with the CRC and size of all three. */
+ * `after`, and the trailer with the CRC and size of the whole uncompressed body. */
 static void deflated_send(const struct response *response, struct loop *loop)
 {
     h2o_req_t *req = response->req;

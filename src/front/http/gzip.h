@@ -14,9 +14,10 @@
 /* A blob below this size is sent uncompressed. */
 #define GZIP_BYTES_MIN 4096
 
-/* Like respond_blob(), but compresses the body if possible, and adds the headers Vary and
- * Content-Encoding as needed. The response may be sent in a later iteration of the loop. It must
- * have no ETag, because that would identify the uncompressed bytes. */
+/* Sends a body made of `before`, `blob` and `after`, as respond_blob() does, but compressed if
+ * possible. Adds the headers Vary and Content-Encoding as needed. The response may be sent in a
+ * later iteration of the loop. It must have no ETag, because that would identify the uncompressed
+ * bytes. */
 void gzip_respond(h2o_req_t *req, struct loop *loop, h2o_iovec_t before, struct blob *blob,
                   h2o_iovec_t after, bool head);
 /* Compresses a bounded amount, and sends the responses that are ready. The loop calls this in each

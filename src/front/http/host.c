@@ -92,9 +92,9 @@ static bool is_own(const struct http_server_options *options, h2o_iovec_t host)
            is_listed(options->etcd_listen, host) || is_listed(options->etcd_address, host);
 }
 
-/* Whether the Host header must be checked. Over TLS it never is. With authentication enabled, it is
- * checked only if http-allowed-hosts is set, because a page then gets only the rights of the user
- * anonymous. */
+/* Whether the Host header must be checked. Over TLS it never is. With authentication enabled, an
+ * attacking web page gets only the rights of the user "anonymous". The header is then checked only
+ * if http-allowed-hosts is set. */
 static bool is_checked(const h2o_req_t *req, struct loop *loop)
 {
     const char *allowed = loop->server->options.allowed_hosts;

@@ -105,7 +105,9 @@ size_t intake_allowance(struct connection *connection)
     const size_t bytes = framing_request_bytes(input->bytes, input->size,
                                                intake_body_bytes_max(connection->loop->server));
     if (bytes <= input->size || connection->cut) {
-        return INTAKE_FREE_BYTES; /* libh2o limits the size of the headers */
+        /* Read on without reserving memory. If the headers are still incomplete, libh2o limits
+         * their size. */
+        return INTAKE_FREE_BYTES;
     }
     body->sender = connection;
     if (room_ask(body, connection->loop, bytes, body_wait_ended)) {

@@ -126,9 +126,9 @@ bool origin_was_allowed(const h2o_req_t *req)
 #error "origin_admit() must look for the tokens of this libh2o"
 #endif
 
-/* Runs the full check only if a header could mark a browser, for this file or for host.c. These are
- * Accept-Language, a User-Agent like "Mozilla", and any header for which libh2o has no predefined
- * token, such as Origin and Sec-Fetch-Site. */
+/* Calls page_admit() only if a header suggests that the client may be a browser. Such headers are
+ * Accept-Language, a User-Agent that begins with "M" as in "Mozilla", and any header for which
+ * libh2o has no predefined token, such as Origin and Sec-Fetch-Site. */
 bool origin_admit(h2o_req_t *req, struct loop *loop)
 {
     for (size_t i = 0; i < req->headers.size; i++) {

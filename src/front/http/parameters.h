@@ -8,7 +8,7 @@
 
 enum parameter_kind {
     PARAMETER_FLAG,     /* Stored as bool. The name alone means true */
-    PARAMETER_LEVEL,    /* A read level, stored as enum uri_level */
+    PARAMETER_LEVEL,    /* The consistency level of a read, stored as enum uri_level */
     PARAMETER_NUMBER,   /* Stored as uint64_t, from `min` to `max` */
     PARAMETER_DURATION, /* Stored as uint64_t milliseconds, from `min` to `max` */
     PARAMETER_TEXT,     /* Stored as struct parameter_text: `min` to `max` arbitrary bytes */

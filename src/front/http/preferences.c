@@ -75,7 +75,9 @@ static unsigned weight_read(h2o_iovec_t parameters)
 enum fit { FIT_NONE, FIT_ANY, FIT_GROUP, FIT_EXACT };
 
 struct preference {
-    enum fit fit; /* How specific the match is. The most specific match sets `weight` */
+    /* How specifically the header names the media type or encoding. `weight` comes from the most
+     * specific match. */
+    enum fit fit;
     unsigned weight;
 };
 

@@ -38,8 +38,9 @@ void report_refuse(struct report *report, enum verdict verdict, unsigned rights)
  * report with 400 and returns false. */
 bool report_query_read(struct report *report, const struct parameter_list *list, void *ret_struct,
                        size_t struct_bytes, uint64_t *ret_given);
-/* Creates a runner, as runner_new() does, for a report that must wait for a result. On failure,
- * ends the report with an error and returns NULL. */
+/* Creates a runner (the state of an asynchronous key-value call) of `bytes` bytes, for a report
+ * that must wait for the call's result. On failure, ends the report with an error and returns NULL.
+ */
 void *report_runner_new(struct report *report, size_t bytes, runner_done *done);
 
 /* Starts the report for an HTTP request, on this node or on the member that ?node= names. The

@@ -1,5 +1,6 @@
-/* Ties the lifetime of waiting requests, their runners and their memory reservations to the memory
- * pool of a libh2o request. When libh2o frees the pool, callbacks end or release them. */
+/* Ties state to the lifetime of a libh2o request: the struct request that waits for a result, the
+ * runner that executes its key-value call, and reservations in the memory budget. When libh2o frees
+ * the request's memory pool, callbacks end or release that state. */
 #include "front/http/request.h"
 
 #include "front/http/connection.h"
@@ -25,7 +26,8 @@ bool request_client_is_gone(const h2o_req_t *req)
     if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0) {
         return info.tcpi_state != TCP_ESTABLISHED;
     }
-    /* The socket is not TCP, so it belongs to a socket pair of grpc/relay.h. */
+    /* The socket is not TCP, so it is one end of the socket pair through which grpc/relay.c
+     * forwards a request. */
     struct pollfd pair = {.fd = fd};
     return poll(&pair, 1, 0) == 1 && (pair.revents & POLLHUP) != 0;
 }

@@ -7,11 +7,12 @@
 #include "front/http/caller.h"
 #include "front/loop/request.h"
 
-/* Creates the waiting request for `req`. If too many requests wait, or memory runs out, responds
- * with 503 and returns NULL. */
+/* Creates the struct request with which `req` can wait for a result. If too many requests wait, or
+ * memory runs out, responds with 503 and returns NULL. */
 struct request *request_new(h2o_req_t *req, struct loop *loop);
 
-/* Like request_new(), for a read for which request_get() has just returned TIERS_PENDING. */
+/* Like request_new(), for a read that must wait for storage: request_get() has just returned
+ * TIERS_PENDING. */
 struct request *request_new_reading(h2o_req_t *req, struct loop *loop);
 
 /* Allocates `bytes` zeroed bytes in the pool of request->req, and opens a struct runner at their

@@ -186,8 +186,8 @@ static bool is_head(const h2o_req_t *req)
     return h2o_memis(req->method.base, req->method.len, H2O_STRLIT("HEAD"));
 }
 
-/* Whether the method is GET or HEAD. Errors of such requests report no outcome, because a read
- * changes nothing. */
+/* Whether the method is GET or HEAD. An error response to such a request omits the field "outcome",
+ * which says whether a write was applied. */
 static bool is_read(const h2o_req_t *req)
 {
     return is_head(req) || h2o_memis(req->method.base, req->method.len, H2O_STRLIT("GET"));
@@ -430,8 +430,8 @@ static void refusal_write(struct text *text, const char *code, const char *messa
     text_add_string(text, "}}\n");
 }
 
-/* Responds to a write that a rule has refused: with 422 for an invalid value, or with 429 for an
- * exceeded quota or rate limit. */
+/* Responds to a write that a rule (a configured constraint on keys) has refused: with 422 for an
+ * invalid value, or with 429 for an exceeded quota or rate limit. */
 static void respond_refusal(h2o_req_t *req, struct loop *loop, const struct rule_refusal *refusal)
 {
     const struct http_api *api = loop->server->options.api;
@@ -472,8 +472,9 @@ void respond_replica_error(struct request *request, int error, bool write)
 
 void respond_replica_status(h2o_req_t *req, struct loop *loop, int error, bool write)
 {
-    /* Report "not applied" even if `write` is false, because the failed read may be the first step
-     * of a write. Responses to GET and HEAD omit the outcome anyway. */
+    /* The response's field "outcome" says whether a write was applied. It is "not applied" even if
+     * `write` is false, because the failed read may be the first step of a write. Responses to GET
+     * and HEAD omit the field anyway. */
     const enum outcome not_applied = OUTCOME_NOT_APPLIED;
     const enum outcome unknown = write ? OUTCOME_UNKNOWN : OUTCOME_NOT_APPLIED;
 

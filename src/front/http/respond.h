@@ -54,13 +54,13 @@ void respond_not_allowed(h2o_req_t *req, struct loop *loop, const char *allow);
 /* Sends a 307 to the same path and query on the leader, or a 503 if no leader is known. */
 void respond_redirect(h2o_req_t *req, struct loop *loop);
 /* Like respond_redirect(), for a request whose work may already have begun on this node. The
- * response reports the outcome as unknown. */
+ * response says that it is unknown whether the request took effect. */
 void respond_redirect_begun(h2o_req_t *req, struct loop *loop);
-/* Sends the error response for a REPLICA_ code. With `write`, errors after which the write may
- * still happen report the outcome as unknown. */
+/* Sends the error response for a REPLICA_ code. Set `write` if the failed operation was a write. If
+ * that write may still take effect, the response then reports OUTCOME_UNKNOWN. */
 void respond_replica_status(h2o_req_t *req, struct loop *loop, int error, bool write);
-/* Like respond_replica_status(), for a waiting request. Ends the wait. If a rule refused the write,
- * the response has the details. */
+/* Like respond_replica_status(), for a waiting request. Ends the wait. If the write violated a
+ * validation rule or a quota, the response has the details. */
 void respond_replica_error(struct request *request, int error, bool write);
 /* Starts a body of unknown length, and tells proxies to pass each piece on at once. */
 void respond_stream(h2o_req_t *req, h2o_generator_t *generator);

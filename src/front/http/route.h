@@ -20,7 +20,7 @@ enum route_header {
     HEADER_IF_MATCH = 1, /* If-Match, only with the value "*" */
     HEADER_IF_NONE_MATCH = 2,
     HEADER_ETAGS = 7,  /* If-Match and If-None-Match, with "*" or an ETag */
-    HEADER_ORIGIN = 8, /* tierkv-by and tierkv-note: a write's author and note */
+    HEADER_ORIGIN = 8, /* tierkv-by and tierkv-note: who made a write, and a comment on it */
 };
 
 struct route {
@@ -33,21 +33,24 @@ struct route {
     /* The allowed methods, such as "GET, HEAD". Any other method gets 405, after the right is
      * checked. If NULL, the handler checks the method. */
     const char *methods;
-    bool passes_on; /* For other methods, try the later rows instead of responding with 405 */
+    /* For a method that is not in `methods`, try the later rows instead of responding with 405. */
+    bool passes_on;
     /* The query parameters of a `write` handler, which are parsed into a struct write_query. Any
      * other parameter gets 400. NULL means that none is accepted. */
     const struct parameter_list *parameters;
     unsigned headers; /* Flags of enum route_header. Other conditional headers get 501 */
-    /* The caller needs at least one of these rights. For keys and services, the right on any name
-     * is enough here: the handler checks the actual names. */
+    /* The caller needs at least one of these rights. Rights on keys or services count here if they
+     * cover any key or service at all. The handler then checks those that the request names. */
     unsigned rights;
     enum grant_space space;
     /* A row sets one of these four handlers. `rest` is the part of the request's path after `path`,
      * as the client sent it, without the query. */
     void (*handler)(h2o_req_t *req, struct loop *loop);
     void (*rest_handler)(h2o_req_t *req, struct loop *loop, const char *rest, size_t length);
-    void (*report)(struct report *report); /* Writes a report about a node: see report.h. */
-    /* Handles a write of the native API: see write.h. */
+    /* Writes a JSON response that describes this node, perhaps at the request of another member
+     * (report.h). */
+    void (*report)(struct report *report);
+    /* Handles a write of the native API, after its query and headers have been parsed (write.h). */
     void (*write)(const struct write_request *write);
     const void *own; /* Private data for the table's `dispatch` callback. */
 };

@@ -1,6 +1,7 @@
-/* Lets requests wait until a topic of the service catalog changes. A topic stands for a set of
- * queries: see naming/registry.h. These requests have the same limits, and end for the same
- * reasons, as all waiters (waiter.h). Runs on the event loop's thread. */
+/* Lets requests wait for a change in the service catalog. A "topic" is a number that stands for a
+ * set of catalog queries, and "changes" when their results may have changed (naming/registry.h).
+ * These requests have the same limits, and end for the same reasons, as all long polls (waiter.h).
+ * Runs on the event loop's thread. */
 #ifndef TIERKV_FRONT_HTTP_TOPICS_H
 #define TIERKV_FRONT_HTTP_TOPICS_H
 
@@ -25,8 +26,8 @@ struct topic_wait {
     /* Returns whether a change of the topic, or of the users and roles, concerns the client. If
      * not, the request keeps waiting. If NULL, every change of the topic ends the wait. */
     bool (*is_news)(void *context);
-    /* Responds to the request when the wait ends. Runs inside topic_wait() only with
-     * TOPIC_NO_LEADER. */
+    /* Responds to the request when the wait ends. It runs before topic_wait() returns only if `end`
+     * is TOPIC_NO_LEADER. */
     void (*ended)(void *context, h2o_req_t *req, struct loop *loop, enum topic_end end);
     void *context;
 };

@@ -15,13 +15,15 @@ struct uri_query {
     bool force;
     bool stale_bounded;
     uint64_t stale_ms_max; /* If stale_bounded: maximum age of a `stale` answer */
-    /* Set only by uri_history_query_parse(); 0 if not given. */
+    /* Parameters of /history: at most `limit` versions, older than the revision `before`. Each is 0
+     * if not given. */
     uint64_t limit, before;
-    bool values; /* Include the values. True by default */
+    bool values; /* For /history: include the value of each version. True by default */
     /* `revision` and `meta` are set only by uri_key_query_parse(). */
     uint64_t revision; /* The revision to read at; 0 means the current state */
     bool meta;
-    bool peek; /* The read does not count as an access. Both parsers set this */
+    /* The read does not count as an access to the key, and moves no value between tiers. */
+    bool peek;
 };
 
 #define URI_LIMIT_MAX 1000
@@ -33,8 +35,8 @@ long uri_decode(const char *text, size_t n, char *out);
 /* Buffer size for an error message about a query, including the NUL. */
 #define URI_ERROR_BYTES 256
 
-/* Parses the query (the text after the question mark) of a request that reads a key. Values may be
- * in upper or lower case.
+/* Parses the query (the text after the question mark) of a request that reads a key. Parameter
+ * values such as "true" and "stale" may be in upper or lower case.
  *
  * Returns false for an invalid value or an unknown parameter. Unknown parameters are not ignored,
  * because one might be a condition that the client relies on. On failure, `ret_query` is unchanged,

@@ -186,8 +186,9 @@ static void look(struct waiting_client *client, uint64_t now)
         shutdown(h2o_socket_get_fd(waiter->connection->socket), SHUT_RDWR);
     } else if (!waiter->sending && waiter->watches &&
                subscriber_is_ahead(&waiter->subscriber, now, &waiter->ahead_ms)) {
-        /* Only the current leader can be sure that the revision does not exist. A leader that no
-         * quorum has confirmed since `ahead_ms` may have been replaced. */
+        /* The client waits after a revision that this node has lacked since `ahead_ms`. Only the
+         * current leader can be sure that this revision does not exist. A leader that no quorum has
+         * confirmed since `ahead_ms` may have been replaced. */
         const bool leads = replica_is_leader(waiter->loop->server->options.replica) &&
                            loop_state_age_ms(waiter->loop) < now - waiter->ahead_ms;
         waiter->type->end(waiter, leads ? WAITER_COMPACTED : WAITER_AHEAD);
@@ -208,7 +209,7 @@ static bool end(struct waiting_client *client, enum waiter_end end)
     struct waiter *waiter = H2O_STRUCT_FROM_MEMBER(struct waiter, client, client);
 
     if (waiter->sending) {
-        return false; /* The part that is being sent must finish first */
+        return false; /* A part of the streamed response is being sent, and must finish first */
     }
     waiter->type->end(waiter, end);
     return true;

@@ -35,12 +35,14 @@ struct waiter {
     h2o_req_t *req; /* NULL once the request is answered or its client is gone */
     struct loop *loop;
     struct connection *connection;
-    /* Since when this node has not reached the revision that the client asked for; 0 if it has. */
+    /* When this node was first found to lack the revision that the client asked for; 0 if it has
+     * that revision. */
     uint64_t ahead_ms;
     bool counts;  /* The waiter counts against watches_max */
     bool watches; /* `subscriber` is registered for changes */
     bool sending; /* A part of a streamed response is being sent */
-    /* Size of the part being sent. The part's buffer is counted in the memory budget separately. */
+    /* Size of the part of the response that is being sent. Its buffer is counted in the memory
+     * budget separately. */
     size_t part_bytes;
     uint64_t oldest; /* With WAITER_COMPACTED: the oldest revision available; 0 if unknown */
     int status;      /* The reason code for WAITER_FAILED or WAITER_DENIED */

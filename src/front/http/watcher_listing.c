@@ -124,8 +124,9 @@ static void listed_disposed(void *pointer)
     watcher_registry_leave(listed->audience, listed->seat, 0);
 }
 
-/* Marks the poll's seat as vacant, and then runs the original `done` callback, which responds. This
- * order ensures that the client's next poll finds the vacant seat and replaces it. */
+/* Marks the poll's entry in the list of watchers as ended, and then runs the original `done`
+ * callback, which responds. This order ensures that the client's next poll finds the ended entry
+ * and replaces it. */
 static void wait_done(struct runner *runner)
 {
     struct listed *listed = runner->request->own;

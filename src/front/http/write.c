@@ -1,6 +1,7 @@
 /* Prepares a write of the native API for its handler. Parses the query, the conditions (If-Match,
- * If-None-Match), and the author and note, and refuses the request if any is invalid. Derives the
- * request's id from Idempotency-Key, so that a retried write is applied only once. */
+ * If-None-Match), and the headers tierkv-by and tierkv-note (the write's author, and a note that
+ * explains it). Refuses the request if any of these is invalid. Derives the request's id from
+ * Idempotency-Key, so that a retried write is applied only once. */
 #include "front/http/write.h"
 
 #include "base/utf8.h"
@@ -227,7 +228,8 @@ void write_dispatch(h2o_req_t *req, struct loop *loop, const struct route *route
         (has_origin && !origin_read(&write, &found))) {
         return;
     }
-    /* A dry run gets no id, so that a repeated dry run is checked again. */
+    /* A dry run gets no request id, so that a repeated dry run is evaluated again instead of being
+     * treated as a retry. */
     if (found.id.len > 0 && !write.query.dry_run) {
         loop_view_renew(loop);
         if (has_origin || loop->view.cluster_version >= WRITE_VERSION_OF_ALL_IDS) {

@@ -29,7 +29,7 @@ struct write_condition {
 
 /* A parsed write, as its handler gets it. The struct is valid only while the handler runs, and
  * points into the request's pool. The handler need not deal with Idempotency-Key: each struct
- * request that is created for `req` gets the id automatically. */
+ * request that is created for `req` automatically gets an id derived from that header. */
 struct write_request {
     h2o_req_t *req;
     struct loop *loop;
@@ -40,7 +40,7 @@ struct write_request {
 };
 
 /* The first cluster version in which all writes support Idempotency-Key. In older versions, only
- * routes with HEADER_ORIGIN do. */
+ * routes with the flag HEADER_ORIGIN in route->headers support it. */
 #define WRITE_VERSION_OF_ALL_IDS 3
 
 /* Parses the request and calls route->write, or responds with an error. `path` is the whole path,

@@ -1,4 +1,6 @@
-/* Charges the responses of one event loop to the server's memory budget. See buffers.h. */
+/* Charges the responses of one event loop to the server's memory budget. From time to time the loop
+ * "measures" its connections: it counts the bytes that are still unsent, and replaces the charges
+ * by that count. */
 #include "front/loop/buffers.h"
 
 #include "base/clock.h"
@@ -96,8 +98,9 @@ bool buffers_admit(struct loop *loop, size_t bytes)
     return true;
 }
 
-/* Lets streams use half of the budget that was free at the last measurement, and at least
- * BUFFERS_LARGE_BYTES. It is half because budget_used() already includes made_bytes. */
+/* Lets streamed responses use half of the budget that was free at the last measurement, and at
+ * least BUFFERS_LARGE_BYTES. The test below gives half because it counts made_bytes, the bytes
+ * built since that measurement, twice: budget_used() already includes them. */
 bool buffers_stream_admit(struct loop *loop)
 {
     const struct budget *budget = loop->server->budget;

@@ -31,8 +31,9 @@ size_t buffers_held_bytes_max(const struct http_server *server);
  * sent. */
 void buffers_recount(struct loop *loop);
 
-/* Returns whether streams that are able to wait may send more before the next measurement. They
- * need a limit because one change may be copied to thousands of streams. */
+/* Returns whether streamed responses, such as watches, may build more messages before the
+ * connections are next measured. Streams need this limit because one change of a key may be copied
+ * to thousands of them. */
 bool buffers_stream_admit(struct loop *loop);
 
 #endif

@@ -25,8 +25,9 @@ static inline const struct grants *loop_grants(struct loop *loop)
     return grants_registry_renew(loop->server->options.grants, &loop->grants);
 }
 
-/* Returns the current rules for key prefixes. The pointer is valid until the next call of this
- * function, or of a function that sends a response or submits an operation. */
+/* Returns the current rules: the formats, schemas and quotas that are configured for key prefixes.
+ * The pointer is valid until the next call of this function, or of a function that sends a response
+ * or submits an operation. */
 static inline const struct rules *loop_rules(struct loop *loop)
 {
     return rules_renew(loop->server->options.rules, &loop->rules);

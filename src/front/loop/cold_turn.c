@@ -8,8 +8,8 @@
 /* If reading a page takes at least this long, the disk is saturated, and the lane reduces its
  * concurrency. */
 #define PAGE_QUICK_MS 100
-/* The memory budget required for each concurrent turn. A lane's first turn is granted regardless.
- */
+/* The total number of concurrent turns is limited to one for each TURN_BYTES of the memory budget.
+ * A lane's first turn is granted regardless. */
 #define TURN_BYTES (8u << 20)
 
 static const size_t lane_seeks_max[] = {32, 256, 2048, SIZE_MAX};
@@ -80,7 +80,8 @@ static void lane_serve(struct cold_turns *turns, struct cold_lane *lane)
         turn->has_come = true;
         turns->came(turn);
     }
-    /* Drop unused concurrency, because the next burst of lists may need many more seeks. */
+    /* Lower the lane's limit on concurrent turns to about the number in use, because the next burst
+     * of lists may need many more disk seeks. */
     lane->n_further = lane->n_further < lane->n_taken ? lane->n_further : lane->n_taken;
 }
 

@@ -1,5 +1,6 @@
-/* Starts a defragmentation and waits for its end. The engine offers no callback, so each call polls
- * ten times a second. The engine holds no pointer to a call, so a call may end at any time. */
+/* Starts a defragmentation and waits for its end. The storage engine offers no callback, so each
+ * client request (a struct kv_call) polls ten times a second. The engine holds no pointer to the
+ * kv_call, which may therefore end at any time. */
 #include "front/loop/defragment.h"
 
 #include "tiers/defragment.h"
@@ -31,7 +32,7 @@ static enum kv_step look(struct kv_call *call)
         return work->ended(call);
     }
     if (atomic_load(&runner->loop->stopping)) {
-        /* Give up at shutdown. Waiting on would delay the shutdown by drain_timeout. */
+        /* Give up at shutdown. Continuing to wait would delay the shutdown by drain_timeout. */
         return kv_fail_with(call, KV_REPLICA, REPLICA_SHUTDOWN);
     }
     if (request_is_abandoned(runner->request)) {

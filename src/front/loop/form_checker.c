@@ -1,4 +1,5 @@
-/* Checks the values of a write against the format and the schema that the rules demand.
+/* Checks the values of a write against the rules. A "rule" demands a format, and perhaps a schema,
+ * for the keys with a given prefix. A "job" is the check of one write.
  *
  * - form_checker_survey() finds out whether a rule applies. A "light" job has only a little JSON
  *   and no schema, and is checked at once on the caller's thread.
@@ -6,7 +7,7 @@
  *   for large writes.
  * - The checker thread picks the lane that has used the least time, and works on its first job for
  *   one time slice, called a turn.
- * - The operation of a finished job returns to its sender with a status.
+ * - When a job is finished, its write operation is sent back to the submitter with a status.
  *
  * A key is either a "file", which holds a whole document, or a "field", which holds one value of a
  * document (base/form/rule.h). If its kind is unclear, the stored version and nearby keys decide.
@@ -49,7 +50,8 @@ struct lane {
 
 /* A cache of compiled schemas, indexed like rules->items. Each is compiled on first use. */
 struct schemas {
-    /* A reference is held, so that a rule's address identifies its schema. */
+    /* The rules whose schemas are cached. The cache holds a reference to them, so that a rule's
+     * address cannot be reused for another rule. */
     const struct rules *rules;
     struct form_schema *items[RULES_MAX];
 };
@@ -92,10 +94,14 @@ static struct form_rule form_of(const struct form_job *job, const struct rule *r
                               .takes_files = job->takes_files};
 }
 
-/* Returns whether the key must be checked against a rule that matches its prefix. Marker keys, such
- * as locks, hold no document, and are checked only if they have the rule's explicit suffix. A key
- * without the suffix is checked only if the schema may name it as a field. Most such keys are not
- * fields, and so need not wait for the checker thread. */
+/* Returns whether the key must be checked against a rule that matches its prefix. A rule may also
+ * name a suffix, such as ".json".
+ *
+ * - A "marker" key, such as a lock, holds no document. It is checked only if the rule names a
+ *   suffix and the key has it.
+ * - Any other key that lacks the rule's suffix is checked only if the schema may name it as a
+ *   field. Most such keys are not fields, and so need not wait for the checker thread.
+ */
 static bool rule_applies(const struct form_job *job, const struct rule *rule,
                          const struct form_key *key)
 {
@@ -135,8 +141,8 @@ struct survey {
 };
 
 /* Updates the job's `rule`, `is_light` and `has_quota` for one put. Only short JSON without a
- * schema is light: a few bytes of YAML can expand to many nodes, and a schema can take many steps.
- * Returns false if the remaining puts need not be visited. */
+ * schema is light: a few bytes of YAML can expand to a large tree, and checking a schema can take
+ * long. Returns false if the remaining puts need not be visited. */
 static bool put_survey(void *context, const struct command_op *put)
 {
     struct survey *survey = context;

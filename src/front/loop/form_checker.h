@@ -16,20 +16,23 @@
 #include "tiers/tiers.h"
 
 /* The check of one write. Initialize it with `is_light` true and `rule` NULL. From
- * form_checker_submit() until the operation returns, the checker owns the job and the operation. */
+ * form_checker_submit() until the operation arrives in its `reply` inbox, the checker owns the job
+ * and the operation. */
 struct form_job {
     /* The write. The checker returns it through its `reply` inbox. Its `status` is then a result of
      * form_checker_check_now(), or REPLICA_BUSY or REPLICA_SHUTDOWN. */
     struct replica_operation *operation;
     const struct rules *rules; /* The rules to check against; borrowed */
     uint64_t until_ms;         /* Deadline of the check, on the monotonic clock */
-    /* Passed on to the fields of the same names in struct form_rule (base/form/rule.h). */
+    /* `is_former`: check as release 0.4 does, because a member may still run that release.
+     * `takes_files`: the client has declared that each value without format flags is a whole
+     * document. */
     bool is_former, takes_files;
 
     /* Set by form_checker_survey(): */
     const struct rule *rule; /* The rule that selects the lane; NULL if no rule applies */
     bool is_light;           /* The check is cheaper than a round trip to the checker thread */
-    bool has_quota;          /* A rule with a quota matches one of the keys */
+    bool has_quota; /* The write is a dry run, and a rule with a quota matches one of its keys */
 
     /* Private to form_checker.c: */
     size_t n_checked; /* The number of puts that have been checked */
@@ -46,8 +49,8 @@ struct form_job {
  * Returns NULL if memory or the thread cannot be allocated. */
 struct form_checker *form_checker_start(struct tiers *tiers, struct budget *budget,
                                         size_t lane_jobs_max);
-/* Stops and frees the checker, which may be NULL. Queued operations return with REPLICA_SHUTDOWN.
- * No thread may submit any more. */
+/* Stops and frees the checker, which may be NULL. Queued operations are sent back with the status
+ * REPLICA_SHUTDOWN. No thread may submit any more. */
 void form_checker_stop(struct form_checker *checker);
 
 /* Determines which checks the write needs, and sets the job's `rule`, `is_light` and `has_quota`.

@@ -9,7 +9,8 @@
 
 #define PAGE_KEYS  32
 #define PAGE_BYTES 65536
-/* The timeout of one read. While the read waits, it also blocks the checks of all other rules. */
+/* The timeout of one read. While the read waits, its thread (form_checker.c) can validate no other
+ * write. */
 #define WAIT_MS 2000
 
 struct question {

@@ -1,6 +1,7 @@
 /* Finds out whether keys stored on this node are files (whole documents) or fields (single values
- * of a document), as a rule's check needs to know. The functions block on disk reads, so only the
- * thread of form_checker.h calls them. Their reads do not count as accesses for placement. */
+ * of a document). This "kind" decides how a new value is validated. The functions block on disk
+ * reads, so only the thread of form_checker.h calls them. Their reads do not count as accesses when
+ * a key's tier is chosen. */
 #ifndef TIERKV_FRONT_LOOP_FORM_STORE_H
 #define TIERKV_FRONT_LOOP_FORM_STORE_H
 

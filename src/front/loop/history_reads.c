@@ -1,6 +1,8 @@
-/* Queries the history on behalf of the watches of one event loop. There are two kinds of query:
+/* Queries the history on behalf of the watches of one event loop. The loop's "hub"
+ * (core/watch/hub.h) holds recent changes in memory, and delivers them in batches ("pages") to the
+ * watches ("subscribers"). There are two kinds of query:
  *
- * - for changes that the watch hub (core/watch/hub.h) no longer has in memory;
+ * - for changes that the hub no longer has in memory;
  * - for the version that each key had before its change (struct former).
  *
  * The hub knows a previous version only if it was in memory. If a subscriber wants versions that
@@ -12,8 +14,9 @@
  * more room.
  *
  * Failures: on a node without a history, the page is delivered without previous versions. A
- * revision is reported as compacted if the history lacks one of these versions, or if the revision
- * can never fit in the budget. Clients then list the keys again, and resume after that revision.
+ * revision is reported as compacted if the history lacks a previous version for it, or if the
+ * revision can never fit in the budget. Clients then list the keys again, and resume after that
+ * revision.
  */
 #include "front/loop/watching_private.h"
 
@@ -216,8 +219,8 @@ static bool reading_is_wanted(struct query *query)
     return ((struct reading_question *)query)->reading->watcher != NULL;
 }
 
-/* Passes the result of a query to the hub. If the history begins after the watcher's position,
- * quiet_watch_read() decides whether the watch can continue. */
+/* Passes the result of a query to the hub. If the history has dropped revisions that the watcher
+ * has not seen, quiet_watch_read() decides whether the watch can continue. */
 static void reading_done(struct query *query, int status, const struct history_changes *changes)
 {
     struct hub_reading *reading = ((struct reading_question *)query)->reading;

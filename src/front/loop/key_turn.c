@@ -1,7 +1,9 @@
-/* Serializes read-modify-write calls on the same key across all event loops; key_turn.h says why.
+/* Serializes read-modify-write calls on the same key across all event loops, so that they do not
+ * force each other to retry. A "turn" is a call's place in the queue for its key.
  *
- * A call's runner may be touched only by its own loop. So when a call's turn comes, the turn is put
- * on a list of that loop. The loop starts the call, and ends the turn if the request is abandoned.
+ * A call may be touched only by its own loop. So when a turn reaches the front of the queue, it is
+ * put on a list of that loop. The loop starts the call, and ends the turn if the request is
+ * abandoned.
  */
 #include "front/loop/key_turn.h"
 

@@ -1,8 +1,9 @@
-/* Makes read-modify-write calls on the same key take turns, across all event loops.
+/* Makes read-modify-write calls on the same key take turns, across all event loops. Each call is
+ * executed by a struct runner.
  *
- * If N such calls ran concurrently, only one would succeed in each round of retries, and the log
- * would get N * N / 2 commands. This is only an optimization. The limits in runner.h bound the
- * queue. Call these functions on the thread of the runner's loop.
+ * If N such calls ran concurrently, only one would succeed in each round of retries, and the Raft
+ * log would get N * N / 2 commands. Taking turns is only an optimization. The limits in runner.h
+ * bound the queue. Call these functions on the thread of the runner's loop.
  */
 #ifndef TIERKV_FRONT_LOOP_KEY_TURN_H
 #define TIERKV_FRONT_LOOP_KEY_TURN_H

@@ -32,7 +32,8 @@ struct grpc_session;
 struct watching;
 
 struct http_server {
-    /* The server owns copies of the strings that are not borrowed. */
+    /* The server's settings. It owns copies of their strings, except those that options.h marks as
+     * borrowed. */
     struct http_server_options options;
     h2o_globalconf_t config;
     uint16_t port, etcd_port; /* etcd_port is 0 without etcd_listen */
@@ -46,14 +47,15 @@ struct http_server {
         /* Measures the memory that a loop's connections hold. */
         void (*look)(struct loop *loop, uint64_t now_ms);
     } buffers;
-    struct cold_turns *cold_turns;   /* Schedules the lists that read the cold disk */
-    struct range_cache *range_cache; /* Caches the encoded results of lists */
-    struct list_sizes *list_sizes;   /* The sizes of recent long lists */
+    struct cold_turns *cold_turns;   /* Schedules the list requests that read the cold disk */
+    struct range_cache *range_cache; /* Caches the encoded results of list requests */
+    struct list_sizes *list_sizes;   /* The result sizes of recent large list requests */
     _Atomic unsigned scans;          /* The number of searches and usage scans in progress */
     _Atomic uint32_t connections;
     _Atomic uint32_t waiters; /* The number of requests that wait for changes (waiting_client.h) */
     pthread_mutex_t watching_mutex;
-    int watching_loops;                /* The number of loops that need the feed of changes */
+    /* The number of loops that need to be sent the changes of keys, for their watches. */
+    int watching_loops;
     struct watcher_registry *audience; /* Records which clients watch which keys */
     struct logins *logins;             /* The thread that hashes and verifies passwords */
     /* The thread that checks values against formats and schemas. */
@@ -101,17 +103,21 @@ struct connection {
      * for memory (room.c). */
     size_t granted_bytes, n_bodies_waiting;
     /* connection_monitor.c updates the remaining fields each time it checks the connections. */
-    size_t held_bytes, answer_bytes; /* Memory for requests; for responses, without blobs */
-    /* At least one request is arriving; at least one response is being sent. */
+    /* Memory held for requests, and memory held for responses (not counting pinned_bytes). */
+    size_t held_bytes, answer_bytes;
+    /* `receiving`: at least one request is arriving. `answering`: at least one response is being
+     * sent. */
     bool receiving, answering;
     bool waiting; /* The connection waits for the next HTTP/1 request */
     bool cut;     /* The server has aborted the connection; it closes as soon as libh2o notices */
     /* Since when the connection has been receiving or sending at every check, or 0. */
     uint64_t busy_ms;
     struct connection_mark stall_mark, pace_mark;
-    /* The client was below the minimum rate in about the last second. */
+    /* In about the last second, the client sent its request, or read its responses, below the
+     * required minimum rate. */
     bool sends_slowly, reads_slowly;
-    uint64_t lead_bytes; /* How far the client's reading is ahead of the minimum rate */
+    /* How many more bytes the client has read than the minimum rate requires. */
+    uint64_t lead_bytes;
     uint64_t reading_ms; /* When the client last read responses fast enough, or 0 */
     /* When the connection became idle. written_mark holds the bytes sent until then. */
     uint64_t waiting_ms;
@@ -137,13 +143,16 @@ struct loop {
     struct inbox *inbox; /* Replies of the replica */
     uint64_t replies_us; /* When the current replies were taken from the inbox */
     h2o_socket_t *passwords_socket;
-    struct inbox *passwords;   /* Results from the password thread (passwords.c) */
-    struct grants *grants;     /* Cached users and roles; read them with loop_grants() */
-    const struct rules *rules; /* Cached rules for prefixes; read them with loop_rules() */
-    struct schema_checks *schema_checks; /* The state of schema_check.c; NULL until first used */
+    struct inbox *passwords; /* Results from the password thread (passwords.c) */
+    struct grants *grants;   /* Cached users and roles; read them with loop_grants() */
+    /* Cached formats, schemas and quotas of key prefixes; read them with loop_rules(). */
+    const struct rules *rules;
+    /* State for validating newly submitted schemas (schema_check.c); NULL until first used. */
+    struct schema_checks *schema_checks;
     struct tiers_reader *reader;
-    struct access_lane *trace; /* NULL: reads are not traced */
-    unsigned reads_begun;      /* Counts reads, to sample their latency; may wrap around */
+    /* Where this loop records reads of keys for the access trace; NULL if reads are not traced. */
+    struct access_lane *trace;
+    unsigned reads_begun; /* Counts reads, to sample their latency; may wrap around */
     struct connection *connections;
     struct {
         struct lingering *oldest, *newest;
@@ -167,7 +176,9 @@ struct loop {
         size_t standing_bytes, answer_bytes;
         /* This loop's contributions to the same fields of server->buffers. */
         size_t held_bytes, request_bytes;
-        size_t small_bytes; /* The part of answer_bytes that also counts in server->rooms.granted */
+        /* The part of answer_bytes that was reserved in small amounts. server->rooms.granted sums
+         * such reservations for all loops. */
+        size_t small_bytes;
         size_t spare_bytes; /* The part of answer_bytes that is reserved for future responses */
         size_t made_bytes;  /* Bytes of responses and messages built since the last measurement */
         /* The most memory that a single connection of this loop holds, with and without its
@@ -186,12 +197,16 @@ struct loop {
     struct runners *runners;
     struct gate *gate;
     struct topics *topics;
-    size_t n_keyless_waiters;  /* Waiting clients that watch no keys, but need a leader, too */
+    /* The number of long polls on the service catalog. They watch no keys, but like watches they
+     * need a leader. */
+    size_t n_keyless_waiters;
     struct watching *watching; /* The state of all watches on this loop (watching.h) */
     struct grpc_front *grpc;   /* The gRPC state; NULL without etcd_listen */
-    /* Preallocated for the next GET, since most GETs need a request only for a moment. */
+    /* A preallocated struct request for the next read of a key. It is reused unless that read has
+     * to wait. */
     struct request *spare;
-    struct request *consistent; /* Reads that the next read-index operation will serve */
+    /* Consistent reads that wait to share the next request for a Raft read index. */
+    struct request *consistent;
     struct { /* Cached replica status, needed for every response; see loop_view_renew() */
         uint64_t version;
         bool known;

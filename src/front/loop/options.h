@@ -46,7 +46,8 @@ struct http_server_options {
     uint32_t leaderless_ms_max;
     uint64_t max_value_bytes; /* Size limit of one value; larger values get 413 */
     uint64_t max_body_bytes;  /* Size limit of a POST body; larger bodies get 413 */
-    /* Timeout of a write or a consistent read; the client then gets 503 with an unknown outcome. */
+    /* Timeout of a write or a consistent read. The client then gets 503, and a write may still take
+     * effect. */
     uint32_t request_timeout_ms;
     /* A connection is closed after this time without a request, or without progress. */
     uint32_t idle_timeout_ms;
@@ -75,18 +76,20 @@ struct http_server_options {
     /* Limit on TLS handshakes per client address; 0 for no limit. */
     uint32_t handshakes_per_second_max;
     struct grants_registry *grants; /* Users and roles; borrowed, or NULL for none */
-    struct published *rules;        /* Rules for prefixes; borrowed, or NULL for none */
+    /* The formats, schemas and quotas of key prefixes; borrowed, or NULL for none. */
+    struct published *rules;
     /* While no users exist, give remote clients the same full access as local clients. */
     bool trusts_all;
     uint64_t login_ttl_ms;
-    struct audit *audit;        /* The audit trail; borrowed, or NULL for none */
-    struct access_trace *trace; /* Borrowed; NULL: reads are not traced */
-    struct replica *replica;    /* This node's Raft replica; borrowed */
-    struct tiers *tiers;        /* The storage engine; borrowed */
-    /* Delivers applied changes to watches, through one port for each loop; borrowed. */
+    struct audit *audit; /* The audit trail; borrowed, or NULL for none */
+    /* Records which keys are read; borrowed, or NULL if reads are not traced. */
+    struct access_trace *trace;
+    struct replica *replica; /* This node's Raft replica; borrowed */
+    struct tiers *tiers;     /* The storage engine; borrowed */
+    /* Delivers applied changes to watches, through one queue for each loop; borrowed. */
     struct feed *feed;
     struct naming_registry *naming; /* The service catalog; borrowed, or NULL for none */
-    struct backups *backups;        /* Borrowed */
+    struct backups *backups;        /* The component that manages this node's backups; borrowed */
     /* Default price per GB and month of each tier, for /tiers/cost. */
     struct tiers_cost_tiers tier_prices;
     /* Default read latency of each tier in microseconds, for /tiers/cost. */

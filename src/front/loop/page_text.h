@@ -18,7 +18,8 @@ struct page_text {
     size_t n;
     char *bytes;
     struct blob *blob; /* Owns `bytes`, and charges them to the memory budget */
-    /* Optional array from malloc, set by the encoder and freed with the text. */
+    /* The boundaries between revisions in the text, or NULL. The encoder may set this to an array
+     * from malloc, which is freed with the text. */
     struct page_cut *cuts;
     size_t n_cuts;
 

@@ -19,9 +19,9 @@ struct password_answer {
  * then. `answer` is valid only during the call. */
 typedef void (*password_done)(struct request *request, const struct password_answer *answer);
 
-/* These functions start to verify or to hash a password. Both accept arbitrary bytes, and require
- * request->caller. A check is recorded in the metrics and the audit trail. A password to hash must
- * have at most PASSWORD_BYTES_MAX bytes. */
+/* These functions start to verify or to hash a password. The password may contain arbitrary bytes.
+ * request->caller must be set. A verification is recorded in the metrics and the audit trail. A
+ * password to hash must have at most PASSWORD_BYTES_MAX bytes. */
 void password_begin_check(struct request *request, h2o_iovec_t name, h2o_iovec_t password,
                           password_done done);
 void password_begin_hash(struct request *request, h2o_iovec_t password, password_done done);

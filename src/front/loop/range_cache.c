@@ -29,8 +29,9 @@
 
 #define BUDGET_PART 8
 #define LOCKS       64
-/* Admission leaves 1/HEADROOM_PART of the capacity free for compressed copies, which are added
- * later. Otherwise each copy would evict entries, and so let the next new entry in unchecked. */
+/* New entries must leave 1/HEADROOM_PART of the capacity free for compressed copies of results,
+ * which are added later. Otherwise each copy would evict entries, and the next new entry could take
+ * the freed space without competing with them. */
 #define HEADROOM_PART 32
 /* The number of eviction queues. A client is assigned to one by its hash. */
 #define SHARES 256
@@ -49,7 +50,8 @@
 #define TICK_MS   100
 /* The number of ticks in which sweep() covers the whole table. */
 #define SWEEP_TICKS 64
-/* After requests have run short of memory, the cache uses none of their budget for this time. */
+/* After requests have run short of memory, the cache takes nothing from the requests' memory budget
+ * for this time. */
 #define PRESSED_MS      2000
 #define LOAN_STEP_BYTES (256u << 10)
 /* The most evictions in one call. */
@@ -71,7 +73,8 @@ struct cached_range {
     atomic_bool is_stale;
     uint8_t client;
     size_t bytes;
-    /* The result. blob_park() keeps its blobs alive, and page.next is from malloc. */
+    /* The cached result. blob_park() keeps its reference-counted buffers (blobs) alive, and
+     * page.next is from malloc. */
     struct kv_page page;
     struct blob *deflated;
     size_t question_len;
@@ -272,8 +275,8 @@ static struct ghost ghost_take(struct range_cache *cache, uint64_t hash, uint64_
 }
 
 /* Records a ghost for an entry that is dropped or not admitted. In a full bucket it replaces a
- * ghost of the client that has the most, so a client that scans many ranges displaces only its own.
- */
+ * ghost of the client that has the most ghosts. So a client that scans many ranges mostly displaces
+ * its own ghosts. */
 static void ghost_add(struct range_cache *cache, const struct cached_range *entry)
 {
     struct ghost *ghosts = cache->buckets[entry->hash % cache->n_buckets].ghosts, *chosen = ghosts;
@@ -509,8 +512,9 @@ void range_cache_deflated(struct range_cache *cache, const struct blob *blob)
         entry->share->bytes += bytes;
         cache->bytes += bytes;
         blob_park(entry->deflated);
-        /* Release the reference that the uncompressed blob holds, so that the idle copy is charged
-         * only to the cache. */
+        /* Release the uncompressed blob's reference to the compressed copy. While no response uses
+         * the copy, its memory then counts only for the cache, and not for the requests' budget
+         * too. */
         blob_release(entry->deflated);
     }
     settle_unlock(cache);

@@ -1,4 +1,5 @@
-/* Formats the error message for a write that a rule has refused. */
+/* Formats the error message for a write that violates a rule: a format, schema or quota that is
+ * configured for a key prefix. */
 #include "front/loop/refusal.h"
 
 #include "base/utf8.h"

@@ -1,5 +1,5 @@
-/* Formats the error message for a write that a rule has refused. All APIs use the same text. No
- * I/O; thread-safe. */
+/* Formats the error message for a write that violates a rule: a format, schema or quota that is
+ * configured for a key prefix. All APIs use the same text. No I/O; thread-safe. */
 #ifndef TIERKV_FRONT_LOOP_REFUSAL_H
 #define TIERKV_FRONT_LOOP_REFUSAL_H
 

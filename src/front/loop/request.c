@@ -218,8 +218,9 @@ static void request_refuse(struct request *request, int status)
     give_up(request, status, NULL);
 }
 
-/* Adds the request's id and caller to a write, and hands the operation to the gate or the replica.
- * Returns 0 or a REPLICA_ code. On failure the caller still owns the operation. */
+/* Queues an operation for the replica. A write first gets the request's id and the client's
+ * identity, and goes through the validation of its values (write_gate.h). Returns 0 or a REPLICA_
+ * code. On failure, the operation is not freed. */
 static int tag_and_queue(struct request *request, struct replica_operation *operation)
 {
     int added = 0;
@@ -437,7 +438,7 @@ static enum metrics_histogram latency_of(const struct loop *loop)
 }
 
 /* Adds a hit or a miss to the access trace. Every single-key read of every API is traced here
- * exactly once. Peeks and failed reads are not traced. */
+ * exactly once, except failed reads and reads that must not count as an access (request->peeks). */
 static void read_trace(const struct request *request, int status, const struct tiers_record *record)
 {
     if (request->peeks) {
@@ -587,8 +588,9 @@ int request_get(struct loop *loop, const char *key, size_t key_len, bool peeks,
     return status == TIERS_BUSY ? TIERS_PENDING : status;
 }
 
-/* Turns the loop's spare request into a waiting one. The limit on waiting requests is checked only
- * here, so a read that needs no disk succeeds even at that limit. */
+/* Turns loop->spare, the preallocated request that request_get() has used, into a waiting request.
+ * The limit on waiting requests is checked only now, so a read that needs no disk succeeds even at
+ * that limit. */
 struct request *request_get_wait(struct loop *loop, void (*refused)(struct request *, int status))
 {
     struct request *request = loop->spare;

@@ -136,8 +136,9 @@ static bool is_open(h2o_socket_t *socket)
 /* Frames at the start of the input that the library may get together. */
 struct harmless {
     size_t bytes;
-    unsigned cancels;       /* Number of requests cancelled in the read that brought them */
-    bool opens;             /* The frames may open windows: call settle_windows() first */
+    /* Number of requests that were begun and cancelled within the same read of the socket. */
+    unsigned cancels;
+    bool opens; /* The frames may open flow-control windows: call settle_windows() first */
     struct guard_unit next; /* The unit after these frames; GUARD_WAIT if there is none */
 };
 
@@ -404,8 +405,9 @@ void h2o_http2_accept(h2o_accept_ctx_t *ctx, h2o_socket_t *sock, struct timeval 
 }
 
 /* Refuses the upgrade from HTTP/1.1 to HTTP/2: the request is answered by HTTP/1.1, as the standard
- * allows. The library would list the connection before it has a socket, and then crash. The
- * connection stays open, because clients ask for the upgrade with each request. */
+ * allows. In an upgrade, the library would add the HTTP/2 connection to its list before the
+ * connection has a socket, and then crash. The connection stays open, because clients ask for the
+ * upgrade with each request. */
 int h2o_http2_handle_upgrade(h2o_req_t *request, struct timeval connected_at)
 {
     ssize_t at = h2o_find_header(&request->headers, H2O_TOKEN_CONNECTION, -1);

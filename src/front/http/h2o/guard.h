@@ -1,11 +1,14 @@
-/* Keeps input away from libh2o 2.2.5 that is known to harm it. That version is no longer
- * maintained. So the guard sees the bytes of each HTTP/2 connection before libh2o's parser does.
+/* The "guard" keeps input away from libh2o 2.2.5 that is known to harm it. That version is no
+ * longer maintained. So the guard sees the bytes of each HTTP/2 connection before libh2o's parser
+ * does.
  *
- * Nobody has to call the guard. guard.c defines some functions of libh2o, and the library calls
- * these instead of its own. The guard passes normal input on without a copy. It removes or rewrites
- * harmful input. It ends a connection with GOAWAY and a reason (guard_streams.h).
+ * No call is needed to enable this filtering. guard.c defines some functions of libh2o, and the
+ * library calls these instead of its own. The guard passes normal input on without a copy. It
+ * removes or rewrites harmful input. If it must end a connection, it sends GOAWAY with a reason
+ * (guard_streams.h).
  *
- * tests/unit/front/http/h2o/guard_faults.h lists the known faults of the library, and what stops each.
+ * tests/unit/front/http/h2o/guard_faults.h lists the known faults of the library, and what stops
+ * each.
  */
 #ifndef TIERKV_FRONT_HTTP_H2O_GUARD_H
 #define TIERKV_FRONT_HTTP_H2O_GUARD_H
@@ -18,9 +21,9 @@ struct loop;
 struct st_h2o_socket_t;
 
 /* The rate limit for wasted requests on one connection. A request is wasted if the server resets it
- * for an error, or if the client cancels it in the same read that brought it. A connection may
- * waste a burst of twice its stream limit, and this many more per second. Later cancellations, such
- * as after a timeout, do not count. */
+ * for an error, or if the request and its cancellation arrive in the same read of the socket. A
+ * connection may waste a burst of twice its stream limit, and this many more per second. Later
+ * cancellations, such as after a timeout, do not count. */
 #define GUARD_CANCELLED_PER_S_MAX 100
 
 /* The guard's private state for one connection. Initialize it with zeros. */

@@ -1,8 +1,9 @@
 /* Handles HTTP/2 bodies that are larger than libh2o accepts. libh2o would reset their streams, so
- * that clients learn nothing about the limit. The guard discards the excess instead. The request
+ * that clients learn nothing about the limit. This module discards the excess instead. The request
  * goes on to its endpoint, which answers 413.
  *
- * It also holds large bodies back until they have room in the memory budget. */
+ * The module also holds large bodies back until they have room in the memory budget.
+ */
 #ifndef TIERKV_FRONT_HTTP_H2O_GUARD_BODY_H
 #define TIERKV_FRONT_HTTP_H2O_GUARD_BODY_H
 

@@ -40,7 +40,7 @@ static size_t frame_bytes(const uint8_t *frame)
     return GUARD_FRAME_HEAD_BYTES + payload_bytes(frame);
 }
 
-/* Reads a stream number or an increment, whose first bit is reserved. */
+/* Reads a stream id or a window increment: four bytes, whose first bit is reserved. */
 static uint32_t number(const uint8_t *at)
 {
     return (uint32_t)big_endian_get(at, 4) & INT32_MAX;
@@ -279,8 +279,8 @@ size_t guard_join(uint8_t *block, size_t n)
     return frame_place(block, n, guard_gather(block, n));
 }
 
-/* Writes the substitute request: GET / with more headers than the server accepts. Each header is a
- * one-byte reference to HPACK's static table. */
+/* Replaces an oversized header block by a request that will get status 431: GET / with more headers
+ * than the server accepts. Each header is a one-byte reference to HPACK's static table. */
 size_t guard_stand_in(uint8_t *block, size_t n)
 {
     static const uint8_t request[] = {0x82, 0x86, 0x84};
@@ -303,7 +303,8 @@ struct guard_unit guard_look(uint8_t *bytes, size_t n)
     }
     unit.bytes = frame_bytes(bytes);
     if (unit.bytes > GUARD_FRAME_HEAD_BYTES + GUARD_FRAME_PAYLOAD_MAX) {
-        unit.bytes = n; /* libh2o closes the connection, whatever follows */
+        /* The frame is too large, so libh2o will close the connection. Pass it all the input. */
+        unit.bytes = n;
         return unit;
     }
     if (n < unit.bytes) {

@@ -28,7 +28,7 @@ enum guard_kind {
     GUARD_LATE,
     GUARD_WAIT,   /* An incomplete frame; libh2o itself waits for the rest */
     GUARD_HIDE,   /* An incomplete header block; libh2o must not see its beginning */
-    GUARD_REFUSE, /* The client breaks the protocol, and the connection must end */
+    GUARD_REFUSE, /* The client violates the protocol, and the connection must end */
 };
 
 /* The unit of input that the guard examines: one frame, or a whole header block. */
@@ -38,8 +38,8 @@ struct guard_unit {
     size_t bytes;    /* Total size of the unit's frames */
     bool opens;      /* The unit may open a stream's flow-control window */
     bool closes;     /* The unit may end a stream, or close a stream's window */
-    /* The unit counts as a cancelled request: RST_STREAM, or SETTINGS, which makes libh2o visit all
-     * streams. */
+    /* The unit counts against the rate limit for cancelled requests. It is RST_STREAM, or SETTINGS,
+     * which is costly because libh2o then visits all streams. */
     bool cancels;
     bool has_fields;     /* The unit is a well-formed header block */
     const char *refusal; /* For GUARD_REFUSE and GUARD_ENDLESS: the reason in words */

@@ -131,8 +131,8 @@ int h2o_hpack_parse_headers(h2o_req_t *req, h2o_hpack_header_table_t *header_tab
     const bool is_trailer = pseudo_header_exists_map == NULL;
 
     if (http_of(connection)->guard.takes_no_more) {
-        /* HPACK's table is no longer maintained, so parse nothing. Trailers are then ignored, and a
-         * new request is reset. */
+        /* The connection accepts no new requests, and its HPACK table is no longer maintained. So
+         * parse nothing. Trailers are then ignored, and a new request is reset. */
         return 0;
     }
     if (http2->num_streams.pull.open > GUARD_LIBRARY_STREAMS_MAX) {

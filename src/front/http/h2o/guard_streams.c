@@ -13,8 +13,9 @@ uint32_t guard_streams_max(const h2o_http2_conn_t *http2)
 }
 
 /* Gets around libh2o's stream limit by counting the stream as a pushed one. libh2o has one counter
- * for the client's streams and one for pushed streams. Its limit checks only the first, and all its
- * other code uses their sum. This server pushes nothing, so the second counter is free. */
+ * for the client's streams (`pull`) and one for pushed streams (`push`). Its limit checks only
+ * `pull`, and all its other code uses their sum. This server pushes nothing, so `push` is otherwise
+ * unused. */
 void guard_streams_admit(h2o_http2_conn_t *http2, h2o_http2_stream_t *stream)
 {
     if (http2->num_streams.push.open < guard_streams_max(http2) - GUARD_LIBRARY_STREAMS_MAX) {

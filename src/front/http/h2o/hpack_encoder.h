@@ -44,7 +44,8 @@ struct hpack_encoder {
     uint64_t added_n, added_bytes;
     struct answer_field_kept {
         bool is_added;
-        /* The entry's current index, encoded as one byte; 0 if it has no such encoding. */
+        /* The byte that refers to this table entry in HPACK; 0 if the header is not in the table,
+         * or its index needs more than one byte. */
         uint8_t reference;
         unsigned char value_len;
         char value[ANSWER_FIELD_BYTES_MAX];

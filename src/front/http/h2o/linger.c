@@ -1,5 +1,6 @@
-/* Implements the lingering close that linger.h describes. A duplicate descriptor keeps the socket
- * open after libh2o has closed its own. */
+/* Implements the lingering close: after its last response, a connection stays open for a while and
+ * discards its input. Otherwise the kernel could reset it before the client has read the response.
+ * A duplicate descriptor keeps the socket open after libh2o has closed its own. */
 #include "front/http/h2o/linger.h"
 
 #include "base/clock.h"
