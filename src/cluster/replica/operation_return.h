@@ -1,12 +1,14 @@
-/* Finishes an operation that needs the leader. Runs on the Raft loop. */
+/* Finishes an operation (a request to the Raft loop) that needs the leader. Runs on the Raft loop.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_OPERATION_RETURN_H
 #define TIERKV_CLUSTER_REPLICA_OPERATION_RETURN_H
 
 #include "cluster/replica/operation.h"
 
-/* Returns an active operation to its requester, with two exceptions. If it has `forward` and
- * another node leads, it is first forwarded to that node. A successful write with `everywhere`
- * first waits for the other members. */
+/* Gives an operation back to its requester, with `status`. The operation must be active, that is,
+ * in no waiting list. There are two exceptions. If its flag `forward` is set and another node
+ * leads, it is first forwarded to that node. A successful write with the flag `everywhere` first
+ * waits until the other members have applied it. */
 void operation_return(struct replica *replica, struct replica_operation *operation, int status);
 
 #endif

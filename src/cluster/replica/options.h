@@ -1,4 +1,5 @@
-/* The settings and callbacks that replica_start takes. */
+/* The settings and callbacks that replica_start takes. The "state" is the data that results from
+ * applying the Raft log. The "owner" is the caller of replica_start. */
 #ifndef TIERKV_CLUSTER_REPLICA_OPTIONS_H
 #define TIERKV_CLUSTER_REPLICA_OPTIONS_H
 
@@ -43,7 +44,7 @@ struct replica_options {
     const char *raft_address; /* The address that peers use */
     const char *raft_listen;  /* host:port to bind */
     const char *http_address; /* The address that clients use */
-    char etcd_address[256];   /* The address that clients of etcd use; empty: none */
+    char etcd_address[256];   /* The address of this node's etcd API; empty: none */
     const char *version;      /* The program's release, for the member table */
     /* Client address of the node that founds the cluster, shown in the status; may be NULL */
     const char *founder;
@@ -61,8 +62,8 @@ struct replica_options {
      * The replica does this once, and again only after a start without this option. It refuses
      * while another member runs. */
     bool force_new_cluster;
-    /* A salvage has dropped unreadable keys, and the log may have writes from before that: see
-     * state_salvage_follow. */
+    /* A salvage has dropped unreadable keys from the state, and the log may still have writes from
+     * before the salvage: see state_salvage_follow. */
     bool follows_salvage;
     /* If the state was restored from a backup: the id of the backed-up cluster; otherwise 0. If the
      * state still has that id, this node founds a new cluster from it. */
@@ -79,7 +80,8 @@ struct replica_options {
     uint64_t operations_bytes_max; /* Limit of the total size of waiting commands */
     uint64_t entry_bytes_max;      /* No further write is added to an entry beyond this size */
     uint32_t entries_in_flight_max;
-    /* Compress the entries that this node makes as the leader. Every node reads both kinds. */
+    /* Compress the entries that this node makes as the leader. Every node can read both compressed
+     * and uncompressed entries. */
     bool log_compression;
     uint64_t log_cache_bytes; /* The log in memory is truncated to stay below about this size */
     /* Writes are refused when the log's disk has less space left than this, or less than 48 MiB. */

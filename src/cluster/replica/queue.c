@@ -81,7 +81,7 @@ static bool fits(const struct replica_operation *operation, enum operation_state
         return operation->type == REPLICA_WRITE && !operation->is_dry;
     case OPERATION_RELEASED:
         return operation->type == REPLICA_WRITE;
-    default: /* A waiting write must not be charged to a quota */
+    default: /* In the other states only writes wait, and they must not be charged to a quota */
         return operation->type == REPLICA_WRITE && !operation->is_charged;
     }
 }

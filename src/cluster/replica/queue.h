@@ -27,7 +27,8 @@ struct operation_queue {
 struct queue {
     struct inbox *inbox; /* New operations, which the Raft loop takes */
     struct limit limit;
-    /* The load of each waiting state, from OPERATION_RELEASED on. */
+    /* The number and the bytes of the operations in each waiting state. These are the states from
+     * OPERATION_RELEASED on. */
     struct operation_load loads[OPERATION_STATES];
     /* Finished operations for the inbox `reply`. They are collected, so that its owner wakes only
      * once. */
@@ -47,7 +48,8 @@ void queue_close(struct queue *queue);
 void queue_inbox_take(struct inbox *inbox,
                       void (*visit)(void *context, struct replica_operation *operation),
                       void *context);
-/* Marks an operation as OPERATION_ACTIVE, when the loop takes it from its requester. */
+/* Sets an operation's state to OPERATION_ACTIVE, when the loop takes it from its requester. An
+ * "active" operation belongs to the loop, and is in no waiting list. */
 void queue_activate(struct replica_operation *operation);
 
 /* ---- Waiting ---- */
@@ -84,12 +86,12 @@ bool queue_is_idle(const struct queue *queue);
 
 /* ---- Back to the requester ---- */
 
-/* Returns an active operation to its requester, with its final status. It is delivered by the next
- * queue_flush, at the latest when this iteration of the loop ends. For an operation that needs the
- * leader, call operation_return() instead. */
+/* Gives an active operation back to its requester, with its final status. It is delivered by the
+ * next queue_flush, at the latest when this iteration of the loop ends. For an operation that needs
+ * the leader, call operation_return() instead. */
 void queue_return(struct replica *replica, struct replica_operation *operation, int status);
 void queue_flush(struct queue *queue);
-/* Returns an active operation to its requester at once. The operation must not be a write. Any
+/* Gives an active operation back to its requester at once. The operation must not be a write. Any
  * thread may call this. */
 void queue_return_now(struct queue *queue, struct replica_operation *operation, int status);
 

@@ -427,7 +427,7 @@ static bool add_to_result(struct search *search, const struct net_change *net)
     return change->previous->key != NULL;
 }
 
-/* The number of the first change after that revision. */
+/* Returns the number of the first change after `revision`. */
 static uint64_t number_after(const struct recent_changes *recent, uint64_t revision)
 {
     uint64_t low = recent->first;

@@ -32,7 +32,8 @@ void recent_changes_add(struct recent_changes *recent, const struct tiers_record
                         bool is_unordered);
 /* Forgets all changes up to `revision`. Call it if some of them were not added. */
 void recent_changes_forget(struct recent_changes *recent, uint64_t revision);
-/* Drops all versions, after an erasure. */
+/* Drops all records with their values, and keeps only the changed keys and their revisions. Call it
+ * after an erasure, which removes old versions of keys for good. */
 void recent_changes_erase(struct recent_changes *recent);
 
 /* Answers the query `changes`, in the order of the revisions. The result may be partial;

@@ -303,7 +303,7 @@ static int raft_open(struct replica *replica, char *error_text, size_t error_tex
     timekeeper_publish(replica);
     transfer_fetch_open(replica);
     /* Open the history before the driver starts. The driver applies entries at once, and the
-     * history needs their outcomes. */
+     * history must record the results of their commands. */
     if (history_feed_open(replica) != 0) {
         snprintf(error_text, error_text_size, "the history's thread cannot be started");
         return -1;
@@ -315,7 +315,8 @@ static int raft_open(struct replica *replica, char *error_text, size_t error_tex
         return -1;
     }
     replica_loop_hooks_set(replica);
-    /* All entries that driver_start applies are replays. */
+    /* Treat all entries that driver_start applies as replayed from before the restart, not as new
+     * changes. */
     replica->loop.replayed_index = replica->loop.replayed_term = UINT64_MAX;
     uv_update_time(&replica->loop.uv);
     char reason[400];
@@ -330,7 +331,8 @@ static int raft_open(struct replica *replica, char *error_text, size_t error_tex
         return 0;
     }
     if (replica->driver.disk_term == 0 && replica->identity.cluster_id != 0) {
-        /* The vote is gone with the log, so the node must not vote again. */
+        /* The record of the node's last vote was lost with the log. Refuse to start, or the node
+         * could vote twice in one term. */
         snprintf(error_text, error_text_size,
                  "%s: this node belongs to cluster %" PRIx64
                  ", but its log is gone. Is a disk not mounted? If the log is lost, join under "

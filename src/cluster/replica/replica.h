@@ -56,7 +56,8 @@ int replica_start(const struct replica_options *options, struct replica **ret_re
  * for a few election timeouts at most. Returns true if this node does not lead afterwards. Any
  * thread may call this, before replica_stop. */
 bool replica_hand_over(struct replica *replica);
-/* Returns every operation, stops the thread and frees the replica. The engine stays open. */
+/* Gives every unfinished operation back to its requester, stops the thread and frees the replica.
+ * The engine stays open. */
 void replica_stop(struct replica *replica);
 
 /* The engine's callbacks call these two, on any thread. replica_on_durable reports that the entries
@@ -112,7 +113,8 @@ struct naming_registry *replica_naming(const struct replica *replica);
 
 /* Returns the users and roles: see grants/registry.h. Valid until replica_stop. */
 struct grants_registry *replica_grants(const struct replica *replica);
-/* Returns the rules for prefixes: see rules_renew(). Valid until replica_stop. */
+/* Returns the published rules for key prefixes, such as quotas. Read them with rules_renew(). Valid
+ * until replica_stop. */
 struct published *replica_rules(const struct replica *replica);
 
 /* Returns this node's name. Valid until replica_stop. */

@@ -70,7 +70,7 @@ enum replica_stage {
 };
 
 struct replica {
-    /* Set by replica.c at the start. Any thread may read them. */
+    /* replica.c sets this group of fields at the start. Any thread may read them. */
     enum replica_stage stage;
     struct replica_options options; /* Owns copies of the strings */
     struct tiers *tiers;
@@ -88,22 +88,23 @@ struct replica {
     struct queue queue;       /* The operations in the replica */
     struct status status;     /* The status for other threads */
 
-    struct driver driver;                 /* Feeds libraft with events */
-    struct leader_lease leader_lease;     /* How long this node may trust that it leads */
-    struct backend backend;               /* The log's files */
-    struct truncation truncation;         /* Keeps the log short */
-    struct recent_changes *recent;        /* The latest changes of keys, in memory */
-    struct history_memory history_memory; /* Queries that `recent` may be able to answer */
-    struct history_feed history_feed;     /* Passes applied entries to the history */
-    struct history_sharing sharing;       /* Access to the histories of other members */
-    struct repair *repair;                /* Repairs damaged values from other members */
-    struct eraser eraser;                 /* Removes erased versions from the files */
-    struct operation_queue released;      /* Writes that go on after a wait (write/stage.h) */
-    struct batcher batcher;               /* Packs writes into log entries */
-    struct throttle throttle;             /* Slows writes down when flushes fall behind */
-    struct forward_client client;         /* Forwards operations to the leader */
-    struct forward_server server;         /* Serves operations that followers forward */
-    struct mail mail;                     /* Requests to one particular member */
+    struct driver driver;             /* Feeds libraft with events */
+    struct leader_lease leader_lease; /* How long this node may trust that it leads */
+    struct backend backend;           /* The log's files */
+    struct truncation truncation;     /* Keeps the log short */
+    struct recent_changes *recent;    /* The latest changes of keys, in memory */
+    /* Queries for changes that the field `recent` may be able to answer. */
+    struct history_memory history_memory;
+    struct history_feed history_feed; /* Passes applied entries to the history */
+    struct history_sharing sharing;   /* Access to the histories of other members */
+    struct repair *repair;            /* Repairs damaged values from other members */
+    struct eraser eraser;             /* Removes erased versions from the files */
+    struct operation_queue released;  /* Writes that go on after a wait (write/stage.h) */
+    struct batcher batcher;           /* Packs writes into log entries */
+    struct throttle throttle;         /* Slows writes down when flushes fall behind */
+    struct forward_client client;     /* Forwards operations to the leader */
+    struct forward_server server;     /* Serves operations that followers forward */
+    struct mail mail;                 /* Requests to one particular member */
     struct confirm confirm;   /* Waits until all members have a change of users, roles or rules */
     struct catch_up catch_up; /* Whether this node has applied what was committed */
     struct health health;     /* Whether this node can take writes */
@@ -115,7 +116,7 @@ struct replica {
     struct timekeeper timekeeper; /* The cluster's clock, by which keys expire */
     struct locks locks;           /* Writes that wait for a lock */
     struct precedence precedence; /* Writes that wait for a reserved key */
-    struct quotas quotas;         /* Enforces the quotas of the rules */
+    struct quotas quotas;         /* Enforces the quotas of key prefixes */
     struct session_orphans orphans; /* Keys of sessions that have ended */
     struct hint_relay hint_relay;   /* Tells followers which keys are read often */
 
@@ -123,11 +124,11 @@ struct replica {
     struct own_member own_member;           /* This node's row in the member table */
     struct cluster_version cluster_version; /* Which commands the cluster may use */
     struct releases releases;               /* Which release each member runs */
-    struct claims claims;                   /* Settles members' claims to the same address */
-    struct admission admission;             /* Which peers may connect */
-    struct moved moved;                     /* Members found at new addresses */
-    struct forming forming;   /* Refuses writes until a new cluster has enough nodes */
-    struct recovery recovery; /* Recovery from the loss of a majority */
+    struct claims claims; /* Decides which member gets an address that several members report */
+    struct admission admission; /* Which peers may connect */
+    struct moved moved;         /* Members found at new addresses */
+    struct forming forming;     /* Refuses writes until a new cluster has enough nodes */
+    struct recovery recovery;   /* Recovery from the loss of a majority */
 
     struct transfer_serving servings[TRANSFERS_MAX]; /* State transfers to other nodes */
     struct transfer_fetching fetching;               /* The state transfer to this node */

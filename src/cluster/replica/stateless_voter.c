@@ -25,7 +25,7 @@ struct stateless_voter {
     const struct replica_options *options;
     const struct identity *identity;
     uint64_t base;
-    bool has_refused; /* It has refused an entry, and has logged the warning */
+    bool has_refused; /* The voter has refused an entry, and has logged the warning */
     struct thread thread;
     uv_loop_t loop;
     uv_async_t stop;
@@ -35,7 +35,8 @@ struct stateless_voter {
     struct backend backend;
     struct driver driver;
     struct wire *wire;
-    struct forward_batch batch; /* For answers about the clock. Empty between two messages */
+    /* Buffer for answers to the leader's questions about the clock. Empty between two messages. */
+    struct forward_batch batch;
 };
 
 /* ---- Called by the driver ---- */
@@ -128,8 +129,9 @@ static void snapshot_offered(void *context, raft_index index)
     (void)index;
 }
 
-/* With `fails_over` but without `may_stand`, the voter follows only one rule of the fast failover:
- * it forgets a silent leader. That rule is safe whichever releases the other members run. */
+/* `may_stand` is always false, so the voter never stands for election. `fails_over` is always true,
+ * which then enables only one rule of the fast failover: the voter forgets a silent leader. That
+ * rule is safe whichever releases the other members run. */
 static const struct driver_callbacks driver_callbacks = {.send = message_send,
                                                          .now_ms = now_ms,
                                                          .set_timer = set_timer,

@@ -230,8 +230,8 @@ void status_publish(struct replica *replica)
                    latest.unheard != status->published.unheard ||
                    latest.cluster_version != status->published.cluster_version ||
                    strcmp(latest.leader_http_address, status->published.leader_http_address) != 0;
-    /* Record when this node found or lost its leader. A leader that does not hear this node counts
-     * as neither. */
+    /* Record when this node found or lost its leader. A known leader that does not hear this node
+     * counts as neither found nor lost. */
     if (status->settled_ms == 0 ||
         (is_led(&status->published) ? latest.leader_id == 0 : is_led(&latest))) {
         status->settled_ms = replica_now_ms(replica);
@@ -241,7 +241,8 @@ void status_publish(struct replica *replica)
     const struct state_copies *copies = state_copies(replica->state);
     if (copies->n_changes != status->copies.n_changes ||
         (copies->n > 0 && copies->list[0].time_ms != status->copies.list[0].time_ms)) {
-        /* The time is compared too, because n_changes starts anew after a snapshot. */
+        /* The list of imports and exports has changed. Its newest time is compared too, because
+         * n_changes starts anew after a snapshot. */
         status->copies = *copies;
     }
     status->published_ms = replica_now_ms(replica);

@@ -63,7 +63,9 @@ struct replica_status {
     uint64_t version;         /* The value of replica_status_version() for this copy */
     uint64_t cluster_version; /* Tells which commands all members know */
     enum replica_role role;
-    bool leads; /* This node may answer `default` reads */
+    /* This node holds the leader lease, so it may answer reads with the consistency level
+     * `default`. */
+    bool leads;
     uint64_t term;
     uint64_t leader_id;            /* 0: unknown */
     char leader_http_address[256]; /* Empty: the leader or its address is unknown */
@@ -82,8 +84,8 @@ struct replica_status {
     /* This node's messages have not reached its leader for three election timeouts, or ever. It may still hear
      * the leader */
     bool unheard;
-    bool lags; /* adrift_ms is higher than any client would wait */
-    /* How far this node's wall clock is at least ahead of the clocks of most members. */
+    bool lags; /* This follower's adrift_ms is above ten election timeouts */
+    /* A lower bound of how far this node's wall clock is ahead of the clocks of most members. */
     int64_t clock_skew_ms;
     /* This node's state differs from that of most members at the same log index. */
     bool state_differs;
@@ -113,7 +115,8 @@ struct replica_status {
     uint64_t run;           /* Random id, new for each start of the replica */
     uint64_t cluster_id;
     uint64_t origin_id; /* The cluster from which this one was recovered or restored; 0: none */
-    uint64_t entries_appended, batches_appended, read_rounds, elections; /* Counters */
+    /* Counters since the replica's start. */
+    uint64_t entries_appended, batches_appended, read_rounds, elections;
     uint64_t damaged_connections;
     uint64_t proposed_bytes,
         proposed_log_bytes; /* Counters: bytes of entries before and after compression */
@@ -127,14 +130,17 @@ struct replica_status {
     uint64_t history_received_bytes;
     bool history_failing; /* The history cannot be read and written; a log line says why */
     uint64_t history_damaged_files; /* Files with known damage that is not repaired */
-    uint64_t history_damages, history_scrubbed_bytes; /* Counters */
+    /* Counters: damage found in the history's files, and bytes verified there. */
+    uint64_t history_damages, history_scrubbed_bytes;
     /* Files of the Raft log that are damaged now, and a counter of all damage found there. */
     uint64_t log_damaged_files, log_damages;
     /* Counters of the values received from and sent to members for repairs. */
     uint64_t copies_received, copies_sent;
     uint64_t rebuilds;                   /* How often this process has replaced a damaged state */
     size_t n_voters, n_voters_answering; /* Only the leader knows who answers */
-    uint64_t erasures;                   /* The serial number of the last applied erasure */
+    /* The serial number of the last applied erasure, a command that removes old versions of keys
+     * from the files. */
+    uint64_t erasures;
     uint64_t erasures_pending; /* Number of erasures whose data is not yet gone from the files */
     /* The last import that kept the revisions of its source: see struct state_import. `source` is
      * empty if there was none. */
@@ -166,8 +172,9 @@ void replica_copies(struct replica *replica, replica_copy_visit visit, void *con
 uint64_t replica_status_version(const struct replica *replica);
 /* Copies the current status, under a mutex. Any thread may call this. */
 void replica_status(const struct replica *replica, struct replica_status *ret_status);
-/* Whether this node may answer a `default` read. Ask again for each read, after the request has
- * arrived: the process may have been paused since the last call. Cheap, and safe on any thread. */
+/* Whether this node holds the leader lease, and so may answer a read with the consistency level
+ * `default`. Ask again for each read, after the request has arrived: the process may have been
+ * paused since the last call. Cheap, and safe on any thread. */
 bool replica_is_leader(const struct replica *replica);
 /* Whether an import is running that locks out other writers and watchers. Cheap, and safe on any
  * thread. */
@@ -179,7 +186,7 @@ uint64_t replica_kept_revision(const struct replica *replica);
 
 #define REPLICA_QUOTAS_MAX 256
 
-/* A rule with a quota, and the usage of its keys in this node's state. */
+/* The rule of a key prefix that has a quota, and the usage of these keys in this node's state. */
 struct replica_quota {
     const struct rule *rule;
     bool is_counted; /* False while `bytes`, `keys` and `share` are not known yet */

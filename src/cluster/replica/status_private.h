@@ -23,8 +23,10 @@ struct status {
     uint64_t published_ms;
     struct replica_cold_disk cold_disk; /* The last reported state of the cold disk */
     char join_refusal[REPLICA_REFUSAL_BYTES];
-    struct replica_rival rival_seen; /* The last report to replica_rival_seen */
-    uint64_t settled_ms;             /* When this node started, or last found or lost its leader */
+    /* The rival last reported to replica_rival_seen: another running cluster that descends from the
+     * same original cluster. */
+    struct replica_rival rival_seen;
+    uint64_t settled_ms; /* When this node started, or last found or lost its leader */
 };
 
 void status_open(struct status *status);

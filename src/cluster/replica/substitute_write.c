@@ -107,10 +107,11 @@ struct replica_operation *replica_guards_new(const struct replica_operation *wri
     return stand_in_new(&view, ops, n);
 }
 
-/* Builds the substitute by replacing guards with guards that hold, and changes with guards that
- * fail. It keeps the number of operations, because a stored result only matches a command with that
- * number. If the write deletes, the last of several changes becomes a delete: only a command that
- * deletes gets `counts`. */
+/* Builds the substitute that fetches an earlier result. It replaces guards with guards that hold,
+ * and changes with guards that fail. It keeps the number of operations, because a stored result
+ * only matches a command with that number. If the write deletes, the last of several changes
+ * becomes a delete: only a command that deletes gets the numbers of deleted keys (`counts`) in its
+ * result. */
 struct replica_operation *replica_recall_new(const struct replica_operation *write,
                                              uint32_t *ret_place)
 {

@@ -16,7 +16,7 @@ struct throttle {
     struct brake proposals; /* Limits how fast a leader proposes entries */
     struct brake applying;  /* Limits how fast a follower applies entries */
     double pressure;        /* How short this node is of memory for unflushed writes, from 0 to 1 */
-    /* The commit index at sampled_ms, and at the sample before */
+    /* Two samples of the commit index: the one taken at sampled_ms, and the previous one */
     raft_index commit_sampled, commit_before;
     uint64_t sampled_ms;
 };

@@ -25,7 +25,8 @@
  * in about a second, even if all writes are tiny. The log's size is no such bound, because entries
  * are compressed. */
 #define REPLAY_BYTES (32u << 20)
-/* How much padding the log's files may have before it causes a truncation: see first_by_files. */
+/* How much padding (the unused rest of each written block) the log's files may have before it
+ * causes a truncation: see first_by_files. */
 #define PADDING_BYTES (24u << 20)
 
 /* Returns how many bytes of flushed entries stay in memory after a truncation. */
@@ -190,8 +191,8 @@ void truncate_flush_ask(const struct replica *replica, raft_index *asked)
     }
 }
 
-/* Whether to ask the engine for a flush. The threshold, 3/8 of the limit, lets the flush end before
- * writes are slowed at 1/2.
+/* Whether to ask the engine for a flush. The threshold is 3/8 of the limit for unflushed bytes, so
+ * that the flush can end before writes are slowed at 1/2.
  *
  * The engine alone might wait for its flush interval: overwriting one key makes the log longer, but
  * adds no dirty records.

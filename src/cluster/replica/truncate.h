@@ -16,7 +16,8 @@ struct replica_options;
 struct truncation {
     /* The engine has flushed the entries up to here. Used by all threads. */
     _Atomic uint64_t durable_index;
-    raft_index flush_asked;  /* The argument `asked` of truncate_flush_ask */
+    /* 1 + durable_index at the time of the last request for a flush; 0: no request yet. */
+    raft_index flush_asked;
     raft_index first_seen;   /* The log's first index when worth_it was computed */
     raft_index worth_it;     /* The lowest index at which a truncation frees enough */
     raft_index absent_index; /* The log is kept from here on for a node that has left */

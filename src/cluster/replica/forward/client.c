@@ -58,7 +58,8 @@ static bool is_proposed(const struct replica_operation *operation)
     return operation->type == REPLICA_WRITE && !operation->is_dry;
 }
 
-/* Returns how much of the request's time to wait for a lock is left at the time `then_ms`. */
+/* A write may wait a limited time for a lock. Returns how much of that time is left at `then_ms`.
+ */
 static uint64_t wait_ms(const struct request *request, uint64_t then_ms)
 {
     const struct replica_operation *operation = request->operation;
@@ -131,7 +132,7 @@ static void request_return(struct replica *replica, struct request *request, int
         free(operation->refusal);
         operation->refusal = NULL;
     }
-    operation->forward = false; /* The status is final */
+    operation->forward = false; /* The status is final, so do not forward again */
     operation_return(replica, operation, status);
 }
 
@@ -299,9 +300,9 @@ static bool requests_send(struct replica *replica)
     return true;
 }
 
-/* Returns the answered operations whose log index this node has applied, in the order of the
- * responses. A response may have to wait behind one with a higher index. Both are committed, so
- * that wait is short. */
+/* Gives the answered operations whose log index this node has applied back to their requesters, in
+ * the order of the responses. A response may have to wait behind one with a higher index. Both
+ * indexes are committed, so that wait is short. */
 static void answered_return(struct replica *replica)
 {
     struct request_list *answered = &replica->client.answered;
@@ -314,8 +315,8 @@ static void answered_return(struct replica *replica)
             request_return(replica, request, operation->status);
             continue;
         }
-        /* The states of this node and the leader are in dispute, so retry the read. The leader's
-         * state may be the wrong one, and then another node will soon lead. */
+        /* This node's state may differ from the leader's, so retry the read. The leader's state may
+         * be the wrong one, and then another node will soon lead. */
         operation->index = 0;
         replica->client.again_ms = replica_now_ms(replica) + AGAIN_MS;
         request_repeat(replica, request);

@@ -31,9 +31,9 @@ void forward_client_close(struct replica *replica);
 /* Takes over an operation that has failed on this node with `status`, to forward it to the leader.
  * Returns false if it cannot be forwarded; `status` is then final. */
 bool forward_client_take(struct replica *replica, struct replica_operation *operation, int status);
-/* Sends requests, and returns finished operations. Call it in each iteration of the loop. Returns
- * true if this node itself leads and `batch` holds requests for it. The caller then delivers them
- * locally, and calls again. */
+/* Sends requests, and gives finished operations back to their requesters. Call it in each iteration
+ * of the loop. Returns true if this node itself leads and `batch` holds requests for it. The caller
+ * then delivers them locally, and calls again. */
 bool forward_client_turn(struct replica *replica);
 /* Handles a response from the leader. */
 void forward_client_receive(struct replica *replica, const struct forward_frame *frame);

@@ -9,11 +9,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define REQUEST_BYTES  24 /* A request's header, before the command */
-#define WAITED_BYTES   8
-#define CONTENDS_BYTES 16 /* The fields waited_ms and contender together */
-#define RESPONSE_BYTES 36 /* A response's header, up to and including the number of counts */
-#define REFUSAL_BYTES  24 /* A quota's refusal, without the bytes of its three strings */
+#define REQUEST_BYTES 24 /* A request's header, before the command */
+#define WAITED_BYTES  8
+/* Size of the request's optional fields waited_ms and contender together. */
+#define CONTENDS_BYTES 16
+/* A response's header, up to and including the length of the array `counts`. */
+#define RESPONSE_BYTES 36
+/* The details in a REPLICA_OVER_QUOTA response, without the bytes of its three strings. */
+#define REFUSAL_BYTES 24
 
 enum request_type {
     REQUEST_WRITE,   /* A write; or a read index, if there is no command */

@@ -29,24 +29,26 @@ struct confirm_peer {
  * Only confirm.c writes it. */
 struct confirm {
     struct operation_queue waiting;
-    raft_index asked; /* The highest index that the members were asked for */
+    raft_index asked; /* The log index that the members were last asked to confirm */
     uint64_t asked_ms;
     raft_index flush_to, flush_asked;
     struct confirm_peer peers[REPLICA_MEMBERS_MAX + 1];
-    /* The version of users, roles and rules at the last sample, and at the sample before. */
+    /* The version of users, roles and rules is sampled every half election timeout. These are the
+     * latest sample and the previous one. */
     uint64_t version_recent, version_settled;
     uint64_t looked_ms;
 };
 
-/* Holds a write with `everywhere`, which this node has applied, until all members confirm it. */
+/* Holds back the response to a write that has the flag `everywhere`, until all members confirm the
+ * write or the wait times out. This node must have applied the write. */
 void confirm_take(struct replica *replica, struct replica_operation *operation);
 /* Handles a frame of the kind FORWARD_WANTED or FORWARD_CONFIRMED. The frame's number is a log
  * index. */
 void confirm_receive(struct replica *replica, const struct forward_frame *frame);
 /* Makes this node flush its state, once it has applied the entry `index`. */
 void confirm_flush_want(struct replica *replica, raft_index index);
-/* Sends due requests and confirmations, and returns finished writes. Call it once in each iteration
- * of the loop. */
+/* Sends due requests and confirmations, and gives finished writes back to their requesters. Call it
+ * once in each iteration of the loop. */
 void confirm_turn(struct replica *replica);
 /* Returns all waiting writes to their requesters at once, when the node stops. */
 void confirm_abandon(struct replica *replica);

@@ -18,8 +18,9 @@
 /* After the leader has changed, a membership change waits this many election timeouts for the old
  * leader's reply, or for a new leader. */
 #define PATIENCE_TIMEOUTS 8
-/* Limits on open requests, sent and received. Further ones fail with REPLICA_BUSY. */
-/* Counted for each member, so that a silent member leaves room for the others. */
+/* Limits on open requests: LETTERS_MAX on sent ones, ERRANDS_MAX on received ones. Further requests
+ * fail with REPLICA_BUSY. LETTERS_MAX applies to each receiver, so that a silent member leaves room
+ * for the others. */
 #define LETTERS_MAX 64
 #define ERRANDS_MAX 64
 

@@ -30,16 +30,17 @@ struct mail {
  * case. */
 int mail_open(struct mail *mail);
 void mail_close(struct mail *mail);
-/* Sends the question of a REPLICA_ASK operation, or returns the operation with an error. */
+/* Sends the question of a REPLICA_ASK operation. If that fails, gives the operation back to its
+ * requester with an error. */
 void mail_ask(struct replica *replica, struct replica_operation *operation);
-/* Returns a change of the membership to its requester, as queue_return() does. But if the change
- * has `forward` and another node leads, sends it to that node instead. */
+/* Gives a change of the membership back to its requester, as queue_return() does. But if the change
+ * has the flag `forward` and another node leads, sends it to that node instead. */
 void mail_change_return(struct replica *replica, struct replica_operation *operation, int status);
 /* The handlers of the frames FORWARD_LETTER and FORWARD_REPLY. */
 void mail_letter_receive(struct replica *replica, const struct forward_frame *frame);
 void mail_reply_receive(struct replica *replica, const struct forward_frame *frame);
-/* Fails requests that have timed out, and retries declined changes with a new leader. Call it once
- * in each iteration of the loop. */
+/* Fails requests that have timed out. If the receiver of a change did not lead, submits the change
+ * again once there is a new leader. Call it once in each iteration of the loop. */
 void mail_turn(struct replica *replica);
 /* Fails all requests that this node has sent, when the node stops. */
 void mail_abandon(struct replica *replica);

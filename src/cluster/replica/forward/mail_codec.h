@@ -24,9 +24,9 @@
 bool mail_encode(struct forward_batch *batch, uint64_t number,
                  const struct replica_operation *operation);
 
-/* Decodes a request into a zeroed operation: a REPLICA_ANSWER, or a membership change that is
- * stored in `room` and borrows it. Returns false if the frame is malformed, or if out of memory.
- * The operation then owns no memory. */
+/* Decodes a request into a zeroed operation. A question becomes a REPLICA_ANSWER. A membership
+ * change is stored in `room`, which must outlive the operation. Returns false if the frame is
+ * malformed, or if out of memory. The operation then owns no memory. */
 bool mail_letter_decode(const struct raft_buffer *frame, struct replica_operation *operation,
                         struct replica_change *room);
 /* Decodes a reply into the status and the results of `operation`. Returns false, and changes

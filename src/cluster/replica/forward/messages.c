@@ -1,5 +1,5 @@
-/* Dispatches the frames of TierKV's own messages between members (transport.h) to their handlers.
- */
+/* Dispatches the messages between members that are not part of Raft (transport.h) to their
+ * handlers. Each such message is a "frame", and frames of one kind travel together in a "batch". */
 #include "cluster/replica/forward/messages.h"
 
 #include "cluster/replica/replica_private.h"

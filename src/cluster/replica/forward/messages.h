@@ -1,5 +1,6 @@
 /* Dispatches the messages between members that are not part of Raft (transport.h) to their
- * handlers. Runs on the Raft loop. */
+ * handlers. Each such message is a "frame", and frames travel together in a "batch". Runs on the
+ * Raft loop. */
 #ifndef TIERKV_CLUSTER_REPLICA_FORWARD_MESSAGES_H
 #define TIERKV_CLUSTER_REPLICA_FORWARD_MESSAGES_H
 

@@ -94,8 +94,8 @@ void forward_batch_free(struct forward_batch *batch);
 enum forward_kind forward_kind(const struct raft_message *message);
 /* Returns frame `i` of a received batch. */
 struct forward_frame forward_frame_of(const struct raft_message *message, unsigned i);
-/* Whether the message rejects a batch of this kind, as a release does that does not know the kind.
- */
+/* Whether the message is the rejection of a batch of this kind. An older release that does not know
+ * the kind answers with such a rejection. */
 bool forward_is_rejection(const struct raft_message *message, enum forward_kind kind);
 
 #endif

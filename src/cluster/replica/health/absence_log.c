@@ -37,7 +37,8 @@ void absence_log_turn(struct absence_log *roll_call, const struct replica_status
         const struct replica_member *member = &status->members[i];
         const uint64_t turns = turns_absent(roll_call, member->raft_id);
         if (member->role == REPLICA_MEMBER_SPARE) {
-            continue; /* A spare gets no heartbeats that it could answer */
+            /* A spare has only asked to join, and gets no heartbeats that it could answer. */
+            continue;
         }
         if (!member->answers) {
             next.absences[next.n++] = (struct absence){member->raft_id, turns + 1};

@@ -1,5 +1,6 @@
 /* Tracks whether this node's state matches the cluster's, and stops a node whose state a majority
- * contradicts. See agreement.h. */
+ * contradicts. States are compared by their "fingerprints", hashes taken at the same log index. A
+ * "dispute" is a difference that no majority has decided yet. See agreement.h. */
 #include "cluster/replica/health/agreement.h"
 
 #include "cluster/replica/replica_private.h"

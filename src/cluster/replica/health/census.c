@@ -36,8 +36,9 @@ void census_forget(struct census *census, uint64_t now_ms, uint64_t age_ms)
     census->n = n;
 }
 
-/* Returns the median of the known clocks. With an even number of clocks, it prefers the middle one
- * that was not skewed so far, and then the one nearer to the cluster's time. */
+/* Returns the median of the known clocks. With an even number of clocks, two are in the middle. It
+ * then prefers the one that was not judged wrong so far, and next the one nearer to the cluster's
+ * time. */
 static const struct census_clock *median_of(const struct census *census)
 {
     const struct census_row *sorted[REPLICA_MEMBERS_MAX];

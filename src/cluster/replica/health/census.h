@@ -33,8 +33,8 @@ struct census_row {
     bool differs; /* The member's state was last judged to differ from the majority's */
     enum { CENSUS_SPARE, CENSUS_OBSERVER, CENSUS_VOTER } role;
     uint64_t compared_index; /* The log index at which `state` was determined */
-    uint64_t fingerprint;    /* The member's state at the ballot's index; 0: not reported */
-    bool is_outvoted;        /* The member's state has lost a ballot */
+    uint64_t fingerprint; /* A hash of the member's state at the ballot's index; 0: not reported */
+    bool is_outvoted;     /* The member's state has lost a ballot */
 };
 
 /* The table of reports, with a row for the leader too. Initialize it with zeros. */
@@ -42,7 +42,8 @@ struct census {
     /* How far the cluster's Unix time, by which keys expire, is ahead of the leader's wall clock.
      */
     int64_t cluster_ahead_ms;
-    size_t n_voters, n_observers;     /* Including members that have no row */
+    /* Numbers of voters and observers in the cluster, including those that have no row. */
+    size_t n_voters, n_observers;
     uint64_t ballot_index, ballot_ms; /* The ballot's log index and start time; 0: no ballot */
     size_t n;
     struct census_row rows[REPLICA_MEMBERS_MAX];
@@ -54,8 +55,8 @@ struct census_row *census_row(struct census *census, uint64_t raft_id, uint64_t 
 /* Drops the rows of members that have not reported for `age_ms`. */
 void census_forget(struct census *census, uint64_t now_ms, uint64_t age_ms);
 
-/* Returns how far the row's clock is at least ahead of the median clock; negative if it is behind.
- * The row's clock must be known. */
+/* Returns how far the row's clock is ahead of the median clock; negative if it is behind. The
+ * result is moved towards 0 by the uncertainty of both clocks. The row's clock must be known. */
 int64_t census_skew_ms(const struct census *census, const struct census_row *row);
 /* Whether the row's state differs from that of the majority. Without a majority, the leader's state
  * counts as right. The row must not be CENSUS_NOT_COMPARED. */

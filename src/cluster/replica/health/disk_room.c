@@ -84,7 +84,8 @@ static bool flush_hides_room(const struct disk_room *room)
 
 void disk_room_look(struct disk_room *room, const struct disk_room_look *look)
 {
-    /* A large value needs adjacent free pages, so only half of them count. */
+    /* Estimate how much the warm tier's file must grow. Only half of its free pages count as
+     * reusable, because a large value needs adjacent pages. */
     uint64_t growth_bytes = less(look->unflushed_bytes, look->reusable_bytes / 2);
     uint64_t log_bytes = less(look->free_bytes, growth_bytes);
     uint64_t all_bytes = look->free_bytes + look->reusable_bytes;
@@ -123,8 +124,9 @@ bool disk_room_take(struct disk_room *room, uint64_t bytes)
     return true;
 }
 
-/* Takes `bytes` from the reserve. The last write that is not `needed` may exceed late_bytes;
- * otherwise a large write would never be accepted. */
+/* Takes `bytes` from the reserve. An entry that is not `needed` (not a delete, for example) is
+ * accepted while any of late_bytes is left, even if it is larger than that rest. Otherwise a large
+ * write would never be accepted. */
 bool disk_room_reserve(struct disk_room *room, uint64_t bytes, bool needed)
 {
     if (bytes > room->reserve_bytes || (!needed && room->late_bytes == 0)) {

@@ -13,7 +13,7 @@
 #include <stdint.h>
 
 struct disk_room {
-    /* Writes must leave this much, including pages that the warm tier can reuse */
+    /* Writes must leave this much space. Pages that the warm tier can reuse count as space */
     uint64_t least_bytes;
     /* Writes must leave this much free for the log, which cannot use the warm tier's free pages. */
     uint64_t log_least_bytes;
@@ -27,7 +27,7 @@ struct disk_room {
     uint64_t late_bytes;    /* The part of reserve_bytes that writes other than deletes may take */
     /* During a shortage: since when there is some space again; 0: there is none. */
     uint64_t enough_ms;
-    uint64_t wait_ms; /* How long that space must last before writes resume */
+    uint64_t wait_ms; /* How long after enough_ms writes resume, if there is still space then */
     /* The revision of the last deletion before the last defragmentation. */
     uint64_t packed_revision;
     uint64_t packing_ms; /* When a defragmentation was last seen running; 0: never */

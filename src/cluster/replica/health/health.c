@@ -33,7 +33,8 @@
 #define DISK_CHECK_AGAIN_MS 10
 #define MIB                 (1u << 20)
 #define FILES_FREE_MIN      8
-/* Number of entries that are measured to estimate the size of all. */
+/* At most this many unapplied log entries are measured. The size of the others is estimated from
+ * them. */
 #define ENTRIES_SAMPLED 1024
 /* Both are in election timeouts. A disk access counts as hanging after STALL_TIMEOUTS. Writes wait
  * HANDOVER_TIMEOUTS for a new leader, and then another handover is tried. */
@@ -186,7 +187,8 @@ static bool room_take(struct replica *replica, uint64_t bytes)
 
 bool health_reserve(struct replica *replica, size_t bytes, bool needed)
 {
-    /* If followers cannot store this entry, they cannot get the deletes after it either. */
+    /* Refuse the entry if no majority has space for it. Followers that cannot store it could not
+     * get the deletes after it either. */
     if (!needed && !majority_has_room(&replica->driver, replica->driver.raft.commit_index)) {
         return false;
     }

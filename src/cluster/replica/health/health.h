@@ -18,8 +18,10 @@ struct health {
     struct replica_cold_disk cold_disk;
     uint64_t looked_ms; /* When the disk was last checked; 0: never */
     struct disk_room room;
-    uint64_t packing_ticket; /* Returned by the last tiers_defragment; 0: none */
-    raft_index flush_asked;  /* The argument `asked` of truncate_flush_ask */
+    /* Id of the last defragmentation, as returned by tiers_defragment; 0: none. */
+    uint64_t packing_ticket;
+    /* Lets truncate_flush_ask remember its last request, so that it asks once per flush. */
+    raft_index flush_asked;
     uint64_t appends_done, looks_without_append;
     uint64_t durable_index, looks_without_flush;
     uint64_t preload_progress, looks_without_preload;

@@ -466,8 +466,8 @@ bool pulse_is_unheard(const struct replica *replica, raft_id leader)
     if (leader == 0 || leader == replica->identity.raft_id) {
         return false;
     }
-    /* A missing first echo does not count on a node that has just started. That node is catching
-     * up, and not ready anyway. */
+    /* Count a missing first echo as unheard only if this node has caught up since its start. Until
+     * then it is not ready anyway. */
     return pulse->unheard ||
            ((pulse->leader != leader || !pulse->is_answered) && has_pulses(replica) &&
             atomic_load(&replica->catch_up.current_ms) != 0);
@@ -497,8 +497,8 @@ void pulse_follow(struct replica *replica)
     if (follows && has_pulses(replica)) {
         pulse_send(replica);
     } else if (leader != 0 && has_pulses(replica)) {
-        /* Begin the census now, so that it counts the first pulses. They arrive before the first
-         * commit. */
+        /* This node is the new leader. Begin its table of reports now, so that the members' first
+         * pulses are entered. They arrive before its first commit. */
         leader_judge(replica);
     }
 }

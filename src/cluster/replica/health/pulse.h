@@ -58,8 +58,9 @@ struct pulse {
 
 /* Whether `leader` has yet to answer this node, or has not done so for three election timeouts. */
 bool pulse_is_unheard(const struct replica *replica, raft_id leader);
-/* Returns the fingerprint that the leader sends with a read index. It is 0 in a cluster without
- * pulses, where nothing could end a dispute about the state. */
+/* Returns the fingerprint (a hash of the state at `index`) that the leader sends with a read index.
+ * It is 0 if the cluster version is too old for pulses: without them, nothing could decide which of
+ * two differing states is right. */
 uint64_t pulse_read_fingerprint(const struct replica *replica, uint64_t index);
 /* Sends a pulse at once if there is a new leader, a vote to cast, or a new dispute about the state.
  * Call it once in each iteration of the loop. */

@@ -7,16 +7,16 @@
 #include "runtime/log.h"
 
 /* A rival counts as gone if it was not seen for GONE_TIMEOUTS election timeouts plus GONE_MS_MORE.
- * While it runs, a voter without a leader connects within two election timeouts, and node/rival_search.h
- * polls about once a second. */
+ * A running rival is seen more often: a voter of it that has no leader connects within two election
+ * timeouts, and node/rival_search.h polls about once a second. */
 #define GONE_TIMEOUTS 4
 #define GONE_MS_MORE  4000
 #define LOG_AGAIN_MS  60000
 
-/* Reports the caller's cluster as a rival if this cluster descends from it, or if it treats this
- * node as its member.
+/* Reports the cluster of a connecting peer as a rival if this cluster descends from it, or if the
+ * peer treats this node as a member of its cluster.
  *
- * A caller that asks for another node merely has an outdated address. A caller that names no
+ * A peer that asks for another node merely has an outdated address. A peer that names no
  * incarnation (the id of a data directory) is about to add this node, by somebody's mistake.
  * Neither makes a rival.
  */

@@ -10,11 +10,11 @@
 
 /* ---- Versions ---- */
 
-/* Whether no other member can add to the versions that were found.
+/* Whether no other member can add to the versions of a key that were found.
  *
- * If the query does not allow `gaps`, each version found is known to be the right one. An empty
- * answer is complete if the history covers the revision: the key was then absent, or the engine
- * still has that version.
+ * If the query does not allow `gaps`, no version is missing between those found. An empty answer is
+ * complete if the history covers the queried revision: the key was then absent, or the engine still
+ * has that version.
  */
 static bool versions_are_complete(const struct replica_history *asked)
 {

@@ -14,7 +14,8 @@ bool history_answer_is_complete(const struct replica_operation *operation);
 
 enum history_promise {
     HISTORY_PROMISE_NONE,
-    /* The history may have more: old versions of rarely changed keys, or data from before a gap. */
+    /* The member's history may add to the answer: old versions of rarely changed keys, or data from
+     * before a gap. */
     HISTORY_PROMISE_MAYBE,
     HISTORY_PROMISE_SURE,
 };

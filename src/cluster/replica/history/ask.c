@@ -95,8 +95,9 @@ void history_ask_receive(struct replica *replica, raft_id from, uint64_t number,
         asking->total = total;
     }
     if (status != 0 || stamp != asking->stamp) {
-        /* The member reports an error. Or the stamp shows that it has computed a new answer, which
-         * does not continue the parts received so far. */
+        /* End the query if the member reports an error, or if `stamp`, the id of its answer, has
+         * changed. It has then computed a new answer, which does not continue the parts received so
+         * far. */
         const bool passes = status == 0 || status == (uint64_t)-REPLICA_BUSY;
         asking_end(replica, link, passes ? REPLICA_BUSY : REPLICA_HISTORY_FAILED);
         return;

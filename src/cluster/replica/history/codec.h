@@ -15,9 +15,9 @@ struct history_moment {
     uint64_t index, revision;
 };
 
-/* These two encode the question or the answer of a REPLICA_HISTORY, a REPLICA_CHANGES, or a
- * REPLICA_HISTORY_COPY that requests a piece. They do not change the operation. The caller frees
- * the result, which is NULL if out of memory. */
+/* These two encode the question or the answer of an operation: a REPLICA_HISTORY, a
+ * REPLICA_CHANGES, or a REPLICA_HISTORY_COPY that requests the next piece of a member's history.
+ * They do not change the operation. The caller frees the result, which is NULL if out of memory. */
 unsigned char *history_question_encode(struct replica_operation *operation,
                                        struct history_moment moment, size_t *ret_bytes);
 unsigned char *history_answer_encode(struct replica_operation *operation, size_t *ret_bytes);

@@ -190,7 +190,7 @@ static void copy_begin(struct replica *replica, const struct history_reach *sour
 }
 
 /* Starts a copy from the best member, or ends the copying if no member has more. Does nothing while
- * a member's report is still awaited.
+ * a member has yet to report how far back its history reaches.
  *
  * The first source need not reach further back than this node, because it may still have the last
  * versions of rarely changed keys.
@@ -283,8 +283,8 @@ void history_copier_tick(struct replica *replica)
         return;
     }
     if (copier->has_ended) {
-        /* Repeat the call, because a disk failure may have kept the history from storing the end.
-         */
+        /* Tell the history again that the copy has ended. A disk failure may have kept it from
+         * recording that the first time. */
         history_copy_end(replica->history_feed.history, own.wanted);
     } else if (may_copy(replica)) {
         source_choose(replica, &own);

@@ -1,5 +1,5 @@
 /* Runs an operation as a query on the thread of this node's history, and brings the result back to
- * the Raft loop. sharing.h has the interface. */
+ * the Raft loop. A "lookup" is one such query in progress. sharing.h has the interface. */
 #include "cluster/replica/replica_private.h"
 
 #include <errno.h>
@@ -22,7 +22,7 @@ static int status_of(const struct history_query *query, int error)
 }
 
 /* Callback for a finished query, on the history's thread. Stores the result in the operation, and
- * passes the lookup to the Raft loop unless its owner takes it here. */
+ * passes the lookup to the Raft loop, unless the callback `answered` takes ownership of it. */
 static void on_query_done(struct history_query *query, int error)
 {
     struct history_lookup *lookup = (struct history_lookup *)query;

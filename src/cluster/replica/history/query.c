@@ -97,8 +97,8 @@ static bool was_asked(const struct history_inquiry *inquiry, raft_id id)
     return false;
 }
 
-/* Estimates whether the member can add to the operation's answer. A member that wants a copy has a
- * gap in its history, and may have any version from before that gap. */
+/* Estimates whether the member can add to the operation's answer. If reach->wanted is set, the
+ * member has yet to fill a gap in its history, and may have any version from before that gap. */
 static enum history_promise promise_of(const struct history_reach *reach,
                                        const struct replica_operation *operation)
 {
@@ -111,7 +111,7 @@ static enum history_promise promise_of(const struct history_reach *reach,
 
 /* Returns the member to ask next: among those that may know more, the one whose history reaches
  * furthest back. Returns NULL if no such member is known. Sets *ret_awaits if some member has yet
- * to report its reach. */
+ * to report how far back its history reaches. */
 static const struct history_reach *member_choose(const struct replica *replica,
                                                  struct history_inquiry *inquiry, bool *ret_awaits)
 {

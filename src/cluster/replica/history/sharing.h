@@ -59,8 +59,12 @@ struct history_reach {
     raft_id id;
     enum { REACH_AWAITED, REACH_KNOWN, REACH_SILENT } state;
     /* The next three fields hold the member's last report, and are valid in REACH_KNOWN. */
-    uint64_t oldest; /* Its history is complete from this revision; 0: none, or in trouble */
-    uint64_t wanted; /* It wants a copy up to this revision; 0: it wants none */
+    /* The member's history is complete from this revision on; 0: it has no history, or cannot use
+     * it now. */
+    uint64_t oldest;
+    /* The member has yet to copy the history up to this revision from others; 0: it needs no copy.
+     */
+    uint64_t wanted;
     bool is_in_trouble;
 
     uint64_t told_ms;
@@ -149,7 +153,7 @@ struct history_copier {
     uint64_t wanted;
     /* The oldest revision of the last source that was copied completely; 0 if there is none yet. */
     uint64_t reached;
-    /* A source was copied completely, and that source wanted no copy itself. */
+    /* A source was copied completely, and that source had no gap of its own to fill. */
     bool has_whole_source;
     bool has_ended;
     uint64_t after_ms, pause_ms; /* Earliest time for the next step; current backoff */
@@ -214,7 +218,7 @@ struct history_sharing {
     struct history_repairer repairer;
 
     struct history_errand *errands; /* Requests from other members, oldest first (serve.c) */
-    uint64_t stamp;                 /* Counter that gives each answer its own stamp */
+    uint64_t stamp; /* Counter for the stamps, the ids of the answers that this node gives */
 
     /* Queue of the clients' queries that wait to be sent to another member (query.c). */
     struct history_inquiry *waiting, *last_waiting;

@@ -55,8 +55,9 @@ static int ms_compare(const void *a, const void *b)
 }
 
 /* Fills ret_ms with how far each of n wall clocks is ahead of `unix_ms`, in ascending order. One of
- * the clocks is this node's. For a witness, the smallest difference within its bounds is used. The
- * remaining clocks are unknown, and get 0. */
+ * the clocks is this node's. A "witness" is another voter's wall clock, known only within bounds;
+ * the smallest difference within these bounds is used. The remaining clocks are unknown, and get 0.
+ */
 static void walls_compare(struct expiry_reading now, uint64_t unix_ms,
                           const struct expiry_witness *witnesses, size_t n_witnesses, size_t n,
                           int64_t ret_ms[static STATE_MEMBERS_MAX])

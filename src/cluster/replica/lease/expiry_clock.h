@@ -20,8 +20,8 @@ struct expiry_reading {
     uint64_t machine_ms, wall_ms;
 };
 
-/* Lower and upper bound on how far another voter's wall clock is ahead of this machine's monotonic
- * clock. */
+/* A "witness" is another voter that has reported its wall clock. These are the lower and upper
+ * bound on how far that clock is ahead of this machine's monotonic clock. */
 struct expiry_witness {
     int64_t least_ms, most_ms;
 };
@@ -44,8 +44,8 @@ void expiry_clock_set(struct expiry_clock *clock, struct expiry_reading now, uin
 void expiry_clock_told(struct expiry_clock *clock, struct expiry_reading now, uint64_t term,
                        uint64_t time_ms);
 
-/* Recovers the time from the note after a restart. Does nothing if the clock already runs, or
- * unless this machine wrote the note since its last boot. */
+/* Recovers the time from the note after a restart. Does so only if the clock does not run yet, and
+ * this machine wrote the note since its last boot. */
 void expiry_clock_recall(struct expiry_clock *clock, struct expiry_reading now,
                          const struct state_clock *note, uint64_t machine);
 /* Prepares the clock of a new leader. If the clock does not run, it starts from the median of the

@@ -1,7 +1,8 @@
 /* The leader's timers for leases and for keys with a TTL. leases.h explains the design.
  *
- * The leases are in a hash table with open addressing. Each turn compares the time with the
- * earliest deadline, and scans the table only if a lease may have expired.
+ * The leases are in a hash table with open addressing. A "turn" is one of the periodic calls of
+ * leases_turn(). Each turn compares the time with the earliest deadline, and scans the table only
+ * if a lease may have expired.
  *
  * A "note" is a COMMAND_LEASE_LEFT in the log. It records the remaining time of a lease for the
  * next leader.
@@ -217,7 +218,8 @@ static void propose_remaining_times(struct replica *replica)
     notes->n = 0;
     for (size_t i = 0; i < leases->capacity && notes->n < COMMAND_OPS_MAX; i++) {
         struct leases_entry *entry = &leases->entries[i];
-        /* Skip a lease at its deadline. In the state, so little time means that the lease has ended. */
+        /* Skip a lease with at most STATE_LEASE_ENDS ms left. The state machine reads such a
+         * remaining time as "the lease is ending" or "has ended". */
         if (entry->ends_ms <= now + STATE_LEASE_ENDS) {
             continue;
         }

@@ -44,10 +44,11 @@ struct leases {
     uint64_t first_ms;  /* No lease expires before this time */
     uint64_t note_ms;   /* When the remaining times are next written to the Raft log */
     uint64_t expiring;  /* Log index of the last COMMAND_EXPIRE */
-    /* The next COMMAND_EXPIRE waits for the SSD. Call leases_turn() when the engine is ready. */
+    /* The list of expired keys for the next COMMAND_EXPIRE is being read from the SSD. Call
+     * leases_turn() when the engine is ready. */
     bool is_preloading;
-    /* Like is_preloading, but the wait is for the table's data, or for the data of the first
-     * operation in `questions`. */
+    /* Data is being read from the SSD: either the leases for `entries`, or the data for the first
+     * operation in `questions`. Call leases_turn() when the engine is ready. */
     bool is_reading;
     /* Lease operations that a majority has confirmed, and that wait for data from the SSD. */
     struct operation_queue questions;

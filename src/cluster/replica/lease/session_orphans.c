@@ -1,8 +1,8 @@
 /* Rewrites "orphans": keys whose record still names an ended session as the holder of their lock.
  * See session_orphans.h.
  *
- * A pass goes through all orphans, batch by batch. If a pass finds any orphan, another pass
- * follows.
+ * The state has an internal record, a "row", for each orphan. A pass goes through all these rows,
+ * batch by batch. If a pass finds any orphan, another pass follows.
  */
 #include "cluster/replica/lease/session_orphans.h"
 
@@ -18,8 +18,8 @@
 
 #define VERSION_OF_KEEP 2
 #define BATCH_KEYS_MAX  256
-/* Limit on the values of one batch that are read at once from memory. The engine's reader limits
- * the reads from disk. */
+/* A batch ends once the values that it found in memory reach this total size. Reads from disk are
+ * limited by the engine's reader instead. */
 #define BATCH_BYTES_MAX (4u << 20)
 #define PASS_AGAIN_MS   1000
 
@@ -32,7 +32,7 @@ struct orphan {
 
 struct session_orphans_work {
     struct tiers_reader *reader;
-    /* The extra element marks where the next batch begins. */
+    /* The orphans of the current batch. The extra element tells where the next batch begins. */
     struct orphan batch[BATCH_KEYS_MAX + 1];
     size_t n, n_reading, bytes;
     bool goes_on; /* The pass has more rows, from `next` on */

@@ -33,11 +33,13 @@ struct timekeeper_answer {
  * writes this struct. Its _ms fields use the Raft loop's clock. */
 struct timekeeper {
     struct expiry_clock clock;
-    raft_term term;   /* The last term in which this node was an established leader */
+    /* The last term in which this node was an "established" leader: one that has applied the
+     * entries of earlier leaders. */
+    raft_term term;
     bool has_begun;   /* The clock has been started for `term` */
     uint64_t term_ms; /* When this node became the established leader of `term` */
-    /* The earliest times for the next turn, the next message to the members, and the next
-     * COMMAND_CLOCK. */
+    /* The earliest times for the next periodic work of timekeeper_turn(), the next message to the
+     * members, and the next COMMAND_CLOCK. */
     uint64_t turn_ms, tell_ms, note_ms;
     /* Lower bound on the log index of the last COMMAND_CLOCK. The next one waits until this index
      * is applied, so that they do not pile up behind waiting writes. */

@@ -126,8 +126,8 @@ static const char *find_address_user(struct replica *replica, const struct chang
     return NULL;
 }
 
-/* Returns the index of the member's slot in claims->returners. If it has none, returns a free slot
- * or the oldest one. */
+/* Returns the index of the member's slot in claims->returners, the list of members that have asked
+ * to join again without their data. If it has none, returns a free slot or the oldest one. */
 static size_t returner_find(const struct claims *claims, raft_id id)
 {
     size_t oldest = 0;

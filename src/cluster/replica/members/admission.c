@@ -26,12 +26,13 @@ static void cluster_set(struct replica *replica, uint64_t cluster_id)
     struct identity *own = &replica->identity;
     enum identity_recovery recovery = own->recovery;
     if (recovery == IDENTITY_RECOVERY_BEGUN) {
-        /* Mark a forced recovery as done. After a restore from a backup the node had no cluster id,
-         * and force_new_cluster stays available. */
+        /* The new id ends a recovery. After a forced one (force_new_cluster), record that it is
+         * done. After a restore from a backup the node had no cluster id, and force_new_cluster
+         * stays available. */
         recovery = own->cluster_id != 0 ? IDENTITY_RECOVERY_DONE : IDENTITY_RECOVERY_ARMED;
     }
-    /* Store a term in the log before the cluster id. The next start takes a member's log without a
-     * term for a lost log. */
+    /* Store a term in the log before the cluster id. If the next start found a cluster id but no
+     * term, it would conclude that the log was lost. */
     if (!replica->driver.failed && driver_mark_log(&replica->driver) == 0 &&
         identity_change(path, own, cluster_id, recovery) != 0) {
         driver_fail(&replica->driver, "%s: %s", path, strerror(errno));
@@ -42,7 +43,8 @@ void admission_cluster_applied(struct replica *replica)
 {
     uint64_t own_id = replica->identity.cluster_id;
     uint64_t cluster_id = state_cluster_id(replica->state);
-    /* A restored state has the id of the backup's cluster until the reset is applied. */
+    /* Do not adopt the id of a backup's cluster. A restored state has that id until
+     * COMMAND_CLUSTER_RESET gives it a new one. */
     if (cluster_id != 0 && cluster_id != replica->options.restored_cluster_id &&
         (own_id == 0 || own_id == state_cluster_id_before(replica->state))) {
         cluster_set(replica, cluster_id);

@@ -1,5 +1,9 @@
 /* Decides which peers may connect to this node, and which cluster the node belongs to. Runs on the
- * Raft loop. */
+ * Raft loop.
+ *
+ * A "preamble" is the header with which each peer connection begins. A member's "row" is its record
+ * in the replicated member table, and its "incarnation" is the id of its data directory.
+ */
 #ifndef TIERKV_CLUSTER_REPLICA_MEMBERS_ADMISSION_H
 #define TIERKV_CLUSTER_REPLICA_MEMBERS_ADMISSION_H
 
@@ -29,7 +33,8 @@ struct admission_row {
 /* State of the admission checks. Only admission.c writes it. */
 struct admission {
     struct admission_row rows[STATE_MEMBERS_MAX];
-    unsigned n_rows; /* Number of rows ever used: a new one replaces the oldest */
+    /* Number of slots of `rows` ever assigned. When all are in use, the oldest is reused. */
+    unsigned n_rows;
     uint64_t refusal_logged_ms;
 };
 

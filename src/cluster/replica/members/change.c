@@ -133,7 +133,8 @@ static const char *joiner_of(const struct replica_operation *operation)
 }
 
 /* Whether a later replacement request names a different new node than the earlier one. A request
- * without an incarnation does not count, because it is refused anyway. */
+ * without an incarnation (the id of the node's data directory) does not count, because it is
+ * refused anyway. */
 static bool corrects(const struct replica_join *later, const struct replica_join *earlier)
 {
     return later->incarnation != 0 && (later->incarnation != earlier->incarnation ||
@@ -479,7 +480,8 @@ void change_promotion_give_up(struct replica *replica)
 
 /* ---- Serving the changes in order ---- */
 
-/* Returns the change with the lowest turn number above `turn`, or NULL if there is none. */
+/* Returns the change that comes next after position `turn` in the serving order, or NULL if there
+ * is none. */
 static struct change *next_change(struct replica *replica, uint64_t turn)
 {
     struct change *next = NULL;
@@ -525,8 +527,8 @@ void change_suspend(struct replica *replica)
     uint64_t deadline_ms = replica_now_ms(replica) + replica->options.election_timeout_ms;
     for (size_t i = 0; i < CHANGES_MAX; i++) {
         struct change *change = &replica->changes.slots[i];
-        /* Forget the proposal of the member's row, so that it is repeated if this node leads again.
-         */
+        /* Forget that a change of the member table was proposed, so that it is proposed again if
+         * this node leads again. */
         change->row_proposed = false;
         if (change->operation != NULL && change->operation->type != REPLICA_TRANSFER &&
             change->deadline_ms > deadline_ms) {

@@ -16,11 +16,12 @@ struct replica_operation;
 
 #define CHANGES_MAX 16
 
-/* One membership change in progress. change.c writes it, except for the fields that name another
- * file. */
+/* One membership change in progress. change.c writes the fields. A field whose comment begins with
+ * a file name is written or used by that file. */
 struct change {
     struct replica_operation *operation; /* NULL: this slot is free */
-    uint64_t turn;                       /* The change with the lowest turn is served first */
+    /* Position in the serving order: the change with the lowest number is served first. */
+    uint64_t turn;
     uint64_t began_ms, deadline_ms;
     /* Number of the first round of leadership confirmation (as for consistent reads) that began
      * after the request arrived. */

@@ -1,5 +1,6 @@
 /* Raises the cluster version once all members run a release that supports it. Until then, refuses
- * the writes that an older member would not understand. See cluster_version.h. */
+ * the writes that an older member would not understand. A member's "row" is its record in the
+ * replicated member table, and lists its release. See cluster_version.h. */
 #include "cluster/replica/members/cluster_version.h"
 
 #include "cluster/replica/replica_private.h"
@@ -97,7 +98,8 @@ static void flush_after_raise(struct replica *replica)
 }
 
 /* Proposes a corrected row for a member that runs an older release than its row says. Does so only
- * once in each round of releases.h, because the row stays wrong until the command is applied. */
+ * once in each round of asking the members (releases.h), because the row stays wrong until the
+ * command is applied. */
 static void row_correct(struct replica *replica, const struct command_member *row,
                         const char *release)
 {

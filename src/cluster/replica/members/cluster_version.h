@@ -39,11 +39,12 @@ int cluster_version_check(const struct replica *replica, const struct replica_op
 struct cluster_version {
     uint64_t proposed_term;
     unsigned proposed; /* The version that this node proposed in proposed_term */
-    unsigned applied;  /* The state's version at the last turn */
+    unsigned applied;  /* The applied cluster version at the last call of cluster_version_turn() */
     unsigned listed;   /* The version that the member table allowed at the last check */
-    /* The round of releases_ask() in which a member's listed release was last corrected. */
+    /* The leader asks the members for their releases in numbered rounds (releases.h). This is the
+     * round in which it last corrected a release in the member table. */
     uint64_t corrected_round;
-    unsigned told; /* The last version passed to on_upgraded */
+    unsigned told; /* The last version passed to the callback replica_options.on_upgraded */
 };
 
 #endif

@@ -18,7 +18,8 @@ int forming_mark_add(struct raft_configuration *configuration, unsigned n_voters
     if (n_voters < 2) {
         return 0;
     }
-    /* Two voters have the same quorum as three, and four the same as five. */
+    /* Round down to an even number: two voters have the same quorum as three, and four the same as
+     * five. */
     const unsigned n_needed = n_voters - n_voters % 2;
     return raft_configuration_add(configuration, MARK_ID_BASE + n_needed, MARK_ADDRESS, RAFT_SPARE);
 }

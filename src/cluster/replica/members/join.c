@@ -38,8 +38,8 @@ static void member_of(const struct replica_join *join, uint64_t raft_id,
     memcpy(ret_member->raft_address, join->raft_address, sizeof(ret_member->raft_address));
     memcpy(ret_member->etcd_address, join->etcd_address, sizeof(ret_member->etcd_address));
     memcpy(ret_member->version, join->version, sizeof(ret_member->version));
-    /* The request may omit the incarnation and the version. The row then keeps its present values.
-     */
+    /* The request may omit the incarnation (the id of the node's data directory) and the version.
+     * The row then keeps its present values. */
     if (present != NULL && join->incarnation == 0) {
         ret_member->incarnation = present->incarnation;
     }
@@ -228,9 +228,9 @@ static void probe_send(struct driver *driver, struct change *change,
     driver_send_plain(driver, &message);
 }
 
-/* Asks a joining node for its release, for a request that does not name it. A release that is too
- * old would get its vote and then stop. Returns 0 if the join may continue, or else CHANGE_WAITS or
- * REPLICA_CONFLICT. */
+/* Asks a joining node for its release, if the join request does not name it. Without this check, a
+ * node of too old a release would become a voter and then stop. Returns 0 if the join may continue,
+ * or else CHANGE_WAITS or REPLICA_CONFLICT. */
 static int check_release(struct replica *replica, struct change *change, uint64_t raft_id)
 {
     if (!cluster_version_refuses(replica, "0.3")) {

@@ -36,8 +36,8 @@ bool own_member_is_only_voter(const struct raft_configuration *configuration, ra
     return true;
 }
 
-/* Returns the incarnation in this node's newest row, from the loaded log entries or else from the
- * state. Returns 0 if there is no row. */
+/* Returns the incarnation (the id of the data directory) in this node's newest row, from the loaded
+ * log entries or else from the state. Returns 0 if there is no row. */
 static uint64_t stored_incarnation(const struct replica *replica)
 {
     const struct backend_loaded *loaded = &replica->backend.loaded;
@@ -254,7 +254,8 @@ void own_member_register(struct replica *replica)
     own->again_ms = replica_now_ms(replica) + replica->options.election_timeout_ms;
     own->proposed_term = replica->driver.raft.current_term;
     bool row_is_set = replica->recovery.due && cluster_recover(replica);
-    /* The row comes before the cluster's id: own_member_is_known relies on that. */
+    /* Propose the row before the cluster's id. own_member_is_known expects that a node with a
+     * cluster id has a row. */
     if (!row_is_set && !own_member_is_registered(replica)) {
         row_set(replica);
     }

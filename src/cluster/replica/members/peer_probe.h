@@ -21,8 +21,9 @@ enum peer_probe_result {
 /* Classifies the server at the address. The server has `wait_ms` to answer or to close the
  * connection. */
 enum peer_probe_result peer_probe(const char *raft_address, int wait_ms);
-/* Sends the preamble, and returns whether the connection then stays open and silent for `wait_ms`.
- * A running node closes it, unless that node is the preamble's destination. */
+/* Sends the preamble, the header that opens a peer connection. Returns whether the connection then
+ * stays open and silent for `wait_ms`. A running node closes it, unless that node is the preamble's
+ * destination. */
 bool peer_probe_is_admitted(const char *raft_address, const struct preamble *preamble, int wait_ms);
 
 #endif

@@ -8,9 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Sends a request or an answer. Both carry this node's release. A lost frame delays the answer by
- * one round. `address` may be NULL; a joining node needs it to answer, because it has no
- * configuration yet. */
+/* Sends a request or an answer. Both carry this node's release. If one is lost, the leader asks
+ * again in its next `round`, an election timeout later. `address` may be NULL; a joining node needs
+ * it to answer, because it has no configuration yet. */
 static void frame_send(struct replica *replica, enum forward_kind kind, raft_id to,
                        const char *address, uint64_t run, uint64_t round)
 {
@@ -59,8 +59,8 @@ const char *releases_ask(struct replica *replica, raft_id id)
     return asked != NULL && asked->release[0] != '\0' ? asked->release : NULL;
 }
 
-/* Returns the release to assume for a member that rejects the request: the oldest release before
- * 0.4 that could be a member of this cluster. */
+/* Releases before 0.4 do not know the request, and reject it. Returns the release to assume for
+ * such a member: the oldest one that could be a member of this cluster, but at most 0.3. */
 static const char *release_that_rejects(const struct replica *replica)
 {
     const unsigned version = state_cluster_version(replica->state);

@@ -1,5 +1,6 @@
 /* Probes the known addresses of the other members, to make sure that none of them runs before
- * force_new_cluster takes effect. survivors.h has the rules. */
+ * force_new_cluster takes effect. A "row" is a member's record in the member table, with its ids
+ * and addresses. survivors.h has the rules. */
 #include "cluster/replica/members/survivors.h"
 
 #include "cluster/replica/replica_private.h"

@@ -1,6 +1,6 @@
 /* Lists the keys under each quota's prefix in the background, one page at a time, so that the
- * ledger can count them. See counter.h. The engine's reader does not wake the Raft loop, so the
- * counter polls it at growing intervals. */
+ * ledger can count them. The "ledger" holds the usage of each quota in an "account". See counter.h.
+ * The engine's reader does not wake the Raft loop, so the counter polls it at growing intervals. */
 #include "cluster/replica/quota/counter.h"
 
 #define PAGE_KEYS      8192

@@ -19,7 +19,7 @@ struct quota_counter {
     struct ledger *ledger;       /* The ledger for which a page is being read; NULL: none */
     struct tiers_range page;
     unsigned char end[TIERS_LONG_KEY_BYTES_MAX];
-    size_t place; /* Index in ledger->accounts of the account that had the last turn */
+    size_t place; /* Index in ledger->accounts of the quota whose page was requested last */
     uint64_t began_ms, now_ms;
     uint64_t due_ms; /* When to call quota_counter_turn at the latest; 0: never */
 };

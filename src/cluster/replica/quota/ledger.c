@@ -157,8 +157,9 @@ size_t ledger_match(const struct ledger *ledger, const void *key, size_t key_len
         const size_t n_real = find_accounts(ledger, (const char *)key + FORM_STAGE_BYTES,
                                             key_len - FORM_STAGE_BYTES, places);
         for (size_t i = 0; i < n_real; i++) {
-            /* Skip the rollout account if the rule's prefix also matches the whole key, so that the
-             * rule does not count the key twice. */
+            /* The key is a rollout's staged copy of a real key, and counts in the rule's second
+             * account. Skip that account if the rule's prefix also matches the whole key, so that
+             * the rule does not count the key twice. */
             if (!text_begins(key, key_len, ledger->rule_of[places[i]]->prefix)) {
                 ret_places[n++] = (uint16_t)(ledger->n + places[i]);
             }
@@ -212,8 +213,8 @@ void ledger_changed(struct ledger *ledger, uint64_t index, const void *key, size
         quota_amount_add(&growth, -1, quota_amount_of(key_len, former_len));
         if (has_passed(account, key, key_len)) {
             quota_amount_add(&account->used, 1, growth);
-            /* Keep the usage from going negative. A count that met damage has missed some keys: see
-             * counter.h. */
+            /* Keep the usage from going negative. If the index is damaged, the initial count has
+             * missed some keys, and their deletion is still subtracted. */
             for (size_t m = 0; m < QUOTA_MEASURES; m++) {
                 account->used.of[m] = account->used.of[m] > 0 ? account->used.of[m] : 0;
             }

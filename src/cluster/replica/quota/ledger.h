@@ -49,7 +49,9 @@ enum quota_flow { QUOTA_DOCUMENTS, QUOTA_LOCKS, QUOTA_FLOWS };
 
 struct quota_bucket {
     uint64_t full_ns; /* The time at which the token bucket will be full again */
-    int last_class;   /* Size class of the last write that took tokens */
+    /* Size class of the last write that took tokens; sizes in a class differ by less than a factor
+     * of 4. */
+    int last_class;
 };
 
 struct quota_account {
@@ -64,7 +66,7 @@ struct quota_account {
 
     /* verdict.c writes the next three fields. */
     struct quota_amount in_flight; /* The most that accepted, unapplied writes can add */
-    bool has_freeing_write;        /* One of these writes fits only because it also frees space. */
+    bool has_freeing_write; /* One of the writes in flight fits only because it also frees space. */
     struct quota_bucket buckets[QUOTA_FLOWS];
     /* quotas.c writes the remaining fields. */
     uint64_t refusals[RULE_OVER_RATE + 1];
@@ -79,7 +81,8 @@ struct ledger {
     bool has_changed;   /* Some usage has changed since the owner cleared this flag */
     size_t n_uncounted; /* Number of accounts still being counted, without the dormant ones. */
     struct quota_account *paging; /* The account for which a page is being read, or NULL */
-    unsigned char *late;          /* Changes that this page may have missed */
+    /* Changes applied while that page is read, which the page may have missed. */
+    unsigned char *late;
     size_t late_bytes, late_capacity;
     bool late_are_lost;
     /* A filter for ledger_may_match(). Each rule sets one bit, chosen by a hash of the first

@@ -73,16 +73,16 @@ static size_t held_count(const struct quotas *quotas)
     return quotas->fresh.n + quotas->reading.n + quotas->parked.n;
 }
 
-/* Parks a write that waits for `account`, or for a confirmed leader if `account` is NULL. Returns
- * STAGE_HOLD, or `status` if the write has timed out or too many writes wait. */
+/* Parks a write that waits for the quota `account`, or for a confirmed leader if `account` is NULL.
+ * Returns STAGE_HOLD, or `status` if the write has timed out or too many writes wait. */
 static int write_park(struct replica *replica, struct replica_operation *operation,
                       struct quota_account *account, int status)
 {
     struct queue *queue = &replica->queue;
     struct operation_load own = {0};
     if (account != NULL) {
-        /* Count the account's parked writes twice. limit_may_hold() allows half of the limit, so
-         * one rule gets a quarter. */
+        /* Count this quota's parked writes twice. limit_may_hold() allows half of the limit on
+         * waiting operations, so one quota gets a quarter. */
         own = (struct operation_load){2 * account->n_parked, 2 * account->parked_bytes};
     }
     if (replica_now_ms(replica) >= operation->until_ms ||
@@ -166,7 +166,8 @@ static void write_charge(struct replica *replica, struct replica_operation *oper
 }
 
 /* Queues a write that cannot be judged yet, and sets its deadline. If `behind` is set, the write is
- * parked behind the parked writes of that account. Otherwise it waits for the sizes of its keys. */
+ * parked behind the other writes that wait for that quota. Otherwise it waits for the sizes of its
+ * keys. */
 static int write_delay(struct replica *replica, struct replica_operation *operation,
                        struct quota_account *behind)
 {
@@ -176,7 +177,7 @@ static int write_delay(struct replica *replica, struct replica_operation *operat
         return write_park(replica, operation, behind, REPLICA_BUSY);
     }
     /* Limit the queue only while the disk is being read. Otherwise the write waits only until the
-     * end of this turn. */
+     * end of this iteration of the loop. */
     if (replica->quotas.preloads &&
         !queue_may_hold(&replica->queue, &replica->quotas.fresh, OPERATION_WAITS_FOR_QUOTA)) {
         return REPLICA_BUSY;

@@ -32,7 +32,9 @@ struct quotas {
      * those that wait longer. */
     struct operation_queue fresh, reading, parked;
     bool parked_are_due;
-    int leader_status;     /* Result of leader_status_of() when writes were last judged */
+    /* 0 if this node was a confirmed leader when writes were last judged; otherwise the reason why
+     * not (leader_status_of). */
+    int leader_status;
     pthread_mutex_t mutex; /* Guards `shown` */
     struct replica_quotas shown;
 };
@@ -52,9 +54,9 @@ void quotas_settle(struct quotas *quotas, struct replica_operation *operation, b
 
 /* Whether the rules in the state have changed since the ledger was created. */
 bool quotas_are_outdated(const struct replica *replica);
-/* Replaces the ledger by one for the state's current rules. The caller must first settle all
- * pending writes, and afterwards pass each write in flight to quotas_carry(). Returns false if
- * memory runs out; the old rules then stay in force. */
+/* Replaces the ledger by one for the state's current rules. The caller must first pass each write
+ * that is not in the log yet to quotas_settle(), and afterwards each write in flight to
+ * quotas_carry(). Returns false if memory runs out; the old rules then stay in force. */
 bool quotas_renew(struct replica *replica);
 /* Reserves space in a new ledger for a write that is already in the log. */
 void quotas_carry(struct quotas *quotas, struct replica_operation *operation);

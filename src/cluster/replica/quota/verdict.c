@@ -1,6 +1,10 @@
 /* Decides whether a write fits the quotas. verdict.h has the rules.
  *
- * 1. Sum up the write's "demand" on each account of the ledger, as if all its keys were new.
+ * An "account" holds the usage of one quota. A "rollout" stages new values under .rollout/ before
+ * it copies them to the real keys, and keeps a "plan" there that lists these keys. The staged keys
+ * count in a separate "rollout account".
+ *
+ * 1. Sum up the write's "demand" on each account, as if all its keys were new.
  * 2. If the present sizes of its keys are given, compute how much each account really grows.
  * 3. Check the limits on bytes and keys, and then the rate limit. The strictest result wins.
  *
@@ -19,8 +23,8 @@
 
 #define SECOND_NS UINT64_C(1000000000)
 #define BURST_NS  SECOND_NS
-/* A write that takes a lock or stands in an election uses the token bucket for locks only if its
- * value is at most this long. */
+/* A write that takes a lock, or campaigns in a client's leader election, uses the separate token
+ * bucket for locks only if its value is at most this long. */
 #define LOCK_BYTES_MAX 512
 /* Space allowed for the plan of a rollout, in addition to the key names in it. */
 #define PLAN_BYTES 4096
@@ -52,8 +56,9 @@ static bool is_charged(const struct command_op *op)
     return command_op_puts(op) && (op->type != COMMAND_OP_UNLOCK || op->value_len > 0);
 }
 
-/* Whether the operation writes the key of an etcd mutex, which ends with the id of its lease. Vault
- * writes its name to that key once it has the lock. */
+/* Whether the operation writes the key of an etcd mutex, which ends with the id of its lease.
+ * HashiCorp Vault, for example, writes its name to that key once it has the lock, and that write
+ * must count as a lock write too. */
 static bool is_of_mutex(const struct command_op *op)
 {
     char end[sizeof("/") + 16];
@@ -72,9 +77,9 @@ static enum quota_flow flow_of(const struct command_op *op, bool is_guarded)
                : QUOTA_DOCUMENTS;
 }
 
-/* Whether the operation writes the plan of a rollout: a leased key in a rollout account that is
- * named like a prefix. Plans are exempt from the rate limit, so that the rollout's steps do not
- * wait for the tokens that its new values have used. */
+/* Whether the operation writes the plan of a rollout: a leased key in a rollout account whose name
+ * ends with punctuation, such as "/". Plans are exempt from the rate limit, so that updates of the
+ * plan do not wait for the tokens that the staged values have used. */
 static bool is_plan(const struct quota_account *account, const struct command_op *op)
 {
     return account->real != NULL && op->lease != 0 &&

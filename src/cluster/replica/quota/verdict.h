@@ -34,7 +34,7 @@ enum verdict_kind {
 
 struct quota_verdict {
     enum verdict_kind kind;
-    struct quota_account *account; /* The account that decided the verdict */
+    struct quota_account *account; /* The usage record of the quota that decided the verdict */
     /* The remaining fields describe a VERDICT_OVER. */
     int cause;            /* RULE_OVER_BYTES, RULE_OVER_KEYS or RULE_OVER_RATE */
     struct tiers_key key; /* The key to name in the refusal; points into the command */
@@ -60,7 +60,8 @@ struct rule_refusal *verdict_refusal(const struct quota_verdict *verdict);
  * the buckets. */
 void verdict_charge(struct ledger *ledger, const struct command_view *command,
                     enum verdict_kind kind, uint64_t now_ns);
-/* Reserves space for a write that a previous ledger has accepted. Takes no tokens. */
+/* Reserves space in a new ledger (the usage table, rebuilt when the rules change) for a write that
+ * was accepted before. Takes no tokens. */
 void verdict_carry(struct ledger *ledger, const struct command_view *command);
 /* Releases the space reserved for a write that is no longer in flight. With `refunds`, for a write
  * that changed nothing, also returns its tokens. Returns true if a write that waited for the writes

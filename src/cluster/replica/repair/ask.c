@@ -31,8 +31,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Limit on concurrent attempts. Further values stay in the engine's list of damaged values, whose
- * size also bounds the number of parked attempts. */
+/* Limit on concurrent attempts. Further values stay in the engine's list of damaged values. The
+ * size of that list also bounds the "parked" attempts, which wait for this node to catch up. */
 #define ATTEMPTS_MAX   64
 #define PART_BYTES_MIN 1024
 /* How long the first round waits for each member before it asks the next. */
@@ -42,8 +42,8 @@
 #define SILENT_TICKS_MIN 20
 /* An attempt stops asking if no part has arrived for this many times silent_ticks(). */
 #define STALLED_SILENCES 5
-/* Replaces STALLED_SILENCES until a value's first attempt gets its first part. The shorter wait
- * lets a waiting reader learn the cause before its request times out. */
+/* Used instead of STALLED_SILENCES in the first attempt for a value, until a part has arrived. The
+ * shorter wait lets a waiting reader learn why the repair failed before its request times out. */
 #define STALLED_SILENCES_FIRST 2
 /* If a member was not asked for this long, its earlier silence is forgotten. */
 #define SILENCE_VALID_MS 5000
