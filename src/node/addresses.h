@@ -15,8 +15,9 @@ struct addresses_port {
     struct listeners reserved; /* Holds the port until its server listens */
 };
 
-/* All addresses of a node. Must be zeroed when the process starts. An automatically chosen port is
- * kept when the node reopens. The fields *_told hold the advertised addresses. */
+/* All addresses of a node. Must be zeroed when the process starts. An automatically chosen port
+ * stays the same when the node closes and reopens within one process. The fields *_told hold the
+ * advertised addresses. */
 struct addresses {
     struct addresses_port http, raft, consul, etcd, metrics;
     const char *http_told, *raft_told;

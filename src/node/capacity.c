@@ -20,16 +20,17 @@
 #define CHECK_RUNS_RESERVED  64
 /* Descriptors for each event loop beyond LOOPS_RESERVED. A loop always holds about
  * LOOP_DESCRIPTORS_IDLE. LOOP_DESCRIPTORS also counts additional listeners, and 8 closed
- * connections that linger. If the operator has set connections_max, only LOOP_DESCRIPTORS_IDLE
- * counts against it. */
+ * connections that linger. If the operator has set connections_max, only the smaller number is
+ * deducted from the descriptors for clients. */
 #define LOOP_DESCRIPTORS_IDLE 18
 #define LOOP_DESCRIPTORS      32
 /* If connections_max has its default, event loops may take 1/LOOPS_DIVISOR of all descriptors, even
  * if fewer connections then fit. */
 #define LOOPS_DIVISOR 8
-/* Limits the default number of event loops by the memory. A busy loop can keep several MiB in spare
- * buffers and in the allocator's cache. These bytes must fit into the eighth of the memory that the
- * budget leaves free. */
+/* By default, a node runs at most one event loop for each this many bytes of memory, but this limit
+ * is never below LOOPS_RESERVED. A busy loop can keep several MiB in spare buffers and in the
+ * allocator's cache. Those must fit into the eighth of the node's memory that is not assigned to
+ * other uses. */
 #define MEMORY_BYTES_PER_LOOP (128u << 20)
 #define LOOPS_MAX             256 /* Also the maximum of the setting http_loops */
 #define CONNECTIONS_MIN       64

@@ -11,8 +11,8 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Sets the finding from the file `damaged`. An empty file is the operator's request for a rebuild,
- * because no release of tierkvd writes an empty one. */
+/* Sets note->finding, the kind of problem, from the file `damaged`. An empty file is the operator's
+ * request for a rebuild, because no release of tierkvd writes an empty one. */
 static void load_finding(struct damage_note *note)
 {
     char reason[DAMAGE_REASON_BYTES];

@@ -35,7 +35,8 @@ static const enum damage_action table[FINDINGS_N][SOURCES_N][CHOICES_MAX] = {
     [FINDING_DAMAGED_STATE]  = {{REBUILD},       {REINDEX},                 {LOG},            {REJOIN, REBUILD}},
     [FINDING_NO_SEGMENTS]    = {{REBUILD},       {REFUSE},                  {LOG},            {REJOIN, REBUILD}},
     [FINDING_ORDER]          = {{REBUILD},       {PREVIEW, CHECK},          {LOG},            {REJOIN, REBUILD}},
-    /* To rejoin, the node asks the leader: its log may be on the lost disk. */
+    /* The same action in every column: the Raft log, which names the other members, may be on the
+     * lost disk. To rejoin, the node asks the leader instead. */
     [FINDING_LOST_DISK]      = {{REJOIN},        {REJOIN},                  {REJOIN},         {REJOIN}},
     [FINDING_WRONG_DATA]     = {{ISOLATE},       {ISOLATE},                 {ISOLATE},        {ISOLATE}},
     [FINDING_MISMATCH]       = {{REFUSE},        {REFUSE},                  {REFUSE},         {REFUSE}},

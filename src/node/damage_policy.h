@@ -41,8 +41,9 @@ enum damage_finding {
     FINDINGS_N
 };
 
-/* Whether another member could send this node a copy of the state. SOURCES_NONE is not the same as
- * is_only_state in state/machine/store.h, which means that the cluster has exactly one member. */
+/* Whether another member could send this node a copy of the state. SOURCES_NONE means that none
+ * could, even if other members exist. So it differs from is_only_state in state/machine/store.h,
+ * which means that the cluster has exactly one member. */
 enum damage_sources {
     SOURCES_SOME,
     SOURCES_NONE,
@@ -64,7 +65,7 @@ enum damage_action {
     ACTION_REBUILD,       /* Get the whole state from another member */
     ACTION_REINDEX,       /* Copy the index to a new file, unless a read error would lose a key */
     ACTION_REINDEX_LOSSY, /* Copy the index to a new file, without its unreadable pages */
-    ACTION_PREVIEW,       /* Log what a salvage would lose, and exit */
+    ACTION_PREVIEW,       /* Log which data ACTION_SALVAGE would give up, and exit */
     ACTION_SALVAGE,       /* Give up the damaged keys */
     ACTION_REJOIN,        /* Leave the cluster, delete the data, and join again */
     ACTIONS_N

@@ -1,11 +1,12 @@
-/* Opens a node's data directory, and creates, replaces and removes the states in it. datadir.h
- * shows the layout.
+/* Opens a node's data directory, and creates, replaces and removes the states in it. A "state" is a
+ * numbered copy of the node's data, and the node runs on the "live" one. An "owner file" (owner.h)
+ * in a folder holds a random ID that marks the folder as this node's. datadir.h shows the layout.
  *
  * The main thread opens the directory at each start:
  *
  * - It creates and locks the data directory and the cold directory.
- * - If state/CURRENT exists, it checks that the two directories belong together (directory_pairing.h). Only
- *   then does it remove leftover states.
+ * - If state/CURRENT exists, it checks that the two directories belong together
+ *   (directory_pairing.h). Only then does it remove leftover states.
  * - Otherwise it creates the first state. CURRENT is written last, by a rename, so the layout is
  *   complete whenever CURRENT exists. The next start simply repeats an interrupted one.
  *
@@ -55,7 +56,8 @@
  */
 struct opening {
     struct datadir datadir;
-    struct own_files own; /* Also holds the caller's buffer for the error text */
+    /* The owner ID of this node's folders, and the caller's buffer for the error text. */
+    struct own_files own;
     char *current_path;
     struct pairing pairing;
 };

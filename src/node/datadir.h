@@ -46,12 +46,12 @@ struct datadir {
     uint64_t next;
     uint64_t owner_id;
     unsigned version;      /* Format version of the directory: see datadir_upgrade */
-    char *log_path;        /* The replica creates this folder */
+    char *log_path;        /* The folder of the Raft log, which the replica creates */
     char *former_log_path; /* The log folder of release 0.1; may not exist */
     char *identity_path;
-    char *warm_path;    /* May not exist yet, but its parent folder does */
-    char *cold_path;    /* The live state's cold folder, which always exists */
-    char *history_path; /* The replica creates this folder */
+    char *warm_path; /* The live state's warm folder. It may not exist yet, but its parent does. */
+    char *cold_path; /* The live state's cold folder, which always exists */
+    char *history_path; /* The folder of the history, which the replica creates */
     char *manifest_path;
     char *directory;
     char *state_directory;

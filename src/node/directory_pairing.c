@@ -1,8 +1,10 @@
 /* Checks that a data directory and a cold directory belong to the same node, and are from the same
  * time.
  *
- * The check first compares the owner files (owner.h) of both. If these do not settle the question,
- * it compares the history in the cold directory with the node's cluster ID and Raft log.
+ * Each directory has an owner file (owner.h) with two random IDs: the owner ID of the node, and an
+ * ID that changes at each start. The folder of the "live state", the data on which the node runs,
+ * is marked with the owner ID too. The check first compares these files. If they do not settle the
+ * question, it compares the history in the cold directory with the node's cluster ID and Raft log.
  */
 #include "node/directory_pairing.h"
 
@@ -139,9 +141,10 @@ static bool live_is_marked(const struct pairing *pairing, const char *parent, ui
     return own_state_is_marked(&(struct own_files){.id = id}, parent, pairing->datadir->state) > 0;
 }
 
-/* Compares the owner files of the two directories. If their IDs differ, an ID counts only if the
- * live state's folder has it too. An older release, which writes no owner files, may have replaced
- * the state since. */
+/* Compares the owner files of the two directories. Different owner IDs prove a mismatch only if, in
+ * at least one directory, the live state's folder has that directory's ID too. Otherwise the files
+ * may be outdated: an older release, which writes no owner files, may have replaced the state
+ * since. */
 int pairing_check(const struct pairing *pairing)
 {
     const struct datadir *datadir = pairing->datadir;
@@ -154,8 +157,8 @@ int pairing_check(const struct pairing *pairing)
     } else if (cold->id != owner->id) {
         is_pair = !is_marked && !live_is_marked(pairing, datadir->cold_directory, cold->id);
     } else if (cold->start == owner->start || cold->start == owner->start_before) {
-        /* A snapshot taken since the last start has the same start ID. So if the data directory may
-         * be a copy, compare the content too. */
+        /* A file system snapshot taken since the last start has the same start ID. So if the data
+         * directory may be a copy, also compare the history with the Raft log. */
         if (owner->place != owner_place(datadir->directory)) {
             return history_check(pairing);
         }

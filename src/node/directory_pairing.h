@@ -15,7 +15,8 @@
 #include "node/owner.h"
 
 struct pairing {
-    const struct datadir *datadir;  /* Borrowed; provides the paths and the live state's number */
+    /* Borrowed; provides the paths, and the number N of the data in use (state/N). */
+    const struct datadir *datadir;
     const struct own_files *own;    /* Borrowed; provides the buffer for the error text */
     struct owner owner, cold_owner; /* The owner files of both directories; set by pairing_read */
 };
@@ -23,7 +24,7 @@ struct pairing {
 /* Reads the owner files of both directories. Call it before the other functions. */
 int pairing_read(struct pairing *pairing);
 /* Fails if data_dir is really a node's cold directory, if cold_dir is really a data directory, or
- * if either is the folder of a state. */
+ * if either is one of the numbered data folders inside a node's directories. */
 int pairing_roles_check(const struct pairing *pairing);
 /* pairing_check checks that the cold directory belongs to the data directory, which must have a
  * state. Returns 0, -1 for a mismatch, or PAIRING_UNREAD if a file cannot be read. Both failures

@@ -1,5 +1,6 @@
 /* Decides whether a new node joins a cluster, creates one, or waits, by asking each listed node for
- * its status. To *found* a cluster means to create it. Runs on the joiner's thread. */
+ * its status. To *found* a cluster means to create it. Runs on the background thread that joins the
+ * cluster (joiner.c). */
 #include "node/discovery.h"
 
 #include "cluster/replica/status.h"

@@ -11,8 +11,8 @@
 
 /* A zeroed struct is a closed service. */
 struct dns_service {
-    /* HOST:PORT, with port 0 replaced by the chosen port. The address is kept when the node
-     * reopens. */
+    /* HOST:PORT, with port 0 replaced by the chosen port. The same address is used again if the
+     * service is closed and reopened. */
     char listen[300];
     struct dns_names names;
     struct replica *replica;

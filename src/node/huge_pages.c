@@ -71,8 +71,9 @@ void huge_pages_open(void)
     pages_allow(false);
 }
 
-/* Decides whether huge pages may be used at all. The kernel must offer them, and the budget must be
- * at least 1 GiB. The waste must fit into the eighth of the budget that is left free. */
+/* Decides whether huge pages may be used at all. The kernel must offer them, and the node's memory
+ * budget, `memory_bytes`, must be at least 1 GiB. The waste must fit into an eighth of that budget,
+ * the part that is not assigned to other uses. */
 void huge_pages_plan(uint64_t memory_bytes, unsigned loops)
 {
     char mode[64];

@@ -137,8 +137,8 @@ static enum outcome joining_request(struct joiner *joiner, bool if_member)
     const struct client_join join = {.etcd_address = options->etcd_address,
                                      .observer = options->observer,
                                      .if_member = if_member};
-    /* An observer joins through its own URL path. Release 0.1 lacks that path, so it refuses the
-     * request instead of adding the node as a voter. */
+    /* For an observer (a member without a vote), the request has a separate URL path. Release 0.1
+     * lacks that path, so it refuses the request instead of adding the node as a voter. */
     const int error = client_join(joiner->client, &options->node, join);
     if (error == 0) {
         return OUTCOME_JOINED;
@@ -263,9 +263,10 @@ static enum outcome barred_conclude(struct joiner *joiner)
 
 /* Makes one attempt to join, for a node that may already be a member.
  *
- * Without the option `returns`, a node that has been a member sends no join request unless the
- * leader lists it. The same holds for a node that was removed before it knew that it had joined. A
- * node that was stopped while joining continues with the same cluster.
+ * A node that has been a member sends no join request unless the leader lists it. The same holds
+ * for a node that was removed before it knew that it had joined. options->returns lifts this rule,
+ * so that a removed node joins again. A node that was stopped while joining continues with the same
+ * cluster.
  */
 static enum outcome member_try(struct joiner *joiner)
 {
@@ -293,8 +294,8 @@ static enum outcome member_try(struct joiner *joiner)
         options->copy_found(options->context, membership.address);
         return OUTCOME_AGAIN;
     }
-    /* With the option `returns`, always send a join request. The node's old state may still list it
-     * as a member, and only the leader knows whether it is one. */
+    /* If a removed node may join again (options->returns), always send a join request. The node's
+     * old state may still list it as a member, and only the leader knows whether it is one. */
     joiner->is_listed = membership.type == MEMBERSHIP_MEMBER && !options->returns;
     if (options->is_member(options->context) && !options->returns) {
         return OUTCOME_JOINED;
@@ -339,7 +340,8 @@ static enum outcome newcomer_try(struct joiner *joiner)
     }
 }
 
-/* Handles the outcome of an attempt. Returns true if the joiner has nothing more to do. */
+/* Logs the outcome of an attempt, and reports a removal through the callback. Returns true if no
+ * further attempt to join is needed. */
 static bool attempt_conclude(struct joiner *joiner, enum outcome outcome, uint64_t attempts)
 {
     const struct tierkv_node *node = &joiner->options.node;

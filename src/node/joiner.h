@@ -23,7 +23,8 @@ struct joiner_options {
     /* The value of the setting `join`, used only in messages. Its addresses are also in
      * `endpoints`. May be NULL. */
     const char *join;
-    /* Join without a vote. A node that is a member keeps its role. */
+    /* Join as a member without a vote. If the node is already a member, its role does not change.
+     */
     bool observer;
     /* Set this for a node that has been a member. If the cluster no longer lists the node, it was
      * removed or replaced, and does not join again. */
@@ -64,8 +65,8 @@ struct joiner_options {
     /* Called with the reason why the cluster refuses this node, or with "" if there is no refusal.
      * May be NULL. */
     void (*refused)(void *context, const char *reason);
-    /* Called when the node at `address` has taken this node's place with a copy of the data
-     * directory. Either of the two may be the copy. */
+    /* Called when the node at `address` has taken this node's place in the cluster, because one of
+     * the two nodes runs on a copy of the other's data directory. */
     void (*copy_found)(void *context, const char *address);
     uint64_t run; /* The ID of this process, as GET /status reports it in the field `run` */
     void *context;

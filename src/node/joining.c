@@ -50,8 +50,9 @@ void joining_prepare(struct joining *joining, const struct config *config, struc
     joining->config = config;
     neighbour_list_next(&initial_cluster, joining->founder, sizeof(joining->founder));
     if (!joining->founds) {
-        /* Until discovery has counted the voters, assume that all listed nodes vote. A founder that
-         * was stopped right after restoring a backup needs this default. */
+        /* Assume that all nodes in initial_cluster vote, until the joiner has asked them and
+         * counted the voters. A founder that was stopped right after restoring a backup needs this
+         * default. */
         joining->initial_voters = addresses_count(config->initial_cluster);
     }
 }
@@ -346,9 +347,9 @@ static bool never_stops(void *context)
     return false;
 }
 
-/* Asks the cluster to remove this node. Looks for the leader of the node's own cluster first,
- * because another cluster at a member's address would wrongly confirm that the node is gone.
- * Returns 0, or an error with the cause in ret_reason. */
+/* Asks the cluster to remove this node. Looks for the leader of the node's own cluster first: a
+ * member's address may now belong to another cluster, which would wrongly confirm that this node is
+ * no member. Returns 0, or -1 with the cause in ret_reason. */
 static int leave_ask(struct joining *joining, const struct tierkv_node *node, char *ret_reason,
                      size_t size)
 {
@@ -381,7 +382,8 @@ static void cluster_leave(struct joining *joining)
         return;
     }
     /* Transfer leadership before each attempt. This node may have won an election since its
-     * shutdown began, and could not serve the request, because its HTTP server has stopped. */
+     * shutdown began. As the leader it would have to handle its own request to leave, but its HTTP
+     * server has stopped. */
     for (int i = 0; i < LEAVE_ATTEMPTS; i++) {
         replica_hand_over(joining->replica);
         if (leave_ask(joining, &node, reason, sizeof(reason)) == 0) {

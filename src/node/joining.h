@@ -10,8 +10,8 @@
 
 #include <stdbool.h>
 
-/* Must be zeroed when the process starts. The fields that joining_start() does not set survive a
- * restart of the replica. */
+/* The state for joining or founding a cluster. Must be zeroed when the process starts. The fields
+ * that joining_start() does not set survive a restart of the replica. */
 struct joining {
     struct joiner *joiner;
     struct node_client node_client;
@@ -49,8 +49,8 @@ bool joining_neighbour_ask(struct joining *joining, const char *http_address,
 int joining_start(struct joining *joining, struct replica *replica, const char *http_address,
                   const char *raft_address, const char *etcd_address, const char **ret_reason);
 /* Stops the joiner thread. `is_final` means that the process is ending; the node then leaves the
- * cluster if leave_on_stop says so. Call this after the HTTP server has stopped, and before the
- * replica stops. */
+ * cluster if leave_on_stop is set, unless initial_cluster lists the node. Call this after the HTTP
+ * server has stopped, and before the replica stops. */
 void joining_stop(struct joining *joining, bool is_final);
 
 #endif

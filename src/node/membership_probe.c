@@ -49,9 +49,10 @@ static void members_read(const char *text, const char *name, struct membership *
 /* How far this node trusts the answer from an address. */
 enum trust {
     TRUST_NONE,
-    /* The answer is from an old release that does not report its cluster ID. Believe it if it lists
-     * this node, which also recognises itself by its incarnation (the ID of its data directory).
-     * Never conclude from it that this node was removed. */
+    /* The answer is from an old release that does not report its cluster ID, so it may come from
+     * another cluster. Believe a member list that contains this node, but never conclude from the
+     * list that this node was removed. (The node also recognises itself by its incarnation, the ID
+     * of its data directory.) */
     TRUST_GOOD_NEWS,
     TRUST_FULL
 };

@@ -1,7 +1,8 @@
 /* Asks the leader of the node's own cluster whether the node is a member, and at which address.
  *
- * Each asked node first names its cluster. Answers from other clusters do not count: the setting
- * `join` may name a wrong node, and an address may have a new user.
+ * Each node is first asked for its cluster ID. Answers from other clusters do not count: the
+ * setting `join` may name a wrong node, and a member's address may have been given to another
+ * machine.
  */
 #ifndef TIERKV_NODE_MEMBERSHIP_PROBE_H
 #define TIERKV_NODE_MEMBERSHIP_PROBE_H

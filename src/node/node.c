@@ -55,8 +55,8 @@ int node_fail(const char *what, const char *reason)
 
 /* ---- Callbacks of the engine and the replica ----
  *
- * These functions run on the caller's thread. They record damage in node->damage, and triage_turn
- * reacts to it on the main thread.
+ * These functions run on whichever thread of the engine or the replica calls them. They record
+ * damage in node->damage, and triage_turn() reacts to it later on the main thread.
  */
 
 static void on_tiers_stopped(void *context, enum tiers_finding found, const char *reason)
@@ -378,8 +378,9 @@ enum damage_finding node_tiers_open(struct node *node, char *ret_reason, size_t 
                                         .on_stopped = on_tiers_stopped,
                                         .context = node};
     assert(node->datadir_opened && node->storage.tiers == NULL);
-    /* Refuse to open if the index is missing but cold segments exist. With a new index, the engine
-     * would treat segments that it cannot read as leftovers of a crash. */
+    /* Refuse to open if the index is missing but the cold tier's segment files exist. The engine
+     * would create an empty index, and would then treat segments that it cannot read as leftovers
+     * of a crash. */
     if (storage_lacks_index(place.warm_path, ret_reason, size) &&
         datadir_has_segments(&node->datadir)) {
         const size_t n = strlen(ret_reason);

@@ -16,8 +16,11 @@
 
 #include <stdatomic.h>
 
-/* The life cycle of a node. To change its kind of work, for example from serving to rebuilding, a
- * node closes completely and opens again. Reindexing counts as salvaging.
+/* The life cycle of a node. To change its kind of work, a node closes completely and opens again.
+ *
+ * A node that is "checking" reads its index or log to test them. "Rebuilding" fetches all data from
+ * another member. "Salvaging" repairs the index locally, and may give up damaged keys. An
+ * "isolated" node has data that its cluster does not accept.
  *
  *   state       entered from     engine and replica run   clients get
  *   closed      closing          no                       no connection
@@ -45,7 +48,8 @@ enum node_state {
 struct node {
     enum node_state state; /* Only node_enter changes it */
     struct config config;
-    const struct tiers_rule *placement; /* NULL: the default policy */
+    /* The policy that places values in tiers; NULL for the default policy. */
+    const struct tiers_rule *placement;
     struct capacity capacity;
     struct memory_budget memory;
     struct protection protection;
@@ -53,7 +57,8 @@ struct node {
     bool datadir_opened;
     /* The disk space for the warm tier, measured when the directories are opened. */
     struct warm_volume volume;
-    /* The node was in no cluster when its replica started, so datadir_sign must be retried. */
+    /* The member's name and cluster ID must still be written to the cold directory (datadir_sign),
+     * because the node was in no cluster when its replica started. */
     atomic_bool signs_later;
     /* The data already comes from a backup, so the setting `restore` is skipped when the node
      * reopens. */
@@ -61,7 +66,7 @@ struct node {
     uint64_t restored_cluster_id;
     struct addresses addresses;
     struct joining joining;
-    /* The access trace, or NULL. It stays open while the node reopens. */
+    /* The file that records accesses to keys, or NULL. It stays open while the node reopens. */
     struct access_trace *trace;
     struct damage_note damage; /* Damage that the engine, the replica or a check has found */
     struct log_bad_blocks bad_blocks;
@@ -93,8 +98,8 @@ struct replica_options node_replica_options(struct node *node);
 enum damage_finding node_replica_open(struct node *node, const struct replica_options *options,
                                       char *ret_reason, size_t size);
 
-/* These two functions close the replica, and the directories, ports, TLS and audit log. Both skip
- * parts that are not open. */
+/* node_replica_close() stops the replica. node_place_close() closes the directories, the ports, TLS
+ * and the audit log. Both skip parts that are not open. */
 void node_replica_close(struct node *node);
 void node_place_close(struct node *node);
 

@@ -1,6 +1,7 @@
 /* Finds, moves and removes the files that a node has created, and leaves the operator's files
- * alone. Files are recognised by name, and the numbered folders of states by their owner file
- * (owner.h). */
+ * alone. Files are recognised by name. A "state" is one copy of the node's data, in a folder whose
+ * name is a number. Such a folder is recognised by its owner file (owner.h), which holds the node's
+ * ID. */
 #include "node/own_files.h"
 
 #include "base/file.h"

@@ -43,12 +43,12 @@ uint64_t own_state_unfinished(const struct own_files *own, const char *parent);
  * error. *ret_state receives the number of one such state. */
 int own_states_count(const struct own_files *own, const char *parent, uint64_t *ret_state);
 
-/* Returns the number of volume files in the folder `history`, or -1 on error. */
+/* Returns the number of the history's data files in the folder `history`, or -1 on error. */
 int own_history_count(const struct own_files *own, const char *history);
 int own_history_remove(const struct own_files *own, const char *history);
 /* Durably moves the states that have data, of any owner, and then the history into the new folder `to`. */
 int own_cold_move(const struct own_files *own, const char *cold_directory, const char *to);
-/* Removes the log, and then the identity, from the data directory. */
+/* Removes the Raft log, and then the node's identity file, from the data directory. */
 int own_identity_remove(const struct own_files *own, const char *directory);
 /* Removes the files in `folder` whose names match the regular expression `names`: see
  * named_files_remove. */

@@ -1,5 +1,5 @@
-/* Finds the placement policy that the setting `placement` names: a built-in policy, or one from a
- * shared library. */
+/* Finds the placement policy, which decides in which tier a value is stored. The setting
+ * `placement` names a built-in policy, or a shared library. */
 #include "node/placement.h"
 
 #include "base/file.h"
@@ -39,8 +39,9 @@ static const struct tiers_rule *built_in_find(const char *name, char ret_reason[
     return NULL;
 }
 
-/* Loads a copy of the library from memory. A process that maps the file itself crashes when an operator
- * overwrites it with the next version. Returns NULL if that fails, or if the volume forbids running code. */
+/* Copies the library into an in-memory file, and loads that copy. If the process mapped the
+ * original, it would crash when an operator overwrites the file with a new version. Returns NULL if
+ * loading fails, or if the library's file system is mounted noexec. */
 static void *copy_open(const char *path)
 {
     const int file_fd = file_open(AT_FDCWD, path, O_RDONLY | O_NONBLOCK, 0);

@@ -1,4 +1,5 @@
-/* Turns the setting `placement` into a placement policy for the engine. Main thread. */
+/* Turns the setting `placement` into the policy by which the storage engine places values in tiers.
+ * Main thread only. */
 #ifndef TIERKV_NODE_PLACEMENT_H
 #define TIERKV_NODE_PLACEMENT_H
 

@@ -1,5 +1,6 @@
 /* Sets up TLS and the audit log. Refuses to start a node that other machines could reach without
- * TLS, with the exceptions in protection.h. */
+ * TLS, unless `insecure` is set, or the data directory is from an earlier release that allowed
+ * this. */
 #include "node/protection.h"
 
 #include "base/file.h"

@@ -150,8 +150,8 @@ static int leave_cluster(const struct config *config, struct node_client *node_c
     if (datadir_member_check(config->data_dir, config->cold_dir, member, ret_reason, size) != 0) {
         return -1;
     }
-    /* Get the size of the leader's state. Without a response the size stays 0, and only
-     * disk_free_bytes_min must fit. */
+    /* Ask the leader for the size of its data. Without a response the size stays 0, so the check
+     * below only requires disk_free_bytes_min of space. */
     struct neighbour leader = {0};
     (void)neighbour_ask(node_client, membership.leader, ASK_TIMEOUT_MS, &leader);
     if (rejoin_room_check(config, leader.warm_bytes, leader.cold_bytes, ret_reason, size) != 0) {
@@ -195,8 +195,9 @@ static bool is_kept_for_operator(const struct config *config)
     return may_have(config, "node.differs") && may_have(config, "node.wrong");
 }
 
-/* Whether this member has lost only its identity file. *ret_cold then receives the cold directory's
- * owner file, which has the cluster ID unless the node had only just joined. */
+/* Whether this member has lost only its identity file (`node` in data_dir). *ret_cold then receives
+ * the content of the file that names the cold directory's owner. That includes the cluster ID,
+ * unless the node had only just joined. */
 static bool lacks_identity(const struct config *config, struct owner *ret_cold)
 {
     char identity[PATH_MAX], log[PATH_MAX], inside[PATH_MAX];

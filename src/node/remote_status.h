@@ -16,7 +16,9 @@ struct neighbour {
     uint64_t cluster_id;  /* 0 if the node is in no cluster, or does not know the ID yet */
     /* The cluster from which the node's cluster was recovered or restored, or 0. */
     uint64_t origin_id;
-    uint64_t rival_id; /* Another cluster of the same origin that the node has seen, or 0 */
+    /* The ID of a second cluster that the node has seen, which shares its past with the node's own
+     * cluster because of a recovery or restore; or 0. */
+    uint64_t rival_id;
     /* The node serves no keys, because its data is not what its cluster expects. */
     bool wrong_data;
     uint64_t run; /* An ID that differs for each process */
@@ -25,8 +27,8 @@ struct neighbour {
     /* The least disk space that a copy of the node's state needs in each tier. */
     uint64_t warm_bytes, cold_bytes;
     char raft_address[256];
-    /* The address from which the node expects the cluster to be created: the first in its
-     * initial_cluster. May be empty. */
+    /* The address of the node that is expected to create the cluster: the first one in the asked
+     * node's initial_cluster. May be empty. */
     char founder[256];
 };
 

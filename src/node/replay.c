@@ -1,5 +1,6 @@
-/* Applies the Raft log to a damaged index, before a salvage gives up the unreadable keys; replay.h
- * says why.
+/* Applies the Raft log to a damaged index, before a "salvage" gives up the index's unreadable keys.
+ * After the salvage these keys look absent, so a conditional write from the log could get another
+ * result than its client was told.
  *
  * The replay opens the engine and the replica without serving clients, waits until the last log
  * entry is flushed, and closes both. It ends early on further damage, on a stop signal, or if it
@@ -16,7 +17,7 @@
 #include <unistd.h>
 
 #define LOOK_MS 10
-/* A replay that neither applies nor flushes for this long is given up. */
+/* The replay is given up if it has not finished this long after it last advanced in the log. */
 #define STALL_MS 60000
 
 /* Waits until the whole log is applied and flushed. Sets *ret_reloads if SIGHUP arrives meanwhile.

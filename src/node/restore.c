@@ -359,7 +359,9 @@ static int state_finish(struct restore *restore, const struct datadir_next *next
     history.place = (struct history_place){
         .index = position.index, .revision = position.revision, .cluster_id = head->cluster_id};
     backup_reader_appendix(&restore->reader);
-    damage_site_clear(); /* Damage that an earlier step has skipped must not be named below */
+    /* Forget the location of any damage that an earlier step has skipped, so that the error text
+     * below does not report it. */
+    damage_site_clear();
     error = replica_history_restore(&history);
     if (error == -EBADMSG) {
         char cause[128];

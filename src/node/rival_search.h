@@ -1,5 +1,6 @@
-/* Searches for a second cluster with the same origin as this node's (replica/health/rival.h). The
- * search is needed because such a cluster may never contact this one.
+/* Searches for a second cluster that shares its past with this node's, as after a forced recovery
+ * or a restore (replica/health/rival.h). The search is needed because such a cluster may never
+ * contact this one.
  *
  * A thread asks which node answers at the HTTP address of each unreachable member. If this node has
  * no leader, or its cluster was recovered or restored, the thread also tries the addresses in the

@@ -30,8 +30,9 @@
 
 #define ASK_PAUSE_MS   1000
 #define CHECK_PAUSE_MS 1000
-/* A rebuild that waits for a sender rechecks the local index. The pause between checks grows up to
- * RECHECK_PAUSE_MS_MAX, but is at least RECHECK_SHARE times as long as a check. */
+/* While a rebuild waits for another member to send its state, the node rechecks its own index. The
+ * pause between checks grows up to RECHECK_PAUSE_MS_MAX, but is at least RECHECK_SHARE times as
+ * long as a check. */
 #define RECHECK_PAUSE_MS_MAX 30000
 #define RECHECK_SHARE        10
 
@@ -81,8 +82,9 @@ static enum damage_action action_for(const struct triage *triage, enum damage_fi
     return first;
 }
 
-/* Returns the finding that is known without opening the engine: from the file node.wrong, from the
- * damage note, or from a missing index. */
+/* Returns the finding that is known without opening the engine. It comes from the file node.wrong
+ * (the cluster does not accept this node's data), from damage recorded earlier (node->damage, or
+ * the file `damaged`), or from a missing index. */
 static enum damage_finding finding_before_open(struct node *node)
 {
     char reason[DAMAGE_REASON_BYTES], wrong_path[PATH_MAX];
@@ -139,8 +141,8 @@ static bool log_check(struct triage *triage)
     }
     const enum damage_finding as_page =
         damage_finding_of(TIERS_FOUND_UNREADABLE_PAGE, now_ms - triage->log.failing_since_ms);
-    /* With force_new_cluster, wait for the longer timeout before giving up log entries, because no
-     * other member can send them again. */
+    /* With force_new_cluster, give up log entries only after DAMAGE_BAD_SECTOR_MS, and not after
+     * the shorter DAMAGE_STUCK_MS, because no other member can send them again. */
     const bool is_stuck = as_page == FINDING_STUCK_PAGE && !node->config.force_new_cluster;
     const enum log_proof proof = as_page == FINDING_BAD_SECTOR ? LOG_PROOF_DEAD
                                  : is_stuck                    ? LOG_PROOF_STUCK
@@ -303,9 +305,10 @@ static enum triage_result log_check_begin(struct triage *triage)
     return TRIAGE_OPEN;
 }
 
-/* Whether a rebuild may open the old state, to look for values that the sender has lost. Opening
- * must neither create a new index nor crash the process. Damage that only an index check has found
- * may have crashed the previous process, so it is safe only if limited to blocks. */
+/* Whether a rebuild may open this node's damaged state, to look for values that the sending member
+ * has lost. It may not if the index is missing, because opening would create a new one. Nor may it
+ * if the damage was found by an index check, because such damage may have crashed the previous
+ * process. The exception is FINDING_DAMAGED_BLOCKS, with which the engine can run. */
 static bool may_open_old_state(const struct node *node)
 {
     char ignored[1];
@@ -499,9 +502,9 @@ static bool log_has_recovered(struct triage *triage)
     return false;
 }
 
-/* Whether the cluster has removed this node. A process that has not served yet asks once a second,
- * until a leader answers. As for any node, a removal after that leads to no rejoin before the next
- * start. */
+/* Whether the cluster has removed this node. A process that has not served clients yet asks the
+ * leader once a second, until it gets an answer. The function does not notice a later removal,
+ * which therefore leads to a rejoin only at the next start of the process. */
 static bool is_removed(struct triage *triage)
 {
     struct node *node = triage->node;

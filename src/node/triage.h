@@ -16,11 +16,13 @@
  * the process. */
 struct triage {
     struct node *node;
-    unsigned tried; /* Bit mask of the actions tried: see damage_facts.tried */
-    /* A salvage has lost keys, and the Raft log may still hold unapplied writes from before the
-     * salvage. */
+    /* Has the bit 1 << action for each damage_action that was tried, and must not be repeated until
+     * the node has served again. */
+    unsigned tried;
+    /* A salvage (a local repair of the index) has given up keys, and the Raft log may still hold
+     * unapplied writes from before that repair. */
     bool has_doubts;
-    struct rebuild *rebuild; /* The running rebuild, or NULL */
+    struct rebuild *rebuild; /* The running transfer of a new state from another member, or NULL */
     /* Whether this node is still a member. The leader is asked only if this process has not served
      * yet. */
     enum membership_type standing;

@@ -11,7 +11,9 @@
 #include "runtime/settings/config.h"
 
 struct warm_volume {
-    bool cold_is_apart;  /* The cold tier is on another file system, so demotion makes room */
+    /* The cold tier is on another file system, so moving values there frees space on this volume.
+     */
+    bool cold_is_apart;
     uint64_t room_bytes; /* Free space plus the node's own files; set only if cold_is_apart */
 };
 

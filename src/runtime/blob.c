@@ -1,5 +1,6 @@
-/* Reference-counted buffers that several responses can share. A blob's memory is charged to the
- * writer's account until the blob is complete, and then directly to the budget (budget.h). */
+/* Blobs: reference-counted buffers, made of parts, that several responses can share. While a blob
+ * is written, its memory is charged to the writing request's own counter (its "account"). Once
+ * complete, the blob is charged directly to the process's memory budget (budget.h). */
 #include "runtime/blob.h"
 
 #include "base/array.h"

@@ -35,7 +35,8 @@ struct blob {
     /* The fields below are private to blob.c. */
     struct blob_part only; /* `parts` points here while the blob has a single part */
     _Atomic size_t references;
-    struct account *account; /* The writer's account; NULL once the blob is complete */
+    /* Counts the memory of the request that writes the blob; NULL once the blob is complete. */
+    struct account *account;
     struct budget *budget;
 };
 
@@ -47,8 +48,9 @@ struct blob *blob_new(struct account *account);
 bool blob_add(struct blob *blob, struct text *text);
 /* Ends the writing of the blob. From now on the blob may be shared, and may outlive the account. */
 void blob_complete(struct blob *blob);
-/* Whether the budget allows a new reference to a parked blob (see blob_park). True if the blob is
- * already charged to the budget, or if `account` can reserve the blob's size. */
+/* Whether the memory budget allows a new reference to a blob that a cache keeps alive (blob_park).
+ * True if the blob is already charged to the budget, or if `account` can reserve the blob's size.
+ */
 bool blob_has_room(const struct blob *blob, struct account *account);
 
 /* ---- Functions that also accept a NULL blob ---- */

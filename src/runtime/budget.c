@@ -14,8 +14,8 @@
 /* An account takes at least this much from the budget at a time, so that few allocations touch the
  * shared counter. */
 #define STEP_BYTES (16u << 10)
-/* A refused request waits for this multiple of the size that it needed so far. Its final size is
- * unknown, and the factor keeps the number of restarts low. */
+/* A request that was refused memory waits for this multiple of the size that it needed so far, and
+ * then restarts. Its final size is unknown, and the factor keeps the number of restarts low. */
 #define GROWTH 4
 /* A request is *small* if it uses at most SMALL_BYTES, and at most 1/SMALL_PART of the budget. */
 #define SMALL_BYTES (256u << 10)
@@ -273,8 +273,8 @@ bool account_wait(struct account *account)
     if (lacked > most) {
         return false;
     }
-    /* Wait for at most half of the maximum, unless the request already needs more. Half becomes
-     * free sooner than all, and is often enough. */
+    /* Wait for at most half of what one request may get, unless the request already needs more.
+     * That half becomes free sooner than the full amount, and is often enough. */
     const size_t limit = lacked < most / 2 ? most / 2 : most;
     account->least = lacked + lacked / 8;
     account->passes = true;

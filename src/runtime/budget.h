@@ -51,7 +51,8 @@ size_t budget_reserve_max(const struct budget *budget);
 /* ---- The memory of one request ---- */
 
 /* Each request may use this much without charging the budget, so that small requests never wait for
- * large ones. These bytes are part of the memory estimate for each open request. */
+ * large ones. The server accounts for these bytes separately, by charging a fixed estimate for each
+ * open request. */
 #define ACCOUNT_FREE_BYTES 6144
 
 /* Tracks the memory of one request. Zero the struct and set `budget` before use; a NULL budget
@@ -67,7 +68,9 @@ struct account {
     struct account *older, *newer;
     size_t wanted; /* Bytes for which the account waits; 0 if it is not in the queue */
     size_t least;
-    bool passes; /* The account is a single request's, so it may bypass the queue if it is small. */
+    /* The waiting account may bypass the queue if its request is small. account_wait() sets this,
+     * and account_wait_for() clears it. */
+    bool passes;
     /* Order of arrival in the queue. A request that has to wait again keeps its ticket, and so its
      * place. */
     uint64_t ticket;
@@ -99,8 +102,9 @@ void account_wait_for(struct account *account, size_t bytes);
 /* Tries to reserve the memory for which the account waits. On success, removes the account from the
  * queue and returns true. There is no wake-up, so the caller must poll.
  *
- * Pass `is_modest` after waiting for a while. The first account in the queue then accepts all free
- * memory instead, if that is a little more than the refused size.
+ * Pass `is_modest` after waiting for a while. The first account in the queue then accepts less than
+ * it waits for: it takes all free memory, if that is at least an eighth more than the size that was
+ * refused.
  */
 bool account_has_turn(struct account *account, bool is_modest);
 

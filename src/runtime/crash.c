@@ -150,8 +150,9 @@ static bool watched_has(uintptr_t address)
     return has;
 }
 
-/* Handles a fatal signal: logs the crash, writes the note file if the index may be the cause,
- * flushes the log, and ends the process. */
+/* Handles a fatal signal: logs the crash, flushes the log, and ends the process. If the crash
+ * suggests that the LMDB index is damaged, also records that in the file watched.note, for the next
+ * start. */
 static void on_fatal_signal(int number, siginfo_t *info, void *context)
 {
     static char trace[3072];

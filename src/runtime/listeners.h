@@ -22,7 +22,8 @@ struct listeners {
 /* Binds one socket to each address of `listen`. The sockets do not listen yet. Addresses that this
  * machine does not have are skipped, as long as another one remains. If the port is 0, the system
  * chooses one that is free at all addresses. With `shared`, more sockets may bind to the same
- * addresses (SO_REUSEPORT). Returns 0, or -1 with one sentence that names the address. */
+ * addresses (SO_REUSEPORT). Returns 0, or -1 with a message in error_text that names the address.
+ */
 int listeners_bind(const char *listen, bool shared, struct listeners *ret_listeners,
                    char *error_text, size_t error_text_size);
 /* Opens a new listening socket at the address of each socket in `shared`, with the same socket

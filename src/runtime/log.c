@@ -167,7 +167,8 @@ static void line_add_field(struct line *line, const struct log_field *field)
     case LOG_FIELD_I64:
         snprintf(digits, sizeof(digits), "%" PRId64, field->i64);
         break;
-    case LOG_FIELD_HEX: /* A string of 16 digits, as ids are in the API */
+    /* Logged as a string of 16 hexadecimal digits, the form that IDs have in the API. */
+    case LOG_FIELD_HEX:
         snprintf(digits, sizeof(digits), "%016" PRIx64, field->u64);
         line_add_text(line, field->name, digits);
         return;

@@ -42,7 +42,8 @@ void log_configure(enum log_level level, enum log_format format);
  * is no. */
 void log_prefix_priorities(bool wanted);
 /* Starts the writing thread. Call this once, after signals are blocked, because the thread inherits
- * the mask. From then on lines are dropped if there is no room. A later line tells how many. */
+ * the mask. From then on lines are dropped if the thread's queue is full. A later line tells how
+ * many. */
 void log_start(void);
 /* Call this before the process ends. Waits at most half a second for the last lines. */
 void log_flush(void);

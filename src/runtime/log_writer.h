@@ -15,10 +15,10 @@
 /* Starts the writing thread. That thread calls `tell_dropped` if lines were dropped, once all
  * others are written. Returns 0 or an errno. */
 int log_writer_start(void (*tell_dropped)(uint64_t n_lines));
-/* Takes one line with its newline. Any thread. Never waits once the thread runs. If there is no
- * room, the line is dropped and counted. */
+/* Queues one line, which must end with a newline. Any thread may call this. Once the writing thread
+ * runs, this never waits for I/O: if the queue is full, the line is dropped and counted. */
 void log_writer_put(const char *line, size_t length);
-/* Writes the line on this thread, without a lock. */
+/* Writes the line directly on the calling thread, bypassing the queue and its lock. */
 void log_writer_put_at_once(const char *line, size_t length);
 /* Number of lines dropped so far. */
 uint64_t log_writer_dropped(void);

@@ -22,13 +22,14 @@
 /* One seventh of the memory that remains for the hot tier stays free, as page cache for the index.
  */
 #define INDEX_DIVISOR 7
-/* The log in memory grows to this many times its setting while flushes are behind. */
+/* The Raft log's cache can grow to this many times log_cache_bytes while flushes to disk lag
+ * behind. */
 #define LOG_FACTOR 2
 /* If the user has set the hot tier's size, the log cache shrinks to make room, but not below this.
  */
 #define LOG_PRESSED_BYTES (8 * MIB)
 /* The cache of recent changes is as large as the log cache, up to this limit. If the user has set
- * the hot tier's size, it counts as part of PROGRAM_BYTES. */
+ * the hot tier's size, this cache gets no share of its own, and counts as part of PROGRAM_BYTES. */
 #define RECENT_BYTES_MAX (8 * MIB)
 
 struct share {

@@ -5,7 +5,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* The size of a part in bytes. The user has set the `fixed` ones. The others share the rest. */
+/* The memory of one part of the process. `fixed` means that `bytes` is already decided, usually by
+ * a setting. Parts that are not fixed share the remaining memory. */
 struct memory_part {
     uint64_t bytes;
     bool fixed;
@@ -28,10 +29,10 @@ uint64_t memory_budget_default(uint64_t container_bytes, uint64_t machine_bytes,
  * revision. */
 uint64_t memory_budget_recent(uint64_t log_cache_bytes);
 
-/* Fills in the parts that are not fixed. `write_bytes_max` is the largest write, which must fit.
- * The memory of the event `loops` is taken from the hot tier, so that no limit on requests depends
- * on their number. Returns the memory that all parts need, which exceeds `memory_bytes` if they do
- * not fit. */
+/* Sets the size of each part that is not fixed. `write_bytes_max` is the largest write, which must
+ * fit into `operations`. `loops` is the number of event loops. Their memory comes out of the hot
+ * tier's share, so that no limit on requests depends on that number. Returns the memory that all
+ * parts need, which exceeds `memory_bytes` if they do not fit. */
 uint64_t memory_budget_share(uint64_t memory_bytes, uint64_t write_bytes_max, uint64_t loops,
                              struct memory_budget *budget);
 

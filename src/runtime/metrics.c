@@ -108,7 +108,8 @@ uint64_t metrics_quantile_us(const struct metrics_latencies *later,
 
 /* ---- Prometheus text ---- */
 
-/* Writes HELP and TYPE, unless the family already has them. */
+/* Writes the HELP and TYPE lines of a metric family (`name` without its labels), unless `text`
+ * already has them. */
 static void family_begin(struct text *text, const char *name, const char *type, const char *help)
 {
     char line[1024];
@@ -148,13 +149,14 @@ static void counter_render(struct text *text, enum metrics_counter counter, cons
     sample_add(text, name, value);
 }
 
-/* Makes the name of one sample of a histogram. `suffix` follows the name of the family, `label`
- * follows its own labels. */
+/* Builds the name of one line of a histogram: inserts `suffix` before the labels of `name`, and
+ * appends `label` to them. For example, x{a="b"} becomes x_bucket{a="b",le="1"}. */
 static void part_name(char *ret_name, size_t size, const char *name, const char *suffix,
                       const char *label)
 {
     int family_len = (int)strcspn(name, "{");
-    const char *labels = name + family_len; /* "" or "{a="b"}" */
+    /* The labels with their braces, such as {a="b"}, or an empty string. */
+    const char *labels = name + family_len;
     int labels_len = labels[0] != '\0' ? (int)strlen(labels) - 2 : 0;
     const char *comma = labels_len > 0 && label[0] != '\0' ? "," : "";
     if (labels_len == 0 && label[0] == '\0') {

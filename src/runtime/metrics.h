@@ -1,9 +1,9 @@
 /* Counters and latency histograms of the server. Tables below define them, and GET /metrics returns
- * them as Prometheus text. The figures of the engine and of Raft are read from their owners at that
- * moment.
+ * them as Prometheus text. Figures of the storage engine and of Raft are not counted here: they are
+ * read from those modules for each GET /metrics.
  *
- * Any thread may call metrics_add() and metrics_observe(). They never wait. Threads use different
- * cells, so that they rarely share cache lines.
+ * Any thread may call metrics_add() and metrics_observe(). They never wait. Threads count in
+ * separate copies of the counters, so that they rarely share cache lines.
  */
 #ifndef TIERKV_RUNTIME_METRICS_H
 #define TIERKV_RUNTIME_METRICS_H
@@ -135,7 +135,7 @@ void metrics_observe_many(enum metrics_histogram histogram, uint64_t latency_us,
 
 #define METRICS_BUCKETS_N 26
 
-/* A histogram since the start of the process. */
+/* A snapshot of a histogram, with all samples since the start of the process. */
 struct metrics_latencies {
     uint64_t n, sum_us, buckets[METRICS_BUCKETS_N];
 };
@@ -149,9 +149,9 @@ uint64_t metrics_quantile_us(const struct metrics_latencies *later,
 
 /* Appends all counters and histograms to `text`. If memory runs out, whole lines are missing. */
 void metrics_render(struct text *text);
-/* Adds one sample of a figure that another module owns. `type` is "gauge" or "counter". The name
- * may have labels: NAME{label="value"}. HELP and TYPE precede the first sample of a NAME, so that
- * all samples of one NAME must follow each other. */
+/* Appends to `text` one sample of a figure that another module counts. `type` is "gauge" or
+ * "counter". The name may have labels: NAME{label="value"}. HELP and TYPE are written only before
+ * the first sample of a NAME, so the caller must add all samples of that NAME in a row. */
 void metrics_render_one(struct text *text, const char *name, const char *type, const char *help,
                         double value);
 

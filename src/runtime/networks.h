@@ -1,5 +1,6 @@
-/* Lists of IP networks as text: "10.0.0.0/8,fd00::/8,192.0.2.7". An IPv4 address and its IPv4-mapped
- * form are the same address, which no IPv6 network contains. Any thread. */
+/* Lists of IP networks as text: "10.0.0.0/8,fd00::/8,192.0.2.7". An IPv4 address and its
+ * IPv4-mapped form (::ffff:1.2.3.4) count as the same address. Only IPv4 networks contain it; even
+ * ::/0 does not. Any thread may call these functions. */
 #ifndef TIERKV_RUNTIME_NETWORKS_H
 #define TIERKV_RUNTIME_NETWORKS_H
 

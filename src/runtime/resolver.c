@@ -30,7 +30,8 @@ struct lookup {
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct name names[NAMES_MAX];
 
-/* Copies a list that is not empty into one piece of memory. */
+/* Copies a non-empty list of addresses into a single allocation, which free() releases. Returns 0
+ * or EAI_MEMORY. */
 static int found_copy(const struct addrinfo *found, struct addrinfo **ret_copy)
 {
     size_t n = 1;

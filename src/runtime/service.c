@@ -23,9 +23,9 @@
 
 #define MESSAGE_BYTES_MAX 512
 
-/* A service counts as started once it can serve. A node alone may never get there without its
- * peers. So it counts as started after this time, or else all nodes would have to start
- * together. */
+/* The node reports READY=1 to the service manager once it can serve, or after this time at the
+ * latest. It may be unable to serve without its peers, so without this limit all nodes would have
+ * to start together. */
 #define READY_MS_MAX  10000
 #define READY_MS_STEP 50
 #define LOOK_MS       100

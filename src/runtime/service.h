@@ -14,7 +14,8 @@
  * logged as a warning. Main thread. */
 __attribute__((format(printf, 1, 2))) void service_notify(const char *format, ...);
 
-/* Whether standard error leads to the journal. Then each line may begin with its priority. */
+/* Whether standard error goes to systemd's journal. Each log line may then begin with its syslog
+ * priority. */
 bool service_logs_to_journal(void);
 
 /* Configures the log by the settings. */

@@ -44,8 +44,8 @@ void signals_open(void)
     sigset_t signals;
     signals_taken(&signals);
     pthread_sigmask(SIG_BLOCK, &signals, NULL);
-    /* Ignore these two, so that a write to a closed connection or beyond `ulimit -f` only returns
-     * an error. */
+    /* Ignore SIGPIPE and SIGXFSZ, so that a write to a closed connection or beyond `ulimit -f` only
+     * returns an error. */
     signal(SIGPIPE, SIG_IGN);
     signal(SIGXFSZ, SIG_IGN);
 }
@@ -79,8 +79,9 @@ static enum signals_request request_of(const siginfo_t *info)
     if (info->si_signo == SIGHUP) {
         return SIGNALS_RELOAD;
     }
-    /* Test the flag, not the sender: another process may send the same signal, and the kernel
-     * merges the two. */
+    /* Recognise a call of signals_reopen() by its flag, and not by the signal's sender. Another
+     * process may send the same signal at the same time, and the kernel then delivers only one of
+     * them. */
     if (info->si_signo == REOPEN_SIGNAL && atomic_exchange(&reopen_wanted, false)) {
         return SIGNALS_REOPEN;
     }

@@ -10,7 +10,7 @@ enum signals_request {
     SIGNALS_NOTHING, /* The timeout has expired */
     SIGNALS_STOP,
     SIGNALS_RELOAD, /* SIGHUP: read the configuration again */
-    SIGNALS_REOPEN  /* signals_reopen() was called */
+    SIGNALS_REOPEN  /* signals_reopen() was called: restart the node within this process */
 };
 
 /* Blocks the signals that signals_wait() handles. Call this before any other thread exists, so that
@@ -20,7 +20,8 @@ void signals_open(void);
  * SIGNALS_STOP another SIGTERM or SIGINT ends the process at once, and all other signals have no
  * effect. */
 enum signals_request signals_wait(int timeout_ms);
-/* Any thread. Makes signals_wait() return SIGNALS_REOPEN once. */
+/* Asks the main thread to restart the node: makes signals_wait() return SIGNALS_REOPEN once. Any
+ * thread may call this. */
 void signals_reopen(void);
 
 #endif

@@ -52,22 +52,25 @@ struct request {
     struct passage *passage;
     /* Identifies the connection, to keep its writes in order. Never dereferenced. May be NULL. */
     const void *client;
-    /* A wait for a lock may continue after the client disconnects; see runner_new_lasting(). */
+    /* If the request waits for a lock, that wait may continue after the client has disconnected.
+     * runner_new_lasting() creates such requests. */
     bool outlasts;
     unsigned references;
     bool listed;
-    bool reading;       /* `read` has not finished */
-    bool peeks;         /* `read` does not count as an access, and moves no value between tiers */
-    bool takes_busy;    /* Pass TIERS_BUSY to `read_replied`, instead of retrying the read */
-    bool outcome_known; /* Nothing has been submitted that could still be applied after a timeout */
+    bool reading;    /* The engine has not finished the read in the field `read` */
+    bool peeks;      /* `read` does not count as an access, and moves no value between tiers */
+    bool takes_busy; /* Pass TIERS_BUSY to `read_replied`, instead of retrying the read */
+    /* A timeout would mean that the request had no effect: nothing has been submitted that could
+     * still be applied later. */
+    bool outcome_known;
     /* The client's connection, set once the request may wait for memory. The timeout restarts for
      * as long as the client is reading earlier responses. */
     const struct connection *reader;
     /* request_timeout does not apply, for example because the replica has its own timeout. */
     bool no_timeout;
-    /* The client demands a leader; the request renews a lease. With either flag, the request fails
-     * as soon as the node is cut off from the leader, so that the client can try another node in
-     * time. */
+    /* needs_leader: the client has asked to be served only while there is a leader. renews: the
+     * request renews a lease. With either flag, the request fails as soon as the node is cut off
+     * from the leader, so that the client can try another node in time. */
     bool needs_leader, renews;
     uint64_t began_us;
     uint64_t read_us;              /* When `read` began to wait */
@@ -81,8 +84,9 @@ struct request {
     size_t key_len;
     /* Callback for the result of request_read(). It takes over the reference to the record. */
     void (*read_replied)(struct request *request, int status, const struct tiers_record *record);
-    struct runner *runner; /* The runner (runner.h) that works on this request, or did so last */
-    void *own;             /* Private data of the request's handler, in libh2o's memory pool */
+    /* The runner, which executes the steps of this request (runner.h), or did so last. */
+    struct runner *runner;
+    void *own; /* Private data of the request's handler, in libh2o's memory pool */
     /* Called when the client has disconnected, while `own` is still valid. May be NULL. */
     void (*vanished)(struct request *request);
 };
@@ -107,7 +111,7 @@ void request_submit(struct request *request, struct replica_operation *operation
 int request_try_submit(struct request *request, struct replica_operation *operation,
                        void (*replied)(struct request *, const struct replica_operation *));
 /* Submits an operation whose result is ignored, and takes ownership of it. The operation bypasses
- * the rule checks, so it must not put a key. */
+ * the checks of values against the format rules (write_gate.h), so it must not store a value. */
 void request_send_off(struct loop *loop, struct replica_operation *operation);
 /* Adds the request to the next Raft read-index operation, which many reads share. When that
  * completes, the latency is recorded and `replied` is called. */

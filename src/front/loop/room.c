@@ -42,9 +42,14 @@ void room_give(struct http_server *server, size_t bytes)
     budget_give(server->budget, bytes);
 }
 
-/* Charges `bytes` to the budget without waiting, or returns false. Succeeds if the bytes fit
- * normally, or fit in the eighth that is kept for small rooms, or if the budget holds little
- * besides open requests and bodies. The last case does not apply to small bodies. */
+/* Charges `bytes` to the server's budget without waiting, or returns false. Succeeds in three
+ * cases:
+ *
+ * - The bytes fit into the budget.
+ * - They fit into the eighth of the budget that is set aside for small rooms.
+ * - The budget holds little besides open requests and their bodies. This case does not apply to a
+ *   body of at most an eighth of the budget.
+ */
 static bool take(struct http_server *server, size_t bytes, bool is_body)
 {
     struct budget *budget = server->budget;
@@ -296,7 +301,8 @@ void rooms_turn(struct loop *loop)
     while ((overdue = overdue_find(&queues[ROOMS_FOR_BUDGET], now_ms)) != NULL) {
         room_expire(overdue, now_ms);
     }
-    /* Run libh2o's pending write callbacks before it polls again; watching_turn() explains why. */
+    /* Run libh2o's pending write callbacks now, so that it learns of the writes above before it
+     * chooses which sockets to poll. */
     h2o_timeout__do_post_callback(loop->context.loop);
 }
 

@@ -36,7 +36,9 @@ struct room {
     bool is_patient; /* Wait without a timeout */
 
     /* Private to room.c: */
-    bool is_granted, has_share; /* Charged to the main budget; to the body or history budget */
+    /* is_granted: the bytes are charged to the server's budget. has_share: they are charged to the
+     * smaller budget for request bodies or for history reads. */
+    bool is_granted, has_share;
     struct loop *loop;
     size_t bytes;
     uint64_t until_ms;
@@ -63,8 +65,8 @@ bool room_take(struct http_server *server, size_t bytes);
 void room_force(struct http_server *server, size_t bytes);
 void room_give(struct http_server *server, size_t bytes);
 
-/* Returns `bytes` if a reservation of this size counts as small, and otherwise 0. This is its
- * contribution to rooms_shared.granted. */
+/* Returns `bytes` if a reservation of this size counts as small (at most an eighth of the budget),
+ * and otherwise 0. The result is what the reservation adds to rooms_shared.granted. */
 size_t room_small_bytes(const struct http_server *server, size_t bytes);
 /* Returns the largest size that a caller should reserve. It is at least twice the largest request
  * body. */
@@ -77,8 +79,10 @@ struct rooms_shared {
     /* The limits for request bodies and history reads. Their bytes are also charged to the server's
      * budget. */
     struct budget *bodies, *history;
-    _Atomic size_t granted;  /* Bytes in small reservations */
-    _Atomic size_t standing; /* Bytes charged for open requests; waiting does not free them */
+    _Atomic size_t granted; /* Bytes in small reservations */
+    /* Bytes charged for open requests. A room cannot expect this memory to be freed while it waits.
+     */
+    _Atomic size_t standing;
 };
 
 /* The waiting rooms of one loop for one budget. Only the first room takes part in the budget's own

@@ -29,21 +29,25 @@ struct runner {
 
     /* The remaining fields are private to the files that implement the runner. */
     enum kv_step step; /* The step in progress */
-    /* Detect a read that completes at once: request_read() is running; its callback has run. */
+    /* These flags detect a read that completes at once. going: request_read() is running. replied:
+     * the read's callback has run. */
     bool going, replied;
     bool page_is_borrowed; /* page_bytes was taken from the budget's reserve */
     bool has_cold_turn;    /* The call may now read pages from the cold disk */
     bool scans;            /* The call holds a slot from runner_scan_admit() */
     size_t page_bytes;     /* Memory reserved while call.range is being read; otherwise 0 */
-    /* Link in a queue of the loop, or among the calls that wait for a shared list. */
+    /* Link in one of the loop's queues of runners, or among the runners that wait for the result of
+     * an identical list request. */
     h2o_linklist_t queued;
     uint64_t queued_ms;
-    struct runner_watch *watch;   /* NULL unless the call waits for a change */
-    struct shared_range *reading; /* The list that this runner reads for other calls too, or NULL */
+    struct runner_watch *watch; /* NULL unless the call waits for a change */
+    /* The read of a key range whose result this runner will share with identical calls, or NULL. */
+    struct shared_range *reading;
     struct {
         struct cold_turn turn;
         h2o_linklist_t in_loop;
-        /* When the turn at the cold disk was requested; when the read of the current page began. */
+        /* asked_ms: when the call began to queue for access to the cold disk. page_ms: when the
+         * read of the current page of keys began. */
         uint64_t asked_ms, page_ms;
     } cold;
     h2o_timeout_entry_t timer;
@@ -64,8 +68,9 @@ void runner_run(struct runner *runner);
  * run it.
  */
 bool runner_room_find(struct runner *runner, size_t bytes);
-/* Like runner_room_find(), for a response that is sent immediately. If it returns true, the bytes
- * are charged as by buffers_admit(). */
+/* Like runner_room_find(), for a response that is sent immediately. After true, the caller has
+ * nothing to release: the bytes stay charged to the budget until the loop next measures its memory.
+ */
 bool runner_answer_admit(struct runner *runner, size_t bytes);
 /* Takes one of the node's slots for scans, until the call is done. Call this before running a
  * kv_scan() call. Returns false if no slot is free. */

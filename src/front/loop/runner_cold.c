@@ -1,9 +1,9 @@
-/* Makes a runner wait for its turn to read a list from the cold disk. cold_turn.h schedules the
- * turns; this file is the event loop's side.
+/* Makes a runner, which executes one request (a "call"), wait for its turn to read a list of keys
+ * from the cold disk. cold_turn.h schedules the turns; this file is the event loop's side.
  *
- * A call frees its memory before it waits. It keeps the turn until its result is complete, but not
- * while the response is sent. So cold lists exhaust neither the memory budget nor the engine's
- * slots for page reads.
+ * A call frees its memory before it waits, if it can restart its reads. It keeps the turn until its
+ * result is complete, but not while the response is sent. So lists that need the cold disk exhaust
+ * neither the memory budget nor the engine's slots for page reads.
  */
 #include "front/loop/runner_private.h"
 

@@ -1,5 +1,10 @@
 /* Internal declarations shared by runner.c, runner_cold.c, runner_watch.c, key_turn.c and
- * shared_ranges.c. */
+ * shared_ranges.c.
+ *
+ * A "call" is the state machine of one request, and its "runner" executes the call's steps on an
+ * event loop. A "list" is a read of a key range, which the engine returns in pages. Calls queue for
+ * the cold disk, and for a key that they want to update; a "turn" is the permission to go ahead.
+ */
 #ifndef TIERKV_FRONT_LOOP_RUNNER_PRIVATE_H
 #define TIERKV_FRONT_LOOP_RUNNER_PRIVATE_H
 
@@ -7,13 +12,16 @@
 #include "front/loop/runner.h"
 
 #define SHARED_BUCKETS 1024
-/* The interval at which a loop checks whether the clients of its cold lists are still connected. */
+/* The interval at which a loop checks that clients are still connected, for lists that read the
+ * cold disk. */
 #define COLD_LOOK_MS 100
 
 struct runners {
     /* Queues of runners, oldest first: */
-    h2o_linklist_t ready;      /* Runners whose step is complete */
-    h2o_linklist_t asking;     /* Runners that repeat KV_STEP_SHARE in the next loop iteration */
+    h2o_linklist_t ready; /* Runners whose step is complete */
+    /* Runners that look again for the result of an identical list (KV_STEP_SHARE) in the next loop
+     * iteration. */
+    h2o_linklist_t asking;
     h2o_linklist_t pages;      /* Runners that wait until the engine can read their page */
     h2o_linklist_t cold_pages; /* Like `pages`, for runners that may read the cold disk */
     h2o_linklist_t deserted;   /* Runners whose clients have disconnected */

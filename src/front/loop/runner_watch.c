@@ -9,8 +9,8 @@
 
 #include <stdlib.h>
 
-/* After this time a call continues without the history's reply, so that a slow cold disk cannot
- * block reads of current values. */
+/* The longest time that a call waits for past changes from the history. It then continues without
+ * them, so that a slow cold disk cannot block reads of current values. */
 #define HISTORY_WAIT_MS 2000
 
 struct runner_watch {

@@ -1,5 +1,6 @@
-/* Removes the earlier values of secret keys from a page of watch events. secret_replay.h has the
- * rules. */
+/* Removes the earlier values of secret keys from a batch ("page") of watch events, unless the
+ * subscriber is an administrator. Only "replayed" events are filtered: those that happened before
+ * the watch began. secret_replay.h has the details. */
 #include "front/loop/secret_replay.h"
 
 #include "base/key.h"

@@ -47,8 +47,8 @@ static struct shared_range **place_of(struct runners *runners, uint64_t hash,
     return place;
 }
 
-/* Estimates the memory of a shared_range plus its cache entry, which holds copies of the question
- * and of the range's bounds. */
+/* Estimates the memory of a shared_range plus its cache entry. The entry holds copies of
+ * call->question (the bytes that identify the request) and of the range's bounds. */
 static size_t range_bytes(size_t question_len)
 {
     return 3 * (sizeof(struct shared_range) + question_len);

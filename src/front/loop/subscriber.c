@@ -1,6 +1,10 @@
-/* Passes pages of watch events from the loop's hub (core/watch/hub.h) to a subscriber. For each
- * page it checks the caller's rights, fetches previous versions if needed (history_reads.c), hides
- * earlier secret values, and waits for memory to encode the page. */
+/* Passes batches ("pages") of watch events from the hub to a subscriber, which stands for one
+ * client's watch. The "hub" (core/watch/hub.h) distributes changes to the watchers of one event
+ * loop, and gets them from the Raft thread through the "feed".
+ *
+ * For each page, this file checks the caller's rights, fetches previous versions if needed
+ * (history_reads.c), hides earlier secret values, and waits for memory to encode the page.
+ */
 #include "front/loop/subscriber.h"
 
 #include "base/clock.h"
@@ -12,7 +16,8 @@
 
 #include <stdlib.h>
 
-/* How long a client may know a later revision than this node has applied. */
+/* How long a watch may wait at a revision that this node has not applied yet, before
+ * subscriber_is_ahead() reports it. */
 #define AHEAD_MS_MAX 3000
 
 static struct hub *hub_of(const struct subscriber *subscriber)
@@ -20,9 +25,9 @@ static struct hub *hub_of(const struct subscriber *subscriber)
     return subscriber->loop->watching->hub;
 }
 
-/* Converts a watched range to the scope of a permission check. A single key of maximum length is a
- * special case: its range ends at the next possible key, and so would exceed a right on just that
- * key. */
+/* Converts a watched range to the scope of a permission check. A watch of a single key of maximum
+ * length is checked as that key, and not as a range. Its range ends at the next possible key, and a
+ * permission for just the one key would not cover that range. */
 struct scope subscriber_scope(const struct range_keys *keys)
 {
     unsigned char end[TIERS_LONG_KEY_BYTES_MAX + 1];
@@ -302,7 +307,7 @@ uint64_t subscriber_applied(const struct loop *loop)
     return position.revision;
 }
 
-/* ---- Catching up ---- */
+/* ---- Waiting until subscribers have seen all applied changes ---- */
 
 struct catch_up {
     struct question question; /* Must be the first field, for casts */

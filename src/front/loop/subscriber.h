@@ -1,6 +1,7 @@
 /* A subscriber receives the changes of a key range on behalf of one client, in batches called
- * pages. It wraps a watcher of the loop's hub; core/watch/hub.h describes the delivery guarantees.
- * The subscriber adds permission checks, and reads previous versions from the history. All
+ * pages. It wraps a watcher of the hub, which distributes changes within one event loop;
+ * core/watch/hub.h describes the delivery guarantees. The subscriber adds permission checks, and
+ * reads previous versions from the history. Its "owner" is the protocol code that embeds it. All
  * functions run on the loop's thread. */
 #ifndef TIERKV_FRONT_LOOP_SUBSCRIBER_H
 #define TIERKV_FRONT_LOOP_SUBSCRIBER_H
@@ -36,7 +37,8 @@ struct subscriber {
     struct loop *loop;
     bool wants_previous; /* Deliver the key's previous version with each event */
     bool omits_values;
-    /* May resume from before the start of the history, if no change was missed (core/kv/watch_gap.h). */
+    /* The watch may start at a revision older than the history, if it has provably missed no change
+     * (core/kv/watch_gap.h). */
     bool crosses_gaps;
     /* How the owner encodes a page: not at all, once for all subscribers, or separately. A large
      * page waits until the memory budget has room for its encoding. */
@@ -46,9 +48,10 @@ struct subscriber {
     const struct caller *caller;
     unsigned rights;
     uint64_t until_ms; /* When the caller's session token expires, in Unix time; 0 for never */
-    /* Normally 0. For a watch of a single key whose start revision is from the store that this
-     * cluster was imported from, set it to replica_kept_revision(). The watch then continues from
-     * that revision if the key has not changed in between. */
+    /* The revision at which this cluster's import from another store ended
+     * (replica_kept_revision()), or normally 0. Set it for a watch of a single key whose start
+     * revision is from that other store. If the key did not change between the two revisions, the
+     * watch continues from `kept`. */
     uint64_t kept;
 
     /* Private to subscriber.c: */

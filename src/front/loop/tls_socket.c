@@ -1,7 +1,7 @@
 /* Encrypts and decrypts a client connection with OpenSSL; tls_socket.h says why libh2o's TLS is not
  * used.
  *
- * OpenSSL never touches the socket. It reads from and writes to buffers in a struct
+ * OpenSSL never touches the socket. It uses an input and an output buffer in a struct
  * tls_socket_room, which all TLS sockets of a loop share. Both buffers are empty again before any
  * callback runs. OpenSSL itself keeps the start of an incomplete record.
  */
@@ -173,8 +173,9 @@ static void input_take(struct tls_socket *tls)
     struct tls_socket_room *room = tls->room;
     tls->input_error = input_decrypt(tls);
     room->input_at = room->input_n = 0;
-    /* Limit the output that OpenSSL generates while reading. In TLS 1.2 such output refuses a
-     * renegotiation. The client would keep waiting for it, so end the connection. */
+    /* Limit the output that OpenSSL generates while reading. In TLS 1.2 such output is the refusal
+     * of a renegotiation. The client would keep waiting for that refusal, which is only buffered
+     * here, so end the connection. */
     tls->unasked_bytes += room->output.n;
     if (room->output.n > 0 &&
         (SSL_version(tls->ssl) < TLS1_3_VERSION || tls->unasked_bytes > UNASKED_BYTES_MAX)) {

@@ -11,8 +11,8 @@
 #define LOOK_MS         1000
 #define SLOT_MS         25
 #define LEADER_CHECK_MS 50
-/* The lower bound of the tolerated lag. A busy node can lag for longer than a short election
- * timeout. */
+/* This node may lag behind the leader for at least this long before it ends its watches, even if
+ * the election timeout is short. A busy node can lag for longer than such a timeout. */
 #define LAG_MS_LEAST 3000
 /* The shortest time before a node counts as cut off. On a busy machine, an election takes longer
  * than a short election timeout. */
@@ -90,8 +90,9 @@ bool waiting_has_leader(const struct loop *loop)
     return true;
 }
 
-/* Refreshes the cached flags is_cut_off and is_hopeless if they have expired. The result "cut off"
- * is cached for only a millisecond, so that a node serves again as soon as it is back. */
+/* Refreshes two cached flags if they have expired: is_cut_off (this node has lost contact with the
+ * leader) and is_hopeless (in addition, waiting_has_leader() is false). The result "cut off" is
+ * cached for only a millisecond, so that a node serves again as soon as it has contact. */
 static const struct watching *refresh_cut_off(const struct loop *loop, uint64_t now_ms)
 {
     struct watching *watching = loop->watching;
@@ -100,8 +101,9 @@ static const struct watching *refresh_cut_off(const struct loop *loop, uint64_t 
     if (now_ms >= watching->cut_off_look_ms) {
         replica_status(loop->server->options.replica, &status);
         const uint64_t age_ms = status.caught_up ? status.state_age_ms : status.adrift_ms;
-        /* Before VERSION_OF_PULSES, the leader does not confirm that it hears a member. Only lag
-         * then shows that this node is not heard. */
+        /* In cluster versions below VERSION_OF_PULSES, the leader does not confirm that it receives
+         * a member's messages. The only sign that this node's messages are lost is then that it
+         * lags. */
         const bool is_unheard =
             status.unheard || (status.lags && status.cluster_version < VERSION_OF_PULSES);
         /* Wait a third less if a leader exists but does not hear this node, because there is no

@@ -15,10 +15,10 @@ enum waiter_end {
     WAITER_TIME_OVER,
     WAITER_STOPPING,  /* The server stops */
     WAITER_NO_LEADER, /* waiting_has_leader() is false, so changes may be missing */
-    WAITER_COMPACTED, /* The changes after the client's revision were dropped; see waiter->oldest */
+    WAITER_COMPACTED, /* The history no longer has the changes after the client's revision */
     WAITER_AHEAD,     /* This node has not applied the client's revision, but the leader may have */
-    WAITER_FAILED,    /* The history cannot be read; waiter->status is a REPLICA_ code */
-    WAITER_DENIED,    /* The caller may no longer watch these keys: see waiter_refuse() */
+    WAITER_FAILED,    /* The history cannot be read */
+    WAITER_DENIED,    /* The client is no longer allowed to watch these keys */
 };
 
 struct waiting_client;

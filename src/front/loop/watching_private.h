@@ -42,14 +42,17 @@ struct watching {
     struct waiting_client *slots[WATCHING_SLOTS];
 
     /* Used by subscriber.c and history_reads.c: */
-    const struct watch_page *told; /* The history page being delivered now, or NULL */
+    /* The batch of events from the history that is being delivered now, or NULL. */
+    const struct watch_page *told;
     /* The previous version for each event of `told`; NULL if not requested. */
     const struct watch_event *previous;
-    /* Memory is already reserved for the first encoding of the page from the history. */
+    /* Memory is already reserved for the first subscriber that encodes the events in `told`. */
     bool has_text_room;
     h2o_linklist_t formers; /* Pending history queries for previous versions */
     unsigned n_formers_sent;
-    h2o_linklist_t catch_ups; /* The catch_ups (subscriber.h) for which the replica has replied */
+    /* Waits until subscribers have seen all applied changes (catch_up_new()). A wait is listed here
+     * once the replica has reported the applied revision. */
+    h2o_linklist_t catch_ups;
 };
 
 /* Subscribes the loop to the feed. Even on a node without a history, the feed then delivers every
@@ -67,7 +70,8 @@ void waiting_clients_look(struct watching *watching, uint64_t now);
 /* Ends all waiting clients, except those that must first finish some work. */
 void waiting_clients_end(struct watching *watching, enum waiter_end end);
 
-/* Returns subscriber.wants_previous, or false if the watcher is not a subscriber. */
+/* Returns whether the watcher is a subscriber that wants the key's previous version with each
+ * event. */
 bool watcher_wants_previous(const struct watcher *watcher);
 /* Hides earlier secret values, and passes the page to the subscriber's owner. If there is no memory
  * to encode the page, it is delivered later. */
@@ -76,16 +80,19 @@ void subscriber_deliver(struct subscriber *subscriber, struct watch_page *page,
 /* Calls the `look` callback of each entry in `catch_ups`. Call this after hub_run(). */
 void catch_ups_look(struct watching *watching);
 
-/* Handles a query of the hub that starts before subscriber.kept, the end of an import. Returns
- * false, and does nothing, for any other query. */
+/* Handles the hub's query for past changes, if it starts before the revision at which this
+ * cluster's import from another store ended (subscriber.kept). Returns false, and does nothing, for
+ * any other query. */
 bool kept_watch_read(struct watching *watching, struct hub_reading *reading);
-/* Returns subscriber.kept, or 0 if the watcher is not a subscriber. */
+/* Returns subscriber.kept: the revision at which an import ended, for a watch that started before
+ * it. Returns 0 if that field is not set, or if the watcher is not a subscriber. */
 uint64_t watcher_kept(const struct watcher *watcher);
 
 /* Handles a query of the hub that starts before `oldest`, the first revision of the history. The
  * watch continues only if it has provably missed nothing. */
 void quiet_watch_read(struct watching *watching, struct hub_reading *reading, uint64_t oldest);
-/* Returns subscriber.crosses_gaps, or false if the watcher is not a subscriber. */
+/* Returns whether the watch may start at a revision older than the history
+ * (subscriber.crosses_gaps). Returns false if the watcher is not a subscriber. */
 bool watcher_crosses_gaps(const struct watcher *watcher);
 
 /* Answers a query of the hub by reading changes from the history. */

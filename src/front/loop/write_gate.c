@@ -37,8 +37,8 @@ struct passage {
     struct form_job job;
     struct replica_operation *guards; /* For a dry run: a write with only its conditions */
     struct rule_refusal *refusal;     /* In stage RECALLED: why the rule refused the write */
-    /* In stage RECALLED: the value of `refused_at` which means that the id has no earlier result.
-     */
+    /* In stage RECALLED: if the lookup is refused and its operation->refused_at equals this number,
+     * then the request id has no earlier result. */
     uint32_t unknown_at;
 };
 

@@ -367,9 +367,10 @@ static bool is_overdrawn(const struct http_server *server, size_t ignored_bytes)
            subtract_or_zero(budget_used(server->budget), ignored_bytes) > most + most / 4;
 }
 
-/* Returns whether requests or responses hold far too much memory. Requests and the first bytes of
- * bodies arrive without a reservation, even when responses fill the budget, so they have a separate
- * limit. Small responses make no reservation either, and so can overdraw the budget. */
+/* Returns which kind of memory is far over its limit: that of requests, that of responses, or
+ * neither. Requests and the first bytes of bodies arrive without a reservation, even when responses
+ * fill the budget, so they have a separate limit. Small responses make no reservation either, and
+ * so can overdraw the budget. */
 static enum excess excess_find(const struct http_server *server)
 {
     const size_t request_bytes = server->buffers.request_bytes;

@@ -105,7 +105,8 @@ static void work_charge(struct connection *connection, uint64_t work_us)
     address_charge(connection, handshake->work_us / unit_us - charged, false);
 }
 
-/* Logs at most one line in a minute for each `warned_ms`. */
+/* Logs a warning with the client's address, unless one was logged in the last minute. *warned_ms
+ * holds the time of the last warning of this kind. */
 static void warn(const struct connection *connection, uint64_t *warned_ms, const char *event,
                  const char *cause)
 {

@@ -1,4 +1,4 @@
-/* A minimal HTTP/1 server for metrics and health probes.
+/* A minimal HTTP/1 server for metrics and health probes, called the "port" in this file.
  *
  * Its clients are anonymous, so they share no resources with the main server: the port has its own
  * thread, and a fixed number of connections. If all are in use, a new connection replaces the

@@ -12,17 +12,18 @@ struct metrics_port;
 struct text;
 struct tls;
 
-/* The callbacks that produce a port's responses. */
+/* The callbacks that produce the responses of a metrics_port. */
 struct metrics_port_pages {
     /* Writes the response body for a path, and returns the HTTP status. Runs on the port's thread.
      */
     int (*page)(void *context, const char *path, const char *query, struct text *body);
     /* Writes the body of a 503, which is sent for HTTP/2 and for methods other than GET and HEAD.
-     * Set it if the port stands in for the main client port; otherwise NULL. */
+     * Set this callback when answering on the clients' address while the main server is not
+     * running; otherwise NULL. */
     void (*refusal)(void *context, struct text *body);
     void *context;
-    /* The TLS configuration; borrowed, or NULL without TLS. The port permanently disables HTTP/2
-     * (ALPN) in its context for clients. */
+    /* The TLS configuration; borrowed, or NULL without TLS. Serving a TLS client permanently turns
+     * off the negotiation of HTTP/2 (ALPN) in this configuration's SSL_CTX for clients. */
     struct tls *tls;
 };
 

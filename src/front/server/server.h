@@ -21,8 +21,9 @@ uint16_t http_server_etcd_port(const struct http_server *server);
  * After this call the server no longer reads the engine.
  */
 void http_server_stop(struct http_server *server, uint32_t drain_ms);
-/* Frees the server and the returned operations. Call it after the server and then the replica have
- * stopped, because the replica returns all operations when it stops. `server` may be NULL. */
+/* Frees the server, and the operations that the replica has sent back to it. First stop the server
+ * and then the replica, which sends back all pending operations when it stops. `server` may be
+ * NULL. */
 void http_server_free(struct http_server *server);
 
 #endif

@@ -93,8 +93,10 @@ static void report_surplus(struct loop *loop)
                 LOG_U64("connections_max", loop->server->options.connections_max));
 }
 
-/* Closes the oldest connection that was accepted beyond connections_max, so that idle ones cannot
- * lock out health checks. Searches only the newest connections. Returns false if it finds none. */
+/* Closes the oldest surplus connection, which is one that was accepted beyond connections_max. A
+ * few are accepted so that health checks still work, and idle ones must not use up that allowance.
+ * Searches only the loop's 2 * CONNECTIONS_SPARE newest connections. Returns false if it finds
+ * none. */
 static bool surplus_cut(struct loop *loop)
 {
     struct connection *oldest = NULL;
@@ -173,8 +175,9 @@ static struct connection *connection_new(struct loop *loop, h2o_socket_t *socket
     return connection;
 }
 
-/* Serves HTTP on `fd`, through which the gRPC code relays a stream of `client` that is not gRPC.
- * The new connection inherits the client's address and certificate. Returns false if it is refused.
+/* Creates an HTTP connection on `fd`. When `client` sends a plain HTTP request on its gRPC
+ * connection, the gRPC code relays that request through `fd`. The new connection inherits the
+ * client's address and certificate. Returns false if there are too many connections, or no memory.
  */
 static bool connection_adopt(const struct connection *client, int fd)
 {
@@ -335,8 +338,8 @@ static void run_iteration(struct loop *loop)
     runners_turn(loop);
     if (gzip_is_due(loop)) {
         gzip_turn(loop);
-        /* Run libh2o's pending write callbacks before it polls again; watching_turn() explains why.
-         */
+        /* Run libh2o's pending write callbacks now, so that it learns of gzip_turn()'s writes
+         * before it chooses which sockets to poll. */
         h2o_timeout__do_post_callback(loop->context.loop);
     }
     request_consistent_flush(loop);
@@ -521,8 +524,8 @@ static void loop_run(void *argument)
      * they have returned. */
     request_consistent_flush(loop);
     request_outgoing_flush(loop);
-    /* Close these sockets here: a libh2o socket points to thread-local data, so it must not outlive
-     * the thread that created it. */
+    /* Close the sockets of schema checks and of lingering connections on this thread. A libh2o
+     * socket points to thread-local data, so it must not outlive the thread that created it. */
     schema_checks_close(loop);
     linger_end_all(loop);
 }

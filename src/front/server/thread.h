@@ -9,11 +9,12 @@
  * also accept gRPC, and may be empty. Returns 0, or -1 with error_text. */
 int loop_open(struct loop *loop, struct http_server *server, const struct listeners *listeners,
               const struct listeners *etcd_listeners, char *error_text, size_t error_text_size);
-/* Closes the loop's sockets and its reader. Call this when the thread has ended. The inboxes
- * remain, for operations that have not returned yet. */
+/* Closes the loop's sockets, and its handle for reading the storage engine. Call this when the
+ * thread has ended. The loop's reply queues stay open, for operations that the replica has not sent
+ * back yet. */
 void loop_close(struct loop *loop);
-/* Frees the operations that have returned, and the rest of the loop. No operation may return
- * afterwards. */
+/* Frees the operations that the replica has sent back to the loop, and the rest of the loop. The
+ * replica must not hold any more of the loop's operations. */
 void loop_free(struct loop *loop);
 int loop_start(struct loop *loop);
 /* Returns how many connections the loops have aborted at shutdown, and resets that count. */

@@ -1,5 +1,6 @@
-/* Writes the access trace to its file. Lines collect in a buffer, called the piece. Before each
- * piece is written, the file is checked for rotation. */
+/* Writes the access trace, which has one line for each sampled read, write or delete of a key, to
+ * its file. Lines collect in a buffer, called the piece. Before each piece is written, the file is
+ * checked for rotation. */
 #include "runtime/access_trace/file.h"
 
 #include "base/clock.h"
@@ -37,7 +38,8 @@ struct access_file {
 
     int fd;
     bool is_regular;
-    bool is_spared; /* The node's data is on the same disk */
+    /* The node's data is on the same disk, so the trace must leave spare_bytes free. */
+    bool is_spared;
     bool needs_head, has_other_secret;
     bool is_full;
     uint64_t bytes; /* The file's size, if it is a regular file */

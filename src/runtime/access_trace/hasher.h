@@ -1,5 +1,6 @@
-/* Hashes keys with SipHash-2-4 and the node's secret. Without the secret nobody can tell the hash of a key,
- * nor whether the key is in the sample. One thread for each hasher. */
+/* Hashes keys for the access trace, which records the requests for a sample of the keys. Uses
+ * SipHash-2-4 with the node's secret. Without the secret nobody can tell the hash of a key, nor
+ * whether the key is in the sample. Only one thread may use a hasher. */
 #ifndef TIERKV_RUNTIME_ACCESS_TRACE_HASHER_H
 #define TIERKV_RUNTIME_ACCESS_TRACE_HASHER_H
 

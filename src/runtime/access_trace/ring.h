@@ -16,7 +16,7 @@
 enum access_op { ACCESS_READ, ACCESS_WRITE, ACCESS_DELETE };
 
 struct access_event {
-    uint64_t time_ns; /* By the monotonic clock */
+    uint64_t time_ns; /* The time of the access, by the monotonic clock */
     uint64_t name;    /* The hash that stands for the key */
     uint32_t ttl_s;
     uint32_t size : 30;
