@@ -1,7 +1,7 @@
 /* Peeks and touches. A peek (tiers_reader_peek) reads a key without counting an access, so it does
- * not affect placement. A touch (tiers_reader_touch) counts an access to a key that the caller has
- * read in another way, such as in a list. Both use the normal look-up (lookup.c), on the reader's
- * thread.
+ * not affect placement, the choice of a value's tier. A touch (tiers_reader_touch) counts an access
+ * to a key that the caller has read in another way, such as by listing a key range. Both use the
+ * normal look-up (lookup.c), on the reader's thread.
  *
  * A touch reports no failure. If it cannot look a key up now, placement only misses one access.
  */
@@ -159,8 +159,9 @@ static void cold_touch(struct tiers_reader *reader, const struct query *query,
     }
 }
 
-/* Counts one access by looking the key up, which may also move its value to a faster tier. If that
- * needs a disk that is busy, only the hit is counted. */
+/* Counts one access by looking the key up, which may also move its value to a faster tier. If the
+ * look-up needs a disk that is busy, the value stays where it is, and the statistics count a hit.
+ */
 static void key_touch(struct tiers_reader *reader, enum tiers_space space,
                       const struct tiers_access *access)
 {

@@ -1,5 +1,6 @@
 /* A small table of vacancies: key ranges that are known to have only deleted keys, so that lists
- * can skip them. vacancies.h explains how the table stays correct while keys are created. */
+ * (range scans) can skip them. A list *notes* a vacancy by calling vacancies_note. vacancies.h
+ * explains how the table stays correct while keys are created. */
 #include "reader/vacancies.h"
 
 #include "base/key.h"
@@ -74,8 +75,8 @@ void vacancies_note(struct vacancies *vacancies, enum tiers_space space, struct 
         bound_set(&vacancy->from, from);
         bound_set(&vacancy->until, from);
     } else if (vacancy->noted > start->serial) {
-        /* The list's snapshot is older than the last note, so it may lack a key that `limit` does
-         * not account for. */
+        /* Ignore this list: another list has noted the vacancy since this one took its snapshot.
+         * That has reset `limit`, so a key created between the two moments would be overlooked. */
         return;
     } else if (!is_watched(vacancy, first)) {
         vacancy->until = vacancy->limit;

@@ -44,7 +44,8 @@ struct vacancies {
 /* Where a list begins after it has skipped a vacancy. */
 struct vacancy_start {
     uint64_t serial;
-    /* The list's own start key, or the end of a vacancy, which is copied into `room`. */
+    /* The list's own start key, or the end of a vacancy. In the second case it points into `room`.
+     */
     struct tiers_key key;
     unsigned char room[TIERS_LONG_KEY_BYTES_MAX];
 };

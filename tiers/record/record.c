@@ -108,8 +108,9 @@ static struct tiers_record *record_allocate(enum tiers_space space, const void *
     const size_t size = sizeof(struct hot_entry) + sizeof(struct tiers_record) + key_len +
                         value_len + align - 1 + sizeof(struct tiers_record_tail) +
                         (has_claims ? sizeof(struct tiers_claims) : 0);
-    /* Rounding the size up costs nothing, since allocators do so anyway. For seven of eight
-     * lengths, it leaves room for a struct record_note at the end. */
+    /* Rounding the size up costs nothing, since allocators do so anyway. Unless `size` is a
+     * multiple of 8 already, the rounding leaves room for the optional struct record_note at the
+     * end. */
     struct hot_entry *entry = malloc((size + align - 1) / align * align);
     if (entry == NULL) {
         return NULL;

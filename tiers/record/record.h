@@ -1,4 +1,7 @@
-/* Makes and hashes records (struct tiers_record), which all tiers exchange. */
+/* Makes and hashes records (struct tiers_record), which all tiers exchange. A record is *dirty*
+ * until a flush has written it to disk, and *clean* afterwards. An *item* is a key's entry in the
+ * warm index. The *applier* is the thread that applies writes, and the *mover* is the thread that
+ * flushes. */
 #ifndef TIERS_RECORD_RECORD_H
 #define TIERS_RECORD_RECORD_H
 
@@ -78,8 +81,9 @@ struct record_note {
     uint16_t item_len, stored_len;
 };
 
-/* Returns the record's note, or NULL if the allocation has no room for one. The mover writes the
- * note while the record is dirty. Other threads read it only once the record is clean. */
+/* Returns the struct record_note at the end of the record, or NULL if the allocation has no room
+ * for one. The mover writes the note while the record is dirty. Other threads read it only once the
+ * record is clean. */
 static inline struct record_note *record_note(const struct tiers_record *record)
 {
     const uintptr_t end = (uintptr_t)(tiers_record_tail(record) + 1) +

@@ -29,7 +29,7 @@ int warm_draft_begin(struct warm_draft *draft, const char *directory)
     if ((draft->fd = file_folder_open(directory)) < 0) {
         return warm_error(errno);
     }
-    folder_remove(draft); /* An interrupted attempt may have left it behind */
+    folder_remove(draft); /* An interrupted attempt may have left the folder behind */
     return file_folder_make(draft->fd, FOLDER, 0700) != 0 ? warm_error(errno) : 0;
 }
 

@@ -108,7 +108,8 @@ static bool can_read_file(const struct check *check, uint64_t *offset)
     return true;
 }
 
-/* Appends the place of the failed check to the error text, unless the warm tier has done so. */
+/* Appends the source location of the check that found the damage to the error text, unless the warm
+ * tier has done so. */
 static void name_failed_check(const struct check *check)
 {
     if (check->error_text != NULL && check->error_text_size > 0 &&
@@ -141,7 +142,7 @@ static enum tiers_finding check_content(const struct check *check, uint64_t *off
 }
 
 /* Opens the index file, and checks its content if it is a regular file and not empty. The caller
- * closes `reading->fd`. */
+ * closes `check->fd`. */
 static enum tiers_finding check_file(struct check *check, uint64_t *offset)
 {
     struct stat status = {0};

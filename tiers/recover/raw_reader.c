@@ -65,8 +65,8 @@ static void use_set(struct warm_raw_reader *reader, uint64_t first, uint64_t n, 
     }
 }
 
-/* Whether a tree may use the page, because it is neither free nor taken. Notes a conflict if it is
- * free. */
+/* Whether a tree may use the page, because it is neither free nor taken. Sets `has_conflict` if the
+ * page is free, since the tree and the free list then disagree. */
 static bool may_reach(struct warm_raw_reader *reader, uint64_t page)
 {
     reader->has_conflict |= use_of(reader, page) == USE_FREE;
@@ -297,9 +297,10 @@ uint64_t warm_raw_row_count(const struct warm_raw_reader *reader, const char *tr
 
 /* ---- Strays ---- */
 
-/* Corrects a single flipped bit in a page's header or node offsets, in memory. These only repeat
- * what the nodes say, so it flips each bit in turn until the page is sound. Walks do not use this:
- * if the damage is in a node, a wrong correction could drop a row unnoticed. */
+/* Corrects a single flipped bit in a page's header or node offsets, in memory. Header and offsets
+ * can be checked against the nodes, so the function flips each bit in turn until the page is sound.
+ * Walks do not call it: if the damage is in a node, a wrong correction could drop a row unnoticed.
+ */
 static void correct_flipped_bit(struct warm_raw_reader *reader, uint64_t number,
                                 unsigned char *page)
 {
@@ -385,7 +386,8 @@ int warm_raw_visit_stray_leaves(struct warm_raw_reader *reader,
 
 /* ---- Opening ---- */
 
-/* These two callbacks fail the opening. They are separate so that the error tells the trees apart. */
+/* This callback and the next make warm_raw_open fail at a damaged page. They are separate because
+ * DAMAGE_FOUND records the source line, which then tells which tree is damaged. */
 static int on_damaged_free_list(void *context, const MDB_val *low, const MDB_val *high)
 {
     (void)context, (void)low, (void)high;

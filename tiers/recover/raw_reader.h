@@ -1,9 +1,13 @@
-/* Finds the rows of an LMDB file whose pages may be damaged, as of one of its two transactions. One thread.
+/* Finds the rows of an LMDB file whose pages may be damaged, as of one of its last two
+ * transactions. Use it from one thread.
  *
- * A walk follows a tree as far as its pages are sound. The pages that no walk has reached, and that are not free, are
- * *strays*: they are damaged, or lay below a damaged page. Only the caller can tell what a row is, by the row's own check.
+ * A walk follows a tree as far as its pages are sound. The pages that no walk has reached, and that
+ * are not free, are *strays*: they are damaged, or lay below a damaged page. The caller must verify
+ * each row, by the row's own checksum.
  *
- * A page that the disk cannot read counts as damaged, and is noted. Errors: TIERS_NO_MEMORY, and those of the visitor. */
+ * A page that the disk cannot read counts as damaged, and is added to a struct warm_failed_reads.
+ * Errors: TIERS_NO_MEMORY, and those of the visitor.
+ */
 #ifndef TIERS_RECOVER_RAW_READER_H
 #define TIERS_RECOVER_RAW_READER_H
 

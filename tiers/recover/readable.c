@@ -1,17 +1,21 @@
 /* Works out which keys of a damaged index survive a salvage. See recover/readable.h.
  *
+ * The index consists of *runs*: sorted sequences of entries, stored in blocks. An entry holds a key
+ * and its *item*: the metadata, and the value or its location. The *state hash* is the stored sum
+ * of the items' digests.
+ *
  * A *hole* is the range of keys that damaged blocks of one run may have held. A *pass* visits the
  * newest entry of every key, in key order. *Kept versions* are replaced versions of keys, which
  * have a key space of their own and do not count for the state hash.
  *
  * 1. Read each run alone to find its holes. A hole lies between the nearest readable keys. The name
- *    of the damaged block, which has its last key, ends the hole earlier, unless that name may be
- *    damaged too.
+ *    (LMDB key) of the damaged block, which has its last key, ends the hole earlier, unless that
+ *    name may be damaged too.
  * 2. If there are holes, make a pass that ignores them. If the digests add up to the state hash,
  *    the holes hide no current key.
  * 3. Report the remaining holes, and make a pass that reports each lost key. A key is lost if its
  *    item is damaged, or if a hole in a newer run may hide a later version.
- * 4. On request, make further passes that give the items to the caller.
+ * 4. On request, make further passes that give (*emit*) the items to the caller.
  *
  * The result is TIERS_CORRUPT if there are too many holes, if a vital system key is lost, or if
  * keys are wrong or missing and nothing tells which.
@@ -52,7 +56,8 @@ struct warm_readable {
     bool is_inexact, is_reporting;
     warm_readable_keep keep; /* Receives the items. NULL in the passes that only look for losses */
     void *context;
-    /* The key `options->mark`, while the pass has yet to emit it. Otherwise empty. */
+    /* The system key `options->mark`, which the salvage adds to the index, while the pass has yet
+     * to emit it. Otherwise empty. */
     struct warm_name mark;
     uint64_t state_hash;        /* The sum of the digests in the current pass */
     uint64_t n_unknown_digests; /* The number of keys in the current pass whose digest is unknown */
@@ -164,8 +169,8 @@ static int find_holes(struct warm_readable *readable, size_t run_index)
     }
 }
 
-/* Whether the run may contain the key. Its Bloom filter predates the damage. A merge's target
- * always counts, because its filter may change between passes. */
+/* Whether the run may contain the key, according to its Bloom filter, which predates the damage.
+ * Always true for a run that a merge is writing, because its filter may change between passes. */
 static bool run_may_have(const struct warm_runs *runs, size_t run_index, const MDB_val *key)
 {
     assert(run_index < runs->n);
@@ -239,8 +244,9 @@ static int emit_item(struct warm_readable *readable, enum tiers_space space, con
     return readable->keep(readable->context, space, key, item);
 }
 
-/* Makes an item with new metadata. A user key gets a lost value with the length 1 and the digest of
- * an empty value, so that no repair ever finds a matching copy. */
+/* Makes an item with new metadata, for a lost or added key. For a user key, the item marks the
+ * value as lost. Its length is 1 but its digest is that of an empty value, so that no repair ever
+ * finds a matching copy. */
 static struct warm_item make_substitute(const struct warm_readable *readable,
                                         enum tiers_space space, const MDB_val *key,
                                         const void *value, size_t value_len)
@@ -259,7 +265,7 @@ static struct warm_item make_substitute(const struct warm_readable *readable,
 }
 
 /* Reports a key as lost. Emits a substitute item for a user key, and for a system key that must
- * exist. The loss of a kept version is only noted. */
+ * exist. A lost kept version is not reported; it sets `lacks_kept`. */
 static int give_up_key(struct warm_readable *readable, enum tiers_space space, const MDB_val *key)
 {
     const struct tiers_salvage_options *options = readable->options;

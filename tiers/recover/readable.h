@@ -1,5 +1,7 @@
-/* Presents a snapshot of a damaged index as a salvage would leave it, by the rules of
- * tiers/salvage.h. The opening and each pass read the whole snapshot. Use it from one thread. */
+/* Presents a snapshot of a damaged index as a salvage would leave it: the readable keys stay, and
+ * the others are given up (tiers/salvage.h). An *item* is a key's metadata, with its value or the
+ * value's location. warm_readable_open and each warm_readable_pass read the whole snapshot. Use it
+ * from one thread. */
 #ifndef TIERS_RECOVER_READABLE_H
 #define TIERS_RECOVER_READABLE_H
 

@@ -17,6 +17,9 @@
  *
  * A read error may be temporary. So before a loss is accepted, the unreadable pages are read again.
  * If one is readable by then, the result is TIERS_IO.
+ *
+ * A *run* is a sorted sequence of entries, stored in blocks; newer runs override older ones. The
+ * *state hash* is the stored sum of the digests (hashes) of all keys.
  */
 #include "tiers/reindex.h"
 
@@ -48,8 +51,8 @@ struct segment {
     uint64_t id;
     /* The segment's row in the old index; zeros if the row is lost. */
     struct warm_segment_row stored;
-    /* Recomputed from the items that point into the segment. `bytes` is the end of the last record.
-     */
+    /* The segment's row, recomputed from the keys whose values lie in the segment. `bytes` is the
+     * end of the last record. */
     struct warm_segment_row counted;
 };
 
@@ -182,8 +185,9 @@ static void close_new_index(struct warm_reindex *reindex)
 }
 
 /* Prepares the totals of the new index for the copying, and computes how many long keys of an
- * earlier format to expect. A format without runs stores no totals, and the opening has counted
- * empty trees. So its counts come from the old file's trees. */
+ * earlier format to expect. A format before WARM_FORMAT_RUNS stores no totals, so opening the new
+ * index has counted its trees, which are still empty. The counts then come from the old file's
+ * trees. */
 static void prepare_totals(struct warm_reindex *reindex)
 {
     assert(reindex->write == NULL);
@@ -248,9 +252,9 @@ static uint64_t value_revision(const MDB_val *row)
     return warm_item_decode(&key, &entry.item, &item) == 0 ? item.meta.mod_revision + 1 : 0;
 }
 
-/* Stores a large value under the number `id`. A key may have two rows: if damage kept a write from
- * finding the key, the newer row wins. With `may_have_duplicate`, a row of the same revision is stored
- * as the second copy (warm/duplicates.h). */
+/* Stores a large value under the number `id`. A key may have two rows, if damage once kept a write
+ * from finding the old row; the newer row wins. With `may_have_duplicate`, a row of the same
+ * revision is stored as the value's redundant second copy (warm/duplicates.h). */
 static int put_value(struct warm_reindex *reindex, uint64_t id, bool may_have_duplicate,
                      const MDB_val *row)
 {
@@ -615,9 +619,9 @@ struct cause {
     bool has_found_trees; /* Copied from the attempt that failed there */
 };
 
-/* Takes the check at which an attempt has just failed, and keeps it if it is the best explanation
- * so far. The first attempt that accepts losses and has found the trees explains most: the others
- * fail by choice, or before they see a row, or on weaker assumptions. */
+/* Stores the check at which an attempt has just failed in `cause`, if it is the best explanation so
+ * far. The first attempt that accepts losses and has found the trees explains most. Other attempts
+ * may fail only because they refuse a loss, or before they see a row, or on weaker assumptions. */
 static void note_cause(struct cause *cause, const struct attempt *attempt,
                        const struct strategy *strategy)
 {

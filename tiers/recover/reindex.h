@@ -6,10 +6,11 @@
  *   reindex_long.c    copies the long keys of that format
  *   reindex_spans.c   works out which names a damaged page may have held
  *
- * A *name* is the id of a run, a key space and a key; a block is stored under the name of its last
- * key. A *span* is a range of names that may be lost. A *stopgap* is a deliberately invalid block,
- * which makes reads of lost keys fail. The *base* is the oldest run. Long keys are stored in a
- * trie, whose *links* lead from node to node (warm/long_keys.h).
+ * A *run* is a sorted sequence of entries, stored in blocks. The *base* is the oldest run. A *name*
+ * is the id of a run, a key space and a key; a block is stored under the name of its last key. A
+ * *span* is a range of names that may be lost. A *stopgap* is a deliberately invalid block, which
+ * makes reads of lost keys fail. Long keys are stored in a trie, whose *links* lead from node to
+ * node (warm/long_keys.h).
  */
 #ifndef TIERS_RECOVER_REINDEX_H
 #define TIERS_RECOVER_REINDEX_H
@@ -23,7 +24,7 @@
 
 struct warm_reindex {
     struct warm_raw_reader *reader;
-    struct warm *warm;        /* The new index. Its rows of "meta" are those of the old one */
+    struct warm *warm;        /* The new index. Its tree "meta" is copied from the old index */
     struct warm_write *write; /* NULL between transactions */
     /* The number of long keys in an earlier format: first the expected number, later the number
      * copied. */
@@ -63,8 +64,8 @@ static inline void warm_name_copy(struct warm_name *name, const MDB_val *bytes)
 /* Makes sure that a write transaction is open. Commits the current one first if it is full. */
 int warm_reindex_begin(struct warm_reindex *reindex);
 int warm_reindex_commit(struct warm_reindex *reindex);
-/* Adds a row to the new index, and adds `part` to its control sum (`sum` in struct warm_totals).
- * Neither `key` nor `row` may point into the new index. */
+/* Adds a row to the new index. `part` is the row's share of the index's checksum (`sum` in struct
+ * warm_totals). Neither `key` nor `row` may point into the new index. */
 int warm_reindex_put(struct warm_reindex *reindex, enum warm_tree tree, const MDB_val *key,
                      const MDB_val *row, uint64_t part);
 /* Adds a stopgap for the keys between two names of a run, within the key space of `after`. No block

@@ -1,13 +1,14 @@
-/* Copies the long keys of an earlier format, without runs, into the new index. recover/reindex.h
- * explains the terms.
+/* Copies the long keys of an earlier format, which has one LMDB row for each key, into the new
+ * index.
  *
- * These keys form a trie in the tree "meta" (warm/long_keys.h). A leaf of the trie has its whole
- * key, so a lost link alone costs nothing. The links only tell the names of lost leaves.
+ * These keys form a trie in the tree "meta" (warm/long_keys.h). A *link* is a row that leads to a
+ * child node. A leaf of the trie has its whole key, so a lost link alone costs nothing. The links
+ * only tell the key prefixes of lost leaves.
  *
  * 1. Walk "meta". Copy each intact leaf, remember each link, and note the *holes*: the ranges of
  *    damaged rows.
  * 2. If keys are missing, search the pages that no tree reaches.
- * 3. If keys are still missing, work out the spans of names in which they may lie.
+ * 3. If keys are still missing, work out the *spans*: the key ranges in which they may lie.
  *
  * The result is TIERS_CORRUPT if step 3 finds no span, or if there are too many damaged places.
  */

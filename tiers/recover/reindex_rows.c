@@ -1,8 +1,9 @@
 /* Turns the rows of an earlier format, which has one LMDB row for each key, into blocks of the new
- * index. recover/reindex.h explains the terms.
+ * index. A *run* is a sorted sequence of blocks; a newer run lies *above* an older one, and
+ * overrides it. A *stopgap* is a deliberately invalid block, which makes reads of its keys fail.
  *
  * Reads of lost keys must fail, and only a run can mark a range as lost. So the rows move into the
- * base, the oldest run:
+ * *base*, the oldest run:
  *
  * 1. Copy the intact rows, and note each *loss*: a range of keys in which rows are missing. A
  *    damaged row counts as missing, since its key may be wrong.
@@ -31,7 +32,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-/* Lost rows lie between the two names. */
+/* A range of keys in which rows are missing: greater than `after`, and less than `before`. */
 struct loss {
     struct warm_name after, before;
 };
@@ -95,8 +96,8 @@ static int open_loss(void *context, const MDB_val *low, const MDB_val *high)
                             .before = {.len = 2, .bytes = {0, (unsigned char)(rows->space + 1)}}});
 }
 
-/* Copies an intact row, or returns TIERS_NOT_FOUND. Skips a row that a run has replaced, unless the
- * row is needed as the end of a loss. */
+/* Copies an intact row, or returns TIERS_NOT_FOUND. Skips a row whose key has a newer entry in a
+ * run, unless the row is needed as the end of a loss. */
 static int copy_row(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
 {
     struct rows *rows = context;

@@ -32,6 +32,8 @@
  * - a run lacks entries, and no damaged block or page tells where;
  * - a missing block may have held system keys;
  * - there are more than WARM_REINDEX_PLACES_MAX damaged places.
+ *
+ * A *run* is a sorted sequence of entries, stored in blocks; newer runs override older ones.
  */
 #include "base/array.h"
 #include "base/bytes.h"
@@ -264,9 +266,9 @@ int warm_reindex_cover_gap(struct warm_reindex *reindex, const struct warm_name 
     return put_stopgap(reindex, &name);
 }
 
-/* Handles a gap in which a block may be missing. Lost user keys get a stopgap, and replaced
- * versions that the index kept are marked as lost. Returns TIERS_CORRUPT if system keys may be
- * lost. */
+/* Handles a gap in which a block may be missing. Lost user keys get a stopgap. If the gap reaches
+ * beyond the user keys, the old versions of keys (WARM_SPACE_KEPT) are marked as lost. Returns
+ * TIERS_CORRUPT if system keys may be lost. */
 static int cover_gap(struct copy *copy, const struct warm_name *after,
                      const struct warm_name *before)
 {
@@ -405,7 +407,8 @@ static int copy_runs(struct copy *copy)
             return error;
         }
     }
-    /* A count that is left belongs to a run that is not in the list. */
+    /* complete_run has reset the count of each listed run. So a nonzero count means blocks of a run
+     * that is not in the list. */
     for (size_t id = 0; id < WARM_DUPLICATE_RUN; id++) {
         if (copy->entries[id] != 0) {
             return DAMAGE_FOUND(TIERS_CORRUPT);

@@ -13,6 +13,9 @@
  * 3. Empty the tree "values" again.
  *
  * More than WARM_REINDEX_PLACES_MAX spans are TIERS_CORRUPT.
+ *
+ * A *run* is a sorted sequence of entries, stored in blocks; newer runs override older ones. A
+ * block's *name*, its LMDB key, is the id of its run followed by its last key.
  */
 #include "base/array.h"
 #include "base/damage_site.h"
@@ -114,8 +117,8 @@ int warm_spans_add(struct warm_spans *spans, const MDB_val *low, const MDB_val *
     return 0;
 }
 
-/* Returns the piece of a name in `bound`, if `bound` is the key of a row of `node`. Otherwise
- * returns an empty value. */
+/* Returns the piece of a name that the LMDB key `bound` contains, if `bound` is the key of a row of
+ * `node`. Otherwise returns an empty MDB_val. */
 static MDB_val piece_in(const MDB_val *bound, uint64_t node)
 {
     return warm_long_is_row(bound) && warm_long_node(bound) == node

@@ -29,7 +29,8 @@ struct salvage {
     struct warm_fill *fill;
 };
 
-/* Writes one item to the new index. `context` is the struct warm_fill. */
+/* Writes one key with its item (metadata, and the value or its location) to the new index.
+ * `context` is the struct warm_fill. */
 static int write_item(void *context, enum tiers_space space, const MDB_val *key,
                       const struct warm_item *item)
 {
@@ -69,7 +70,8 @@ static int copy_bookkeeping(struct salvage *salvage)
     return 0;
 }
 
-/* Fills the new index, and commits it with the old position and the new state hash. */
+/* Fills the new index, and commits it. Its log position and revision stay those of the old index;
+ * the state hash is recomputed from the keys written. */
 static int write_index(struct salvage *salvage)
 {
     struct warm_copy_row row;

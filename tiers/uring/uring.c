@@ -20,7 +20,7 @@
 #include <stdio.h>
 #include <sys/eventfd.h>
 
-/* How often uring_wait yields to a kernel that lacks memory before it gives up. */
+/* The most rounds that uring_wait tries, as while the kernel lacks memory, before it gives up. */
 #define WAIT_YIELDS_MAX 100000
 
 #define NS_PER_SECOND 1000000000u

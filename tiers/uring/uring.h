@@ -18,8 +18,8 @@
 
 #define URING_DEPTH_MAX 4096
 
-/* uring_reap handles at most this many completions. So the owner can begin new operations before it
- * handles the rest, and the disk always has work. */
+/* uring_reap handles at most this many completions per call. So the ring's thread can begin new
+ * operations before it handles the rest, which keeps the disk busy. */
 #define URING_REAP_MAX 16
 
 /* The most threads that work for all rings of an engine where io_uring is refused. */
@@ -92,7 +92,8 @@ void uring_submit(struct uring *ring, struct uring_op *op);
 void uring_queue(struct uring *ring, struct uring_op *op);
 void uring_flush(struct uring *ring);
 
-/* Makes the ring's event_fd readable, so that the owner reaps soon. Any thread. */
+/* Makes the ring's event_fd readable, so that the ring's thread calls uring_reap soon. Any thread.
+ */
 void uring_wake_owner(const struct uring *ring);
 
 /* Keeps this memory pinned for the kernel, so that reads and writes with buffers there are faster.

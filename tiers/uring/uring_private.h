@@ -10,7 +10,8 @@
 
 #define URING_REASON_BYTES 256
 
-/* The functions that carry out a ring's operations. All are called on the owner's thread. */
+/* The functions that carry out a ring's operations. All are called on the one thread that owns the
+ * ring. */
 struct uring_backend {
     /* Queues an operation, which begins with the next `start`. */
     void (*prepare)(struct uring *ring, struct uring_op *op);
@@ -19,8 +20,9 @@ struct uring_backend {
     bool (*start)(struct uring *ring);
     /* The number of completions that can be taken now. */
     unsigned (*ready)(struct uring *ring);
-    /* Takes the oldest completion, and returns its operation. Returns NULL if a delayed operation
-     * still waits for its second completion. */
+    /* Takes the oldest completion, and returns its operation. An artificially delayed operation may
+     * have two completions, of the I/O and of the delay; for the earlier one, the result is NULL.
+     */
     struct uring_op *(*take)(struct uring *ring);
     /* Begins the queued operations and waits for a completion. Returns 0 or -errno. */
     int (*wait)(struct uring *ring);
@@ -57,15 +59,15 @@ int uring_threads_open(struct uring_threads *threads, const struct uring *common
 
 /* Notes why threads are needed, if this is the first ring that needs them. */
 void uring_threads_explain(struct uring_threads *threads, const char *reason);
-/* Hands over `n` operations, linked by `next`. Some thread then calls uring_op_run for each. False:
- * there is no thread and none can be started; the operations were not taken. */
+/* Queues `n` operations, linked by `next`, for the threads, which call uring_op_run for each.
+ * Returns false, and queues nothing, if there is no thread and none can be started. */
 bool uring_threads_submit(struct uring_threads *threads, struct uring_op *first, unsigned n);
 /* Removes an operation of `ring` from the threads' queue, so that the caller can run it itself.
  * Skips operations that a test or a disk model delays. Returns NULL if there is none. */
 struct uring_op *uring_threads_take_back(struct uring_threads *threads, const struct uring *ring);
 
-/* Carries the operation out, waits for its delay, and gives it back to its ring. After that the
- * owner may have freed it. */
+/* Carries the operation out, waits for any delay from a test or a disk model, and passes it to its
+ * ring as completed. The ring's thread may then free the operation at any time. */
 void uring_op_run(struct uring_op *op);
 
 /* ---- uring_aio.c: on the owner's thread ---- */

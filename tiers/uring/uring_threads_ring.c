@@ -204,7 +204,8 @@ static void threads_submit(struct threads_ring *ring, const struct batch *batch)
     }
 }
 
-/* Carries the operation out if that takes no time. Otherwise adds it to one of the batches. */
+/* Completes the operation at once if a test has set its result, or if the page cache has the data.
+ * Otherwise adds it to one of the batches. */
 static void complete_or_batch(struct threads_ring *ring, struct uring_op *op,
                               struct batch *for_threads, struct batch *for_aio)
 {

@@ -1,5 +1,5 @@
-/* Appends entries to a run, writes its blocks, and keeps the sum over all rows up to date. See
- * warm/append.h. */
+/* Appends entries to a run (a sorted sequence of blocks in the warm index), and writes its blocks.
+ * Also updates the checksum over all rows, which reveals a lost row. See warm/append.h. */
 #include "warm/append.h"
 
 #include "base/bytes.h"

@@ -1,6 +1,11 @@
-/* Adds and deletes rows in the LMDB trees that hold items. Each change also updates the sum over
- * all rows (warm_totals.sum in warm/runs.h), which reveals a lost row. These functions run inside
- * the write transaction, and return the errors of warm_write_error. */
+/* Adds and deletes rows in the LMDB trees that hold items. An *item* is a key's metadata, with its
+ * value or the value's location. A *run* is a sorted sequence of entries (keys with items), stored
+ * in blocks; each block is one row.
+ *
+ * Each change also updates *the sum*: a checksum over all rows (warm_totals.sum in warm/runs.h),
+ * which reveals a lost row. These functions run inside the write transaction, and return the errors
+ * of warm_write_error.
+ */
 #ifndef TIERS_WARM_APPEND_H
 #define TIERS_WARM_APPEND_H
 
@@ -35,8 +40,8 @@ int warm_append_value(struct warm_write *write, struct warm_entry *entry, unsign
  * missing. */
 int warm_row_delete(struct warm_write *write, enum warm_tree tree, const MDB_val *key,
                     uint64_t part);
-/* Adds `part` to the sum for the row `key`. If the scrubber has already passed that row, the commit
- * corrects the scrubber's sum too. */
+/* Adds `part`, the share of the row `key`, to the sum. The scrubber recomputes the sum in the
+ * background. If it has already passed that row, the commit corrects the scrubber's sum too. */
 void warm_sum_add(struct warm_write *write, enum warm_tree tree, const MDB_val *key, uint64_t part);
 
 #endif

@@ -10,6 +10,8 @@
  * LMDB's own search cannot pause, so this file reads LMDB's pages directly. A lane has a result
  * only if its block belongs to that run and passes its checksum. Otherwise the lane gives up, and
  * the ordinary look-up handles the key, and any damage.
+ *
+ * A *run* is a sorted sequence of entries, stored in blocks; newer runs override older ones.
  */
 #include "warm/batch.h"
 
@@ -42,7 +44,7 @@ struct warm_batch {
 };
 
 /* Moves the lane to a page, and prefetches its start. Does nothing if the page lies beyond the
- * file, or if it must be in memory and is not. */
+ * file, or if the look-up must not wait for the disk and the page is not in memory. */
 static void page_enter(const struct lookup *lookup, struct lane *lane, uint64_t page)
 {
     if (page < lookup->map_pages &&
@@ -63,9 +65,9 @@ static void middle_prefetch(const struct lane *lane)
     }
 }
 
-/* Runs the binary searches of all lanes in their current pages, interleaved. In a branch, `low`
- * ends at the first node above the lane's name. In a leaf, it ends at the first node that is not
- * below the name. */
+/* Runs the binary searches of all lanes in their current pages, interleaved. Each lane searches for
+ * its `name`: the run's id and the key. In a branch, `low` ends at the first node above that name.
+ * In a leaf, it ends at the first node that is not below it. */
 static void pages_search(struct warm_batch *batch, bool is_branch)
 {
     for (struct lane *lane = batch->lanes; lane < batch->end; lane++) {

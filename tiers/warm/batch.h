@@ -10,8 +10,9 @@ struct warm_batch;
 
 struct warm_found {
     struct warm_entry entry; /* The entry found. An empty key means that the search must go on */
-    uint64_t selected;       /* The runs that are left to search, as bits: see warm_runs_select */
-    bool is_resident;        /* The item lies on a page that the batch has read */
+    /* One bit for each run (sorted layer of the index, warm/runs.h) that is left to search. */
+    uint64_t selected;
+    bool is_resident; /* The entry's data is in memory: it lies on a page that the batch has read */
 };
 
 /* Looks up the keys, and replaces the snapshot's previous batch with the results. `n` is from 1 to

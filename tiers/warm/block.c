@@ -1,4 +1,7 @@
-/* Reads, searches and builds the blocks of a run. warm/block.h describes the format. */
+/* Reads, searches and builds the blocks of a run, a sorted sequence of entries in the warm index. A
+ * block has a *directory* of keys, followed by their *items* (metadata and values). Its *name*,
+ * under which it is stored, is the id of its run and its last key. A *wide* block has a large item,
+ * and may take several pages. warm/block.h describes the format. */
 #include "warm/block.h"
 
 #include "base/bytes.h"

@@ -23,6 +23,9 @@
  * A block takes one page, unless it has a *large* item, which alone would leave much of its pages
  * empty. Such a *wide* block grows until its last page is nearly full. Its directory still ends
  * within the first page.
+ *
+ * A *run* is a sorted sequence of entries, stored in blocks; newer runs override older ones. An
+ * *item* is a key's metadata, with its value or the value's location.
  */
 #ifndef TIERS_WARM_BLOCK_H
 #define TIERS_WARM_BLOCK_H
@@ -90,8 +93,10 @@ struct warm_entry {
     MDB_val key;
     MDB_val item;      /* The encoded item. Empty: the key is deleted */
     bool is_elsewhere; /* `item` only has the key of a row in the tree "values" */
-    bool is_first;     /* No older run or row has an entry of this key */
-    bool is_row;       /* The entry is a row of an earlier format, not part of a block */
+    /* This is the key's oldest entry: no older run, and no row of an earlier format, has the key.
+     */
+    bool is_first;
+    bool is_row; /* The entry is a row of an earlier format, not part of a block */
 };
 
 /* Estimates the bytes that an entry takes. The result does not depend on the entry's block, so sums

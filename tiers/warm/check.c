@@ -29,8 +29,9 @@ struct walk {
     struct warm_pages pages;
     unsigned char *used;   /* One bit for each page, set once a use of the page is seen */
     unsigned char *levels; /* Buffers: one page per tree level, and one for overflow pages */
-    bool whole;            /* False: the walk skips the users' items and the free pages */
-    bool is_lenient;       /* The walk does not read the overflow pages of rows */
+    /* Check the whole file. If false, the walk skips the trees of user data and the free list. */
+    bool whole;
+    bool is_lenient; /* The walk does not read the overflow pages of rows */
 };
 
 /* The state of the walk through one tree. */
@@ -47,7 +48,7 @@ struct tree_state {
 
 /* ---- Pages ---- */
 
-/* Marks pages as used. A page may have only one use. */
+/* Marks `n` pages as used. Reports damage if one of them does not exist, or is marked already. */
 static int page_use(struct walk *walk, uint64_t page, uint64_t n)
 {
     if (page < 2 || n > walk->pages.meta.last_page + 1 ||
@@ -113,8 +114,8 @@ static bool is_named(const MDB_val *key, const char *name)
     return key->mv_size == strlen(name) && memcmp(key->mv_data, name, key->mv_size) == 0;
 }
 
-/* Checks a tree that the main tree names. Unless the whole file is checked, the trees with users'
- * items are not walked. */
+/* Checks a tree that the main tree names. Unless the whole file is checked, the trees of user data
+ * are not walked. */
 static int named_tree_walk(struct walk *walk, uint64_t number, const MDB_val *name,
                            const MDB_val *data)
 {

@@ -21,12 +21,13 @@
 #include <stdint.h>
 
 /* Checks the whole file if at most `bytes_max` of it are used. In a larger file, checks only what
- * LMDB reads at opening: the meta pages, the main tree, and all other trees except those of runs,
- * the users' rows and most long keys. `is_lenient` accepts damaged headers of overflow pages. LMDB
- * can read a row on such a page, but must never delete it.
+ * is read at opening: it skips the free list, the trees of user data, and most rows of long keys.
+ * `is_lenient` accepts damaged headers of overflow pages. LMDB can read a row on such a page, but
+ * must never delete it.
  *
  * Returns 0, TIERS_CORRUPT, TIERS_IO or TIERS_NO_MEMORY. Returns 0 with *ret_is_whole false if the
- * file cannot be opened, is no LMDB file, or has another version. LMDB then refuses the file.
+ * file cannot be opened, is no LMDB file, or has another version. LMDB then creates or refuses the
+ * file.
  */
 int warm_check(const char *path, uint64_t bytes_max, bool is_lenient, bool *ret_is_whole,
                char *error_text, size_t error_text_size);

@@ -17,8 +17,9 @@
 #define SAVED_SHARE     8
 #define BUFFER_KEPT_MAX (64u << 10)
 
-/* A value is sampled only if its frame has at least this size. A dictionary cannot gain much on a
- * shorter frame. */
+/* A value becomes a sample for dictionary training only if it compresses to at least this many
+ * bytes. A dictionary cannot gain much on a shorter frame. Values that are too short to compress
+ * without a dictionary are sampled anyway, while there is none. */
 #define SAMPLED_FRAME_MIN  64
 #define WAIT_BYTES         ((uint64_t)8 << 20)
 #define WAIT_DOUBLINGS_MAX 11

@@ -5,6 +5,8 @@
  * The encoder also gathers samples for the next dictionary. The first dictionary is trained on the
  * first megabyte of values. Sampling then pauses for 16 MiB of values, and the pause doubles with
  * each training.
+ *
+ * An *item* is a key's metadata, with its value or the value's location.
  */
 #ifndef TIERS_WARM_CODEC_H
 #define TIERS_WARM_CODEC_H
@@ -41,9 +43,10 @@ struct warm_encoder {
 
 void warm_encoder_free(struct warm_encoder *encoder);
 
-/* Compresses `value`, the plain value of an inline item, and sets the item's frame. The frame is
- * valid until the next call. Returns false, with the item unchanged, if this would not save an
- * eighth of the bytes that the item stores now, or if memory is short. */
+/* Compresses `value`, the plain value of an inline item (one whose value is stored in the warm
+ * index). Sets `item->frame` to the zstd frame, which is valid until the next call. Returns false,
+ * with the item unchanged, if this would not save an eighth of the bytes that the item stores now,
+ * or if memory is short. */
 bool warm_encode(struct warm_encoder *encoder, const struct warm_dictionaries *set,
                  const MDB_val *key, const void *value, struct warm_item *item);
 
@@ -66,8 +69,8 @@ void warm_decoder_free(struct warm_decoder *decoder);
  * TIERS_NO_MEMORY or TIERS_CORRUPT. */
 int warm_decode_to(struct warm_decoder *decoder, const struct warm_dictionaries *set,
                    const struct warm_item *item, void *ret_bytes);
-/* Gives the plain value of any inline item, valid until the next call. Fails like warm_decode_to.
- */
+/* Sets *ret_value to the plain value of an item that is not cold, and decompresses it if needed.
+ * The value is valid until the next call. Fails like warm_decode_to. */
 int warm_decode(struct warm_decoder *decoder, const struct warm_dictionaries *set,
                 const struct warm_item *item, const void **ret_value);
 

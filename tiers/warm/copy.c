@@ -1,12 +1,13 @@
-/* Reads all rows of a warm index from a snapshot, and fills a new index with such rows. See
- * warm/copy.h.
+/* Reads all rows of a warm index from a snapshot (a *copy*), and writes such rows to a new index (a
+ * *fill*). See warm/copy.h. An *item* is a key's metadata, with its value or the value's location.
  *
- * A copy holds one snapshot from open to close. It leaves out kept versions, and subtracts their
- * cold records from the counts of each segment.
+ * A copy holds one snapshot from open to close. It leaves out the *kept versions*, the replaced
+ * versions of keys that the index still stores. So it subtracts their cold records from the counts
+ * of each segment.
  *
- * A fill puts the items straight into the base run, because they arrive in key order. It uses
- * transactions of bounded size. It syncs once at the end, or at each commit if it may have to
- * resume. A row that is malformed or out of order fails with TIERS_CORRUPT.
+ * A fill puts the items straight into the oldest run (warm/runs.h), because they arrive in key
+ * order. It uses transactions of bounded size. It syncs once at the end, or at each commit if it
+ * may have to resume. A row that is malformed or out of order fails with TIERS_CORRUPT.
  */
 #include "warm/copy.h"
 
@@ -32,7 +33,9 @@ struct warm_copy {
     struct warm_read *read;
     /* Speeds up look-ups in key order, the order in which demotion appends cold records. */
     struct warm_finger finger;
-    MDB_cursor *cursor; /* In the current table. NULL if that table has items */
+    /* Reads the current table. NULL for the tables of user and system keys, which warm_next reads.
+     */
+    MDB_cursor *cursor;
     enum warm_copy_table table;
     const void *key; /* The key that was read last from the table. NULL: none yet */
     size_t key_len;
@@ -152,7 +155,7 @@ enum warm_copy_needs warm_copy_needs(const struct warm_copy *copy)
                                                                     : WARM_COPY_WIDE);
 }
 
-/* Returns the index of the first share whose segment id is at least `id`. */
+/* Returns the index of the first element of `shares` whose segment id is at least `id`. */
 static size_t share_find(const struct warm_copy *copy, uint64_t id)
 {
     size_t low = 0;

@@ -1,6 +1,5 @@
-/* Copies the rows of a warm tier: reads them from a snapshot, and fills a new index with them. The
- * row of a key is its item, whichever run has it.
- */
+/* Copies the rows of a warm tier: reads them from a snapshot, and fills a new index with them. Each
+ * key gives one row, with its current *item*: the metadata, and the value or its location. */
 #ifndef TIERS_WARM_COPY_H
 #define TIERS_WARM_COPY_H
 
@@ -10,8 +9,8 @@ enum warm_copy_table {
     WARM_COPY_USER,
     WARM_COPY_SYSTEM,
     WARM_COPY_SEGMENTS,
-    /* The row of the dictionaries, if the index may have compressed values. In an index with runs,
-     * also the rows of warm/purge.h. */
+    /* The row of the zstd dictionaries, if the index may have compressed values. From
+     * WARM_COPY_RUNS on, also the rows that hold the state of purges (warm/purge.h). */
     WARM_COPY_DICTIONARIES,
     WARM_COPY_TABLES
 };
@@ -85,7 +84,8 @@ int warm_fill_row(struct warm_fill *fill, enum warm_copy_table table,
 /* Commits the rows so far, and opens a snapshot of them. The snapshot is valid until the next row,
  * snapshot or warm_fill_end. */
 int warm_fill_read(struct warm_fill *fill, struct warm_read **ret_read);
-/* Stores the position and makes everything durable. */
+/* Stores `position`, the point in the log that the copied state has reached, and makes the index
+ * durable. */
 int warm_fill_end(struct warm_fill *fill, const struct tiers_position *position);
 /* Discards uncommitted rows, closes the index and frees the fill. Call it after a failure too. */
 void warm_fill_close(struct warm_fill *fill);

@@ -22,7 +22,8 @@
 struct warm_dictionaries {
     _Atomic unsigned n; /* Any thread may use this many decompressors and ids */
     struct ZSTD_DDict_s *decompressors[WARM_DICTIONARIES_MAX];
-    uint32_t ids[WARM_DICTIONARIES_MAX]; /* See cold_dictionary_id */
+    /* The id of each dictionary, which cold_dictionary_id derives from its checksum. */
+    uint32_t ids[WARM_DICTIONARIES_MAX];
     /* Only the thread of the write transaction uses the following fields. */
     uint64_t checksums[WARM_DICTIONARIES_MAX];
     /* The dictionaries are to be removed, so new frames use none: see
@@ -37,10 +38,11 @@ struct warm_dictionaries {
 /* Frees all dictionaries, and leaves the set empty. */
 void warm_dictionaries_free(struct warm_dictionaries *set);
 
-/* Adds a dictionary to a set that has room, and retains it. 0, TIERS_NO_MEMORY. */
+/* Adds a dictionary to a set that has room, and takes a reference to it. Returns 0 or
+ * TIERS_NO_MEMORY. */
 int warm_dictionaries_add(struct warm_dictionaries *set, struct cold_dictionary *dictionary);
 
-/* Fills an empty set from its row. 0, TIERS_CORRUPT, TIERS_NO_MEMORY. */
+/* Fills an empty set from its row. Returns 0, TIERS_CORRUPT or TIERS_NO_MEMORY. */
 int warm_dictionaries_load(struct warm_dictionaries *set, const MDB_val *row);
 /* Whether the row passes its checksum. */
 bool warm_dictionaries_intact(const MDB_val *row);

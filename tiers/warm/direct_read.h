@@ -1,5 +1,6 @@
-/* Holds copies of blocks that were read without the page cache: see warm_pages_fetch in
- * warm/warm.h. The copies belong to one thread. */
+/* Reads pages of the warm index without the page cache, for warm_pages_fetch (warm/warm.h).
+ * Look-ups then use these *copies* instead of LMDB's memory map. The copies belong to one thread.
+ */
 #ifndef TIERS_WARM_DIRECT_READ_H
 #define TIERS_WARM_DIRECT_READ_H
 

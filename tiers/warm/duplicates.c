@@ -1,10 +1,12 @@
-/* Reads, writes and deletes the duplicates of rows that all keys depend on. See warm/duplicates.h.
+/* Reads, writes and deletes *duplicates*: second copies of the rows that all keys depend on, such
+ * as blocks with system keys. See warm/duplicates.h. A block's *name* is the id of its run and its
+ * last key. Its *items* are the metadata and values of its keys.
  *
  * - A read compares a block with its duplicate. If they differ, it takes the one with fewer damaged
  *   items.
  * - A write of such a block also writes its duplicate, and those of its rows in the tree "values".
- * - A background pass goes through all run ids, adds missing duplicates, and then writes the row
- *   "twins". Damage ends the pass without that row.
+ * - A background pass goes through all run ids, and adds missing duplicates. It then writes the row
+ *   "twins", which says that none is missing. Damage ends the pass without that row.
  */
 #include "warm/duplicates.h"
 
@@ -174,8 +176,9 @@ static int value_duplicate_add(struct warm_write *write, const MDB_val *id)
     return error;
 }
 
-/* Whether a block outside the user space needs a duplicate: it ends with a system key, or is its
- * run's first block of kept versions. */
+/* Whether a block outside the user key space needs a duplicate. It does if it ends with a system
+ * key, or is its run's first block in the next key space, WARM_SPACE_KEPT. That block shows where
+ * the system keys end. */
 static bool duplicate_is_wanted(struct warm_view *view, const MDB_val *name)
 {
     const MDB_val key = warm_key_plain(name);

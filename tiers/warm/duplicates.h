@@ -9,6 +9,10 @@
  *
  * A duplicate is deleted in the same transaction as its row. Any row may lack its duplicate, unless
  * the tree "meta" has the empty row "twins". The errors are those of warm/append.h.
+ *
+ * A *run* is a sorted sequence of entries, stored in blocks; newer runs override older ones. A
+ * block's *name*, its LMDB key, is the id of its run followed by its last key. A *kept version* is
+ * a replaced version of a key that the index still stores.
  */
 #ifndef TIERS_WARM_DUPLICATES_H
 #define TIERS_WARM_DUPLICATES_H
@@ -51,10 +55,10 @@ int warm_duplicates_delete_value(struct warm_write *write, uint64_t id);
  * whether that row existed; the pointer may be NULL. */
 int warm_duplicates_mark_incomplete(struct warm_write *write, bool *ret_were_all);
 
-/* Whether the pass is unfinished that adds duplicates for rows from before the index was alone.
- * Call it on the writing thread. */
+/* Whether warm_duplicates_step still has work. Call it on the writing thread. */
 bool warm_duplicates_due(const struct warm *warm);
-/* Continues that pass with one transaction of about `bytes`. */
+/* Adds duplicates for rows that were written before the index was alone. Each call does the next
+ * part of this work, in one transaction of about `bytes`. */
 int warm_duplicates_step(struct warm *warm, uint64_t bytes);
 
 #endif

@@ -3,6 +3,8 @@
  *
  * Keys are only added, so one filter serves all snapshots of its run. One thread adds keys; any
  * thread may test them.
+ *
+ * A *run* is a sorted sequence of entries, stored in blocks; newer runs override older ones.
  */
 #ifndef TIERS_WARM_FILTER_H
 #define TIERS_WARM_FILTER_H
@@ -18,8 +20,9 @@
 
 struct warm_filter {
     atomic_uint references;
-    /* The position of the major merge when the filter was made. Keys that the merge has passed
-     * since then have left the run, although the filter still has them. */
+    /* The position of the major merge when the filter was made. That merge moves keys into the
+     * oldest run, in key order. So keys that it has passed since then have left this run, although
+     * the filter still has them. */
     struct warm_merge_progress since;
     size_t n_words;
     _Atomic uint64_t words[];

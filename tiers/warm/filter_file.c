@@ -1,5 +1,8 @@
 /* Saves the Bloom filters of runs in files, and loads them when the index is opened. See
- * warm/filter_file.h. */
+ * warm/filter_file.h.
+ *
+ * A *run* is a sorted sequence of entries, stored in blocks; newer runs override older ones.
+ */
 #include "warm/filter_file.h"
 
 #include "base/file.h"

@@ -7,6 +7,9 @@
  * A file has only the filter's words. The row "filters" in the tree "meta" has the id of its
  * transaction, and for each run but the base the XXH3-64 of its file, or 0. So the files need no
  * sync, and failures are ignored: the filter is then computed from its run.
+ *
+ * A *run* is a sorted sequence of entries, stored in blocks; newer runs override older ones. The
+ * *base* is the oldest run.
  */
 #ifndef TIERS_WARM_FILTER_FILE_H
 #define TIERS_WARM_FILTER_FILE_H
@@ -20,7 +23,7 @@ int warm_filter_files_row_put(const struct warm_view *view);
  * `before` is the previous list of runs. */
 void warm_filter_files_save(const struct warm *warm, const struct warm_runs *before);
 /* Loads the filters at opening, before another thread sees the list of runs. Does nothing unless
- * `transaction` has written the row "filters". */
+ * the row "filters" was written by the LMDB transaction with the id `transaction`. */
 void warm_filter_files_load(const struct warm *warm, MDB_txn *txn, const char *directory,
                             uint64_t transaction);
 

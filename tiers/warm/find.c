@@ -9,6 +9,8 @@
  *
  * A damaged block ends the look-up with TIERS_CORRUPT, because an older run could have an outdated
  * entry. Only a view with `skips_damage` goes on.
+ *
+ * A *run* is a sorted sequence of entries, stored in blocks; newer runs override older ones.
  */
 #include "warm/find.h"
 

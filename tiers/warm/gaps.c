@@ -11,6 +11,9 @@
  *    trie (warm/long_keys.h).
  *
  * A failed check returns TIERS_CORRUPT, and a page that cannot be read TIERS_IO.
+ *
+ * A *run* is a sorted sequence of entries, stored in blocks; newer runs override older ones. A
+ * block's *name*, its LMDB key, is the id of its run followed by its last key.
  */
 #include "warm/gaps.h"
 
@@ -95,7 +98,7 @@ static int page_load(struct warm_pages *pages, uint64_t number, bool branch, uns
 }
 
 /* Checks that the keys of a page lie within the bounds of the descent. If the page is a branch,
- * moves the descent to the right child, and narrows the bounds. */
+ * moves the descent to the child that covers its key, and narrows the bounds. */
 static int page_descend(const struct warm_pages *pages, const unsigned char *page, bool branch,
                         struct descent *at)
 {
@@ -278,9 +281,9 @@ static int name_check(struct warm_view *view, const struct warm_gap_row *row,
     return 0;
 }
 
-/* Checks that `before` and `after` are in order with the next rows outwards. This reveals a damaged
- * node offset, which makes a leaf show one of its other rows. The cursor must be at `before`, if
- * that row exists. */
+/* Checks that the row before `before` sorts below it, and the row after `after` above it. This
+ * reveals a damaged node offset, which makes a leaf show one of its other rows. The cursor must be
+ * at `before`, if that row exists. */
 static int order_check(MDB_cursor *cursor, const struct warm_gap_row *before,
                        const struct warm_gap_row *after)
 {

@@ -7,6 +7,9 @@
  *
  * - The rows around it must be in order, and the names of both neighbours must fit their blocks.
  * - If they do not share a leaf, the pages from the root down to both must be well formed and in order.
+ *
+ * A *run* is a sorted sequence of entries, stored in blocks; newer runs override older ones. A
+ * block's *name*, its LMDB key, is the id of its run followed by its last key.
  */
 #ifndef TIERS_WARM_GAPS_H
 #define TIERS_WARM_GAPS_H

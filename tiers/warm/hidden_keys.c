@@ -4,6 +4,10 @@
  * - A damaged block hides the keys after the previous sound block of its run, up to its own name.
  * - If its name is in doubt too, the range extends to the first key of the next sound block.
  * - A damaged item hides only its key, and only if a look-up of that key fails.
+ *
+ * A *run* is a sorted sequence of entries, stored in blocks; newer runs override older ones. A
+ * block's *name*, its LMDB key, is the id of its run followed by its last key. An *item* is a key's
+ * metadata, with its value or the value's location.
  */
 #include "warm/hidden_keys.h"
 

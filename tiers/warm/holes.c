@@ -22,8 +22,9 @@
 #include <stdlib.h>
 
 #define FREE_TREE 0
-/* A snapshot counts as pinning pages once it is more than this many commits old. Younger ones are
- * normal: demotion holds a snapshot for each batch that is under way. */
+/* A snapshot counts as pinning pages (keeping LMDB from reusing them) once it is more than this
+ * many commits old. Younger snapshots are normal: each batch of values on its way to the cold tier
+ * holds one. */
 #define PINNED_COMMITS 8
 /* A step looks at this many pages, and makes at most this many holes. */
 #define STEP_PAGES (1u << 16)
@@ -111,8 +112,9 @@ static int zeros_write(int fd, uint64_t offset, uint64_t bytes)
     return cause;
 }
 
-/* Punches holes for the marked pages, and advances *next_page. If the file system has no holes,
- * writes zeros with `wipes`, and else returns TIERS_NOT_FOUND. */
+/* Punches holes for the pages in `is_free`, and advances *next_page. If the file system does not
+ * support holes, overwrites the pages with zeros if `wipes` is set, and otherwise returns
+ * TIERS_NOT_FOUND. */
 static int holes_punch(struct warm *warm, const bool *is_free, bool wipes, uint64_t *next_page)
 {
     mdb_filehandle_t fd;

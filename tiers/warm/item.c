@@ -1,4 +1,5 @@
-/* Encodes and decodes warm items. Pure: no state, no I/O, any thread. */
+/* Encodes and decodes *items*: the bytes that the warm index stores for a key (warm/item.h). Has no
+ * state, does no I/O, and runs on any thread. */
 #include "warm/item.h"
 
 #include "base/bytes.h"
@@ -12,11 +13,12 @@
 #include <xxhash.h>
 #include <zstd.h>
 
-/* The first byte of an uncompressed item is a sum of these. ITEM_CLAIMED means that the key has a
- * lease or a lock. */
+/* The first byte of an uncompressed item is a sum of these constants. ITEM_CLAIMED means that the
+ * key has a lease or a lock. ITEM_KEPT means that the item is an earlier version of its key. */
 enum { FORMAT_2 = 0x20, ITEM_COLD = 1, ITEM_CLAIMED = 2, ITEM_KEPT = 0x40 };
-/* The first bytes of compressed items. Release 0.2 looks at the items before the row of the format.
- * It reports these two bytes as a format that it does not read, and any other as damage. */
+/* The first byte of a compressed item, without and with a lease or lock. The values are chosen for
+ * release 0.2, which reads items before it checks the index's format. It reports 0x10 and 0x11 as
+ * an unsupported format, but any other unknown value as damage. */
 enum { FRAME = 0x10, FRAME_CLAIMED = 0x11 };
 
 #define CHECK_BYTES  4

@@ -1,4 +1,6 @@
-/* Stores keys that exceed LMDB's limit, in a trie of rows. warm/long_keys.h describes the rows.
+/* Stores keys that exceed LMDB's limit, in a trie of rows. A key is cut into *pieces*. A *link* is
+ * a row for one piece, and leads to the next node. A *leaf* is the row for the last piece, and has
+ * the key's data. warm/long_keys.h describes the rows.
  *
  * - A get follows one link for each whole piece of the key, and then reads the leaf.
  * - A seek follows the links as far as they exist. It climbs back until a node has a later row, and
@@ -237,9 +239,9 @@ bool warm_long_any(MDB_txn *txn, MDB_dbi tree)
 
 /* ---- Writing ---- */
 
-/* Writes `row` as a link to a new node, and advances `row` into that node. Every node has rows,
- * except perhaps the link's own node. So the highest node number in use is that of the link or of
- * the tree's last row. */
+/* Writes `row` as a link to a new node, and advances `row` into that node. The new node's number
+ * must exceed all numbers in use. Every node has rows, except perhaps the node that gets this link.
+ * So the highest number is that node's, or that of the tree's last row. */
 static int link_put(const struct warm_long_keys *keys, const MDB_val *key,
                     struct warm_long_row *row)
 {

@@ -11,8 +11,9 @@
 #define LOOKUP_DEPTH_MAX 32
 
 struct lookup {
-    struct warm_residency *residency; /* The cache that lookup_page_resident uses */
-    unsigned char *map;               /* Start of LMDB's file in memory */
+    /* Remembers which pages are in memory, for lookup_page_resident. */
+    struct warm_residency *residency;
+    unsigned char *map; /* Start of LMDB's file in memory */
     uint64_t map_pages;
     size_t page_bytes;
     const unsigned char *key;

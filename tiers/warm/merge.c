@@ -15,6 +15,8 @@
  * exclude the unreadable run from minor merges: see warm_runs_freeze.
  *
  * This file also recomputes the Bloom filters of the runs after the index was opened.
+ *
+ * A *run* is a sorted sequence of entries, stored in blocks; newer runs override older ones.
  */
 #include "warm/merge.h"
 
@@ -32,12 +34,13 @@
  * more each time that the size of its run grows fourfold. */
 #define NEWER_FACTOR 3
 #define GROUP_MIN    (NEWER_FACTOR + 1)
-/* The least weight that a run counts for. Merging smaller runs costs no more than the commit
- * itself. */
+/* When the sizes (`weight`) of runs are compared, a smaller run counts as this many bytes. Merging
+ * such small runs costs no more than the commit itself. */
 #define WEIGHT_MIN (64u << 10)
 /* From this many runs on, the newest runs are merged whatever their sizes. */
 #define RUNS_CROWDED 32
-/* The most runs that may be frozen. More would leave no room for a group to merge. */
+/* The most runs that may be frozen: excluded from minor merges after damage. More would leave no
+ * room for a group to merge. */
 #define FROZEN_MAX (WARM_RUNS_URGENT - GROUP_MIN)
 
 /* Merges a range and commits. Ends the transaction after a failure too. */
@@ -83,8 +86,8 @@ static size_t merged_end(const struct warm *warm, const struct warm_runs *runs)
     return end;
 }
 
-/* Also freezes all runs of the minor merges that are under way, because such a merge cannot be
- * split. */
+/* Excludes the unreadable run and all older runs from minor merges. Also excludes all runs of the
+ * minor merges that are under way, because such a merge cannot be split. */
 bool warm_runs_freeze(struct warm *warm)
 {
     const struct warm_runs *runs = warm->runs;
@@ -269,7 +272,8 @@ bool warm_tombstones_due(struct warm *warm)
     return is_noted;
 }
 
-/* Uses the span without the mutex, because readers do not change it while `is_noted` is set. */
+/* Merges the next part of the range in which a reader has reported many tombstones. Uses
+ * `tombstones.span` without the mutex, because readers do not change it while `is_noted` is set. */
 int warm_tombstones_step(struct warm *warm, uint64_t bytes)
 {
     bool is_done = false;
@@ -335,7 +339,8 @@ static int filter_fill(struct warm_view *view, const struct warm_run *run,
 }
 
 /* Fills the incomplete filters, newest run first, and publishes a new list of runs. Older snapshots
- * must not use these filters: the run gains no keys, but may since have lost some to a merge. */
+ * keep their old list, and must not use these filters: in such a snapshot, a run may still have
+ * keys that a merge has since moved out, and that the filter lacks. */
 int warm_filters_step(struct warm *warm, uint64_t bytes)
 {
     struct warm_read *read = NULL;

@@ -6,6 +6,9 @@
  * no merge has to be finished: a restart forgets its progress.
  *
  * A step reads about `bytes`. The errors are those of warm_write_commit.
+ *
+ * A *run* is a sorted sequence of entries, stored in blocks; newer runs override older ones. The
+ * *base* is the oldest run.
  */
 #ifndef TIERS_WARM_MERGE_H
 #define TIERS_WARM_MERGE_H
@@ -14,13 +17,14 @@
 
 #define WARM_MERGE_BYTES (4u << 20)
 
-/* A *minor* merge joins the newest runs once there are four of about one size, and more than
- * `runs_max` in all. */
+/* Whether warm_minor_step has work. A *minor* merge joins the newest runs once four of them have
+ * about the same size, and the index has more than `runs_max` runs. */
 bool warm_minor_due(const struct warm *warm, size_t runs_max);
 int warm_minor_step(struct warm *warm, size_t runs_max, uint64_t bytes);
 
-/* Excludes the run in which a minor merge or warm_filters_step has just met damage, and all older
- * runs, from both jobs. Returns false if too many runs are then frozen. */
+/* *Freezes* the run in which a minor merge or warm_filters_step has just met damage, and all older
+ * runs: minor merges and the computing of filters skip them from now on. Returns false if too many
+ * runs are then frozen. */
 bool warm_runs_freeze(struct warm *warm);
 
 /* Does one step of the *major* merge, which moves the entries of all runs, and the rows of an
@@ -36,7 +40,8 @@ struct key_range;
 /* Allocates a *span*: a range of user keys that warm_span_step is to merge into the base. The
  * caller frees it. Returns NULL if memory is short. */
 struct warm_span *warm_span_new(const struct key_range *range);
-/* Allocates a span that covers all kept versions (tiers/kept.h). */
+/* Allocates a span that covers all the earlier versions of keys that the index keeps
+ * (tiers/kept.h). */
 struct warm_span *warm_span_new_kept(void);
 /* Merges the first part of the span into the base, and shrinks the span by that part. */
 int warm_span_step(struct warm *warm, struct warm_span *span, uint64_t bytes, bool *ret_is_done);

@@ -18,6 +18,9 @@
  * Items are copied unchanged, so a damaged item stays damaged. Only items of an earlier format are
  * decoded. A damaged block fails the merge, and its run is noted in `unreadable_run`. After any
  * failure the caller must abort the transaction.
+ *
+ * A *run* is a sorted sequence of entries, stored in blocks; newer runs override older ones. An
+ * *item* is a key's metadata, with its value or the value's location.
  */
 #include "warm/merge_range.h"
 
@@ -59,7 +62,8 @@ struct merge {
     uint64_t bytes;
 };
 
-/* Moves source `i` as warm_source_enter does, and deletes the entered block from the tree. */
+/* Moves source `i` to the block of its run at or after `key` (warm_source_enter), and deletes that
+ * block from the tree. The source goes on reading a copy. */
 static int source_enter(struct merge *merge, size_t i, const MDB_val *key, bool strictly_after)
 {
     assert(i < merge->n);
@@ -305,8 +309,9 @@ static int keys_move(struct merge *merge, struct warm_range *range)
                 return error;
             }
         }
-        /* Spill only when no rows of an earlier format are left. Blocks are read from copies, but a
-         * row may lie in a page that a spill frees. */
+        /* A spill writes the transaction's changed pages out early, and frees their memory. So
+         * spill only when no rows of an earlier format are left: blocks are read from copies, but a
+         * row may lie in such a page. */
         if (range->bytes > 2 * (uint64_t)WARM_SPILL_BYTES && merge->sources[ROWS].is_done) {
             error = warm_spill_if_due(merge->write);
             if (error) {
@@ -346,7 +351,8 @@ static int sources_merge(struct merge *merge, struct warm_range *range)
             }
         }
     }
-    /* The first blocks do not count, so that even the smallest step makes progress. */
+    /* The blocks entered so far do not count towards the byte limit, so that even the smallest
+     * limit allows progress. */
     merge->bytes = 0;
     error = keys_move(merge, range);
     if (error) {

@@ -1,4 +1,5 @@
-/* Merges a range of keys within the write transaction: see warm/merge.h. */
+/* Merges a range of keys from several runs (the sorted layers of the warm index) into the oldest of
+ * them, within the write transaction. See warm/merge.h. */
 #ifndef TIERS_WARM_MERGE_RANGE_H
 #define TIERS_WARM_MERGE_RANGE_H
 
@@ -10,9 +11,10 @@ struct warm_range {
     size_t end;      /* The entries come from the runs target + 1 to end - 1 */
     bool takes_rows; /* The rows of an earlier format are merged too */
     uint64_t bytes;  /* The merge stops after reading this many bytes, even within the range */
-    /* The merge also stops after this key, which has its space byte. May be NULL. */
+    /* The merge also stops after this key, whose first byte is its key space. May be NULL. */
     const MDB_val *pause;
-    const MDB_val *last; /* The last key of the range, with its space byte. NULL: no end */
+    /* The last key of the range; its first byte is its key space. NULL: no end. */
+    const MDB_val *last;
     /* In: the first key of the range. Out: the first key that was not merged, or the lowest
      * possible key if the range is done. */
     struct warm_name *progress;

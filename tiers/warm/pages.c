@@ -33,7 +33,8 @@ int warm_pages_damaged_at(const char *file, int line, struct warm_pages *pages, 
     }
     error_text_print(pages->error_text, pages->error_text_size,
                      "%s is damaged: page %" PRIu64 " %s%s", pages->name, page, what, site.text);
-    damage_site_note(file, line); /* For callers that write a message of their own */
+    /* Record the check's source location for callers that write their own error text. */
+    damage_site_note(file, line);
     return TIERS_CORRUPT;
 }
 

@@ -21,7 +21,8 @@ struct warm_pages {
     uint64_t bytes_read;
     char *error_text; /* Receives the description of a failure. May be NULL */
     size_t error_text_size;
-    bool text_names_check; /* A text about damage ends with the place of the failed check */
+    /* End each error text about damage with the source location of the failed check. */
+    bool text_names_check;
 };
 
 /* A node of a branch or leaf page; key and data point into it. */
@@ -48,8 +49,9 @@ int warm_pages_read(struct warm_pages *pages, void *bytes, size_t n, uint64_t of
  * older might pass for the newer. 0 or TIERS_CORRUPT. */
 int warm_pages_meta_choose(struct warm_pages *pages, const struct meta metas[2]);
 
-/* Sets file_pages, and checks that the last page in the meta page is possible for it. Some pages at
- * the end may never have been written. 0, TIERS_CORRUPT or TIERS_IO. */
+/* Sets file_pages, and checks that the meta page's last page number is plausible for a file of that
+ * length. The number may lie beyond the file, since pages at the end may never have been written.
+ * Returns 0, TIERS_CORRUPT or TIERS_IO. */
 int warm_pages_length_check(struct warm_pages *pages);
 
 /* Reads one page, and checks its number and kind. */

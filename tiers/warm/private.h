@@ -1,5 +1,10 @@
 /* The state of an open warm index and of its write transaction. Only the warm tier, the recovery
- * code in tiers/recover, and tests include this header. */
+ * code in tiers/recover, and tests include this header.
+ *
+ * A *run* is a sorted sequence of entries, stored in blocks; newer runs override older ones. The
+ * *base* is the oldest run. An *item* is a key's metadata, with its value or the value's location.
+ * A *kept version* is a replaced version of a key that the index still stores.
+ */
 #ifndef TIERS_WARM_PRIVATE_H
 #define TIERS_WARM_PRIVATE_H
 
@@ -56,28 +61,35 @@ struct warm {
         direct_fd;   /* The O_DIRECT descriptor of warm/direct_read.c; WARM_NOT_OPENED at first */
     bool is_checked; /* The whole file was checked at opening: see warm_checked */
     bool adds_up;    /* The digests matched the state hash at opening: see warm_adds_up */
-    bool has_damaged_pages;   /* The file has passed warm_check only with `is_lenient` */
+    /* Headers of overflow pages are damaged: the file has passed warm_check only with `is_lenient`.
+     */
+    bool has_damaged_pages;
     struct warm_scrub *scrub; /* The scrubber, which the mover thread owns, or NULL */
     uint64_t page_bytes;
     uint64_t map_bytes;
     _Atomic uint64_t commits;  /* Commits since the opening: see warm_read_refresh */
-    atomic_bool compresses;    /* Set by warm_compression_begin */
-    atomic_bool may_have_runs; /* Set by warm_runs_begin */
-    atomic_bool may_be_wide;   /* Set by warm_wide_begin */
+    atomic_bool compresses;    /* Values may be stored compressed; set by warm_compression_begin */
+    atomic_bool may_have_runs; /* The index may use the format with runs; set by warm_runs_begin */
+    atomic_bool may_be_wide;   /* Blocks may take several pages; set by warm_wide_begin */
     atomic_bool may_overwrite; /* Unreadable keys may be overwritten: see warm_overwrite_allow */
-    atomic_bool has_peers;     /* warm_overwrite_allow was last called with false */
-    atomic_bool is_inexact;    /* An unreadable item was overwritten: see warm_is_inexact */
-    atomic_bool is_cached;     /* The pages seem to be in memory: see warm_cached_set */
+    /* Other nodes have a copy of the state: warm_overwrite_allow was last called with false. */
+    atomic_bool has_peers;
+    /* The state hash may be wrong, as after an unreadable item was overwritten: see
+     * warm_is_inexact. */
+    atomic_bool is_inexact;
+    atomic_bool is_cached; /* The pages seem to be in memory: see warm_cached_set */
     /* Set before a tree's first long key is committed, and never cleared. */
     atomic_bool has_long_keys[WARM_TREES];
     struct warm_dictionaries dictionaries;
     /* Only the thread of the write transaction uses the fields from here to the mutex. */
     bool dictionaries_due; /* The next commit must write the row of the dictionaries */
-    bool has_vital;        /* The file with copies of pages may exist: see warm/vital.h */
+    /* The file with backup copies of LMDB's most important pages (warm/vital.h) may exist. */
+    bool has_vital;
     struct warm_encoder encoder;
     struct warm_sweep_state sweep_state;
-    /* A table indexed by the hash of a key. Holds the low bits of the last transaction that has
-     * changed such a key other than by a flush. See warm/put.c. */
+    /* A table indexed by the hash of a key. Each slot has the low bits of the id of the last
+     * transaction that changed one of its keys other than by a flush. warm/put.c uses it to tell
+     * whether a cached summary of an item is still valid. */
     uint32_t *last_changes;
     size_t n_frozen; /* Number of oldest runs that minor merges skip: see warm_runs_freeze */
     /* Id of the run in which the last merge or filter step met damage. 0: unknown. */
@@ -90,7 +102,7 @@ struct warm {
      * the writing thread changes them, except that readers report a range of tombstones. */
     pthread_mutex_t mutex;
     struct warm_runs *runs;
-    struct warm_runs *runs_coming; /* The list of a commit that is under way, or NULL */
+    struct warm_runs *runs_coming; /* The list of runs of a commit that is under way, or NULL */
     struct tiers_position position;
     struct warm_usage usage; /* Here `cold_keys` includes kept versions */
     struct warm_kept kept;
@@ -130,9 +142,12 @@ struct warm_write {
     uint64_t next_segment;
     uint64_t format;
     struct warm_sweep_state sweep_state;
-    /* Change of warm_totals.sum in rows that the scrubber has already passed. */
+    /* The change of the checksum over all rows (warm_totals.sum), in rows that the scrubber has
+     * already passed. The commit adds it to the scrubber's own sum. */
     uint64_t passed_sum;
-    uint64_t changed_bytes; /* Estimated bytes changed since the last spill (warm/spill.h) */
+    /* Estimated bytes changed since the last spill, an early write of changed pages (warm/spill.h).
+     */
+    uint64_t changed_bytes;
     uint64_t spilled_bytes; /* Estimated bytes changed before the last spill */
     enum warm_cause cause;
     /* The disk was nearly full when the transaction began. By the time of a failure, space may be
@@ -190,8 +205,8 @@ int warm_run_trees_open(struct warm *warm, MDB_txn *txn, unsigned flags);
 
 /* Returns the view of the snapshot. Call it between warm_read_begin and warm_read_end. */
 struct warm_view *warm_read_view(struct warm_read *read);
-/* Takes the folios of an inline value out of the resident set. The page cache keeps them, and
- * pointers into them stay valid. */
+/* Removes the pages of a value in LMDB's map from the process's resident set. The page cache keeps
+ * them, and pointers into them stay valid. */
 void warm_unmap(struct warm_view *view, const void *value, size_t value_len);
 
 /* Like warm_error, for errors within this transaction. If a full disk or a
@@ -206,8 +221,9 @@ int warm_write_error_at(const struct warm_write *write, int lmdb_error, const ch
 int warm_transaction_begin(struct warm *warm, struct warm_write **ret_write);
 /* Completes the new run, and adds it to the list. Call it before the commit. */
 int warm_run_end(struct warm_write *write);
-/* Updates the live weight and the movable bytes when an entry becomes (`sign` 1) or ceases to be
- * (-1) the newest of its key. */
+/* Updates two totals when an entry becomes (`sign` 1) or ceases to be (-1) the newest of its key:
+ * the estimated size of all newest entries, and the bytes of values that could move to the cold
+ * tier. */
 void warm_live_count(struct warm_write *write, const struct warm_entry *entry,
                      const struct warm_item *item, int sign);
 
@@ -220,13 +236,13 @@ int warm_kept_put(const struct warm_write *write);
  * in a format that has it. */
 int warm_kept_load(struct warm *warm, MDB_txn *txn);
 
-/* Counts a live record: an item points to it now. If the segment has no row yet, one is made; the
- * caller may put it later in the transaction. */
+/* Counts a cold record as live in its segment, because an item now points to it. If the segment has
+ * no row yet, one is made; the caller may set the segment's size later in the transaction. */
 int warm_segment_live_add(struct warm_write *write, const struct cold_location *location);
 /* Subtracts a live record, because the item that pointed to it is gone. If the segment's row did
  * not count the record, this call or the commit fails with TIERS_CORRUPT. */
 int warm_segment_live_remove(struct warm_write *write, const struct cold_location *location);
-/* Writes the pending changes into the rows. Call it before the commit. */
+/* Writes the buffered `changes` into the rows of their segments. Call it before the commit. */
 int warm_segment_changes_put(struct warm_write *write);
 
 /* Sets the fields of `usage` that are computed from LMDB's trees and from the list of runs. */

@@ -10,6 +10,9 @@
  * A flushed record may carry a summary of the old item (struct record_former), so that the index is
  * read at most once for each write. The summary is valid unless other work, such as a demotion, has
  * changed the key since. A table indexed by the hash of the key tells that.
+ *
+ * An *item* is a key's metadata, with its value or the value's location. A *run* is a sorted
+ * sequence of entries, stored in blocks; newer runs override older ones.
  */
 #include "base/array.h"
 #include "record/record.h"
@@ -315,7 +318,7 @@ static int key_change(struct warm_write *write, enum tiers_space space, const vo
     warm_name_set(name, space, bytes, key_len);
     const MDB_val key = warm_name_key(name);
     struct old old;
-    /* A new index is being filled in key order, so there is no old item. */
+    /* `fills`: this transaction fills a new index in key order, so there is no old item. */
     const bool fills = write->appender.run != &write->run;
     const bool hides = flushed != NULL && tiers_record_is_hidden(flushed);
     const struct record_former former =

@@ -3,6 +3,9 @@
  * A warm_read keeps its LMDB transaction and renews it, which needs no system call. With MDB_NOTLS
  * a transaction belongs to its warm_read, not to a thread; one thread uses it at a time. Pointers
  * in items are valid until the snapshot ends.
+ *
+ * An *item* is a key's metadata, with its value or the value's location. A *run* is a sorted
+ * sequence of entries, stored in blocks; newer runs override older ones.
  */
 #include "warm/private.h"
 
@@ -84,8 +87,8 @@ int warm_read_begin(struct warm_read *read)
     struct warm_view *view = &read->view;
     assert(!read->begun);
     assert(view->batch == NULL);
-    /* Retry if a commit replaces the list of runs in between. The limit ends the loop if another
-     * program changes the file. */
+    /* Retry if a commit replaces the list of runs after the LMDB transaction begins, but before
+     * runs_take. The limit ends the loop if another program changes the file. */
     for (unsigned tries = 0; tries < BEGIN_TRIES_MAX; tries++) {
         int rc;
         if (view->txn == NULL) {
@@ -175,8 +178,9 @@ bool warm_read_has_kept(const struct warm_read *read)
     return read->view.runs->has_kept;
 }
 
-/* Gets the item, and summarizes it for a later flush. The summary is unknown if the item does not
- * lie in a block, or if its segment id does not fit into struct record_former. */
+/* Gets the key's item, and a summary of it that saves a later flush the same look-up. The summary
+ * is RECORD_FORMER_UNKNOWN if the item does not lie in a block, or if its segment id does not fit
+ * into struct record_former. */
 int warm_get_former(struct warm_read *read, enum tiers_space space, const void *key, size_t key_len,
                     struct warm_item *ret_item, struct record_former *ret_former)
 {
@@ -343,7 +347,7 @@ int warm_next_readable(struct warm_read *read, enum tiers_space space, const voi
     return error;
 }
 
-/* Reads up to `n_max` rows into the array. */
+/* Reads up to `n_max` rows of the tree "segments", one for each cold segment, into `segments`. */
 static int segments_collect(struct warm *warm, MDB_txn *txn, struct warm_segment *segments,
                             size_t n_max, size_t *ret_n)
 {

@@ -8,6 +8,8 @@
  *
  * The answer is a guess: a page may leave memory before its use. Malformed pages count as absent.
  * The real look-up is always LMDB's.
+ *
+ * A *run* is a sorted sequence of entries, stored in blocks; newer runs override older ones.
  */
 #include "base/number.h"
 #include "warm/batch.h"
@@ -49,7 +51,8 @@ static bool pages_are_there(const struct lookup *lookup, uint64_t page, size_t n
     return true;
 }
 
-/* Whether the page was in memory when this epoch first asked about its block. */
+/* Whether the page is in memory, according to the cached answer for its block of BLOCK_PAGES pages.
+ * Asks the kernel if the cache has no answer from this epoch. */
 static bool block_resident(const struct lookup *lookup, uint64_t page)
 {
     uint64_t block = page / BLOCK_PAGES;
@@ -127,8 +130,9 @@ static bool key_resident(struct warm_view *view, struct lookup *lookup, enum war
     return false;
 }
 
-/* Whether the pages of `data` are in memory. Data of more than BLOCK_PAGES pages counts as absent,
- * because a reader thread copies it anyway. */
+/* Whether the pages of `data` are in memory. With `without_values`, only its first page counts.
+ * Otherwise data of more than BLOCK_PAGES pages counts as absent, because such long values are
+ * copied by a background thread anyway. */
 static bool data_resident(const struct lookup *lookup, const MDB_val *data)
 {
     const size_t at = (size_t)((unsigned char *)data->mv_data - lookup->map);
@@ -154,7 +158,8 @@ static bool row_resident(struct warm_view *view, struct lookup *lookup, enum war
            (warm_table_get(view, tree, key, &data) != 0 || data_resident(lookup, &data));
 }
 
-/* Whether the two blocks that warm_gap_check would read around `from` are in memory. */
+/* Whether the run's blocks before and after the key `from` are in memory. If a key falls between
+ * two blocks, warm_gap_check reads both, to rule out damage. */
 static bool gap_resident(struct warm_view *view, const struct lookup *lookup, const MDB_val *from)
 {
     struct warm_gap gap;

@@ -18,8 +18,9 @@
 #define WARM_META_FORMAT       "format"
 #define WARM_META_POSITION     "position"
 #define WARM_META_NEXT_SEGMENT "next_segment"
-#define WARM_META_INEXACT      "inexact" /* An empty row that marks the index: see warm_is_inexact */
-#define WARM_META_LONG_KEYS    "long_keys" /* The number of long keys */
+/* An empty row; if present, the state hash may be wrong: see warm_is_inexact. */
+#define WARM_META_INEXACT   "inexact"
+#define WARM_META_LONG_KEYS "long_keys" /* The number of long keys */
 
 #define WARM_NUMBER_ROW_BYTES       16
 #define WARM_POSITION_ROW_BYTES     32

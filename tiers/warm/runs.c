@@ -1,5 +1,8 @@
 /* Copies, changes, loads and stores the list of runs, and selects the runs that may contain a key.
- * See warm/runs.h. */
+ * See warm/runs.h.
+ *
+ * A *run* is a sorted sequence of entries, stored in blocks; newer runs override older ones.
+ */
 #include "warm/runs.h"
 
 #include "base/damage_site.h"
@@ -88,7 +91,8 @@ void warm_runs_tidy(struct warm_runs *runs)
     }
 }
 
-/* Returns how often the major merge has passed the key, when it is at this position. */
+/* Returns how often the major merge has passed `key`, as of `progress`. That merge cycles through
+ * all keys, and moves them into the base, the oldest run. */
 static uint64_t passes(const struct warm_merge_progress *progress, const MDB_val *key)
 {
     const MDB_val next = warm_name_key(&progress->next);

@@ -22,8 +22,8 @@
 #define WARM_META_RUNS "runs"
 #define WARM_RUNS_MAX  48
 
-/* The progress of the major merge (warm/merge.h) since the opening. All zeros: the merge has not
- * begun. */
+/* The progress of the major merge (warm/merge.h), which cycles through all keys and moves them into
+ * the base. Counted since the index was opened. All zeros: the merge has not begun. */
 struct warm_merge_progress {
     uint64_t rounds;
     struct warm_name next; /* The next key to merge */
@@ -34,7 +34,8 @@ struct warm_run {
     uint8_t into;     /* Id of the run into which this run is being merged, or 0. Not stored */
     bool is_filtered; /* `filter` has all keys of the run. Not stored */
     uint64_t entries;
-    uint64_t weight;            /* Sum of warm_entry_weight over all entries */
+    /* The run's estimated size in bytes: the sum of warm_entry_weight over all entries. */
+    uint64_t weight;
     struct warm_filter *filter; /* The Bloom filter. NULL for the base */
     uint64_t file_check;        /* Checksum of the filter's file (warm/filter_file.h), or 0 */
 };
@@ -43,8 +44,9 @@ struct warm_totals {
     uint64_t keys, long_keys, system_keys; /* Numbers of keys, as in struct warm_usage */
     uint64_t rows;                         /* Number of rows of an earlier format */
     uint64_t live_weight;                  /* Weight of the entries in runs that are not garbage */
-    uint64_t movable_bytes; /* Bytes that demoting the values of these entries would free */
-    uint64_t next_value;    /* Counter for the keys of the tree "values": the last key used */
+    /* Bytes that moving the values of all non-garbage entries to the cold tier would free. */
+    uint64_t movable_bytes;
+    uint64_t next_value; /* Counter for the keys of the tree "values": the last key used */
     /* The sum of the digests of earlier-format rows, the checksums of all blocks, and the keys of
      * the tree "values". A full check recomputes it to detect lost rows. */
     uint64_t sum;
@@ -53,7 +55,8 @@ struct warm_totals {
 struct warm_runs {
     atomic_uint references;
     size_t transaction; /* LMDB's id of the transaction that this list describes */
-    bool has_kept;      /* Some kept version is in the cold tier. Not stored */
+    /* Some earlier version of a key (tiers/kept.h) has its value in the cold tier. Not stored. */
+    bool has_kept;
     struct warm_totals totals;
     size_t n;
     struct warm_run runs[WARM_RUNS_MAX]; /* The oldest first */
@@ -65,7 +68,8 @@ struct warm_runs {
 struct warm_runs *warm_runs_copy(const struct warm_runs *runs);
 void warm_runs_release(struct warm_runs *runs); /* NULL is ignored */
 
-/* Whether a minor merge still adds keys to the run at index `place`. */
+/* Whether the run at index `place` is the target of an unfinished minor merge (warm/merge.h), and
+ * so still gains keys from newer runs. */
 static inline bool warm_runs_is_target(const struct warm_runs *runs, size_t place)
 {
     return place + 1 < runs->n && runs->runs[place + 1].into == runs->runs[place].id;

@@ -12,6 +12,10 @@
  * A damaged value is reported through a callback, and the step goes on. A damaged block or item
  * fails the step with TIERS_CORRUPT, unless warm_scrub_tolerate was called. A damaged branch or
  * leaf page always fails it.
+ *
+ * A *run* is a sorted sequence of entries, stored in blocks; newer runs override older ones. An
+ * *item* is a key's metadata, with its value or the value's location. A *kept version* is a
+ * replaced version of a key that the index still stores.
  */
 #include "warm/scrub.h"
 
@@ -63,8 +67,8 @@ struct warm_scrub {
     struct warm_scrub_piece piece;
     warm_scrub_damaged damaged; /* Called for each damaged value. May be NULL */
     void *context;
-    /* Whether damaged blocks and items are tolerated, and whether one was met. After that, the sum
-     * is not compared. */
+    /* `tolerates`: damaged blocks and items do not fail a step. `has_tolerated`: such damage was
+     * met, so the running sum is no longer compared with the stored sum. */
     bool tolerates, has_tolerated;
     bool lacks_rows; /* Rows of the tree "values" may be damaged or missing */
     uint64_t n_items_damaged;
@@ -95,8 +99,8 @@ int warm_uncached_open(const char *path, void *page, size_t page_bytes)
     return file_open(AT_FDCWD, path, O_RDONLY, 0);
 }
 
-/* Allocates a scrubber, or a wiper with `wipes`, and opens a descriptor of its own for LMDB's file.
- */
+/* Allocates a scrubber, and opens a descriptor of its own for LMDB's file. With `wipes`, it is a
+ * *wiper*: it zeroes the unused bytes of pages, and checks no values. */
 static int scrub_open(struct warm *warm, bool wipes, struct warm_scrub **ret_scrub)
 {
     struct warm_scrub *scrub = calloc(1, sizeof(*scrub));
@@ -306,7 +310,7 @@ static int tolerate_if_allowed(struct warm_scrub *scrub, int error)
     return 0;
 }
 
-/* Whether a newer run hides the item that is being checked, as it does after a repair. */
+/* Whether a newer run has replaced the item that is being checked, as after a repair. */
 static bool is_garbage(const struct warm_scrub *scrub, enum tiers_space space, const MDB_val *key)
 {
     struct warm_read *read = NULL;
@@ -329,8 +333,8 @@ static int item_check(struct warm_scrub *scrub, uint64_t number, enum tiers_spac
                       const MDB_val *key, const MDB_val *data, uint64_t *sum)
 {
     struct warm_item item;
-    /* Also check that an item of the kept space is a kept version, because no checksum covers the
-     * space byte in a row of the tree "values". */
+    /* Also check that an item in WARM_SPACE_KEPT has `until` set, as every kept version does. In a
+     * row of the tree "values", no checksum covers the byte that gives the key space. */
     if (warm_item_decode(key, data, &item) != 0 || (space == WARM_SPACE_KEPT && item.until == 0)) {
         scrub->n_items_damaged++;
         return tolerate_if_allowed(
@@ -385,8 +389,8 @@ static int entry_check(struct warm_scrub *scrub, uint64_t number, const struct w
     return error;
 }
 
-/* Checks a block and its items, and adds its checksum to *sum. A damaged name is never tolerated,
- * because look-ups could miss the block. */
+/* Checks a block and its items, and adds its checksum to *sum. Damage to `name`, the block's LMDB
+ * key, is never tolerated, because look-ups could miss the block. */
 static int scrubbed_block_check(struct warm_scrub *scrub, uint64_t number, const MDB_val *name,
                                 const MDB_val *data, uint64_t *sum)
 {

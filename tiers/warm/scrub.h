@@ -18,6 +18,9 @@
  *
  * Runs on the mover thread between two write transactions. Nobody else changes the file, so that it
  * needs no snapshot.
+ *
+ * A *run* is a sorted sequence of entries, stored in blocks; newer runs override older ones. An
+ * *item* is a key's metadata, with its value or the value's location.
  */
 #ifndef TIERS_WARM_SCRUB_H
 #define TIERS_WARM_SCRUB_H
@@ -63,8 +66,8 @@ void warm_scrub_tolerate(struct warm_scrub *scrub, warm_scrub_hidden hidden);
  * and TIERS_NO_MEMORY. */
 int warm_scrub_step(struct warm_scrub *scrub, uint64_t bytes, struct warm_scrub_piece *ret_piece);
 
-/* Returns the description of the last damage or failure, which names the file and the page. For
- * damage, the text ends with the place of the check that has found it. */
+/* Returns the description of the last damage or failure, which names the file and any page
+ * concerned. For damage, the text ends with the source location of the check that has found it. */
 const char *warm_scrub_error_text(const struct warm_scrub *scrub);
 
 /* Whether the current pass has already checked this row, which must exist. The write transaction

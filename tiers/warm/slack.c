@@ -21,8 +21,9 @@
 #define PAGE_DIRTY      0x10
 #define PAGE_LINK_BYTES sizeof(uintptr_t)
 
-/* Changes the only page of the main tree, and finds the address of its buffer: the highest node
- * ends where the page ends. Returns an error of LMDB. */
+/* Changes the only page of the main tree, and sets *ret_page to the buffer in which LMDB holds it.
+ * The address follows from the last node in memory, which ends where the page ends. Returns an
+ * error of LMDB. */
 static int page_change(struct warm *warm, MDB_txn *txn, unsigned char **ret_page)
 {
     MDB_stat stat;

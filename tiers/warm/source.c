@@ -11,6 +11,8 @@
  * The kernel's own read-ahead is off, because look-ups need single pages, and the blocks of a run
  * may lie anywhere in the file. So a source prefetches its next blocks itself. The more blocks it
  * has read, the more it prefetches.
+ *
+ * A *run* is a sorted sequence of entries, stored in blocks; newer runs override older ones.
  */
 #include "warm/source.h"
 
@@ -114,7 +116,8 @@ static int block_enter(struct warm_source *source, struct warm_view *view, bool 
         return warm_block_next(&source->block, &source->name, &source->entry);
     }
     error = warm_block_seek(&source->block, &key, &source->name, &source->entry);
-    /* The block's name is above the key, so the block must have an entry above the key. */
+    /* The block's name, which has its last key, is above `key`. So the block is damaged if it has
+     * no entry above `key`. */
     if (error == TIERS_NOT_FOUND) {
         return DAMAGE_FOUND(TIERS_CORRUPT);
     }

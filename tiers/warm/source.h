@@ -1,6 +1,10 @@
 /* A *source* iterates in key order over the entries of one run, or over the rows of an earlier
  * format. Walks and merges have one source for each run. The errors are those of warm/find.h, but
- * the end is no error: it sets `is_done`. A source belongs to one thread. */
+ * the end is no error: it sets `is_done`. A source belongs to one thread.
+ *
+ * A *run* is a sorted sequence of entries, stored in blocks; newer runs override older ones. A
+ * block's *name*, its LMDB key, is the id of its run followed by its last key.
+ */
 #ifndef TIERS_WARM_SOURCE_H
 #define TIERS_WARM_SOURCE_H
 
@@ -27,7 +31,8 @@ struct warm_source {
 void warm_source_begin(struct warm_source *source, uint8_t run);
 /* Positions the source. With `strictly_after`, moves to the first entry above `key`. Otherwise
  * moves to the start of the first block that ends at or after `key`, so the entry may be below
- * `key`. Among rows, which have no blocks, it then moves to the first row at or after `key`. */
+ * `key`. A source of rows has no blocks: without `strictly_after`, it moves to the first row at or
+ * after `key`. */
 int warm_source_enter(struct warm_source *source, struct warm_view *view, const MDB_val *key,
                       bool strictly_after);
 

@@ -30,9 +30,10 @@ struct cold_dictionary *warm_dictionary_newest(const struct warm *warm);
 
 /* Drops the values that were gathered for a training. */
 void warm_samples_forget(struct warm *warm);
-/* Starts to *retire* all dictionaries if one of them has no row of sample keys (warm/purge.h). New
- * frames then use no dictionary, and a pass is scheduled to rewrite the frames that do. A restart
- * forgets this state. The errors are those of warm_read_begin. */
+/* Starts to *retire* all dictionaries if one of them may hold pieces of purged values: it has no
+ * row that lists the keys that trained it (warm/purge.h). New values are then compressed without a
+ * dictionary, and a pass is scheduled to rewrite the values that use one. A restart forgets this
+ * state. The errors are those of warm_read_begin. */
 int warm_dictionaries_retire_if_needed(struct warm *warm);
 bool warm_dictionaries_are_retiring(const struct warm *warm);
 /* Removes all dictionaries. Call it only when no run of any snapshot needs them. The next pass

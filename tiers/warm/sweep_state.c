@@ -1,5 +1,6 @@
-/* Updates, loads and stores the sums of value sizes and the progress of the sweep. See
- * warm/sweep_state.h. Runs on the thread that has the write transaction. */
+/* Updates, loads and stores the sums of value sizes, and the progress of the sweep: the background
+ * pass that counts and compresses values. See warm/sweep_state.h. Runs on the thread that has the
+ * write transaction. */
 #include "warm/sweep_state.h"
 
 #include "base/bytes.h"

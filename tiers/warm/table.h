@@ -3,6 +3,8 @@
  *
  * The functions return an error of LMDB. Their results point into LMDB's memory map, and are valid
  * until the next write. A call is faster if its key is near the previous key.
+ *
+ * An *item* is a key's metadata, with its value or the value's location.
  */
 #ifndef TIERS_WARM_TABLE_H
 #define TIERS_WARM_TABLE_H
@@ -25,11 +27,14 @@ struct warm_view {
     bool is_fresh[WARM_TREES];       /* The cursor belongs to the present snapshot */
     struct warm_direct_pages
         *direct; /* Blocks read without the page cache (warm/direct_read.h), or NULL */
-    struct warm_finger *finger; /* End of the last look-up (warm/find.h), or NULL */
-    /* Results of a batch (warm/batch.h), or NULL. Freed with the snapshot. */
+    /* Where the last look-up ended, to speed up the next one (warm/find.h), or NULL. */
+    struct warm_finger *finger;
+    /* The results of looking several keys up in advance (warm/batch.h), or NULL. Freed with the
+     * snapshot. */
     struct warm_batch *batch;
-    /* Reads skip damaged blocks, and do not check gaps (warm/gaps.h). This serves
-     * recover/readable.h, which detects losses by counting the entries of each run. */
+    /* Reads skip damaged blocks, and do not check whether damage hides a block (warm/gaps.h). So
+     * they may return outdated items. A salvage, for example, sets this flag and detects the losses
+     * itself (recover/readable.h). */
     bool skips_damage;
     bool duplicates_differ; /* A row that was read differs from its duplicate (warm/duplicates.h) */
     /* The pairs of leaves that warm/gaps.c has checked, each hashed with the transaction id. */

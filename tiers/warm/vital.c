@@ -71,7 +71,8 @@ static const struct part parts[] = {
     {.tree = WARM_SEGMENTS_TREE},
     {.tree = WARM_SYSTEM_TREE},
     {WARM_BLOCKS_TREE, {1, {WARM_DUPLICATE_RUN}}, {1, {0xFF}}},
-    /* Duplicates with long names, reached through their first links (warm/long_keys.h) */
+    /* Second copies of blocks whose keys exceed LMDB's limit. The range has their rows in the root
+     * of the trie (warm/long_keys.h); tree_want follows the links from there. */
     {WARM_BLOCKS_TREE, {9, {0xFF, [8] = WARM_DUPLICATE_RUN}}, {8, {0xFF, [7] = 1}}},
     {.tree = WARM_VALUES_TREE, .from = {1, {WARM_DUPLICATE_VALUE >> 56}}},
     {.tree = NULL}};
@@ -346,8 +347,8 @@ static bool vital_write(struct warm *warm, const char *directory, bool checks)
     return is_saved;
 }
 
-/* Updates the file, or removes it. Until warm_overwrite_allow tells whether the node has peers, an
- * existing file is kept up to date. */
+/* Updates the file "vital", or removes it if the node has peers or the update fails. Until
+ * warm_overwrite_allow tells whether the node has peers, an existing file is kept up to date. */
 void warm_vital_save(struct warm *warm, bool checks)
 {
     char path[WARM_PATH_BYTES];

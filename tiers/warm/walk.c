@@ -7,6 +7,9 @@
  * 3. If that entry is a deletion, skip it, and repeat step 2.
  *
  * If a source fails, the walk remembers it, so that the caller can skip its damaged block.
+ *
+ * A *run* is a sorted sequence of entries, stored in blocks; newer runs override older ones. A
+ * *source* is an iterator over one run.
  */
 #include "warm/walk.h"
 

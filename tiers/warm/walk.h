@@ -1,6 +1,10 @@
 /* Iterates over the keys of a space in order. It merges all runs and rows of a snapshot, and leaves
  * out replaced and deleted entries. The errors are those of warm/find.h, and TIERS_NO_MEMORY. A
- * walk belongs to one thread. */
+ * walk belongs to one thread.
+ *
+ * A *run* is a sorted sequence of entries, stored in blocks; newer runs override older ones. A
+ * *source* is an iterator over one run.
+ */
 #ifndef TIERS_WARM_WALK_H
 #define TIERS_WARM_WALK_H
 
@@ -8,7 +12,8 @@
 
 /* The state of an iteration. It starts zeroed. */
 struct warm_walk {
-    struct warm_source *sources; /* One for each run, oldest first */
+    /* One iterator for each run, oldest first, after one for any rows of an earlier format. */
+    struct warm_source *sources;
     size_t n, n_max;
     uint64_t present;      /* A bit for each source that is at `name`. 0: the next call must seek */
     struct warm_name name; /* The key that was returned last */

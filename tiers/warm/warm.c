@@ -13,6 +13,11 @@
  * 6. Sync the directory.
  *
  * Damage fails a step with TIERS_CORRUPT. warm_error translates all errors of LMDB.
+ *
+ * A *run* is a sorted sequence of entries, stored in blocks; newer runs override older ones. An
+ * *item* is a key's metadata, with its value or the value's location. The *mover* is the background
+ * thread that writes the index. The *state hash* is the stored sum of the digests (hashes) of all
+ * keys.
  */
 #include "base/bytes.h"
 #include "base/damage_site.h"
@@ -136,7 +141,8 @@ int warm_usage_measure(const struct warm_view *view, struct warm_usage *usage)
     const uint64_t weight = runs->runs[0].weight + newer;
     const double bytes_per_weight = weight > 0 ? (double)usage->block_bytes / (double)weight : 0;
     usage->newer_bytes = (uint64_t)((double)newer * bytes_per_weight);
-    /* live_weight may exceed the weight, because overwritten unreadable items still count as live
+    /* `live_weight`, the estimated size of the current entries, may exceed `weight`, that of all
+     * entries. The reason is that an unreadable item is not subtracted when it is overwritten
      * (warm_is_inexact). */
     usage->garbage_bytes =
         (uint64_t)((double)(weight - number_least(totals->live_weight, weight)) * bytes_per_weight);
@@ -230,9 +236,9 @@ static int environment_create(struct warm *warm, const char *directory, uint64_t
     return 0;
 }
 
-/* Extends the file to its claimed length. Reading a page beyond the end would crash the process;
- * zeros only count as damage. Even a healthy file may lack pages at its end, if one transaction
- * took and freed them. */
+/* Extends the file to the length that its meta page states. Reading a page beyond the end would
+ * crash the process; zeros only count as damage. Even a healthy file may lack pages at its end, if
+ * one transaction took and freed them. */
 static int file_pad(struct warm *warm, const char *directory, char *error_text,
                     size_t error_text_size)
 {
@@ -548,7 +554,7 @@ static int names_sync(const char *directory, char *error_text, size_t error_text
     return warm_error(cause);
 }
 
-/* Adds up the rows of the segments. */
+/* Adds up the live records and bytes of all cold segments, into `warm->usage`. */
 static int cold_usage_load(struct warm *warm, MDB_txn *txn)
 {
     MDB_cursor *cursor = NULL;
@@ -879,7 +885,8 @@ int warm_open_damaged(const char *directory, struct warm **ret_warm, char *error
 {
     const int error =
         index_open(directory, 0, UINT64_MAX, OPEN_UNREAD, ret_warm, error_text, error_text_size);
-    /* A caller without an error text takes the note itself. */
+    /* Append the source location of the failed check. Without an error text, leave it for the
+     * caller's damage_site_take. */
     if (error == TIERS_CORRUPT && error_text != NULL) {
         (void)warm_damage_site_append(error_text, error_text_size);
     }
@@ -923,8 +930,8 @@ void warm_overwrite_allow(struct warm *warm, bool is_allowed)
     warm->has_peers = !is_allowed;
 }
 
-/* Refuses while rows of an earlier format exist, because only an entry in a new run can supersede a
- * damaged item. */
+/* Decides whether a key may be changed although its old item is unreadable. Refuses while rows of
+ * an earlier format exist, because only an entry in a new run can supersede a damaged item. */
 bool warm_overwrites(struct warm *warm, enum tiers_space space, int error)
 {
     struct warm_usage usage;
@@ -985,8 +992,9 @@ void warm_usage(struct warm *warm, struct warm_usage *ret_usage)
     ret_usage->file_bytes = file_bytes(warm);
 }
 
-/* Counts the blocks that the file system has allocated, not the number of the last page. If one
- * transaction takes and frees a page, the page was never written. */
+/* Returns the file's allocated bytes that no tree uses. Asks the file system for the allocated
+ * size, because LMDB's last page number may overstate it: a page that one transaction takes and
+ * frees is never written. */
 uint64_t warm_free_bytes(struct warm *warm)
 {
     struct warm_usage usage;

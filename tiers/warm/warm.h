@@ -73,7 +73,8 @@ struct warm_kept {
     uint64_t n, n_cold;
     uint64_t bytes;       /* Size of their inline values or cold records */
     uint64_t index_bytes; /* Size of their keys and encoded items */
-    /* The highest `until` of any version that was kept, and of any that was given up. */
+    /* `until_max` is the highest warm_item.until (the replacing revision) of any version kept so
+     * far. `lost_until` is the highest of any kept version that was given up. */
     uint64_t until_max, lost_until;
 };
 
@@ -88,12 +89,14 @@ struct warm_usage {
     uint64_t cold_live_bytes; /* Size of the cold records that keys and kept versions point to */
     uint64_t index_bytes; /* used_bytes without garbage, and without values that could be demoted */
     uint64_t block_bytes; /* The part of used_bytes in the blocks of all runs */
-    uint64_t newer_bytes; /* Estimated part of block_bytes in runs other than the base */
+    uint64_t newer_bytes; /* Estimated part of block_bytes in all runs except the oldest */
     uint64_t garbage_bytes; /* Estimated part of block_bytes in replaced and deleted entries */
     uint64_t filter_bytes;  /* Memory of the Bloom filters */
     uint64_t rows;          /* Keys in an earlier format */
     size_t runs;            /* Number of runs. 0: the index has only an earlier format */
-    struct warm_sums sums;  /* Too low until the sweep has counted an index of an earlier release */
+    /* In an index of an earlier release, too low until a background pass (warm/sweep.h) has counted
+     * all values. */
+    struct warm_sums sums;
 };
 
 struct warm_segment {
@@ -111,9 +114,9 @@ struct warm_segment {
  */
 int warm_open(const char *directory, uint64_t map_bytes, uint64_t check_bytes_max,
               struct warm **ret_warm, char *error_text, size_t error_text_size);
-/* Takes this thread's note of the check that has found damage (base/damage_site.h), appends it to
- * the message in `error_text`, and returns it. Call it after TIERS_CORRUPT from warm_open.
- * `error_text` may be NULL. */
+/* Appends the source location at which this thread has last found damage (base/damage_site.h) to
+ * `error_text`, which may be NULL. Returns that location, and clears the thread's record of it.
+ * Call it after TIERS_CORRUPT from warm_open. */
 struct damage_site warm_damage_site_append(char *error_text, size_t error_text_size);
 /* Opens an index for which warm_open has returned TIERS_CORRUPT. Succeeds if only blocks or items
  * are damaged, and LMDB's trees are sound. */
@@ -121,7 +124,8 @@ int warm_open_tolerant(const char *directory, uint64_t map_bytes, uint64_t check
                        struct warm **ret_warm);
 void warm_close(struct warm *warm);
 /* Whether the digests of all items added up to the state hash at opening. If not, keys are lost.
- * True if the file was too large to check. */
+ * Also true if they were not compared: the file was too large, or is known to be damaged or
+ * inexact. */
 bool warm_adds_up(const struct warm *warm);
 /* Sets whether a user key may be changed although its old item is unreadable, as on a node without
  * peers. The index then also keeps duplicates of important rows (warm/duplicates.h). Any thread may
@@ -136,7 +140,8 @@ bool warm_is_inexact(const struct warm *warm);
 /* Whether the whole file was checked at opening, or was new. */
 bool warm_checked(const struct warm *warm);
 
-/* Gets the position as of the last commit. Any thread may call it. */
+/* Gets the position (log index, revision and state hash) as of the last commit. Any thread may call
+ * it. */
 void warm_position(struct warm *warm, struct tiers_position *ret_position);
 /* Gets the sizes and counts as of the last commit. Any thread may call it. */
 void warm_usage(struct warm *warm, struct warm_usage *ret_usage);
@@ -151,15 +156,16 @@ uint64_t warm_disk_free_bytes(const struct warm *warm);
  * refuse the index. Major merges move the existing rows into the runs: see warm/merge.h. Any thread
  * may call it. */
 void warm_runs_begin(struct warm *warm);
-/* Allows wide blocks (warm/block.h) in later runs. Once one is written, releases up to 0.4 refuse
- * the index. Any thread may call it. */
+/* Allows *wide* blocks, which take several pages (warm/block.h), in later runs. Once one is
+ * written, releases up to 0.4 refuse the index. Any thread may call it. */
 void warm_wide_begin(struct warm *warm);
 /* Whether warm_runs_begin still needs a transaction to take effect. Any thread may call it. */
 bool warm_runs_due(struct warm *warm);
 /* Tells the index whether its pages seem to be in memory, so that scans need not read ahead. Any
  * thread may call it. */
 void warm_cached_set(struct warm *warm, bool is_cached);
-/* For simulations: commits skip their fsync from now on. */
+/* Makes all later commits skip their fsync. For simulations, and for writing a new index that is
+ * synced once at the end. */
 void warm_sync_skip(struct warm *warm);
 /* Returns an id above those of all segments so far. Any thread may call it. */
 uint64_t warm_segment_next_id(struct warm *warm);
@@ -188,8 +194,9 @@ int warm_get_former(struct warm_read *read, enum tiers_space space, const void *
  * snapshot. */
 void *warm_page_missing(struct warm_read *read, enum tiers_space space, const void *key,
                         size_t key_len);
-/* Remembers pages and blocks of pages that were in memory, so that each epoch asks for them once.
- * One per thread, zeroed at first. The owner changes the epoch about once a second. */
+/* A cache of which pages, and blocks of adjacent pages, are in memory, which saves asking the
+ * kernel. Its answers are valid until the owning thread changes `epoch`, about once a second. Each
+ * thread has its own, zeroed at first. */
 #define WARM_RESIDENCY_PAGES  8192
 #define WARM_RESIDENCY_BLOCKS 8192
 struct warm_residency {
@@ -277,9 +284,9 @@ int warm_put(struct warm_write *write, enum tiers_space space, const void *key, 
 /* Puts an inline item with the content of the record, which is no tombstone. May compress a user's
  * value: see warm/sweep.h. */
 int warm_put_record(struct warm_write *write, const struct tiers_record *record);
-/* Flushes a record: puts it, or deletes its key if it is a tombstone. Sets the record's
- * record_note. Its record_former, if known, must come from a snapshot that included the key's
- * previous flush. */
+/* Flushes a record: puts it, or deletes its key if it is a tombstone. Stores the sizes of the new
+ * item in the record (struct record_note). If the record has a summary of the old item (struct
+ * record_former), that must come from a snapshot that included the key's previous flush. */
 int warm_flush_record(struct warm_write *write, const struct tiers_record *record);
 /* Starts to read the page that warm_flush_record will look at. */
 void warm_flush_fetch(struct warm_write *write, const struct tiers_record *record);

@@ -11,6 +11,9 @@
  *
  * A failed commit has already aborted, and has published nothing. After any other failure the
  * caller aborts.
+ *
+ * A *run* is a sorted sequence of entries, stored in blocks; newer runs override older ones. An
+ * *item* is a key's metadata, with its value or the value's location.
  */
 #include "warm/private.h"
 
@@ -114,8 +117,9 @@ static int write_open(struct warm *warm, struct warm_write **ret_write)
     return 0;
 }
 
-/* Creates the trees "blocks" and "values" in a transaction of their own, which adds no run. A
- * snapshot of that very transaction may not have the handles of the new trees yet. */
+/* Creates the trees "blocks" and "values" in a transaction of their own. It adds no run, so that
+ * readers do not use these trees yet: a snapshot of this very transaction may lack their handles.
+ */
 static int trees_add(struct warm *warm)
 {
     struct warm_write *write = NULL;
@@ -129,7 +133,8 @@ static int trees_add(struct warm *warm)
         return error;
     }
     write->format = WARM_FORMAT_RUNS;
-    /* Sweep again, because earlier releases left short values uncompressed. */
+    /* Schedule another compression pass, because earlier releases left short values uncompressed.
+     */
     warm_sweep_state_pass_add(&write->sweep_state);
     return warm_write_commit(write);
 }
@@ -164,8 +169,8 @@ int warm_write_begin(struct warm *warm, struct warm_write **ret_write)
             error = 0;
         }
     }
-    /* If the merge has found the disk full, still begin, provided that one place in the list stays
-     * free for the target of a merge. */
+    /* Begin the transaction even if the merge has failed on a full disk, provided that the list of
+     * runs has room for both the new run and the target run of a later merge. */
     if (error && (error != TIERS_NO_SPACE || warm->runs->n + 1 >= WARM_RUNS_MAX)) {
         return error;
     }

@@ -12,7 +12,8 @@ enum warm_cause {
     WARM_CAUSE_MINOR_MERGE,
     WARM_CAUSE_MAJOR_MERGE,
     WARM_CAUSE_COMPACTION,
-    WARM_CAUSE_COMMIT, /* The pages without items, of transactions with any cause */
+    /* Overhead: the pages of any transaction that hold no keys or values, such as meta pages. */
+    WARM_CAUSE_COMMIT,
     WARM_CAUSES
 };
 
@@ -23,8 +24,8 @@ struct warm_written {
     uint64_t pages[WARM_CAUSES];
 };
 
-/* Sets the cause under which this transaction's pages with items are counted. The default is
- * WARM_CAUSE_OTHER. */
+/* Sets the cause under which this transaction's pages of keys and values are counted. The default
+ * is WARM_CAUSE_OTHER. */
 void warm_write_cause_set(struct warm_write *write, enum warm_cause cause);
 /* Adds a committed transaction to the totals. `used_bytes` is the size of the index before that
  * transaction. */
