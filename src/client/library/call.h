@@ -31,8 +31,8 @@ struct tierkv_client {
     /* A server responded recently. If none does now, it may be restarting, so retries are
      * worthwhile. */
     bool met;
-    /* Requests may be forwarded. False if this client belongs to a node, which must reach the
-     * leader directly. */
+    /* The client may ask followers to forward its requests to the leader. False if this client
+     * belongs to a node, which must reach the leader directly. */
     bool may_forward;
     bool forwards;    /* Ask the endpoints to forward requests to the leader */
     bool was_cut;     /* An attempt of the last call seems to have hit a proxy's idle timeout */
@@ -45,7 +45,7 @@ struct tierkv_client {
      * none. */
     long foreign_status;
     char code[32]; /* The "code" field of the last error response */
-    /* The fields of these names in the last error response; empty if absent. */
+    /* The "reason" and "place" fields of the last error response; empty if absent. */
     char reason[24], place[24];
     char *change; /* Response body of the last membership change; NULL if none */
     /* The Idempotency-Key header of the last call. If `repeat` is set, the next call reuses it, so
@@ -56,7 +56,9 @@ struct tierkv_client {
      * set. */
     char by[sizeof("tierkv-by: ") + 3 * CALL_BY_BYTES_MAX];
     char note[sizeof("tierkv-note: ") + 3 * CALL_NOTE_BYTES_MAX];
-    bool writes_files; /* Tell the server to check each value as a whole file, not as a field */
+    /* Send the tierkv-values header, which tells the server to check each written value as the
+     * contents of a whole file. */
+    bool writes_files;
     char error_text[1536];
     /* Callback that gets the error text when the client first waits at a rate limit. May be NULL.
      */
@@ -97,8 +99,10 @@ struct call {
      * Otherwise 0. The waiting time is sent in a header that replaces `header`. An attempt ends if
      * its node hangs or is no longer the leader. */
     uint64_t queued_ms;
-    const char *pulse; /* Path for liveness checks, or NULL: see exchange_request.pulse */
-    bool search;       /* Only one node has the data, so try another node after a 410 */
+    /* Enables liveness checks while the response is pending: the URL path that must return 200 if
+     * the node is not ready or its term has changed. NULL for no checks. */
+    const char *pulse;
+    bool search; /* Only one node has the data, so try another node after a 410 */
     /* Optional callback that receives the response body as it arrives, over a separate connection.
      * It returns 0 to continue. The call is not retried once the callback has received data. */
     int (*sink)(void *context, const void *bytes, size_t n);

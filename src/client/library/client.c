@@ -300,8 +300,8 @@ static int change_run(struct tierkv_client *client, const char *method, const ch
                       const char *body)
 {
     struct exchange_answer answer;
-    /* A leadership transfer without a target has the body "{}". It must not be retried, because
-     * that would move the leadership again. */
+    /* A leadership transfer that names no successor has the body "{}". It must not be retried,
+     * because that would move the leadership again. */
     const bool fragile = body != NULL && strcmp(body, "{}") == 0;
     int status = call_run(client,
                           &(struct call){.method = method,

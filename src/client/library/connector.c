@@ -1,6 +1,6 @@
-/* Opens the TCP connection to a host name instead of libcurl, so that one unresponsive address does
- * not block the others. libcurl's socket callback first collects the addresses, and later hands
- * over the connected socket. connector.h has the steps. */
+/* Opens the TCP connection to a host name on behalf of libcurl, so that one unresponsive address
+ * does not block the others. libcurl's socket callback first collects the addresses, and later
+ * hands over the connected socket. connector.h has the steps. */
 #include "client/library/connector.h"
 
 #include <errno.h>

@@ -59,7 +59,8 @@ struct exchange {
      * needed. */
     struct exchange *_Atomic second;
     bool is_second;
-    /* libcurl is older than 8.0, and has the bug that version_and_reuse() describes. */
+    /* libcurl is older than 8.0, and cannot reuse a connection for HTTP/2 with prior knowledge. See
+     * version_and_reuse(). */
     bool reuse_broken;
     /* The endpoint whose HTTP/2 connection is known to work; empty if there is none */
     char kept[ENDPOINT_BYTES_MAX];
@@ -166,7 +167,7 @@ bool exchange_cancelled(const struct exchange *exchange)
 }
 
 /* libcurl calls this before each attempt to send the request. Records the attempt, and prevents a
- * second one if the request is `fragile`. */
+ * second one if the request is unsafe to repeat (`fragile`). */
 static int on_sending(void *context, char *to, char *from, int to_port, int from_port)
 {
     struct reception *reception = context;
@@ -411,9 +412,10 @@ static bool version_and_reuse(struct exchange *exchange, const struct exchange_r
 {
     const bool has_dialect = strcmp(exchange->dialect.endpoint, request->endpoint) == 0;
     const bool is_http1 = has_dialect ? exchange->dialect.is_http1 : is_cautious(request);
-    /* A cautious request gets a single-use connection, because the open ones may speak another HTTP
-     * version. With the old libcurl, so does a server that speaks only HTTP/2, because the upgrade
-     * would fail there. */
+    /* A "cautious" request (one with a large body, or with that flag) prefers HTTP/1.1. It gets a
+     * single-use connection, because the open ones may speak another HTTP version. With libcurl
+     * before 8.0, a server that speaks only HTTP/2 also gets single-use connections, because the
+     * upgrade from HTTP/1.1 would fail there. */
     const bool is_single =
         is_cautious(request) || (has_dialect && !is_http1 && exchange->reuse_broken);
     const bool kept = !is_single && strcmp(exchange->kept, request->endpoint) == 0;

@@ -22,10 +22,12 @@ struct exchange_request {
     const char *content_type; /* Required if there is a body */
     const char *header;       /* An extra header line, or NULL */
     const char *by;           /* The tierkv-by header line (author of a write), or NULL */
-    const char *values;       /* The tierkv-values header line (values are files), or NULL */
-    const char *note;         /* The tierkv-note header line (reason for a write), or NULL */
-    const char *once;         /* The Idempotency-Key header line, or NULL */
-    uint64_t timeout_ms;      /* Timeout for request and response together; at least 1 */
+    /* The tierkv-values header line, which says that the written values are whole files; or NULL.
+     */
+    const char *values;
+    const char *note;    /* The tierkv-note header line (reason for a write), or NULL */
+    const char *once;    /* The Idempotency-Key header line, or NULL */
+    uint64_t timeout_ms; /* Timeout for request and response together; at least 1 */
     uint64_t connect_timeout_ms;
     /* A path that enables liveness checks, or NULL. While the response is pending, a second
      * connection requests /readyz every second. If the node is not ready or the Raft term has
@@ -34,7 +36,9 @@ struct exchange_request {
     const char *pulse;
     bool forwards; /* A follower shall forward the request to the leader, instead of redirecting */
     bool fragile;  /* libcurl must not resend the request after a broken connection */
-    bool cautious; /* Use HTTP/1.1, as for large bodies; see exchange.c */
+    /* Treat the request like one with a large body: use HTTP/1.1 on a new connection, and send the
+     * body only after "100 Continue". */
+    bool cautious;
     /* Optional callback that receives the body of a 2xx response as it arrives, and returns 0 to
      * continue. With a sink, `timeout_ms` is an idle timeout. */
     int (*sink)(void *context, const void *bytes, size_t n);
@@ -67,9 +71,11 @@ struct exchange_answer {
     size_t body_len;
     uint64_t etag; /* The revision in the ETag header; 0 if there is none */
     uint64_t retry_after_ms;
-    uint64_t term;                     /* The node's Raft term; 0 if not reported */
-    bool is_relayed;                   /* The Server or Via header shows a proxy */
-    bool offers_forward;               /* The node that redirects has the setting `forward` */
+    uint64_t term;   /* The node's Raft term; 0 if not reported */
+    bool is_relayed; /* The Server or Via header shows a proxy */
+    /* The response has a tierkv-forward header: the node offers to forward requests to the leader.
+     */
+    bool offers_forward;
     char redirect[ENDPOINT_BYTES_MAX]; /* Endpoint in the Location header; empty if none */
 };
 

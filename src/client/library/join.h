@@ -40,8 +40,8 @@ struct client_join {
  */
 int client_join(struct tierkv_client *client, const struct tierkv_node *node,
                 struct client_join join);
-/* Asks the cluster to remove the node (POST /leave). If `node->incarnation` is 0, the request says
- * that the node has lost its data. */
+/* Asks the cluster to remove the node (POST /leave). `node->incarnation` identifies the node's data
+ * directory; 0 says that the node has lost its data. */
 int client_leave(struct tierkv_client *client, const struct tierkv_node *node);
 
 #endif

@@ -11,8 +11,8 @@ static int lease_call(struct tierkv_client *client, const char *method, uint64_t
 {
     char target[40];
     snprintf(target, sizeof(target), "/lease/%" PRIu64, lease);
-    /* A renewal is not marked as a write, since a duplicate that arrives late does no harm. So it
-     * moves on to another node if one hangs, before the lease expires. */
+    /* A renewal is not marked as a write, since a duplicate that arrives late does no harm. So if a
+     * node hangs, the client can retry the renewal on another node before the lease expires. */
     bool ends = strcmp(method, "DELETE") == 0;
     return call_write(client, &(struct call){.method = method, .target = target, .write = ends},
                       ret_root);

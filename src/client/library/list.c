@@ -131,7 +131,8 @@ static int rows_read(const struct tierkv_client *client, const json_t *root,
     {
         struct tierkv_row beginning = {0};
         const char *text = json_string_value(one);
-        /* A prefix that is not UTF-8 comes as an object with "key_base64", like a row. */
+        /* A prefix that is not UTF-8 comes as an object with "key_base64", like an element of
+         * "keys". */
         if (text == NULL && row_read(one, &beginning) != 0) {
             row_close(&beginning);
             return TIERKV_PROTOCOL;

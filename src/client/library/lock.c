@@ -16,7 +16,8 @@
 
 #define TTL_MS_DEFAULT 15000
 #define TURN_MS_MAX    600000
-/* The longest wait of one forwarded request. It is below the usual idle timeouts of proxies. */
+/* The longest wait of a lock request that a follower forwards to the leader. It is below the usual
+ * idle timeouts of proxies. */
 #define FORWARDED_TURN_MS_MAX 25000
 /* The minimum time between the starts of two turns. */
 #define TURN_MS_MIN 250

@@ -81,8 +81,8 @@ static bool has_member(const json_t *list, const char *name)
 }
 
 /* Whether the server remembers this transaction's result under its idempotency key, so that a retry
- * is safe. It does not for transactions that it must evaluate first: those with "else", a "get", or
- * a condition on a value. */
+ * is safe. The server does not remember transactions with "else", a "get", or a condition on a
+ * value. */
 static bool is_remembered(const char *body)
 {
     json_t *root = row_json_load(body, strlen(body));

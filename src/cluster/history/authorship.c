@@ -1,5 +1,7 @@
-/* Adds time and authorship to the versions that come from the engine, which stores neither. They
- * are looked up in the stores of authorship (period.h). Runs on the history's thread. */
+/* Adds the time and the authorship (author, note, user and address) to those versions of a key that
+ * come from the storage engine, which stores neither. The history keeps this data in separate
+ * records for each period, which is a gapless range of revisions (period.h). Runs on the history's
+ * thread. */
 #include "cluster/history/history.h"
 #include "cluster/history/period.h"
 

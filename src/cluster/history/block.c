@@ -1,4 +1,5 @@
-/* Writes and reads blocks with checksums (block.h). */
+/* Writes and reads blocks with checksums (block.h). They hold the index of a volume, which is one
+ * of the history's numbered files. */
 #include "cluster/history/block.h"
 
 #include "base/damage_site.h"

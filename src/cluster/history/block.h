@@ -1,5 +1,5 @@
-/* Blocks of 4 KiB with checksums. They hold the index that follows the entries in a volume of the
- * history. */
+/* Blocks of 4 KiB with checksums. A volume, one of the history's numbered files, holds entries and
+ * then an index of them. The index consists of these blocks. */
 #ifndef TIERKV_CLUSTER_HISTORY_BLOCK_H
 #define TIERKV_CLUSTER_HISTORY_BLOCK_H
 

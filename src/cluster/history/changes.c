@@ -1,6 +1,7 @@
-/* Answers a query for the changes of a key range (changes.h), on the history's thread.
+/* Answers a query for the changes of a key range (changes.h), on the history's thread. The history
+ * consists of periods (period.h), each with the log entries for a gapless range of revisions.
  *
- * 1. List the periods (period.h) that cover all revisions from the query's up to the present.
+ * 1. List the periods that cover all revisions from the query's `after` up to the present.
  * 2. Copy their changes in revision order, until the answer is full.
  * 3. If requested, add to each change the version that it has replaced.
  *
@@ -28,7 +29,7 @@ struct search {
     struct period *period;
     struct history_changes *changes;
     size_t capacity, bytes;
-    uint64_t revision;       /* Changes after this revision are left out */
+    uint64_t revision;       /* The last revision that the answer may include */
     uint64_t last;           /* The revision of the last change found */
     bool is_over, is_erased; /* is_erased: a change at revision `last` is erased */
 };
@@ -38,8 +39,8 @@ static size_t bytes_of(const struct history_change *change)
     return sizeof(*change) + change->key_len + change->value_len;
 }
 
-/* Whether the answer may grow to `bytes`. If not, records the size: the search then goes on only to
- * learn how much it needs. */
+/* Whether the answer may grow to `bytes`. If not, records that size in `lacked_bytes`: the search
+ * then goes on only to learn how much memory the answer needs. */
 static bool may_hold(struct history_changes *changes, size_t bytes)
 {
     if (changes->held_bytes_max != 0 && bytes > changes->held_bytes_max) {
@@ -193,8 +194,8 @@ static int wanted_find(struct period *period, struct history_changes *changes,
     return 0;
 }
 
-/* Adds the previous versions, revision by revision. Ends the answer before a revision that lacks
- * one, or that no longer fits. */
+/* Adds the previous versions, revision by revision. Ends the answer before a revision for which a
+ * previous version is missing, or when the previous versions have reached `bytes_max`. */
 static int previous_find(struct period *period, struct history_changes *changes, size_t held_bytes)
 {
     struct wanted *wanted = malloc((changes->n + 1) * sizeof(*wanted));

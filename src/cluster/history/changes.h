@@ -30,20 +30,22 @@ struct history_changes {
     size_t from_len, to_len; /* The range is [from, to). to_len 0: it has no end */
     uint64_t after;
     size_t bytes_max; /* The answer ends with the revision that reaches this size */
-    /* Asks for the previous versions, too. The answer ends before a revision that lacks one. If
-     * that is the first revision, `oldest` is set to the next. */
+    /* Asks also for the version that each change has replaced. The answer ends before a revision
+     * for which such a version is missing. If the answer is empty then, `oldest` is set to that
+     * revision + 1. */
     bool with_previous;
     /* Asks for erased versions, too, without their values. Otherwise the answer ends before them;
      * if they come first, `oldest` is set past the last erasure. */
     bool with_erased;
-    /* A watcher asks, so `after` may be a revision of another store: see state_import. */
+    /* The query is for a watcher. Its `after` may be a revision of another key-value store, from
+     * which the data was imported (state_import). */
     bool is_for_watcher;
-    /* The query serves a read of the present state. The cache of recent changes (replica/recent_changes.h)
-     * may answer, however far the history reaches. */
+    /* The query serves a read of the present state. So the cache of recent changes
+     * (replica/recent_changes.h) may answer even for revisions that the history does not keep. */
     bool is_of_present;
-    bool spares_disk;      /* Only memory may answer. If it cannot, `upto` is `after` */
+    bool spares_disk; /* Answer from memory only. If that is impossible, `upto` is set to `after` */
     size_t held_bytes_max; /* Memory limit for the whole answer; 0: none */
-    /* Asks only which keys were deleted, for revisions that have left the journal
+    /* Asks only which keys were deleted, for revisions whose full changes are no longer kept
      * (delete_summary.h). The answer ignores bytes_max, and is in key order. Each key has one
      * change: its first delete after `after`, or revision 0 if that is not known. */
     bool deletes_only;
@@ -52,14 +54,15 @@ struct history_changes {
     size_t keys_max;
     /* What an answer in key order should include of each previous version. */
     enum history_detail { HISTORY_EXISTENCE, HISTORY_METADATA, HISTORY_VALUES } detail;
-    /* If not NULL, this query for revisions is answered instead, within bytes_max. Allocated with
-     * malloc, and freed with the answer. */
+    /* If not NULL, a query for a list of revisions (revisions.h), which is answered instead of the
+     * query for changes, within bytes_max. Allocated with malloc, and freed with the answer. */
     struct history_revisions *back;
 
     /* If not 0, the answer is empty because it would exceed held_bytes_max. It needs at least this
      * many bytes. */
     size_t lacked_bytes;
-    /* The answer is complete up to this revision. If that equals `after`, check `oldest`. */
+    /* The answer is complete up to this revision. If that equals `after`, the history may no longer
+     * have the wanted changes: check `oldest`. */
     uint64_t upto;
     uint64_t oldest; /* The history has all changes from this revision on; 0: it was not asked */
     /* The answer is in key order. Each key has one change: its first after `after`, with only

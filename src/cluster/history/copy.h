@@ -13,17 +13,17 @@
 #include <stdint.h>
 
 #define HISTORY_CURSOR_WORDS 6
-/* A cursor that begins with this word asks for patches, which repair damaged entries. The source
- * sends all readable changes after the revision in the second word. It sets the third word if it
- * has left some out. Requires cluster version 4. */
+/* If history_copy.cursor[0] has this value, the receiver asks for patches: intact copies of
+ * changes, which replace damaged entries. The source sends all readable changes after the revision
+ * in cursor[1]. It sets cursor[2] if it has skipped some changes. Requires cluster version 4. */
 #define HISTORY_CURSOR_PATCHES UINT64_MAX
 
 struct history_copy {
     bool is_import; /* True: this history receives the piece. False: it is the source */
 
-    /* The last erasure that the receiver knew when it asked for this piece. The source has applied
-     * it, and leaves out all erased values. The receiver answers -EAGAIN if it has begun to carry
-     * out a later one */
+    /* Identifies the last erasure (a command that removes old values from the history) that the
+     * receiver knew when it asked for this piece. The source has applied that erasure, and sends no
+     * erased values. The receiver answers -EAGAIN if it has begun to carry out a later erasure. */
     uint64_t erased;
 
     /* Only the source uses the following fields. */

@@ -8,6 +8,8 @@
  * 4. Replace the file atomically.
  *
  * A query gets no answer if it touches a merged range that has a later delete.
+ *
+ * A volume is one file of the history: log entries, and an index of their keys.
  */
 #include "cluster/history/delete_summary.h"
 
@@ -34,12 +36,14 @@
 /* The summary may take the history's size limit divided by SHARE, but at least BYTES_MIN. */
 #define SHARE     128
 #define BYTES_MIN (32u << 10)
-/* A merge joins at least 1/MERGED_PARTS of the total weight, and at least MERGED_MIN items. So a
- * smaller prefix is never merged by itself. */
+/* One merge joins at least MERGED_MIN items (fewer in a tiny summary), and at least 1/MERGED_PARTS
+ * of the items' total weight (see LONE_WEIGHT). So a prefix with fewer deletes is never merged by
+ * itself. */
 #define MERGED_PARTS 16
 #define MERGED_MIN   32
-/* The weight of a key that was deleted alone. Keys that were deleted together weigh 1 each, because
- * one import is no sign of a busy prefix. */
+/* An item's weight says how much it suggests a prefix with frequent deletes. This is the weight of
+ * a key that was deleted alone. Further keys that were deleted in the same revision weigh 1 each,
+ * because one bulk change is no sign of frequent deletes. */
 #define LONE_WEIGHT 4
 #define LISTED      3
 

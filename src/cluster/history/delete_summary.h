@@ -17,6 +17,11 @@
  *
  * Only the history's thread calls these functions. They return 0 or a negative errno number. A
  * damaged file counts as absent.
+ *
+ * Terms:
+ * - A volume is one file of the history: log entries, and an index of their keys.
+ * - The journal is the series of volumes that holds the applied log entries.
+ * - A period is a part of the history without a gap in its revisions.
  */
 #ifndef TIERKV_CLUSTER_HISTORY_DELETE_SUMMARY_H
 #define TIERKV_CLUSTER_HISTORY_DELETE_SUMMARY_H
@@ -32,8 +37,8 @@ int delete_summary_open(struct period *period);
 int delete_summary_check(const struct period *period);
 /* Durably deletes the file. */
 int delete_summary_remove(struct period *period);
-/* Durably adds the volume's deletes, which must include those whose command has created the key
- * again. Repeating the call does no harm. */
+/* Durably adds the volume's deletes to the summary. `deletes` must include a delete even if the
+ * same command has then created the key again. Repeating the call does no harm. */
 int delete_summary_add(struct period *period, const struct volume *volume,
                        const struct rows *deletes);
 
@@ -45,8 +50,8 @@ int delete_summary_export(const struct period *period, unsigned char **ret_bytes
 int delete_summary_import(const char *directory, const unsigned char *bytes, size_t n,
                           uint64_t upto);
 
-/* Answers a query with `deletes_only`, at most up to `revision`. Searches the older periods, too.
- */
+/* Answers a query for the keys that were deleted (history_changes.deletes_only), at most up to
+ * `revision`. Searches the older periods, too. */
 int delete_summary_find(const struct period *period, struct history_changes *changes,
                         uint64_t revision);
 

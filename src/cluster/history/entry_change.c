@@ -7,6 +7,12 @@
  * A large command that is asked for repeatedly gets a hash table of its keys. So reading all
  * changes of an entry takes linear time, in any order. A row that does not match its entry counts
  * as damage.
+ *
+ * Terms:
+ * - A volume is one file of the history: log entries, and an index of their keys.
+ * - A row is an item of a volume's index. It locates one change of one key.
+ * - An entry's outcome records the effects that the log entry does not show, such as its keys' new
+ *   revisions.
  */
 #include "cluster/history/volume.h"
 
@@ -38,7 +44,8 @@ struct entry_key {
     uint32_t key_len;
     uint32_t put_number, end_number; /* Indexes of the last put, and of the first delete after it */
     bool is_gone;
-    /* A change of the key was seen; the first change has created the key. */
+    /* is_changed: the outcome has a change of the key. is_new: the first such change has created
+     * the key. */
     bool is_changed, is_new;
     struct outcome_put put;
 };
@@ -65,8 +72,9 @@ static const unsigned char *cursor_set(const struct entry_reader *reader, size_t
     return entry.next;
 }
 
-/* Reads the command's next change from the outcome, with the results of outcome_next. Not for an
- * entry with only plain puts. */
+/* Reads the command's next change from the outcome. Returns 0, TIERS_NOT_FOUND after the command's
+ * last change, or an error of outcome_next. Must not be called for an entry with only plain puts.
+ */
 static int change_next(struct entry_reader *reader, struct cursor *cursor,
                        struct outcome_change *ret_change)
 {
@@ -115,8 +123,8 @@ static int marks_extend(struct entry_reader *reader, size_t number)
 
 /* ---- Keys ---- */
 
-/* The keys to follow through a command. They are sorted if the command deletes a range. Among
- * duplicates the first counts. */
+/* The keys for which replay_command records a command's effects. They are sorted if the command
+ * deletes a range. If a key is listed twice, its first element is used. */
 struct keys {
     struct entry_key *keys;
     size_t n;

@@ -1,5 +1,14 @@
-/* Schedules the rewriting of volumes, for erasures and for repairs. erasing.h lists the steps and
- * failures. */
+/* Schedules the rewriting of volumes, for erasures and for repairs. A pass goes once through all
+ * volumes, and removes the values of the pending erasures. It may wait while a copy of the history
+ * arrives from another member. erasing.h lists the steps and failures.
+ *
+ * Terms:
+ * - A volume is one file of the history: log entries, and an index of their keys.
+ * - An erasure removes the earlier values of a key range from the history. Its serial is its
+ *   sequence number.
+ * - A period is a part of the history without a gap in its revisions.
+ * - A patch is another member's copy of an entry that is damaged here.
+ */
 #include "cluster/history/erasing.h"
 
 #include "base/clock.h"
@@ -117,8 +126,9 @@ bool erasing_is_due(struct erasing *erasing, struct period *present)
            (present->is_erasing && !waits);
 }
 
-/* Syncs all periods, and queues every volume for the pass. An erasure of all keys removes more than
- * the cluster has erased, so the periods are marked as incomplete up to its revision. */
+/* Syncs all periods, and queues every volume for the pass. If this node has lost track of some
+ * erasure, it erases the old versions of all keys. That is more than the cluster has erased, so the
+ * periods are then marked as incomplete up to that erasure's revision. */
 static int pass_begin(struct erasing *erasing, struct period *present)
 {
     assert(!present->is_erasing);
@@ -170,7 +180,8 @@ int erasing_step(struct erasing *erasing, struct period *present, uint64_t until
         error = pass_begin(erasing, present);
     }
     while (error == 0 && find_queued_volume(erasing, present, &queued, &waits)) {
-        /* Finish a damaged volume before the rewrite, which needs its index on disk. */
+        /* If the damaged volume is still being written, finish it first: the rewrite needs its
+         * index on disk. */
         if (queued.volume->health >= VOLUME_DAMAGED && queued.i == queued.series->n_volumes) {
             return volume_series_finish(queued.series);
         }

@@ -11,6 +11,12 @@
  *
  * One thread calls these functions. They return 0 or a negative errno number. After a failure the
  * history's files must be closed.
+ *
+ * Terms:
+ * - A volume is one file of the history: log entries, and an index of their keys.
+ * - The journal is the series of volumes that holds the applied log entries.
+ * - An erasure removes the earlier values of a key range from the history. Its serial is its
+ *   sequence number.
  */
 #ifndef TIERKV_CLUSTER_HISTORY_ERASING_H
 #define TIERKV_CLUSTER_HISTORY_ERASING_H
@@ -43,7 +49,8 @@ bool erasing_begins(const struct erasing *erasing, const struct period *present)
 uint64_t erasing_covered(const struct erasing *erasing, const struct period *present);
 /* Abandons the rewrite in progress. Call it before period_list_close. */
 void erasing_close(struct erasing *erasing);
-/* erasing_step works until about `until_ms`. It has two more results, after which nothing is lost:
+/* erasing_step rewrites volumes until about `until_ms`. Besides 0 and errno numbers it has two
+ * results, after which the files may stay open:
  * - ERASING_NO_ROOM: the disk is too full to rewrite a volume.
  * - ERASING_UNREAD: reads have failed. Try again after `pause_ms`. */
 #define ERASING_NO_ROOM 1

@@ -3,6 +3,8 @@
  * For lookups, an array has the erasures sorted by their first keys. A lookup finds the last range
  * that begins at or before its key, and walks back while an earlier range may still include the
  * key. Without memory for the array, it scans the list.
+ *
+ * An erasure removes the earlier values of a key range from the history.
  */
 #include "cluster/history/erasures.h"
 

@@ -9,6 +9,16 @@
  *
  * If changes expire before they are sent, the run begins again. Damage that is being repaired gives
  * -EAGAIN. A lost change splits the run.
+ *
+ * Terms:
+ * - A volume is one file of the history: log entries, and an index of their keys.
+ * - The journal is the series of volumes that holds the applied log entries.
+ * - A period is a part of the history without a gap in its revisions.
+ * - An entry's outcome records the effects that the log entry does not show, such as its keys' new
+ *   revisions.
+ * - A piece is the portion of a copy that is transferred at once.
+ * - Quiet keys are rarely changed keys, whose last versions are kept longer than the journal.
+ * - A patch is an entry that is sent to replace a member's damaged one.
  */
 #include "base/array.h"
 #include "base/bytes.h"
@@ -21,13 +31,15 @@
 #include <errno.h>
 #include <stdlib.h>
 
-/* The stores of quiet keys are not compacted for this long after a piece of them was sent. */
+/* After a piece with versions of quiet keys was sent, their version stores are not compacted for
+ * this long. */
 #define HOLD_MS 30000
 
 struct cursor {
     uint64_t periods; /* A hash that identifies the history and its periods */
     uint64_t newest;  /* The run's newest period, counted from the present one */
-    /* 0: the run is yet to begin. 1: the changes. Then one step for each version store. */
+    /* What is sent next. 0: the start of the run. 1: the journals' changes. Each higher number
+     * stands for one version store. */
     uint64_t step;
     uint64_t after; /* The last revision sent, or the last sequence number of a version store */
     uint64_t begin, end; /* The range of revisions sent in this run */
@@ -304,7 +316,8 @@ static int run_end(struct piece *piece)
                        ? period->incomplete_upto
                        : complete;
     }
-    /* A run that begins late is incomplete: any of its changes may have replaced a lost version. */
+    /* If the run omits the oldest changes of its periods, report it as incomplete: any of its
+     * changes may have replaced a version that was not sent. */
     complete = cursor->begin > begin_of(piece->run[piece->n - 1]) ? end : complete;
     piece->copy->is_last = piece->run[piece->n - 1]->older == NULL;
     *cursor = (struct cursor){.periods = cursor->periods, .newest = cursor->newest + piece->n};

@@ -1,4 +1,7 @@
-/* The Bloom filter of a volume's keys (filter.h). */
+/* The Bloom filter of a volume's keys (filter.h).
+ *
+ * A volume is one file of the history: log entries, and an index of their keys.
+ */
 #include "cluster/history/filter.h"
 
 #include <endian.h>
@@ -7,9 +10,11 @@
 #include <xxhash.h>
 
 #define BITS_PER_KEY 10
-#define LINE_WORDS   8 /* 32-bit words in a line; a key sets one bit in each */
-#define LINE_BYTES   (LINE_WORDS * sizeof(uint32_t))
-#define LINES        (BLOCK_ROOM / LINE_BYTES)
+/* The 32-bit words in a line, which is the part of a block that holds all bits of a key. A key sets
+ * one bit in each word. */
+#define LINE_WORDS 8
+#define LINE_BYTES (LINE_WORDS * sizeof(uint32_t))
+#define LINES      (BLOCK_ROOM / LINE_BYTES)
 
 uint64_t filter_hash(const void *key, size_t key_len)
 {

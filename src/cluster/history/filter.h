@@ -1,5 +1,8 @@
 /* A Bloom filter that tells which keys a volume certainly does not have, with about 1 % false
- * positives. All bits of a key lie in 32 bytes of one block. */
+ * positives. All bits of a key lie in 32 bytes of one block.
+ *
+ * A volume is one file of the history: log entries, and an index of their keys.
+ */
 #ifndef TIERKV_CLUSTER_HISTORY_FILTER_H
 #define TIERKV_CLUSTER_HISTORY_FILTER_H
 

@@ -3,6 +3,12 @@
  * A closed period is made in two steps: its files move into a draft folder, and one rename then
  * gives that folder a number. After a crash the next opening finds the draft folder, and completes
  * the work.
+ *
+ * Terms:
+ * - A volume is one file of the history: log entries, and an index of their keys.
+ * - The journal is the series of volumes that holds the applied log entries.
+ * - A period is a gapless part of the history. The present one gets new entries; the others are
+ *   closed.
  */
 #include "cluster/history/folder.h"
 
@@ -60,8 +66,9 @@ int history_folder_periods(const char *directory, uint64_t **ret_numbers, size_t
 
 /* ---- Moving ---- */
 
-/* Moves the volumes with these numbers. The marks of missing volumes between them (missing_files.h)
- * are only copied, because a missing file would be put back into the old folder. */
+/* Moves the volumes with these numbers. The marker files for missing volumes between them
+ * (missing_files.h) are copied, not moved: an operator would put a missing volume back into the old
+ * folder, so the marker is still needed there. */
 static int numbers_move(const char *from, const char *to, const uint64_t *numbers, size_t n)
 {
     char source[PATH_MAX], target[PATH_MAX];

@@ -1,5 +1,9 @@
 /* The functions of history.h that other threads call. They hand their work to the history's thread
- * (scheduler.c). */
+ * (scheduler.c).
+ *
+ * An entry's outcome records the effects that the log entry does not show, such as its keys' new
+ * revisions. The engine is the tiered storage that holds the keys' present values.
+ */
 #include "base/clock.h"
 #include "base/number.h"
 #include "cluster/history/history_private.h"
@@ -9,11 +13,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* How long erasures wait for the next piece of a copy. */
+/* How long the removal of erased values is put off while the next piece of a history copy is
+ * expected from another member. */
 #define EXPECT_MS 20000
 /* The delay of the first scrub pass after a start, unless the scrub interval is shorter. */
 #define SCRUB_FIRST_MS 60000
-/* Limit on the queued outlines (command/outline.h). The history decodes further entries itself. */
+/* Size limit for the queued outlines: summaries of log entries that spare the history decoding them
+ * (command/outline.h). Beyond the limit, the history decodes the entries itself. */
 #define OUTLINES_BYTES_MAX (2u << 20)
 
 struct history *history_start(const struct history_options *options)
@@ -32,7 +38,8 @@ struct history *history_start(const struct history_options *options)
                        .bytes_per_second_max = options->scrub_bytes_per_second_max,
                        .pass_at_ms = history->started_ms +
                                      number_least(options->scrub_interval_ms, SCRUB_FIRST_MS)};
-    /* Until the files are open, every replaced version must be reported. */
+    /* Until the files are open, it is unknown which versions they hold. So history_replaced must be
+     * called for every version that is replaced. */
     atomic_init(&history->upkeep.report_limit, UINT64_MAX);
     outcome_queue_init(&history->intake.outcomes);
     outcome_queue_init(&history->intake.outlines);
@@ -131,8 +138,9 @@ void history_restart(struct history *history, uint64_t index, uint64_t revision)
     thread_unlock(&history->thread);
 }
 
-/* Publishes the entry being applied, then reads the report limit. In this order, either the
- * history's thread sees the index, or this call sees the thread's new limit. */
+/* Returns the revision up to which replaced versions must be passed to history_replaced. First
+ * publishes the index of the entry being applied. In this order, either the history's thread sees
+ * the index, or this call sees the thread's new limit. */
 uint64_t history_report_limit(struct history *history, uint64_t index)
 {
     atomic_store(&history->intake.applying_index, index);
@@ -188,8 +196,8 @@ void history_outline(struct history *history, uint64_t index, const struct outli
 
 uint64_t history_needs(struct history *history)
 {
-    /* Do not hold up flushes for entries that the log cannot read. The next start may not get them
-     * either, so only a flush saves their keys. */
+    /* Do not make the engine's flushes wait for entries that cannot be read from the log. The next
+     * start may fail to read them too, so only a flush saves the keys that they wrote. */
     const int log_error = atomic_load(&history->intake.log_error);
     if (atomic_load(&history->failure.releases_flushes) || log_error == -EBADMSG ||
         (log_error == -EIO && history->thread.stopping)) {

@@ -10,6 +10,12 @@
  *
  * It stays within about bytes_max and age_ms_max; the oldest changes go first. A failure, such as a
  * full disk, affects only the history.
+ *
+ * Terms:
+ * - The journal is the history's copy of the applied log entries.
+ * - An entry's outcome records the effects that the log entry does not show, such as its keys' new
+ *   revisions.
+ * - The engine is the tiered storage that holds the keys' present values.
  */
 #ifndef TIERKV_CLUSTER_HISTORY_HISTORY_H
 #define TIERKV_CLUSTER_HISTORY_HISTORY_H
@@ -34,8 +40,8 @@ struct history_options {
     uint64_t age_ms_max;
     /* The scrubber's pace (scrub.h). Interval 0: no regular passes. */
     uint64_t scrub_interval_ms, scrub_bytes_per_second_max;
-    /* Space that the history leaves free on its disk. The first limit counts the warm tier's free
-     * pages if they are on that disk; the second does not. */
+    /* Space that the history leaves free on its disk. For free_bytes_min, the warm tier's reusable
+     * pages count as free if they are on that disk; for log_free_bytes_min they do not. */
     uint64_t free_bytes_min, log_free_bytes_min;
     uint8_t command_type; /* The type of the log entries that hold commands (command/command.h) */
     /* The cluster's id at the start, and its id before the last reset. Another cluster's history is
@@ -85,9 +91,10 @@ void history_restart(struct history *history, uint64_t index, uint64_t revision)
 /* Returns the report limit: the journal may lack versions up to this revision, so history_replaced
  * must report each that is replaced. Call it before applying the entry `index`. */
 uint64_t history_report_limit(struct history *history, uint64_t index);
-/* Reports that the entry being applied replaces a version within the report limit
- * (tiers/replaced.h). The entry's outcome is then needed. Returns true if the queue is so full that
- * another entry's versions might be lost. */
+/* Reports that the entry being applied replaces a version whose revision is at most
+ * history_report_limit() (tiers/replaced.h). Pass `needed` to history_outcome for that entry.
+ * Returns true if the queue of such versions is so full that another entry's versions might be
+ * lost. */
 bool history_replaced(struct history *history, uint64_t index, const struct tiers_record *by,
                       uint64_t revision, const struct tiers_record *record, bool is_durable);
 /* Returns a counter that grows while the history reads replaced versions from the engine. A flush
@@ -98,12 +105,13 @@ uint64_t history_progress(const struct history *history);
  */
 void history_outcome(struct history *history, uint64_t index, const void *outcome, size_t bytes,
                      bool needed);
-/* Queues a copy of an applied entry's outline (command/outline.h), unless the history is far
- * behind. Call it before history_tell names the entry. */
+/* Queues a copy of an applied entry's outline, a summary that spares decoding the entry again
+ * (command/outline.h). Does nothing if the history is far behind. Call it before history_tell names
+ * the entry. */
 void history_outline(struct history *history, uint64_t index, const struct outline *outline);
-/* Returns the first entry whose outcome is not durable in the history. That outcome is lost if a
- * crash leaves a state beyond the entry. Returns UINT64_MAX if there is none, or if flushes should
- * not wait for a failing history. */
+/* Returns the index of the first entry whose outcome is not durable in the history. If the engine
+ * flushed that entry and the node then crashed, the outcome would be lost. Returns UINT64_MAX if
+ * there is no such entry, or if flushes should not wait for a failing history. */
 uint64_t history_needs(struct history *history);
 /* Returns the last entry that the history holds durably; the log should keep the later ones. `soon`
  * requests a sync, so that the log can drop more. */
@@ -150,8 +158,9 @@ void history_copy_again(struct history *history);
 /* Makes the history keep an inventory of its files (inventory.h). Call it only once no downgrade is
  * possible: releases before 0.5.0 would remove files without updating the inventory. */
 void history_inventory_begin(struct history *history);
-/* Announces that a piece of a copy was requested, or that no more will be. Erasures wait a while
- * for an expected piece, so that they cover it. */
+/* Announces that a piece of a history copy was requested from a member, or that no more will be.
+ * The removal of erased values waits a while for an expected piece, so that it cleans that piece
+ * too. */
 void history_copy_expect(struct history *history, bool expects);
 
 /* A hole is a range of revisions whose entries are damaged on this node. Members send these entries
@@ -172,7 +181,8 @@ void history_holes_end(struct history *history, uint64_t number);
 struct history_query {
     /* If not NULL, asks for these changes instead, up to `before`. */
     struct history_changes *changes;
-    /* If not NULL, exports or imports this piece instead. Only `index` and `done` also count. */
+    /* If not NULL, the query exports or imports this piece of a history copy instead. Of the other
+     * fields, only `index` and `done` are then used. */
     struct history_copy *copy;
     const void *key;
     size_t key_len;
@@ -180,17 +190,18 @@ struct history_query {
     /* Also return versions beyond a missing one, and those not known to have lasted until `before`.
      */
     bool gaps;
-    bool asks_engine; /* Also fill in history_versions.present */
-    size_t n_max;     /* The most versions to return; at least 1 */
+    /* Also look up the key's present revision in the engine, for history_versions.present. */
+    bool asks_engine;
+    size_t n_max; /* The most versions to return; at least 1 */
     /* Limit on all values together, though one is always returned. 0: return no values. */
     size_t bytes_max;
     uint64_t index; /* Changes up to this applied entry are included */
-    /* Called on the history's thread, or by history_submit after history_stop. 0, or a negative
-     * errno number. */
+    /* The completion callback. Runs on the history's thread, or, for a cancelled query, in
+     * history_stop or history_submit. `error` is 0 or a negative errno number. */
     void (*done)(struct history_query *query, int error);
     struct history_versions versions; /* Result; the caller frees it */
 
-    struct history_query *next; /* Only for the history */
+    struct history_query *next; /* Private: the link in the history's queue of queries */
 };
 void history_submit(struct history *history, struct history_query *query);
 
@@ -199,7 +210,8 @@ void history_submit(struct history *history, struct history_query *query);
 int history_changes_find(struct period *period, struct history_changes *changes, uint64_t revision);
 /* Copies a change with its key and value, for an answer. Returns 0 or -ENOMEM. */
 int history_change_copy(const struct stored_change *found, struct history_change *ret_change);
-/* Like history_changes_find, for a query with `back` (revisions.c). */
+/* Like history_changes_find, for a query that asks for a list of revisions in changes->back
+ * (revisions.c). */
 int history_revisions_find(struct period *period, struct history_changes *changes,
                            uint64_t revision);
 /* Copies a change's author, note, user and client address into a zeroed struct. */

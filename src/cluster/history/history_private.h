@@ -1,5 +1,15 @@
 /* The state and the functions that the implementation of history.h shares. Only the history's
- * thread calls these functions, except history_report_limit_raise. */
+ * thread calls these functions, except history_report_limit_raise.
+ *
+ * Terms:
+ * - A volume is one file of the history: log entries, and an index of their keys.
+ * - The journal is the series of volumes that holds the applied log entries.
+ * - A period is a gapless part of the history. The present one gets new entries; the others are
+ *   closed.
+ * - An entry's outcome records the effects that the log entry does not show, such as its keys' new
+ *   revisions.
+ * - A patch is another member's copy of an entry that is damaged here.
+ */
 #ifndef TIERKV_CLUSTER_HISTORY_HISTORY_PRIVATE_H
 #define TIERKV_CLUSTER_HISTORY_HISTORY_PRIVATE_H
 
@@ -16,8 +26,8 @@
 
 #include <stdatomic.h>
 
-/* The pause before a retry, early in a failure or on a full disk. Clients' writes resume that soon,
- * too. */
+/* The short pause before a retry. It applies in the first seconds of a failure, and while the disk
+ * is full, after which clients' writes resume just as soon. */
 #define RETRY_SOON_MS 1000
 #define TRIM_MS       60000
 
@@ -48,18 +58,24 @@ struct history_query_job {
 
 /* The job that adds the log's entries to the journal (intake.c). */
 struct history_intake_job {
-    _Atomic uint64_t requested_index; /* The result of history_asks */
-    atomic_bool is_urgent;            /* The result of history_hurries */
-    atomic_int log_error;             /* The result of the last read from the log */
-    _Atomic uint64_t applying_index;  /* The last entry that the applier has begun */
-    _Atomic uint64_t n_engine_reads;  /* The result of history_progress */
-    struct log_offer next_offer;      /* Locked: the owner's answer, not yet taken over */
-    struct restart restart;           /* Locked: the last call of history_restart */
-    struct outcome_queue outcomes;    /* Locked: outcomes that wait for their entries */
-    struct outcome_queue outlines;    /* Locked: outlines of some of these entries */
-    bool has_dropped_outcomes;        /* Locked: a needed outcome has found no room */
-    struct replaced_list replaced;    /* Locked: versions that wait for their entries */
-    struct log_offer offer;           /* The entries that are being added */
+    /* The log entry that the history needs next; 0: none (history_asks). */
+    _Atomic uint64_t requested_index;
+    atomic_bool is_urgent;           /* The requested entry is needed at once (history_hurries) */
+    atomic_int log_error;            /* The result of the last read from the log */
+    _Atomic uint64_t applying_index; /* The last entry that the applier has begun */
+    /* Counts the replaced versions read from the engine (history_progress). */
+    _Atomic uint64_t n_engine_reads;
+    /* Locked: the latest offer of log entries, until it becomes `offer`. */
+    struct log_offer next_offer;
+    struct restart restart;        /* Locked: the last call of history_restart */
+    struct outcome_queue outcomes; /* Locked: outcomes that wait for their entries */
+    /* Locked: summaries of some of these entries, which spare decoding them. */
+    struct outcome_queue outlines;
+    /* Locked: an outcome that the history cannot do without was dropped for lack of memory. */
+    bool has_dropped_outcomes;
+    /* Locked: replaced versions, to be stored before the entries that replaced them. */
+    struct replaced_list replaced;
+    struct log_offer offer; /* The entries that are being added */
     struct log_reader *log_reader;
     bool has_gap;           /* Outcomes are missing: history_begin must follow */
     bool contradicts_state; /* The files are wrong, and must all be deleted */
@@ -67,7 +83,7 @@ struct history_intake_job {
 
 /* The job that makes the journal durable. */
 struct history_sync_job {
-    _Atomic uint64_t durable_index;   /* The result of history_durable */
+    _Atomic uint64_t durable_index;   /* The last log entry that is durable in the journal */
     _Atomic uint64_t published_index; /* A copy of unsynced_index, for history_needs */
     bool is_requested;                /* Locked: the log's owner wants a sync */
     struct outcome_queue outcomes;    /* Outcomes in the journal that are not yet durable */
@@ -78,11 +94,14 @@ struct history_sync_job {
 
 /* The job that rewrites volumes without erased values and damage. */
 struct history_erase_job {
-    _Atomic uint64_t patch_request;  /* The id of the open request for patches; 0: none */
-    struct erasures incoming;        /* Locked: erasures not yet taken over */
-    uint64_t copy_expected_until_ms; /* Locked: new passes wait for a copy until then */
-    struct history_holes holes;      /* Locked: the revisions that need patches */
-    uint64_t ended_patch_request;    /* Locked: the id given to history_holes_end */
+    _Atomic uint64_t patch_request; /* The id of the open request for patches; 0: none */
+    /* Locked: new erasures, until the history's thread moves them to `state`. */
+    struct erasures incoming;
+    /* Locked: until then, erasing waits for a copy from another member. */
+    uint64_t copy_expected_until_ms;
+    struct history_holes holes; /* Locked: the revisions that need patches */
+    /* Locked: the id of the last request for which no more patches will come. */
+    uint64_t ended_patch_request;
     uint64_t n_patch_requests;
     struct erasing state;
     uint64_t due_ms;     /* The earliest time for the next step */
@@ -92,7 +111,8 @@ struct history_erase_job {
 /* Copies from and to other members, and the job that ends a received copy. */
 struct history_copy_job {
     _Atomic uint64_t wanted_revision; /* A copy is wanted up to here; 0: none is */
-    uint64_t ended_revision;          /* Locked: the argument of history_copy_end, or 0 */
+    /* Locked: the wanted_revision for which members have no more to copy; 0: none. */
+    uint64_t ended_revision;
     struct history_import import;
     bool has_adopted;   /* The copy in progress has brought a whole period */
     uint64_t export_id; /* Identifies these files in the cursors of exports */
@@ -110,15 +130,19 @@ struct history_recopy_job {
     uint64_t due_index; /* Due once the journal has all earlier entries; 0: not due */
 };
 
-/* The job that trims the files. upkeep.c explains the report limit. */
+/* The job that trims the files: it deletes what exceeds the size and age limits. The report limit
+ * is a revision. When an applied entry replaces a version up to that revision, the version must be
+ * passed to history_replaced, since the journal may lack it (upkeep.c). */
 struct history_upkeep_job {
     _Atomic uint64_t report_limit; /* The applier reports replaced versions up to here */
-    uint64_t confirmed_limit;      /* The report limit of all entries yet to be added */
-    uint64_t pending_limit;        /* A higher report limit, not yet confirmed; 0: none */
-    uint64_t pending_index;        /* pending_limit holds for the entries after this one */
+    /* All entries that the journal still lacks were applied with at least this report limit. */
+    uint64_t confirmed_limit;
+    uint64_t pending_limit; /* A higher report limit, not yet confirmed; 0: none */
+    uint64_t pending_index; /* pending_limit holds for the entries after this one */
     uint64_t trim_at_ms;
-    uint64_t bytes_after_trim;       /* The present period's size after the last trim */
-    uint64_t n_uncached_keys;        /* Keys that this trim has not found in memory */
+    uint64_t bytes_after_trim; /* The present period's size after the last trim */
+    /* Key lookups of the current trim that have missed the engine's memory. */
+    uint64_t n_uncached_keys;
     uint64_t logged_incomplete_upto; /* The period's `incomplete_upto` at the last warning */
     uint64_t warn_at_ms;             /* The earliest time to warn of lost versions again */
     uint64_t n_engine_losses;        /* The part of tiers_kept_status.n_lost counted so far */

@@ -5,6 +5,16 @@
  * 3. The END record renames the folder, which makes it a closed period (period_list.h).
  *
  * A malformed record, a failed write or a nearly full disk deletes the draft folder.
+ *
+ * Terms:
+ * - A run is a gapless range of revisions in a copy.
+ * - A volume is one file of the history: log entries, and an index of their keys.
+ * - The journal is the series of volumes that holds the applied log entries.
+ * - A period is a gapless part of the history. The present one gets new entries; the others are
+ *   closed.
+ * - A version store holds single versions of keys that are older than the journal.
+ * - An entry's outcome records the effects that the log entry does not show, such as its keys' new
+ *   revisions.
  */
 #include "base/bytes.h"
 #include "base/damage_site.h"
@@ -17,8 +27,8 @@
 #include <errno.h>
 #include <stdio.h>
 
-/* Each part of a copy may take this many times the local size limit. The source's limit may be much
- * higher. */
+/* The journal and each version store of a received copy may take this many times the local size
+ * limit; older volumes are dropped. The source's limit may be much higher. */
 #define EXCESS_MAX 2
 
 struct taking {
@@ -89,7 +99,8 @@ static int part_close(struct history_import *import)
     return error;
 }
 
-/* Appends a received entry with its outcome. An entry that takes no revision counts as damaged. */
+/* Appends a received entry with its outcome. An entry that does not advance the revision counts as
+ * damaged. */
 static int entry_take(struct volume_series *series, struct bytes_reader *in, uint64_t outcome_bytes,
                       uint64_t bytes)
 {
@@ -119,8 +130,8 @@ static int entry_take(struct volume_series *series, struct bytes_reader *in, uin
     return 0;
 }
 
-/* Stores the summary of deletes, up to the run's last revision. After a restore, the source's later
- * deletes have never happened. */
+/* Stores the summary of deleted keys (delete_summary.h), but only up to the run's last revision.
+ * For a node that is restored from this copy, the source's later deletes have never happened. */
 static int delete_summary_take(const struct taking *taking, struct bytes_reader *in, uint64_t n)
 {
     const struct history_import *import = taking->import;

@@ -7,6 +7,9 @@
  *
  * If a needed outcome is lost, the history goes on after a gap. If its revision contradicts the
  * state's, it starts over empty. Any other failure closes the files until a retry.
+ *
+ * The journal is the history's copy of the applied log entries. An entry's outcome records the
+ * effects that the log entry does not show, such as its keys' new revisions.
  */
 #include "base/clock.h"
 #include "cluster/history/history_private.h"
@@ -19,8 +22,8 @@
 #include <stdlib.h>
 
 #define TRIM_BUSY_MS 1000
-/* After new entries, a trim follows within TRIM_BUSY_MS, or at once if the files have grown by this
- * much. */
+/* After new entries, the history is trimmed to its limits within TRIM_BUSY_MS, or at once if the
+ * files have grown by this much. */
 #define TRIM_BYTES (8u << 20)
 /* Limits for one read of the log. */
 #define PIECE_BYTES   (1u << 20)
@@ -134,8 +137,8 @@ static int entries_add(struct history *history, const struct log_entry *entries,
     }
     bool differs =
         error == 0 && place->index == offer->applied && place->revision != offer->revision;
-    /* A replay on a damaged index may skip revisions (state/machine/replay_doubts.h). The history then has
-     * a gap, but is not wrong. */
+    /* If the engine's key index is damaged, a replay of the log may skip revisions
+     * (state/machine/replay_doubts.h). The history then has a gap, but is not wrong. */
     const bool is_wrong = differs && (place->revision > offer->revision ||
                                       !tiers_index_is_damaged(history->options.tiers));
     if (is_wrong) {
@@ -153,8 +156,8 @@ static int entries_add(struct history *history, const struct log_entry *entries,
     return error;
 }
 
-/* Carries out history_restart once the journal has its entry. Does nothing if the history already
- * begins there: after a crash the log may replay the entry. */
+/* Empties the history, as history_restart has asked, once the journal has the entry restart.index.
+ * Does nothing if the history already begins there: after a crash the log may replay the entry. */
 static int restart_follow(struct history *history, struct restart restart)
 {
     const struct history_place place = history->period.journal.writer.place;

@@ -1,4 +1,9 @@
-/* Writes the list of the history's files, and compares it with the disk (inventory.h). */
+/* Writes the list of the history's files, and compares it with the disk (inventory.h). A row of the
+ * list names a folder with a range of volume numbers, or one other file.
+ *
+ * A volume is one file of the history: log entries, and an index of their keys. A period is a part
+ * of the history without a gap in its revisions.
+ */
 #include "cluster/history/inventory.h"
 
 #include "base/bytes.h"
@@ -22,7 +27,8 @@
 #define CHECKSUM_BYTES 8
 #define FILE_BYTES_MAX                                                                             \
     (MAGIC_BYTES + INVENTORY_ROWS_MAX * sizeof(struct inventory_row) + CHECKSUM_BYTES)
-#define OTHER_FILES 3 /* The listed files of a period that are no volumes: see period_put */
+/* How many files of a period are listed besides its volumes: see period_put. */
+#define OTHER_FILES 3
 
 static_assert(INVENTORY_ROWS_MAX == (CLOSED_PERIODS_MAX + 1) * (HISTORY_PARTS + OTHER_FILES),
               "each past has its rows");
@@ -59,8 +65,8 @@ static int gap_find(const char *directory, const unsigned char *stored, struct i
     }
     snprintf(path, sizeof(path), "%s/" VOLUME_NAME, folder, (unsigned long long)row->last + 1);
     gap->has_later = access(path, F_OK) == 0;
-    /* Report a journal volume that is already marked as missing: the start that made the mark may
-     * have failed before it reported the loss. */
+    /* Report a missing journal volume even if it has a marker file (missing_files.h): the start
+     * that wrote the marker may have failed before it reported the loss. */
     if (gap->n == 0 && marked != 0 && row->name[0] == '\0') {
         *gap = (struct inventory_gap){.row = *row, .first = marked, .n = 1, .is_marked = true};
     }

@@ -1,5 +1,16 @@
 /* The jobs of the history's thread: when each is due, and one step of it. The table is at the end;
- * scheduler.c runs it. */
+ * scheduler.c runs it.
+ *
+ * Terms:
+ * - A volume is one file of the history: log entries, and an index of their keys.
+ * - The journal is the series of volumes that holds the applied log entries.
+ * - A period is a gapless part of the history. The present one gets new entries; the others are
+ *   closed.
+ * - An entry's outcome records the effects that the log entry does not show, such as its keys' new
+ *   revisions.
+ * - An erasure removes the earlier values of a key range from the history.
+ * - A patch is another member's copy of an entry that is damaged here.
+ */
 #include "base/clock.h"
 #include "base/number.h"
 #include "cluster/history/history_private.h"
@@ -20,8 +31,8 @@
 
 /* ---- Queries ---- */
 
-/* Stores a piece of a copy, or patches, from a member. Returns -EAGAIN if the piece may hold erased
- * values that no coming pass would remove. */
+/* Stores a piece of a history copy, or patches, from a member. Returns -EAGAIN if the piece may
+ * hold erased values that no pending erasure would remove. */
 static int piece_import(struct history *history, const struct history_copy *copy)
 {
     struct erasing *erasing = &history->erase.state;
@@ -52,9 +63,10 @@ static int piece_import(struct history *history, const struct history_copy *copy
     return error != 0 ? error : history->failure.error;
 }
 
-/* Encodes a piece for a member or a backup. Returns -EAGAIN during an erasure of all keys, which
- * concerns only this node. Also returns -EAGAIN while the engine keeps versions that a full copy
- * needs, because a copy reads only the files. */
+/* Encodes a piece of a history copy, for a member or a backup. Returns -EAGAIN during an erasure of
+ * all keys, which is only this node's fallback for erasures that it has missed. Also returns
+ * -EAGAIN while replaced versions that a full copy needs are still in the engine, because a copy
+ * reads only the history's files. */
 static int piece_export(struct history *history, struct history_copy *copy)
 {
     const uint64_t upto = number_least(copy->upto, period_end(&history->period));
@@ -149,8 +161,8 @@ static void query_step(struct history *history)
 /* ---- Files ---- */
 
 /* Returns when the journal must be synced. A request for a sync stays pending until there are
- * entries to sync. A sync also precedes a trim that retires volumes, so that flushes need not wait
- * for the trim. */
+ * entries to sync. A sync is also due before old volumes are deleted, so that the engine's flushes
+ * need not wait for that work. */
 static uint64_t sync_due_ms(struct history *history)
 {
     const struct writer *writer = &history->period.journal.writer;
@@ -195,7 +207,8 @@ static void upkeep_step(struct history *history)
     if (history->failure.error == 0) {
         history_step_end(history, history_trim(history));
     } else if (clock_now_ms() >= history->failure.retry_at_ms) {
-        /* An earlier job of this turn may only just have failed. */
+        /* The time is checked again because another job may have failed since this one was found
+         * due. */
         history_files_open(history);
     }
 }
@@ -212,8 +225,8 @@ static uint64_t erase_due_ms(struct history *history)
                                           : JOB_NEVER;
 }
 
-/* Rewrites volumes for one step, and schedules the next. A new pass drops a partly received copy,
- * which it would not cover. */
+/* Rewrites volumes for one step, and schedules the next. A new pass through the volumes first drops
+ * a partly received history copy, from which it would not remove the erased values. */
 static void erase_step(struct history *history)
 {
     const uint64_t began_ms = clock_now_ms();
@@ -384,7 +397,7 @@ const struct history_job history_jobs[HISTORY_JOBS] = {
     {history_intake_due_ms, history_intake_step, false}, /* Adds entries */
     {sync_due_ms, sync_step, false},                     /* Makes entries durable */
     {erase_due_ms, erase_step, false},                   /* Removes erased values and damage */
-    {fetch_due_ms, fetch_step, false},                   /* Fetches the engine's kept versions */
+    {fetch_due_ms, fetch_step, false},                   /* Saves the engine's old versions */
     {copy_end_due_ms, copy_end_step, false},             /* Ends a copy from another member */
     {check_due_ms, check_step, false},                   /* Scrubs the files */
     {recopy_due_ms, recopy_step, false},                 /* Prepares for a new copy */

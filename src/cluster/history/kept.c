@@ -9,6 +9,12 @@
  *
  * A version whose read fails stays in the engine for a later round. A damaged value is stored as
  * lost.
+ *
+ * Terms:
+ * - The engine is the tiered storage that holds the keys' present values.
+ * - The journal is the history's copy of the applied log entries.
+ * - A period is a part of the history without a gap in its revisions.
+ * - Quiet keys are rarely changed keys, whose last versions are kept longer than the journal.
  */
 #include "cluster/history/kept.h"
 
@@ -39,7 +45,8 @@
  * REST_FACTOR_BUSY times as long. */
 #define REST_FACTOR_BUSY 9
 #define CLIENTS_MS       2000
-/* A prefix is quiet if its kept versions take at most the history's size limit divided by this. */
+/* A key prefix counts as quiet if the engine's replaced versions below it take at most the
+ * history's size limit divided by this. */
 #define QUIET_SHARE 64
 
 /* What to do with a kept version. */
@@ -63,7 +70,7 @@ struct kept_round {
     uint64_t listing_ms;
     uint64_t fetched;         /* The next value of fetch->fetched, by the versions listed so far */
     bool is_crowded;          /* The engine keeps more than the store of quiet keys can hold */
-    bool has_missing_segment; /* The segment of some version is missing */
+    bool has_missing_segment; /* The cold tier's segment file of some listed version is missing */
     size_t n_released;
     struct prefixes prefixes;
     unsigned char hand[TIERS_LONG_KEY_BYTES_MAX]; /* The last key listed */
@@ -71,7 +78,7 @@ struct kept_round {
 
     struct choice *choices;
     size_t n, capacity, bytes;
-    bool is_cut;       /* Some versions did not fit: those from `cut` on */
+    bool is_cut;       /* The choices from `cut` on were dropped to stay within CHOSEN_BYTES_MAX */
     struct choice cut; /* The first choice that was dropped; its key is freed */
 
     /* The chosen versions, in reading order. `until` 0: the version stays in the engine. */

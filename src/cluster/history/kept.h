@@ -10,6 +10,8 @@
  * no more use for it. A copy of the history does not wait for that: it has the version as lost.
  *
  * Only the history's thread calls these functions. They return 0 or a negative errno number.
+ *
+ * The engine is the tiered storage that holds the keys' present values.
  */
 #ifndef TIERKV_CLUSTER_HISTORY_KEPT_H
 #define TIERKV_CLUSTER_HISTORY_KEPT_H
@@ -26,7 +28,7 @@ struct kept_fetch {
     uint64_t missing_since_ms;
     /* Clients' cold reads so far, and when that count last grew. */
     uint64_t cold_reads, cold_read_ms;
-    struct tiers_kept head;   /* The disk position of the last read */
+    struct tiers_kept head;   /* The position on the cold disk of the last read */
     struct prefixes prefixes; /* The kept bytes of each prefix at the last listing */
     bool has_listed;          /* A round has listed all versions since the files were opened */
     struct kept_round *round; /* The round in progress, or NULL */

@@ -1,4 +1,5 @@
-/* Answers queries from the replaced versions that the engine still keeps: see kept.h. */
+/* Answers queries for replaced versions of keys that are still in the storage engine, and not yet
+ * in the history's files (kept.h). */
 #include "cluster/history/kept.h"
 
 #include "base/array.h"

@@ -7,6 +7,13 @@
  * Several sources may have the same version. The most complete copy is visited, with the longest
  * lifetime that any copy knows. The search ends at an erased version or a failed read. Unless gaps
  * are allowed, it also ends at a missing version.
+ *
+ * Terms:
+ * - The journal is the history's copy of the applied log entries.
+ * - A period is a gapless part of the history. The present one gets new entries; the others are
+ *   closed.
+ * - A version store holds single versions of keys that are older than the journal.
+ * - An erasure removes the earlier values of a key range from the history.
  */
 #include "cluster/history/kept.h"
 
@@ -28,7 +35,9 @@ struct source {
 struct lookup {
     const void *key;
     size_t key_len;
-    uint64_t before;      /* Drops to the revision of each version visited */
+    /* Only versions before this revision are wanted. Each visited version lowers it to its own
+     * revision. */
+    uint64_t before;
     uint64_t until;       /* The revision until which the next version is known to have lasted */
     uint64_t erased;      /* The key's versions before this revision are erased */
     uint64_t last_erased; /* The revision of the last erasure of any key */
@@ -47,8 +56,9 @@ static bool is_blank(const struct stored_change *version)
     return version->entry.op.expires_ms == COMMAND_ERASED;
 }
 
-/* Passes a version to the caller's callback, unless it is erased, lost, or beyond a gap. A blank
- * value that outlasted the last erasure was lost, not erased. */
+/* Passes a version to the caller's callback, unless it is erased, lost, or beyond a gap. Erased and
+ * lost versions are both stored without a value. Such a version counts as lost if it was still
+ * current after the last erasure. */
 static int version_visit(void *context, const struct stored_change *found)
 {
     struct lookup *lookup = context;

@@ -3,6 +3,9 @@
  * Each put looks up its key's previous version: first among the entry's earlier puts, then in the
  * journal. The new version number is one higher. If the lookup fails, the number is recorded as
  * unknown.
+ *
+ * An entry's outcome records the effects that the log entry does not show, such as its keys' new
+ * revisions. The journal is the history's copy of the applied log entries.
  */
 #include "cluster/history/lost_outcome.h"
 
@@ -20,7 +23,7 @@ struct known {
     struct tiers_meta meta;
 };
 
-/* The entry's puts so far. keys[i] belongs to row i. */
+/* The entry's puts so far. keys[i] has the metadata after the put in rows.rows[i]. */
 struct made {
     struct rows rows;
     struct known *keys;

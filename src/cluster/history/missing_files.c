@@ -10,6 +10,16 @@
  * 4. Delete the marks of the volumes that were taken back.
  *
  * The marks are deleted last, so the next opening repeats the work after a crash or a failure.
+ *
+ * Terms:
+ * - A volume is one file of the history: log entries, and an index of their keys.
+ * - The journal is the series of volumes that holds the applied log entries.
+ * - A period is a gapless part of the history. The present one gets new entries; the others are
+ *   closed.
+ * - An erasure removes the earlier values of a key range from the history. Its serial is its
+ *   sequence number.
+ * - A mark is a small file that records a missing file, with the serial of the last erasure
+ *   finished by then.
  */
 #include "cluster/history/missing_files.h"
 
@@ -39,8 +49,8 @@
 #define PERIOD_IS_HERE UINT64_MAX
 /* Stands for the erasure serial of a file that is damaged or empty. */
 #define SERIAL_UNKNOWN (UINT64_MAX - 1)
-/* The most erasures that can be repeated. The state remembers at least this many finished ones; its
- * other rows may hold pending erasures. */
+/* The most erasures that can be repeated. The replicated state has ERASURE_ROWS_MAX slots for
+ * erasures. At least this many remain for finished ones; the others may hold pending ones. */
 #define REPEATS_MAX (ERASURE_ROWS_MAX - ERASURE_ROWS_MAX / 4)
 
 /* Parameters for taking back files that have returned. */
@@ -206,8 +216,8 @@ int missing_files_copy_marks(const char *from, const char *to, uint64_t after, u
     return error;
 }
 
-/* Truncates all marks with this suffix. An empty mark matches no serial, and needs no disk space.
- */
+/* Invalidates all marks with this suffix by truncating them, which needs no disk space. If a file
+ * with an empty mark returns, its missed erasures count as unknown. */
 static int marks_empty(const char *folder, const char *suffix)
 {
     char path[PATH_MAX];

@@ -1,6 +1,9 @@
 /* Numbers that the history keeps durably, each in a small file with one of the names below.
  *
  * The functions block, and return 0 or a negative errno number.
+ *
+ * An erasure removes the earlier values of a key range from the history. Its serial is its sequence
+ * number.
  */
 #ifndef TIERKV_CLUSTER_HISTORY_NUMBER_FILE_H
 #define TIERKV_CLUSTER_HISTORY_NUMBER_FILE_H
@@ -9,10 +12,11 @@
 
 #define NUMBER_FILE_INCOMPLETE "lacks"   /* Versions replaced up to this revision may be lost */
 #define NUMBER_FILE_RESUMES    "resumes" /* A restore has skipped the revisions up to this one */
-#define NUMBER_FILE_WANTED     "wanted"  /* A member's copy is wanted up to this revision */
-#define NUMBER_FILE_ERASED     "erased"  /* The serial of the last finished erasure */
+/* A copy of another member's history is wanted up to this revision. */
+#define NUMBER_FILE_WANTED "wanted"
+#define NUMBER_FILE_ERASED "erased" /* The serial of the last finished erasure */
 #define NUMBER_FILE_KEPT                                                                           \
-    "kept" /* At a stop: the engine keeps versions that were replaced up to this revision */
+    "kept" /* At a stop: versions replaced up to this revision may be only in the engine */
 /* The names of these files, as a pattern for base/named_files.h. */
 #define NUMBER_FILE_NAMES                                                                          \
     "(" NUMBER_FILE_INCOMPLETE "|" NUMBER_FILE_RESUMES "|" NUMBER_FILE_WANTED                      \

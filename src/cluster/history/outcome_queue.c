@@ -1,4 +1,8 @@
-/* A bounded queue of entries' outcomes, as a linked list (outcome_queue.h). */
+/* A bounded queue of entries' outcomes, as a linked list (outcome_queue.h).
+ *
+ * An entry's outcome records the effects that the log entry does not show, such as its keys' new
+ * revisions.
+ */
 #include "cluster/history/outcome_queue.h"
 
 #include <assert.h>

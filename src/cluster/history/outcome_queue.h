@@ -1,6 +1,10 @@
 /* The outcomes of applied entries (command/outcome.h), kept until the history reads those entries.
  *
- * A full queue refuses further outcomes. It has no lock: the history's mutex guards it. */
+ * A full queue refuses further outcomes. It has no lock: the history's mutex guards it.
+ *
+ * An entry's outcome records the effects that the log entry does not show, such as its keys' new
+ * revisions.
+ */
 #ifndef TIERKV_CLUSTER_HISTORY_OUTCOME_QUEUE_H
 #define TIERKV_CLUSTER_HISTORY_OUTCOME_QUEUE_H
 
@@ -8,7 +12,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The queue's size limit. Outcomes that are not `needed` may fill only half of it. */
+/* The queue's size limit. Optional outcomes, which are added without `needed`, may fill only half
+ * of it. */
 #define OUTCOME_QUEUE_BYTES_MAX (32u << 20)
 
 struct queued_outcome {

@@ -12,6 +12,9 @@
  * its version is a delete.
  *
  * Damage in step 3 only leaves versions out. In the other steps it fails the query.
+ *
+ * A volume is one file of the history: log entries, and an index of their keys. A row is an item of
+ * a volume's index. It locates one change of one key.
  */
 #include "cluster/history/page.h"
 
@@ -54,8 +57,8 @@ static int key_order(const struct tree_row *row, const void *key, size_t key_len
 
 /* ---- The index of a volume ---- */
 
-/* A forward-only cursor over a volume's index, on disk or in memory. Its functions return what
- * tree_seek does. */
+/* A forward-only cursor over a volume's index, on disk or in memory. Its functions return 0,
+ * -ENOENT at the end, or another negative errno number. */
 struct walk {
     struct place place;
     struct tree_cursor cursor;
@@ -383,7 +386,8 @@ static int version_take(void *context, size_t i, const struct stored_change *fou
     }
     changes->changes[i].previous = previous;
     if (period_is_erased(page->present, &version)) {
-        /* This check follows the copy, because it may load another entry. */
+        /* period_is_erased() must come after the copying above: it may load another entry over the
+         * one that `version` points into. */
         history_previous_drop(&changes->changes[i]);
     } else if (changes->detail == HISTORY_VALUES) {
         page->value_bytes += previous->value_len;
@@ -424,7 +428,8 @@ static int readings_place(struct page *page, struct walk *walk, uint64_t revisio
     return error;
 }
 
-/* Reads the newest row up to that revision of each key that lacks its version. */
+/* For each key whose version is still missing from the answer, finds its newest row up to
+ * `revision` in `series`, and passes that change to `take`. */
 static int versions_read(struct page *page, struct volume_series *series, uint64_t revision,
                          reading_take take)
 {

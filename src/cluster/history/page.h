@@ -2,6 +2,8 @@
  * revision. A page of a list at that revision needs them: see `keys_max` in changes.h.
  *
  * Only the history's thread calls these functions.
+ *
+ * A period is a part of the history without a gap in its revisions.
  */
 #ifndef TIERKV_CLUSTER_HISTORY_PAGE_H
 #define TIERKV_CLUSTER_HISTORY_PAGE_H

@@ -1,5 +1,11 @@
 /* Opens one period of the history (period.h), reports what it covers, and makes room for its
- * replaced versions. */
+ * replaced versions.
+ *
+ * Terms:
+ * - A period is a part of the history without a gap in its revisions.
+ * - A volume is one file of the history: log entries, and an index of their keys.
+ * - The journal is the series of volumes that holds the applied log entries.
+ */
 #include "cluster/history/period.h"
 
 #include "base/number.h"
@@ -12,8 +18,8 @@
 /* Replaced versions may fill the whole size limit, but the last 1/RESERVE_SHARE is closed to busy
  * prefixes. */
 #define RESERVE_SHARE 16
-/* A prefix is busy if it has recently offered more than 1/BUSY_SHARE of the size limit to the store
- * of quiet keys. */
+/* A key prefix is busy if its recently replaced versions add up to more than 1/BUSY_SHARE of the
+ * size limit. */
 #define BUSY_SHARE 64
 /* A generous estimate of a stored version's size, without its key, value and note. */
 #define VERSION_BYTES 256
@@ -225,8 +231,9 @@ static void replaced_count(struct volume_series *journal, const struct stored_ch
 }
 
 /* Returns the bytes of replaced versions that count against the size limit. A file stays while any
- * of its versions is needed. The needless ones do not count, up to once the limit. The volumes'
- * counts are uncompressed, so their sum may exceed the stored size. */
+ * of its versions is needed, so it may also hold needless ones. These are not counted, but at most
+ * bytes_max is deducted for them. The volumes' `replaced_bytes` are uncompressed, so their sum may
+ * exceed the stored size. */
 static uint64_t needed_bytes(const struct period *period)
 {
     const struct volume_series *journal = &period->journal;

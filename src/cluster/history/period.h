@@ -14,6 +14,9 @@
  * One thread uses a period. The functions return 0 or a negative errno number, unless marked
  * otherwise. After a failure only period_close may follow, but period_versions may fail without
  * harm.
+ *
+ * A volume is one file of the history: log entries, and an index of their keys. The journal is the
+ * series of volumes that holds the applied log entries.
  */
 #ifndef TIERKV_CLUSTER_HISTORY_PERIOD_H
 #define TIERKV_CLUSTER_HISTORY_PERIOD_H
@@ -35,8 +38,8 @@ struct period {
     struct quiet quiet, authorship;
     uint64_t delete_summary_bytes; /* The size of the summary of deletes (delete_summary.h) */
     uint64_t incomplete_upto;      /* Versions that were replaced up to this revision may be lost */
-    /* The highest revision and the count given to period_count_lost. The owner may reset the count.
-     */
+    /* The highest revision and the total count of lost versions, from period_count_lost. The owner
+     * may reset the count. */
     uint64_t unsynced_incomplete_upto, n_lost;
     /* Versions that were replaced up to `aged` may be dropped for new ones. `aging` was the last
      * revision at `aging_ms`, and becomes `aged` some minutes later. */
@@ -45,7 +48,7 @@ struct period {
     uint64_t lost;
     /* Until this time the version stores are being copied, and must not be compacted. */
     uint64_t copied_until_ms;
-    bool is_erasing; /* A pass of erasing.h is under way */
+    bool is_erasing; /* The volumes are being rewritten to remove erased values (erasing.h) */
     /* The size kept on a full disk: PERIOD_LEAST_BYTES, unless the owner raises it. */
     uint64_t least_bytes;
     uint64_t page_ms; /* PERIOD_PAGE_MS: a page that has taken this long is cut short */
@@ -66,8 +69,9 @@ int period_open(struct period *period, const struct volume_series_options *optio
 void period_close(struct period *period);
 /* Deletes the period's contents, and begins an empty journal at `place`. */
 int period_restart(struct period *period, const struct history_place *place);
-/* Returns the volumes of one part, or NULL if it has no files. Of each pair of stores, PART_QUIET
- * and PART_AUTHORSHIP mean the one with the older versions, whatever its folder is. */
+/* Returns the volumes of the journal or of one version store, or NULL if that has no files. quiet-N
+ * and origins-N are pairs of stores. PART_QUIET and PART_AUTHORSHIP mean the store of the pair that
+ * has the older versions, whatever its folder is. */
 struct volume_series *period_part(struct period *period, enum history_part part);
 /* An iterator over the volumes of all periods. Initialize it with zeros. */
 struct period_volume {
@@ -109,8 +113,8 @@ int period_mark_incomplete(struct period *period, uint64_t revision);
  * durably. */
 void period_count_lost(struct period *period, uint64_t revision, uint64_t n);
 
-/* Whether there is room for a replaced version of the key. A busy prefix has less than the others.
- */
+/* Whether there is room to store a replaced version of the key. Keys below an often written prefix
+ * get less room than others. */
 bool period_has_room(const struct period *period, const void *key, size_t key_len);
 /* Stores a version that a change of the journal replaces, or is about to. Without room the version
  * is lost. */

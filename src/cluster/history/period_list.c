@@ -8,6 +8,13 @@
  * 2. Otherwise it trims each closed period to the room that the newer ones leave, and deletes
  *    periods that hold nothing useful.
  * 3. Then it trims the present period.
+ *
+ * Terms:
+ * - A period is a gapless part of the history. The present one gets new entries; the others are
+ *   closed.
+ * - A volume is one file of the history: log entries, and an index of their keys.
+ * - The journal is the series of volumes that holds the applied log entries.
+ * - Quiet keys are rarely changed keys, whose last versions are kept longer than the journal.
  */
 #include "cluster/history/period_list.h"
 
@@ -20,8 +27,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* Closed periods whose journals have expired keep the files that period_kept_bytes counts. Together
- * they get the size limit divided by this. */
+/* A closed period whose journal has expired still holds old versions of quiet keys, authorship and
+ * a summary of deletes. Together these periods get the size limit divided by this. */
 #define QUIET_SHARE 5
 
 struct closed_period {
@@ -199,8 +206,9 @@ int period_list_skip(struct period *period, const struct history_place *place)
     if (error == 0 && (period->journal.n_volumes > 0 || period_kept_bytes(period) > 0)) {
         period_list_close(period);
         *period = (struct period){.journal.folder = -1};
-        /* A missing file may have returned since the start. Check it before the move separates it
-         * from its mark. No erasure can be repeated, because no erasing_open follows. */
+        /* A missing file may have been put back since the start. Check it now, before the move
+         * separates it from the marker that records its absence (missing_files.h). UINT64_MAX says
+         * that no erasure can be repeated for it, because no erasing_open follows. */
         if ((error = missing_files_reconcile(options.directory, options.command_type,
                                              UINT64_MAX)) == 0) {
             error = all_open(period, &options, true, UINT64_MAX);
@@ -291,7 +299,7 @@ static int older_trim(struct period *period, uint64_t now_ms)
         if (closed->journal.n_volumes > 0) {
             taken += bytes;
         } else if (period_kept_bytes(closed) > 0 &&
-                   (!has_quiet || /* The first with quiet keys stays, and is compacted */
+                   (!has_quiet || /* Keep the newest period with quiet keys at any size */
                     period->other_bytes + bytes <=
                         period->journal.options.bytes_max / QUIET_SHARE)) {
             period->other_bytes += bytes;

@@ -1,4 +1,5 @@
-/* Counts bytes for each key prefix, in a fixed table of hashed counters (prefixes.h). */
+/* Counts bytes for each key prefix, in a fixed table of hashed counters (prefixes.h). A key's
+ * prefix at level 0 ends with its first slash, at level 1 with its second, and so on. */
 #include "cluster/history/prefixes.h"
 
 #include "cluster/history/filter.h"

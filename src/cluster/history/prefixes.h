@@ -22,8 +22,9 @@ struct prefixes {
  * counters are halved after each `half_life_ms`. */
 unsigned prefixes_add(struct prefixes *prefixes, const void *key, size_t key_len, uint64_t bytes,
                       uint64_t now_ms, uint64_t half_life_ms, uint64_t bytes_max);
-/* Returns the first level at which the key's prefix has at most `bytes_max` bytes, or PREFIX_LEVELS
- * if there is none. */
+/* Returns the level of the key's shortest prefix whose counter is at most `bytes_max`, or
+ * PREFIX_LEVELS if there is none. Level 0 is the prefix up to the first slash, level 1 up to the
+ * second, and so on. */
 unsigned prefixes_quiet_level(const struct prefixes *prefixes, const void *key, size_t key_len,
                               uint64_t bytes_max);
 

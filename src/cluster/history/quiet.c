@@ -10,6 +10,11 @@
  *
  * A move that a crash has interrupted goes on without quotas. The rest of a damaged volume is
  * skipped.
+ *
+ * Terms:
+ * - A volume is one file of the history: log entries, and an index of their keys.
+ * - The journal is the series of volumes that holds the applied log entries.
+ * - A version's authorship is the time, author, note and user of its write.
  */
 #include "cluster/history/quiet.h"
 
@@ -29,8 +34,9 @@
 #define RANK_NAMELESS (QUIET_RANKS / 2 - 1)
 #define RISING_WRITES 50
 #define SPARED_SHARE  8
-/* A prefix is quiet if it has offered at most 1/PREFIX_SHARE of the limit. Its versions get the
- * prefix's level as their rank. Each of these lowest ranks takes at most twice that share. */
+/* A key prefix is quiet if its recently replaced versions add up to at most 1/PREFIX_SHARE of the
+ * limit. Its versions get the prefix's depth ("level", from 0) as their rank. Each of these lowest
+ * ranks takes at most twice that share. */
 #define PREFIX_SHARE 8
 
 /* Limits for one call of quiet_compact. Each version may cost a read of the SSD. */
@@ -212,7 +218,7 @@ static unsigned authorship_rank(const struct stored_change *version, unsigned ra
 }
 
 /* Ranks an authorship record again. Records of deleted keys never expire, so they get the last rank
- * of their class. */
+ * of their class. There are two classes: with an author or a note, and without. */
 static unsigned authorship_rank_renewed(struct quiet *quiet, const struct version_store_item *item)
 {
     const struct stored_change *version = &item->version;
@@ -246,7 +252,8 @@ static unsigned rank_renewed(struct quiet *quiet, const struct version_store_ite
             rank = rank_of(quiet, &quiet->seen, &key, item->bytes);
         }
     } else if (rank < PREFIX_LEVELS) {
-        rank = RANK_BUSIEST; /* The key's own rank is unknown, and it may have been a lock */
+        /* The key's write rate is unknown, and it may have been a short-lived lock. */
+        rank = RANK_BUSIEST;
     }
     if (item->rank >= PREFIX_LEVELS) {
         return rank;
@@ -390,8 +397,9 @@ static bool is_overfull(const struct quiet *quiet)
     return quiet_bytes(quiet) > limit_of(quiet) + limit_of(quiet) / WORTH;
 }
 
-/* Whether a compaction should begin. Each move copies all that stays, so even an overfull store
- * pauses while it has room for another burst. */
+/* Whether a compaction should begin. A compaction copies all versions that stay, so even a store
+ * above its limit waits for the pause to end, unless it has reached (EXCESS_MAX - 1) times the
+ * limit. */
 static bool is_due(const struct quiet *quiet, uint64_t now_ms, bool hurries)
 {
     if (is_overfull(quiet)) {

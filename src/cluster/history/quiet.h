@@ -12,6 +12,11 @@
  *
  * One thread calls these functions. They return 0 or a negative errno number. After a failure only
  * quiet_close may follow.
+ *
+ * Terms:
+ * - A volume is one file of the history: log entries, and an index of their keys.
+ * - The journal is the series of volumes that holds the applied log entries.
+ * - A version's authorship is the time, author, note and user of its write.
  */
 #ifndef TIERKV_CLUSTER_HISTORY_QUIET_H
 #define TIERKV_CLUSTER_HISTORY_QUIET_H
@@ -31,7 +36,9 @@ typedef bool (*quiet_find)(void *context, const void *key, size_t key_len,
 
 struct quiet_tally {
     uint64_t bytes[QUIET_RANKS], all_bytes;
-    uint64_t spared[QUIET_RANKS]; /* Bytes of often written keys that rank_of has not penalized */
+    /* By rank: bytes of keys that are being written often now, but were spared a worse rank for it
+     * (rank_of in quiet.c). */
+    uint64_t spared[QUIET_RANKS];
 };
 
 enum quiet_kind { QUIET_VALUES, QUIET_AUTHORSHIP };
@@ -69,12 +76,12 @@ int quiet_open(struct quiet *quiet, const struct volume_series *journal, enum qu
 void quiet_close(struct quiet *quiet);
 uint64_t quiet_bytes(const struct quiet *quiet);
 
-/* Stores a version that was replaced at `ended_ms`, if its key is quiet enough. The rules of
- * version_store_add apply. */
+/* Stores a version that was replaced at `ended_ms`, if its key is quiet enough and the version is
+ * not erased. A key's versions must come oldest first. */
 int quiet_keep(struct quiet *quiet, const struct stored_change *version,
                const struct quiet_successors *successors, uint64_t ended_ms);
-/* Stores a current version without its value, if its key is quiet enough. The rules of
- * version_store_add apply. */
+/* Stores the time and authorship of a current version, if its key is quiet enough. A key's versions
+ * must come oldest first. */
 int quiet_keep_authorship(struct quiet *quiet, const struct stored_change *version);
 /* Deletes the volumes whose versions were all replaced by `ended_ms`. */
 int quiet_expire(struct quiet *quiet, uint64_t ended_ms);

@@ -7,6 +7,14 @@
  *    damaged summary of deletes.
  *
  * A loss that patches cannot repair sets `wants_copy`.
+ *
+ * Terms:
+ * - A volume is one file of the history: log entries, and an index of their keys.
+ * - The journal is the series of volumes that holds the applied log entries.
+ * - A period is a part of the history without a gap in its revisions.
+ * - The inventory lists the files that must exist; each row names one file or one folder of
+ *   volumes.
+ * - A patch is another member's copy of an entry that is damaged here.
  */
 #include "cluster/history/repair.h"
 
@@ -110,8 +118,8 @@ static int report_missing_files(struct history_repair *repair, struct period *pr
         return 0;
     }
     const int error = mark_incomplete(period, gap);
-    /* A full disk is no failure here: a trim makes room, and the scrubber writes the numbers later.
-     */
+    /* A full disk is no failure here: deleting old volumes makes room, and the scrubber later
+     * writes the files that mark_incomplete could not. */
     return error == -ENOSPC ? 0 : error;
 }
 

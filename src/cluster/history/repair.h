@@ -10,6 +10,9 @@
  * by a new copy of the whole history. Until then it counts as a damaged file.
  *
  * Only the history's thread calls these functions. They return 0 or a negative errno number.
+ *
+ * A volume is one file of the history: log entries, and an index of their keys. The journal is the
+ * series of volumes that holds the applied log entries.
  */
 #ifndef TIERKV_CLUSTER_HISTORY_REPAIR_H
 #define TIERKV_CLUSTER_HISTORY_REPAIR_H

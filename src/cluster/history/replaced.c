@@ -6,6 +6,9 @@
  *
  * A version that finds no memory or disk space is counted as lost. The applier's write never fails
  * for that.
+ *
+ * The applier is the thread that applies log entries to the storage engine. The journal is the
+ * history's copy of the applied log entries.
  */
 #include "cluster/history/replaced.h"
 
@@ -22,7 +25,7 @@
 /* A list holds up to this many bytes of already flushed records, so that the engine need not keep
  * them. */
 #define HELD_BYTES_MAX (12u << 20)
-/* The chunks of an entry grow by half, up to this size. */
+/* Each further chunk for the same log entry is half as large again, up to about this size. */
 #define CHUNK_BYTES_MAX 4000
 
 struct replaced {
@@ -36,7 +39,7 @@ struct replaced {
 struct replaced_chunk {
     struct replaced_chunk *next;
     uint64_t index;
-    size_t bytes, held_bytes; /* This chunk's share of the list's two sums */
+    size_t bytes, held_bytes; /* This chunk's share of the list's `bytes` and `held_bytes` */
     size_t used, capacity;
     unsigned char versions[];
 };

@@ -4,6 +4,9 @@
  * A list takes the versions that the applier has at hand. The engine keeps the others (kept.h).
  * Before cluster version 4 it cannot: the list then names them, and the history reads them while
  * the flush waits.
+ *
+ * The applier is the thread that applies log entries to the storage engine. The journal is the
+ * history's copy of the applied log entries.
  */
 #ifndef TIERKV_CLUSTER_HISTORY_REPLACED_H
 #define TIERKV_CLUSTER_HISTORY_REPLACED_H
@@ -50,7 +53,8 @@ int replaced_save(const struct replaced_list *list, struct period *period, uint6
  * be trusted. */
 struct stored_change replaced_change(const struct tiers_kept *version,
                                      const struct tiers_record *record);
-/* Offers a result of replaced_change to the store of quiet keys. */
+/* Offers a result of replaced_change to the store that keeps the last versions of rarely changed
+ * keys (quiet.h). */
 int replaced_keep_quiet(struct period *period, const struct stored_change *version,
                         uint64_t now_ms);
 

@@ -1,6 +1,10 @@
 /* Builds a history from a backup (restore.h). First creates an empty journal where the node's log
  * begins. Then imports the backup's pieces as closed periods (period_list.h). A copy that ends
- * within a period counts as damaged. */
+ * within a period counts as damaged.
+ *
+ * The journal is the history's copy of the applied log entries. A period is a gapless part of the
+ * history. The present one gets new entries; the others are closed.
+ */
 #include "cluster/history/restore.h"
 
 #include "base/damage_site.h"

@@ -1,5 +1,9 @@
-/* Makes the history of a restored node from the copy in its backup (copy.h). No history runs in
- * that directory. Blocks. */
+/* Writes the history files of a restored node from the copy in its backup (copy.h). No running
+ * history may use the directory meanwhile. The call blocks.
+ *
+ * An erasure removes the earlier values of a key range from the history. Its serial is its sequence
+ * number.
+ */
 #ifndef TIERKV_CLUSTER_HISTORY_RESTORE_H
 #define TIERKV_CLUSTER_HISTORY_RESTORE_H
 
@@ -9,7 +13,8 @@
 
 struct history_restore {
     const char *directory;
-    uint64_t revision; /* The backup's revision. The restore skips those from there to `place` */
+    /* The backup's revision. The revisions from there to place.revision are skipped. */
+    uint64_t revision;
     struct history_place place; /* The log position and revision of the restored state */
     uint64_t erased;            /* The serial of the restored state's last erasure */
     /* Lends the next piece of the copy. Returns 1, 0 at the end, or a negative code, which ends the

@@ -10,6 +10,13 @@
  * 4. Read the chosen versions in file order, and add them to the version stores.
  *
  * A damaged entry costs only its own versions. A damaged index ends the work. Both give -EBADMSG.
+ *
+ * Terms:
+ * - A volume is one file of the history: log entries, and an index of their keys.
+ * - The journal is the series of volumes that holds the applied log entries.
+ * - A row is an item of a volume's index. It locates one change of one key.
+ * - Quiet keys are rarely changed keys, whose last versions are kept longer than the journal.
+ * - A version's authorship is the time, author, note and user of its write.
  */
 #include "cluster/history/period.h"
 
@@ -22,9 +29,9 @@
 #include <errno.h>
 #include <stdlib.h>
 
-/* Limits on authorship records without an author or a note, so that a bulk load stays cheap. A
- * volume gives about NAMELESS_MAX of them, and none for a folder with more than NAMELESS_FOLDER_MAX
- * keys. */
+/* Limits on authorship records without an author or a note, so that a bulk load stays cheap. About
+ * NAMELESS_MAX of them are saved from one volume, and none for a folder (a key up to its last
+ * slash) with more than NAMELESS_FOLDER_MAX keys. */
 #define NAMELESS_MAX        4096
 #define NAMELESS_FOLDER_MAX 1024
 
@@ -42,7 +49,7 @@ struct retiring {
     size_t volume;
     uint64_t begin; /* The revision after which the journal will begin */
     uint64_t oldest_ms;
-    struct rows rows; /* In the order of the tree: the newest row of a key comes first */
+    struct rows rows; /* The volume's index, sorted by key; the newest row of a key comes first */
     struct fate *fates;
     uint64_t *named; /* Positions of the entries with an author or a note, in order */
     size_t n_named, named_capacity;
@@ -283,8 +290,8 @@ static int fates_compare(const void *a, const void *b)
 }
 
 /* Derives the successors of each key's older rows from its newest row. Then keeps only the rows
- * that may need a copy, sorted by revision, and returns their number. The engine has a put without
- * a successor, but not its authorship. */
+ * that may need a copy, sorted by revision, and returns their number. A put without a successor is
+ * still in the engine, so only its authorship may need a copy. */
 static size_t fates_complete(struct retiring *retiring)
 {
     struct fate newer = {0};
@@ -323,8 +330,8 @@ static uint64_t time_of(const struct volume_series *journal, uint64_t revision)
     return journal->writer.volume.last_ms;
 }
 
-/* Copies a version to the replaced versions, to the quiet keys, or to both. A delete goes only to
- * the quiet keys, where it ends the key's list of versions. */
+/* Copies a version to the store of replaced versions, to the store of quiet keys, or to both. A
+ * delete goes only to the latter, where it ends the key's list of versions. */
 static int version_keep(struct period *period, const struct retiring *retiring,
                         const struct tree_row *row, const struct fate *fate)
 {

@@ -7,6 +7,9 @@
  *
  * Watches and the engine wait for the history's thread, which runs this. So a walk counts its work,
  * and ends at the next revision or volume once that is used up.
+ *
+ * A volume is one file of the history: log entries, and an index of their keys. A row is an item of
+ * a volume's index. It locates one change of one key.
  */
 #include "base/array.h"
 #include "cluster/history/history.h"

@@ -16,8 +16,8 @@ struct history_revision {
     size_t n_left_out;
 };
 
-/* The query and its answer. The work is limited, so an answer may be empty and still have `next`.
- */
+/* The query and its answer. One query does a limited amount of work, so an answer may be empty
+ * although `next` says that more pages follow. */
 struct history_revisions {
     uint64_t before; /* Only revisions before this one; UINT64_MAX: all */
     size_t n_max;    /* The most revisions to return; at least 1 */

@@ -10,6 +10,8 @@
  * its damaged entries. In the journal, members' entries (patches.h) replace them. Without a patch,
  * the keys stay in the index, and point to zeros. So no older version is mistaken for a lost one,
  * and a later rewrite can still bring it back.
+ *
+ * A volume is one file of the history: log entries, and an index of their keys.
  */
 #ifndef TIERKV_CLUSTER_HISTORY_REWRITE_H
 #define TIERKV_CLUSTER_HISTORY_REWRITE_H
@@ -24,7 +26,8 @@ struct rewrite {
     bool has_draft;
     struct writer draft; /* Writes the draft, and owns its descriptor of the folder */
     bool is_repair;      /* The volume was known to be damaged at the beginning */
-    bool is_spoiled;     /* The draft will be dropped; this run only looks for more damage */
+    /* The draft will be dropped; the rest of the volume is read only to find more damage. */
+    bool is_spoiled;
     bool has_patched;
     uint64_t lost; /* The last unreadable revision that has no patch; or 0 */
 };

@@ -1,4 +1,8 @@
-/* Collects rows from a volume's index, and sorts them by revision (row_list.h). */
+/* Collects rows from a volume's index, and sorts them by revision (row_list.h).
+ *
+ * A volume is one file of the history: log entries, and an index of their keys. A row is an item of
+ * a volume's index. It locates one change of one key.
+ */
 #include "cluster/history/row_list.h"
 
 #include "base/array.h"

@@ -1,6 +1,10 @@
 /* The in-memory index of the volume being written (rows.h). Adding only appends, since most rows
  * are never asked for. A lookup scans the keys' hashes. The rows are sorted by key only on demand,
- * with a radix sort. */
+ * with a radix sort.
+ *
+ * A volume is one file of the history: log entries, and an index of their keys. A row is an item of
+ * a volume's index. It locates one change of one key.
+ */
 #include "cluster/history/rows.h"
 
 #include "base/array.h"

@@ -1,4 +1,7 @@
-/* The in-memory index of the volume that is being written: one row for each change. */
+/* The in-memory index of the volume that is being written: one row for each change.
+ *
+ * A volume is one file of the history: log entries, and an index of their keys.
+ */
 #ifndef TIERKV_CLUSTER_HISTORY_ROWS_H
 #define TIERKV_CLUSTER_HISTORY_ROWS_H
 
@@ -6,8 +9,10 @@
 
 struct row {
     uint64_t revision;
-    uint32_t key, key_len;      /* The key's offset in `keys`, and its length */
-    uint32_t position, command; /* The same fields as in struct tree_row */
+    uint32_t key, key_len; /* The key's offset in `keys`, and its length */
+    /* The offset of the change's log entry in the volume; and twice the command's index in that
+     * entry, plus 1 for a delete. */
+    uint32_t position, command;
 };
 
 /* A growing array of rows. Initialize it with zeros. */
@@ -33,8 +38,8 @@ size_t rows_find(const struct rows *rows, const void *key, size_t key_len, size_
 /* Returns how many rows come before `revision`. */
 size_t rows_before(const struct rows *rows, uint64_t revision);
 void rows_get(const struct rows *rows, size_t i, struct tree_row *ret_row);
-/* Prefetches the key of row `soon`, and the row `later`, for a walk in another order. Always
- * inlined, because GCC would drop the call. */
+/* Prefetches the key of row `soon`, and the row `later`, for a caller that does not visit the rows
+ * in array order. Always inlined, because GCC would drop the call. */
 __attribute__((always_inline)) static inline void rows_prefetch(const struct rows *rows,
                                                                 size_t soon, size_t later)
 {
@@ -43,9 +48,9 @@ __attribute__((always_inline)) static inline void rows_prefetch(const struct row
     __builtin_prefetch(rows->keys + rows->rows[soon].key + rows->rows[soon].key_len);
 }
 
-/* Returns the numbers of the rows in the order of tree.h, or NULL if out of memory. The caller
- * frees them. A command that changes a key twice gets one row. Sets *ret_n_keys to the number of
- * distinct keys. */
+/* Returns the numbers of the rows, sorted by key and then newest first, or NULL if out of memory.
+ * The caller frees them. A command that changes a key twice gets one row. Sets *ret_n_keys to the
+ * number of distinct keys. */
 uint32_t *rows_order(const struct rows *rows, size_t *ret_n, size_t *ret_n_keys);
 /* Like rows_order, but caches the result, and sorts only the rows added since. The result is valid
  * until the rows change. */

@@ -4,6 +4,9 @@
  *
  * After a failure the files are closed. The thread then only fails queries, and retries the
  * opening.
+ *
+ * An entry's outcome records the effects that the log entry does not show, such as its keys' new
+ * revisions.
  */
 #include "base/clock.h"
 #include "base/number.h"
@@ -62,12 +65,14 @@ static void ask(struct history *history)
     uint64_t index = history->period.journal.writer.place.index;
     bool hurries = history->queries.first != NULL || history->thread.stopping ||
                    history->intake.offer.applied > index;
-    history->intake.offer.n_entries = 0; /* Asking ends the loan of the previous entries */
+    /* The entries borrowed from the log become invalid with this request. */
+    history->intake.offer.n_entries = 0;
     bool hurried = atomic_exchange(&history->intake.is_urgent, hurries);
     bool asked = atomic_exchange(&history->intake.requested_index,
                                  history->intake.has_gap ? HISTORY_LOST : index + 1) != 0;
     if (hurries && (!hurried || !asked)) {
-        /* Wake the owner only for a new urgent request; otherwise its next turn is soon enough. */
+        /* Wake the thread that owns the log only for a new urgent request. Other requests can wait
+         * until it runs anyway. */
         history->options.ask(history->options.context);
     }
 }

@@ -7,6 +7,8 @@
  *
  * A bad checksum, a short or missing file, or -EIO marks the volume as damaged. After any other
  * failure the volume waits for the next pass.
+ *
+ * A volume is one file of the history: log entries, and an index of their keys.
  */
 #include "cluster/history/scrub.h"
 

@@ -4,6 +4,8 @@
  * A volume in which a reader has met damage comes first, at the full rate, even if there is no
  * interval. A volume that fails becomes VOLUME_DAMAGED: see repair.h. Only the history's thread
  * calls these functions.
+ *
+ * A volume is one file of the history: log entries, and an index of their keys.
  */
 #ifndef TIERKV_CLUSTER_HISTORY_SCRUB_H
 #define TIERKV_CLUSTER_HISTORY_SCRUB_H
@@ -14,8 +16,8 @@
  * limit). */
 struct scrub {
     uint64_t interval_ms, bytes_per_second_max;
-    /* The earliest times for the next pass, its next step, and the next step in a doubted volume.
-     */
+    /* The earliest times for the next pass, its next step, and the next step in a volume in which a
+     * reader has met damage. */
     uint64_t pass_at_ms, step_at_ms, doubt_at_ms;
     uint64_t pass_bytes; /* The size of the pass in progress; 0: there is none */
     uint64_t bytes_total;

@@ -5,6 +5,11 @@
  * is described further down.
  *
  * Damage fails the search, and makes the scrubber check the volume.
+ *
+ * Terms:
+ * - A volume is one file of the history: log entries, and an index of their keys.
+ * - A row is an item of a volume's index. It locates one change of one key.
+ * - The tree is a finished volume's index on disk, sorted by key.
  */
 #include "cluster/history/filter.h"
 #include "cluster/history/row_list.h"
@@ -208,7 +213,8 @@ static int tree_visit(struct walk *walk, size_t rows_max)
     return visit_listed_rows(walk);
 }
 
-/* Fills volume->starts from the tree. Returns false if the tree cannot be read. */
+/* Fills volume->starts, a table of entry offsets at which a sequential read can begin, from the
+ * tree. Returns false if the tree cannot be read. */
 static bool starts_find(struct volume *volume)
 {
     struct tree_cursor cursor = {.tree = &volume->tree, .fd = volume->fd, .volume = volume->number};

@@ -5,6 +5,9 @@
  * block from its start. The leaves are adjacent in the file, so a cursor just reads the next block.
  *
  * A bad checksum, or a length that is out of bounds, gives -EBADMSG.
+ *
+ * A volume is one file of the history: log entries, and an index of their keys. A row is an item of
+ * a volume's index. It locates one change of one key.
  */
 #include "cluster/history/tree.h"
 

@@ -7,6 +7,13 @@
  *    still needed (retire.c), sync them, and only then delete the volumes.
  *
  * A damaged volume is deleted all the same, and the period is recorded as incomplete.
+ *
+ * Terms:
+ * - A period is a part of the history without a gap in its revisions.
+ * - A volume is one file of the history: log entries, and an index of their keys.
+ * - The journal is the series of volumes that holds the applied log entries.
+ * - A version store holds single versions of keys that are older than the journal.
+ * - Quiet keys are rarely changed keys, whose last versions are kept longer than the journal.
  */
 #include "cluster/history/period.h"
 
@@ -47,8 +54,9 @@ static int compact_stores(struct period *period, uint64_t now_ms, bool hurries)
     return quiet_compact(&period->authorship, now_ms, false);
 }
 
-/* Saves the needed versions of the n oldest volumes, syncs them, and then deletes the volumes. The
- * last may only be cut. Damage costs versions, but does not keep a volume. */
+/* Saves the needed versions of the n oldest volumes, syncs them, and then deletes the volumes. If
+ * the last of them is very large, only its older part may be deleted. A damaged volume is deleted
+ * too, although versions are lost with it. */
 static int oldest_retire(struct period *period, size_t n, uint64_t now_ms, uint64_t oldest_ms)
 {
     assert(n > 0 && n <= period->journal.n_volumes);

@@ -9,6 +9,15 @@
  *
  * Any failure closes the files. They are reopened after a pause, and the history catches up from
  * the log.
+ *
+ * Terms:
+ * - A volume is one file of the history: log entries, and an index of their keys.
+ * - The journal is the series of volumes that holds the applied log entries.
+ * - A period is a gapless part of the history. The present one gets new entries; the others are
+ *   closed.
+ * - The applier is the thread that applies log entries to the storage engine.
+ * - An entry's outcome records the effects that the log entry does not show, such as its keys' new
+ *   revisions.
  */
 #include "base/clock.h"
 #include "base/number.h"
@@ -28,8 +37,8 @@
 #define RETRY_MS 10000
 /* Flushes wait this long for a history that fails. So a short outage loses nothing. */
 #define PATIENCE_MS 10000
-/* The space left free on a disk without the log, of which writes need nothing. The cold tier leaves
- * more than this, so it never stops the history. */
+/* The space that the history leaves free if its disk does not hold the log, so that clients' writes
+ * need no space there. The cold tier leaves more than this free, so it never stops the history. */
 #define OWN_DISK_FREE_BYTES (8u << 20)
 /* On a disk without the log, the history shrinks by at most OWN_DISK_YIELD_BYTES until the disk has
  * had room for OWN_DISK_CALM_MS. Otherwise another program that fills the disk would displace the
@@ -46,9 +55,9 @@ static void values_close(struct history *history)
     }
 }
 
-/* Reads a key's present metadata, by which quiet.h ranks its versions. Flushes wait for this
- * thread, so each trim reads only a few keys from the SSD. The others keep their rank; a busy key
- * is in memory anyway. */
+/* Reads a key's present metadata, from which quiet.h judges how often the key is written. The
+ * engine's flushes wait for this thread, so each trim reads only a few keys from the SSD. Returns
+ * false for further uncached keys; an often written key is in memory anyway. */
 static bool key_find(void *context, const void *key, size_t key_len, struct tiers_meta *ret_meta)
 {
     struct history *history = context;
@@ -129,7 +138,8 @@ static int damage_survey(struct history *history)
     return error;
 }
 
-/* Reads the size of the engine's kept versions, and records those that it has dropped as lost. */
+/* Reads the size of the replaced versions that the engine holds for the history. Records those that
+ * the engine has dropped as lost. */
 static int engine_follow(struct history *history)
 {
     struct period *period = &history->period;
@@ -305,8 +315,9 @@ static void log_losses(struct history *history)
     }
 }
 
-/* Records at a stop up to which revision the engine keeps versions. If they are gone at the next
- * opening, records their loss: a state from another node lacks them. */
+/* With `stops`, records up to which revision the engine still holds replaced versions for the
+ * history. If they are gone at the next opening, records their loss: a state from another node
+ * lacks them. */
 int history_kept_record(struct history *history, bool stops)
 {
     const char *directory = history->options.directory;
@@ -370,7 +381,8 @@ int history_trim(struct history *history)
     if (room.is_short) {
         shortage_note(history);
     }
-    /* Limit the engine's kept versions by the free disk space, so that deletes still free room. */
+    /* Limit the replaced versions that the engine holds by the free disk space, so that deletes
+     * still free room. */
     tiers_keep_limit(history->options.tiers,
                      number_least(history->options.bytes_max, room.bytes / 2));
     /* Sync now if the disk is full, because the unsynced outcomes might not outlast the coming

@@ -7,6 +7,8 @@
  *
  * Versions are deleted only with their whole volume. A version that cannot be decoded gives
  * -EBADMSG.
+ *
+ * A volume is one file of the history: log entries, and an index of their keys.
  */
 #include "cluster/history/version_store.h"
 

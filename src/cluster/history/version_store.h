@@ -11,6 +11,9 @@
  *
  * The functions return 0 or a negative errno number. After a failure only version_store_close may
  * follow.
+ *
+ * A volume is one file of the history: log entries, and an index of their keys. The journal is the
+ * series of volumes that holds the applied log entries.
  */
 #ifndef TIERKV_CLUSTER_HISTORY_VERSION_STORE_H
 #define TIERKV_CLUSTER_HISTORY_VERSION_STORE_H
@@ -30,7 +33,8 @@ struct version_store_item {
 struct version_store {
     struct volume_series_options options;
     char *directory;
-    /* Tries to compress each entry, so that versions keep their size when they move. */
+    /* Try to compress every entry, so that versions keep their size when they are moved to another
+     * store. */
     bool is_dense;
     bool is_open; /* The series is open. An empty store may have no folder */
     struct volume_series series;
@@ -77,13 +81,14 @@ uint64_t version_store_bytes(const struct version_store *store);
  */
 bool version_store_item_read(const struct stored_change *found,
                              struct version_store_item *ret_item);
-/* Visits the newest version of the key before that revision. *place says where the search begins:
- * UINT64_MAX at first. It moves to the version. Results as for volume_series_versions. */
+/* Visits the key's newest version before the revision `before`. *place says where the search
+ * begins: pass UINT64_MAX at first. It is updated, so that a search for an older version goes on
+ * from there. */
 int version_store_find(struct version_store *store, const void *key, size_t key_len,
                        uint64_t before, uint64_t *place, change_visitor visit, void *context);
-/* Visits the versions after *place, in the order in which they were added, and moves it along. It
- * is 0 at first. Leaves out the rest of a damaged volume. `visit` returns what an change_visitor
- * does. */
+/* Visits the versions after *place, in the order in which they were added, and advances *place,
+ * which is 0 at first. Skips the rest of a damaged volume. `visit` returns 0 to go on, 1 to stop,
+ * or a negative errno number. */
 int version_store_walk(struct version_store *store, uint64_t *place,
                        int (*visit)(void *context, const struct version_store_item *item),
                        void *context);

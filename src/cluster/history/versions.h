@@ -28,10 +28,12 @@ struct history_version {
 struct history_versions {
     struct history_version *versions; /* The newest first */
     size_t n;
-    bool may_lack_newest; /* Only with history_query.gaps: the engine may have a later version */
-    bool more;            /* There are older versions, which did not fit */
-    uint64_t oldest;      /* The history has all changes from this revision on */
-    uint64_t oldest_ms;   /* The time of `oldest`; 0: not known */
+    /* The storage engine may have a version that is newer than the first one here. Set only if the
+     * query allows gaps. */
+    bool may_lack_newest;
+    bool more;          /* There are older versions, which did not fit */
+    uint64_t oldest;    /* The history has all changes from this revision on */
+    uint64_t oldest_ms; /* The time of `oldest`; 0: not known */
     /* Only with history_query.gaps: the revision, time and authorship of a later version, which the
      * engine may have. Revision 0: there is none. */
     struct history_version later;

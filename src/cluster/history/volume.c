@@ -3,6 +3,9 @@
  * Loading an entry reads ahead, verifies the checksums of the entry and its outcome, and
  * decompresses and decodes them. Any mismatch gives -EBADMSG. entry_hole_skip can then scan for the
  * next valid entry.
+ *
+ * A volume is one file of the history: log entries, and an index of their keys. An entry's outcome
+ * records the effects that the log entry does not show, such as its keys' new revisions.
  */
 #include "cluster/history/volume.h"
 

@@ -10,6 +10,9 @@
  *   trailer   one block that says where these parts are
  *
  * Only the header and the entries exist while a volume is written (writer.h).
+ *
+ * An entry's outcome records the effects that the log entry does not show, such as its keys' new
+ * revisions.
  */
 #ifndef TIERKV_CLUSTER_HISTORY_VOLUME_H
 #define TIERKV_CLUSTER_HISTORY_VOLUME_H
@@ -49,7 +52,7 @@ struct volume {
     uint64_t filter, filter_blocks;
     const unsigned char *unsaved; /* The bytes from unsaved_offset on, which are still in memory */
     uint64_t unsaved_offset;
-    /* Whether the volume is queued for a rewrite: see erasing.h. */
+    /* Whether the volume is to be rewritten without erased values and damage (erasing.h). */
     enum { VOLUME_CLEAN, VOLUME_QUEUED, VOLUME_REWRITING } rewrite;
 
     /* One starting point for each equal part of a finished volume's entries. search.c computes them
@@ -60,8 +63,9 @@ struct volume {
     /* The state of the volume's repair (repair.h). None of these fields is stored. */
     enum { VOLUME_SOUND, VOLUME_DOUBTED, VOLUME_DAMAGED, VOLUME_LOST } health;
     bool is_reported; /* The damage was logged and counted */
-    bool is_patched;  /* The current patches (patches.h) are for this volume */
-    uint64_t lost;    /* The last damaged revision that no member could supply; or 0 */
+    /* The entries now being fetched from other members (patches.h) are for this volume. */
+    bool is_patched;
+    uint64_t lost; /* The last damaged revision that no member could supply; or 0 */
     /* 1 + the scrubber's offset; 0: the volume is not queued for scrubbing. */
     uint64_t scrub_offset;
     struct damage_site damage_site; /* The check that has found the damage, for the log */
@@ -73,7 +77,8 @@ static inline bool volume_is_damage(int error)
     return error == -EBADMSG || error == -EIO;
 }
 
-/* Returns the check that has just caused `error`. The text is empty for any error but -EBADMSG. */
+/* Returns the place in the source code that has just detected damage. The result is empty unless
+ * `error` is -EBADMSG. */
 static inline struct damage_site volume_damage_site(int error)
 {
     const struct damage_site site = damage_site_take();
@@ -136,7 +141,7 @@ struct entry_reader {
     bool is_puts; /* The entry has only plain puts or no outcome, so no outcome names its keys */
 
     /* The caches of entry_change.c. */
-    struct entry_mark *marks; /* Where the first commands begin */
+    struct entry_mark *marks; /* Where each of the entry's first n_marks commands begins */
     size_t n_marks, marks_capacity;
     uint64_t asked, n_asks; /* The command asked for last, and how often in a row */
     struct entry_key *keys; /* That command's keys, if it has a hash table */

@@ -9,6 +9,9 @@
  * to a draft file, which replaces the volume by one rename.
  *
  * A failed read deletes nothing. If damage costs a volume, `has_lost` tells the owner.
+ *
+ * A volume is one file of the history: log entries, and an index of their keys. A version store
+ * holds single versions of keys that are older than the journal.
  */
 #include "cluster/history/volume_series.h"
 
@@ -318,8 +321,8 @@ int volume_series_open(struct volume_series *series, const struct volume_series_
         return error;
     }
     if (n == 0 || numbers[n - 1] - numbers[0] < n) {
-        /* Without a gap in the numbers the draft proves nothing (files_remove), and may fill the
-         * disk. */
+        /* A leftover draft is needed only to explain a gap in the volume numbers (files_remove).
+         * There is no gap, so delete the draft now: it may fill the disk. */
         draft_remove(series, VOLUME_DRAFT);
     }
     error = newest_open(series, numbers, &n, marked);
@@ -542,8 +545,8 @@ done:
 }
 
 /* Copies the newest entries of volume `i` to a draft file. The cut leaves room for one more volume,
- * for quiet keys, and for copies of the versions that the remaining entries replace. A second cut
- * would free none of those copies. */
+ * for old versions of rarely changed keys, and for copies of the versions that the remaining
+ * entries replace. A second cut would free none of those copies. */
 bool volume_series_cut_prepare(struct volume_series *series, size_t i, uint64_t other_bytes,
                                struct volume *ret_draft)
 {
