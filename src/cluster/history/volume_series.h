@@ -1,5 +1,8 @@
-/* A series of volumes (volume.h) in one folder: the finished volumes, and the one being written.
- * The history's journal is a series, and so is each version store (version_store.h).
+/* A series of volumes in one folder: the finished volumes, and the one being written. A "volume"
+ * (volume.h) is a file with log entries and an index of their changes by key. An entry's "outcome"
+ * records which keys it changed when it was applied. The history's journal, which has every recent
+ * change, is a series. So is each "version store" (version_store.h), which keeps old versions of
+ * keys.
  *
  * The volumes of a journal follow one another without a gap. Opening deletes all volumes before a
  * gap, or before a volume without a header or an end. So call missing_files_reconcile first, which
@@ -16,22 +19,23 @@
 #include "cluster/history/inventory.h"
 #include "cluster/history/writer.h"
 
-/* A volume covers about one of this many parts of the size and age limits. Only whole volumes are
- * deleted, so the limits are no more exact than that. */
+/* One volume covers about 1/VOLUME_SERIES_PARTS of the size limit or the age limit. Old changes are
+ * normally deleted a whole volume at a time, so the limits are met only to within one volume. */
 #define VOLUME_SERIES_PARTS 8
 
 struct volume_series_options {
     const char *directory; /* Created if it is missing */
     uint64_t bytes_max;
     uint64_t age_ms_max; /* Older changes are deleted with their volume */
-    /* Disk space left for clients' writes, counting `reusable_bytes` as free. */
+    /* The disk space to leave free for clients' writes. `reusable_bytes` counts as free. */
     uint64_t free_bytes_min;
-    /* Disk space left for the Raft log, not counting `reusable_bytes`. */
+    /* The disk space to leave free for the Raft log. `reusable_bytes` does not count as free. */
     uint64_t log_free_bytes_min;
     uint8_t command_type; /* The type of the log entries that hold commands */
     bool is_version_store;
-    const struct erasures *erasures; /* The pending erasures; may be NULL */
-    struct inventory *inventory;     /* The inventory that lists these files, or NULL */
+    /* Pending requests to erase keys from the history; may be NULL. */
+    const struct erasures *erasures;
+    struct inventory *inventory; /* The inventory that lists these files, or NULL */
 };
 
 struct volume_series {
@@ -41,9 +45,9 @@ struct volume_series {
     size_t n_volumes, capacity;
     struct writer writer;
     struct entry_reader reader;
-    struct outcome derived; /* A reused buffer for outcome_derive */
-    /* The last revision with a reconstructed outcome that may have replaced a version from before
-     * this series. */
+    struct outcome derived; /* A reused buffer for reconstructing a lost outcome */
+    /* Reconstructed outcomes are uncertain up to this revision: one of their changes may have
+     * replaced a version of its key that is older than this series. */
     uint64_t uncertain_upto;
     /* Free space inside other files of the disk, which writes can reuse. The owner sets it. */
     uint64_t reusable_bytes;
@@ -66,7 +70,8 @@ int volume_series_restart(struct volume_series *series, const struct history_pla
  * is reconstructed. Returns -ENODATA if that is impossible. */
 int volume_series_add(struct volume_series *series, uint64_t index, const struct log_entry *entry,
                       const void *outcome, size_t outcome_bytes);
-/* Like volume_series_add, but reconstructs no lost outcome. writer_add describes the arguments. */
+/* Like volume_series_add, but reconstructs no lost outcome. `outline` is a summary of the entry's
+ * commands and keys that saves decoding the entry, or NULL. */
 int volume_series_add_outlined(struct volume_series *series, uint64_t index,
                                const struct log_entry *entry, const struct outline *outline,
                                const void *outcome, size_t outcome_bytes);
@@ -128,8 +133,8 @@ struct stored_change {
      * journal: UINT64_MAX. */
     uint64_t until;
     struct entry_change entry;
-    /* The value was unreadable. version_store_add stores the version despite its mark
-     * COMMAND_ERASED. */
+    /* The value was unreadable. Such a version has the flag COMMAND_ERASED, like an erased version,
+     * but version_store_add still stores it. */
     bool is_lost;
 };
 

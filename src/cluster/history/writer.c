@@ -1,11 +1,14 @@
-/* Writes the newest volume of a series (writer.h).
+/* Writes the newest volume of the history (writer.h). A "volume" is a file with log entries and an
+ * index. The index has one "row" for each change of a key. An entry's "outcome" records which keys
+ * it changed; if there is one, it is stored just before the entry.
  *
  * 1. writer_begin writes and syncs the header.
  * 2. writer_add indexes each entry in memory, and buffers it, so that an idle node's cold disk can
- *    sleep. The log keeps what is not durable here.
+ *    sleep. The Raft log keeps the entries that are not durable here.
  * 3. A full buffer or writer_sync writes the entries. They bypass the page cache, since old values
  *    are seldom read.
- * 4. writer_finish appends the tree, the filter and the trailer through the page cache, and syncs.
+ * 4. writer_finish appends the index (a tree of rows and a filter of keys) and the trailer through
+ *    the page cache, and syncs.
  *
  * After a restart, writer_resume indexes the valid entries again, and truncates the rest. It sets
  * `has_cut` if the rest is damage rather than a torn write.
@@ -489,7 +492,8 @@ static bool ends_at_damage(const struct writer *writer, const unsigned char *byt
     return false;
 }
 
-/* Reads the whole volume: it is not larger than bytes_max and one entry. */
+/* Reads the whole volume into memory, which the caller frees. Its entries exceed bytes_max by at
+ * most one entry. */
 static int volume_load(const struct writer *writer, unsigned char **ret_bytes, size_t *ret_n)
 {
     off_t end = lseek(writer->volume.fd, 0, SEEK_END);

@@ -1,8 +1,10 @@
-/* Writes the newest volume of the history, which takes the log's entries.
+/* Appends the Raft log's entries to the newest volume of the history. A "volume" is a file with
+ * entries and an index. The index has one "row" for each change of a key. An entry's "outcome"
+ * records which keys it changed when it was applied.
  *
- * The volume's index is written when the volume is finished. Until then one row for each change is
- * in memory; a full volume has at most about WRITER_ROWS_MAX of them. A start rebuilds the rows
- * from the entries.
+ * The index is written when the volume is finished. Until then the rows are in memory; a full
+ * volume has at most about WRITER_ROWS_MAX of them. After a restart they are rebuilt from the
+ * entries.
  *
  * The functions return 0 or a negative errno number, unless marked otherwise. After a failure only
  * writer_begin and writer_close may follow.
@@ -55,8 +57,9 @@ int writer_resume(struct writer *writer, uint64_t number);
 /* Like writer_resume, but changes no file. Nothing may be added afterwards. */
 int writer_read(struct writer *writer, uint64_t number);
 
-/* Adds the entry `index`, which follows the last one. -EBADMSG: it is damaged. -ENODATA: it needs
- * an outcome (command/outcome.h), and `outcome` is NULL. `outline` may be NULL. */
+/* Adds the entry `index`, which follows the last one. `outline` is a summary of its commands and
+ * keys; if NULL, the entry is decoded. Returns -EBADMSG if the entry is damaged, and -ENODATA if it
+ * needs an outcome and `outcome` is NULL. */
 int writer_add(struct writer *writer, uint64_t index, const struct log_entry *entry,
                const struct outline *outline, const void *outcome, size_t outcome_bytes);
 /* Adds rows whose entries are lost, sorted by revision, and advances to `revision`. Reading these

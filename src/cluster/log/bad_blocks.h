@@ -18,10 +18,10 @@
 enum log_proof {
     LOG_PROOF_NONE,
     LOG_PROOF_STUCK, /* The blocks count as damage, unless they may hide the end of the log */
-    LOG_PROOF_DEAD   /* The blocks always count as damage: see log_damage.is_end_unknown */
+    LOG_PROOF_DEAD   /* The blocks count as damage, even if they may hide the end of the log */
 };
 
-/* Initialize the list with zeros. */
+/* The list of unreadable blocks. A zeroed struct is an empty list. */
 struct log_bad_blocks {
     enum log_proof proof; /* Applies to all listed blocks. The caller of log_open raises it */
     size_t n;

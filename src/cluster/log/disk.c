@@ -1,7 +1,9 @@
 /* The log's file operations on a real disk. See disk.h.
  *
- * Segment files are named NUMBER.log. A worker thread prepares and removes them. The calling thread
- * reads them, and passes synced writes to writer.c.
+ * The log is stored in segment files, named NUMBER.log. A worker thread prepares and removes them.
+ * The calling thread reads them, and passes synced writes to writer.c. A "purge" deletes all old
+ * segment files, so that none of their bytes stay in a reused file. The "receipt" is a record that
+ * names the last durable entry.
  *
  * Writes bypass the page cache where the file system allows that. So each write reports its own
  * error, and a later write cannot hide it.
@@ -34,9 +36,9 @@
 #define XFS_SUPER_MAGIC 0x58465342
 /* How many discarded segment files are normally kept for reuse. */
 #define DISCARDED_MIN 2
-/* Up to DISCARDED_MAX discarded files are kept while writes arrive and the disk has PLENTY_BYTES
- * free. A flush discards several segments at once, and a new file must be filled with zeros first.
- */
+/* Up to DISCARDED_MAX discarded files are kept for reuse while writes arrive and the disk has
+ * PLENTY_BYTES free. A flush of the node's state discards several segments at once, and reusing
+ * them saves filling new files with zeros. */
 #define DISCARDED_MAX 8
 #define PLENTY_BYTES  (1ull << 30)
 /* The limit on removals in the worker's queue. It is far above the number of segments in a log. */

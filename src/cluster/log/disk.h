@@ -70,8 +70,8 @@ void log_disk_rest(struct log_disk *disk);
 
 /* Forbids the reuse of files with a number below `segment`, from the next preparation on. */
 void log_disk_reuse_from(struct log_disk *disk, uint64_t segment);
-/* Begins to delete durably all segments below the number given to log_disk_reuse_from, and then to
- * store `serial`. All these segments must have been discarded. */
+/* Begins a purge: durably deletes all segments below the number given to log_disk_reuse_from, and
+ * then stores `serial`, the number of this purge. All these segments must have been discarded. */
 void log_disk_purge(struct log_disk *disk, uint64_t serial);
 /* Returns the result of log_disk_purge, or -EINPROGRESS while it runs. */
 int log_disk_purge_result(struct log_disk *disk);

@@ -78,8 +78,8 @@ static uint64_t groups_last_index(uint64_t number, const char *bytes, size_t n, 
     return index;
 }
 
-/* Returns the index of the last durable entry according to the receipt (see format.h), or 0 if
- * there is no receipt. */
+/* Returns the index in the log's receipt, the stored record that names the last durable entry.
+ * Returns 0 if there is no valid receipt. */
 static uint64_t receipt_index(int folder)
 {
     unsigned char block[LOG_BLOCK_BYTES] = {0};
@@ -102,7 +102,7 @@ static bool segment_last_index(int folder, uint64_t number, uint64_t *ret_index)
     snprintf(name, sizeof(name), LOG_DISK_SEGMENT_NAME, (unsigned long long)number);
     const int fd = file_open(folder, name, O_RDONLY, 0);
     if (fd < 0 && errno == ENOENT) {
-        return false; /* A log that was just opened removes its unused files */
+        return false; /* The file was unused: opening the log removes such files */
     }
     *ret_index = 0;
     if (fd < 0) {

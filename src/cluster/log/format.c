@@ -1,4 +1,5 @@
-/* Encodes and decodes the log's entries, segment headers and receipts. format.h has the layout. */
+/* Encodes and decodes the log's entries, segment headers and receipts (records that name the last
+ * durable entry). A "group" is the stored form of one entry. format.h has the layout. */
 #include "cluster/log/format.h"
 
 #include <assert.h>

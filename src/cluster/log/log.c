@@ -1,4 +1,5 @@
-/* Opens the log, appends entries, and discards old segments. See log.h.
+/* Opens the Raft log, appends entries, and discards old segments (the log's files). See log.h. An
+ * entry is "settled" when the node's state has it durably, so that a start need not read it.
  *
  * There are two write buffers. log_append encodes entries into one of them. When the disk is free,
  * that buffer is written, and later entries fill the other buffer. log_reap collects the finished
@@ -22,9 +23,9 @@
 
 /* A write takes no more entries from this size on. */
 #define WRITE_BYTES_MAX (1u << 20)
-/* A receipt (see format.h) proves that a write was durable, and so does the next write. Under
- * steady load only one write in RECEIPT_WRITES gets a receipt, to keep the caller's data in the
- * receipt recent. */
+/* Under steady load, only one write in this many gets a receipt: a separate record that proves that
+ * the write was durable. The next write proves that too, so these receipts only keep the data from
+ * options.describe up to date, which a receipt also holds. */
 #define RECEIPT_WRITES 16
 
 /* ---- Segments ---- */
@@ -258,7 +259,8 @@ static int fill(struct log *log)
         const struct log_entry *entry = &append->entries[append->n_encoded];
         uint64_t index = append->index + append->n_encoded;
         size_t bytes = log_group_bytes(entry->bytes);
-        /* A new segment may begin only once the last write of the one before is under way. */
+        /* Only an empty buffer may begin a new segment, so the previous segment's last write has
+         * been submitted by then. */
         if (write->used == 0) {
             int error = write_begin(log, write, index, log_round_up(bytes, LOG_BLOCK_BYTES));
             if (error != 0) {
@@ -325,7 +327,8 @@ void log_receipt_give(struct log *log, uint64_t last_term)
     struct log_receipt receipt = {.segment = segment->number, .end = segment->end};
     log->options.describe(log->options.context, log->last, &receipt.header);
     receipt.header.index = log->last;
-    if (receipt.header.term == last_term) { /* Otherwise the last entry is being replaced */
+    if (receipt.header.term == last_term) {
+        /* If the terms differ, a pending append replaces the last entry. */
         log_disk_receipt_write(log->disk, block, log_receipt_encode(&receipt, block));
     }
 }
@@ -478,8 +481,8 @@ void log_append(struct log *log, struct log_append *append)
         log->error = submit(log);
     }
     if (log->error != 0) {
-        /* Wake the caller, so that it calls log_reap and gets the error. No finished write will do
-         * so. */
+        /* Wake the caller, so that it calls log_reap and gets the error. No write completion will
+         * signal event_fd for this request. */
         uint64_t one = 1;
         ssize_t written = write(log->options.event_fd, &one, sizeof(one));
         (void)written; /* Only fails if the descriptor is readable anyway */

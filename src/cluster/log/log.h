@@ -61,9 +61,10 @@ struct log_damage {
     int error;
     struct log_position last; /* The last entry that is known to have been stored */
     uint64_t settled;         /* The last settled entry, according to the segment headers */
-    bool can_cut;             /* The log can go on from the entries that were loaded */
-    bool is_end_unknown;      /* Bad sectors may hide entries after `last`, even if `error` is 0 */
-    char text[512];           /* Names the file and the cause */
+    /* The loaded entries include all settled ones, so the log may be cut off after them. */
+    bool can_cut;
+    bool is_end_unknown; /* Bad sectors may hide entries after `last`, even if `error` is 0 */
+    char text[512];      /* Names the file and the cause */
 };
 
 struct log_options {

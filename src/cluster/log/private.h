@@ -1,11 +1,12 @@
-/* The structs and functions that the log's source files share. log.h explains the terms.
+/* The structs and functions that the Raft log's source files share. A "segment" is one file of the
+ * log.
  *
  *   log.c        appending entries, and discarding segments
  *   recover.c    loading the log at a start
- *   purge.c      removing all bytes that were written up to some moment
+ *   purge.c      purges: removing all bytes that were written up to some moment
  *   read.c       reading by index
  *   reader.c     reading by index on another thread
- *   scrub.c      verifying the files
+ *   scrub.c      the scrubber, which verifies the files
  *   vote.c       term and vote
  */
 #ifndef TIERKV_CLUSTER_LOG_PRIVATE_H
@@ -44,8 +45,9 @@ struct log_write {
     unsigned char *buffer; /* Aligned to blocks */
     size_t capacity, used;
     uint64_t first, last, last_term;
-    bool begins;          /* This write begins a new segment, and includes its header */
-    uint64_t term_before; /* This field and `settled` repeat the values in that segment header */
+    bool begins; /* This write begins a new segment, and includes its header */
+    /* With `begins`: this field and `settled` are copies from the new segment's header. */
+    uint64_t term_before;
     uint64_t settled;
     size_t groups; /* Offset of the first entry in `buffer`: the segment header's size, or 0 */
     uint64_t segment, offset;
@@ -81,8 +83,9 @@ struct log {
     struct log_disk *disk;
     struct log_segment *segments; /* Sorted by their first entry */
     size_t n_segments, segments_capacity;
-    uint64_t last;           /* The index of the last durable entry */
-    uint64_t settled;        /* The last entry that a start need not read: see log_trim */
+    uint64_t last; /* The index of the last durable entry */
+    /* The node's state has the entries up to here durably, so a start need not read them. */
+    uint64_t settled;
     uint64_t settled_stored; /* The value of `settled` in the newest segment header on disk */
     uint64_t first_wanted;   /* Entries before this index may be discarded */
     uint64_t hidden;         /* Readers get no entry up to this index */

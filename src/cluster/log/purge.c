@@ -74,8 +74,8 @@ uint64_t log_purge(struct log *log, uint64_t serial)
 void log_reuse_end(struct log *log)
 {
     if (log->purge.serial <= log->purge.done) {
-        /* The limit must not change during a purge, which deletes all files below it, used or not.
-         */
+        /* Move the reuse limit only while no purge runs. A purge deletes all files with a number
+         * below that limit, even files in use. */
         log_disk_reuse_from(log->disk, log->next);
     }
 }

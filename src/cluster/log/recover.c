@@ -58,9 +58,10 @@ struct recovery {
     size_t bad[BAD_BLOCKS_MAX], n_bad;
     uint64_t unreadable; /* The last file whose header cannot be read; 0: none */
     uint64_t doubtful;   /* The last file that has an unreadable header and may have entries */
-    uint64_t remnant;    /* The last file with a single write but no valid header; 0: none */
-    uint64_t headerless; /* The file that the receipt names, if its header is lost; else 0 */
-    uint64_t missing;    /* The file that the receipt names, if it does not exist; else 0 */
+    /* The number of the last "remnant", a file with a single write but no valid header; 0: none. */
+    uint64_t remnant;
+    uint64_t headerless;        /* The file that the receipt names, if its header is lost; else 0 */
+    uint64_t missing;           /* The file that the receipt names, if it does not exist; else 0 */
     struct log_receipt receipt; /* Its `segment` is 0 if it is absent, outdated or already used */
     struct log_position seen;   /* The last entry that was found so far */
     bool has_begun;             /* The owner has received the first segment header */
@@ -92,8 +93,8 @@ static bool has_proof(const struct recovery *recovery, enum log_proof proof)
     return recovery->bad_blocks != NULL && recovery->bad_blocks->proof >= proof;
 }
 
-/* Records that the end of the log is unknown. No entry after offset `at` is proved, but an
- * unreadable block may hold one, since the receipt may lag. Returns -EIO unless the blocks are
+/* Records that the end of the log is unknown. Nothing shows that an entry follows offset `at`, but
+ * an unreadable block may hold one, since the receipt may lag. Returns -EIO unless the blocks are
  * known to be lost for good. */
 static int note_unknown_end(struct recovery *recovery, size_t at)
 {

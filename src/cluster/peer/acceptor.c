@@ -353,8 +353,8 @@ uint64_t acceptor_damaged(const struct acceptor *acceptor)
 void acceptor_queue(struct acceptor *acceptor)
 {
     for (size_t i = 0; i < acceptor->sockets.n; i++) {
-        (void)listen(acceptor->sockets.fds[i],
-                     LISTEN_BACKLOG); /* acceptor_start reports a failure */
+        /* If this fails, acceptor_start tries again and reports the error. */
+        (void)listen(acceptor->sockets.fds[i], LISTEN_BACKLOG);
     }
 }
 

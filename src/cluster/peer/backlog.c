@@ -30,8 +30,9 @@ static struct sending *pop(struct backlog *backlog)
     return sending;
 }
 
-/* Resets the byte count of whole messages once it is older than the window's time span. Traffic
- * that does not fill a slice in that time builds no queue, and needs no receipt. */
+/* Resets whole_bytes, the count of bytes sent in unsliced messages, if counting began more than
+ * window_span_ms ago. Traffic that does not fill a slice in that time is too light to queue up in
+ * the network, and needs no receipt. */
 static void whole_expire(struct backlog *backlog, uint64_t now_ms)
 {
     if (now_ms - backlog->whole_ms > window_span_ms(&backlog->window)) {

@@ -22,7 +22,8 @@ struct call;
 struct calls {
     uv_loop_t *loop;
     struct tls *tls; /* Borrowed; may be NULL */
-    /* Fills in the preamble for a connection to that peer. */
+    /* Fills in the preamble, the first bytes that this node sends to `peer`, which name both nodes.
+     */
     void (*introduce)(void *context, raft_id peer, struct preamble *preamble);
     void *context;
     struct notices notices;
@@ -38,8 +39,9 @@ struct calls {
 typedef void (*call_done)(void *owner, uv_tcp_t *stream, struct channel *channel, bool try_other,
                           bool refused);
 
-/* Begins an attempt, and later calls `done` once. `address` and `first` are as for connect_begin;
- * `address` must stay valid. Returns NULL if the address is invalid, or if out of memory. */
+/* Begins to connect to `address` (HOST:PORT), which must stay valid, and later calls `done` once.
+ * `first` selects which of the host's IP addresses is tried first. Returns NULL if the address is
+ * invalid, or if out of memory. */
 struct call *call_begin(struct calls *calls, raft_id peer, const char *address, unsigned first,
                         call_done done, void *owner);
 /* Cancels and frees the attempt, without calling `done`. */

@@ -1,8 +1,9 @@
-/* The checksums of a message (messages.h). They are stored where libraft's format has zeros, which
- * no earlier release reads. So every message has them, and nothing is negotiated.
+/* The checksums of a Raft message. A message has a fixed-size "prefix", a "head" with the fields of
+ * its type, and payloads (messages.h). The checksums are stored where libraft's format has zeros,
+ * which no earlier release reads. So every message has them, and nothing is negotiated.
  *
  *   place                           covers
- *   prefix, bytes 1 and 3           type, version and size. Never 0
+ *   prefix, bytes 1 and 3           type, version and size. This checksum is never 0
  *   prefix, bytes 4 to 7            the head, by XXH3, and also type, version and size
  *   the last 8 bytes of the head    the payloads, if the type has any: XXH3 of each
  *
@@ -16,7 +17,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Adds the checksums to what message_head_write has written. */
+/* Adds all checksums to `bytes`, the encoded prefix and head of `message`. */
 void seal_message(const struct raft_message *message, unsigned char *bytes);
 /* Adds only the prefix's own checksum. Used where no head follows the prefix. */
 void seal_prefix(unsigned char *prefix);

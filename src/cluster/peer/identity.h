@@ -22,7 +22,7 @@
 /* The progress of the last recovery from a lost majority. See members/recovery.c. */
 enum identity_recovery {
     IDENTITY_RECOVERY_UNKNOWN, /* An older release wrote the file */
-    IDENTITY_RECOVERY_ARMED,   /* The next requested recovery will be done */
+    IDENTITY_RECOVERY_ARMED,   /* The next start with force_new_cluster will carry out a recovery */
     IDENTITY_RECOVERY_BEGUN,
     IDENTITY_RECOVERY_DONE,
 };

@@ -33,7 +33,7 @@
 
 enum preamble_kind {
     PREAMBLE_RAFT = 1,  /* Raft's messages follow */
-    PREAMBLE_STATE = 2, /* Asks for the state, which comes back over the same connection */
+    PREAMBLE_STATE = 2, /* Asks for a copy of the node's data, sent back over this connection */
 };
 
 #define PREAMBLE_ADDRESS_BYTES 256
@@ -49,11 +49,12 @@ struct preamble {
      * unknown. */
     uint64_t confirmed_term;
     uint64_t confirmed_index;
-    /* The id of a state transfer to resume, and where; 0: a new transfer. */
+    /* `ticket` is the id of a state transfer to resume, or 0 for a new transfer. `offset` is the
+     * position at which to resume. */
     uint64_t ticket, offset;
     bool can_resume;
-    /* The preamble and all messages have checksums, and the source reads acknowledgements
-     * (slices.h). */
+    /* The preamble and all later messages have checksums. The source also accepts acknowledgements
+     * for the parts of large messages (slices.h). */
     bool is_sealed;
     char address[PREAMBLE_ADDRESS_BYTES];
 };

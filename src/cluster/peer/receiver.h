@@ -29,8 +29,9 @@ struct receivers {
     char buffer[64 << 10]; /* The read buffer that all connections share */
 };
 
-/* Reads from a connection with this preamble. Takes ownership of the stream, and of the channel,
- * which may be NULL. If there are too many connections already, closes it. */
+/* Begins to read messages from an accepted connection, whose first bytes, `preamble`, name the
+ * peer. Takes ownership of the stream, and of the TLS channel, which may be NULL. Closes the
+ * connection if there are too many already. */
 void receivers_add(struct receivers *receivers, const struct preamble *preamble, uv_tcp_t *stream,
                    struct channel *channel);
 /* When the peer opened its newest connection. UINT64_MAX: it has none. */

@@ -11,13 +11,13 @@ struct sender;
 
 struct sending {
     uv_write_t write;
-    struct sender *sender; /* The sender that has queued it; NULL before and after that */
+    struct sender *sender; /* The sender whose write queue holds this item, or NULL */
     struct sending *next;
     wire_done done; /* Called when the payloads are no longer needed; may be NULL */
     void *owner;
     uint64_t since_ms;
     bool written; /* A libuv write is pending, whose callback frees this item */
-    bool is_cut;  /* Slices have taken some of its bytes */
+    bool is_cut;  /* Some of this message's bytes have been cut into slices */
     size_t bytes; /* The bytes that are not cut into slices yet */
     size_t n_buffers;
     size_t n_used;      /* The number of buffers that are fully encrypted or sliced */

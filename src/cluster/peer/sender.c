@@ -51,14 +51,18 @@ struct sender {
     uv_loop_t *loop;
     raft_id peer;
     char *address;
-    bool names_no_incarnation; /* The last preamble lacked the id of the peer's data directory */
-    struct call *call;         /* The running connection attempt, or NULL */
-    uv_tcp_t *stream;          /* NULL: not connected */
-    struct channel *channel;   /* NULL: not connected by TLS */
+    /* The last preamble (a connection's first bytes) sent to the peer lacked the id of the peer's
+     * data directory. */
+    bool names_no_incarnation;
+    struct call *call;       /* The running connection attempt, or NULL */
+    uv_tcp_t *stream;        /* NULL: not connected */
+    struct channel *channel; /* NULL: not connected by TLS */
     char input[512];
     uv_timer_t pause; /* Delays the next attempt, or limits the wait for the first receipt */
     uint64_t connected_ms;
-    bool had_receipts; /* The peer sent receipts on the last connection where that was decided */
+    /* The peer sent receipts on its last connection. Connections that ended while the first receipt
+     * was still awaited do not count. */
+    bool had_receipts;
     struct backlog backlog;
     uint64_t attempted_ms; /* When the last attempt began; 0: never */
     /* How often a failed attempt has moved on to the peer's next address. */
@@ -511,8 +515,8 @@ void senders_introduced(struct senders *senders, const struct preamble *preamble
 }
 
 /* Returns whether the connection must be replaced, because the peer's incarnation (the random id of
- * its data directory) has become known. Any data directory accepts a preamble without an
- * incarnation, even an empty one that has replaced a voter's. */
+ * its data directory) has become known. A preamble without that id is accepted even by a peer whose
+ * directory was wiped, and such a peer must not count as the old voter. */
 static bool is_outdated(struct sender *sender)
 {
     if (!sender->names_no_incarnation) {

@@ -35,8 +35,9 @@ struct senders {
     bool is_corked;
 };
 
-/* Queue a message, hold back or resume writes, and close all connections. wire_send, wire_cork and
- * wire_close in wire.h have the contracts. */
+/* senders_send queues a message, and calls `done` once it is written or dropped. senders_cork holds
+ * back or resumes writes. senders_close closes all connections. The wire_ functions of the same
+ * names in wire.h give the details. */
 int senders_send(struct senders *senders, const struct raft_message *message, wire_done done,
                  void *owner);
 void senders_cork(struct senders *senders, bool is_corked);
@@ -46,7 +47,8 @@ void senders_close(struct senders *senders);
 void senders_reconnect(struct senders *senders, raft_id peer);
 /* When the connection to the peer was opened. UINT64_MAX: there is none. */
 uint64_t senders_connected_ms(struct senders *senders, raft_id peer);
-/* Records whether a preamble identifies the peer's data directory. The callback calls.introduce
+/* Records whether a preamble (the first bytes of a connection) has the id of the peer's data
+ * directory. If not, the connection is replaced once that id is known. The callback calls.introduce
  * must call this for each preamble that it fills in. */
 void senders_introduced(struct senders *senders, const struct preamble *preamble);
 

@@ -30,8 +30,9 @@ struct slices_decoder {
     size_t n_ended;    /* Complete slices that need a receipt. The caller resets the count */
 };
 
-/* Get the buffer for the next bytes, decode them, and free the decoder's memory. The contracts are
- * those of the message_decoder functions in messages.h. */
+/* slices_decoder_room returns the buffer for the next received bytes. slices_decoder_filled decodes
+ * the `n` bytes put there, like message_decoder_filled in messages.h. slices_decoder_close frees
+ * the decoder's memory. */
 unsigned char *slices_decoder_room(struct slices_decoder *decoder, size_t *ret_bytes);
 int slices_decoder_filled(struct slices_decoder *decoder, size_t n, bool *ret_complete,
                           struct raft_message *ret_message);

@@ -25,7 +25,8 @@ uv_tcp_t *stream_new(uv_loop_t *loop)
 
 void stream_configure(uv_tcp_t *stream)
 {
-    /* A failure of these settings only makes the connection slower. */
+    /* Errors are ignored: without these options the connection still works, but is slower, and
+     * notices a dead peer later. */
     uv_tcp_nodelay(stream, 1);
     uv_tcp_keepalive(stream, 1, KEEPALIVE_SECONDS);
     uv_os_fd_t fd;

@@ -107,9 +107,9 @@ static bool has_aes_instructions(void)
 #endif
 }
 
-/* Pads the ClientHello to at least the size of a plain connection's preamble, with a long dummy
- * ALPN name. A node of release 0.1 waits for that many bytes; with the padding it closes the
- * connection at once. */
+/* Pads the ClientHello to at least PREAMBLE_BYTES, with a long dummy ALPN name. A node of release
+ * 0.1 waits for that many bytes before it checks them. With the padding it rejects the TLS
+ * connection at once, instead of waiting for more. */
 static bool hello_pad(SSL *ssl)
 {
     unsigned char protocols[1 + UINT8_MAX];
@@ -233,7 +233,7 @@ const char *channel_failure(const struct channel *channel)
 
 void channel_feed(struct channel *channel, const void *bytes, size_t n)
 {
-    ERR_clear_error(); /* Or SSL_get_error would report a stale error of this thread */
+    ERR_clear_error(); /* Without this, SSL_get_error could report an older error of this thread */
     channel->input = bytes;
     channel->input_bytes = n;
 }

@@ -24,7 +24,8 @@ struct window {
     uint64_t arrived_ms;
     bool is_measured;
     uint64_t least_ms; /* The shortest round trip */
-    uint64_t usual_ms; /* The round trip without this sender's own queue */
+    /* The estimated round trip, without the delay that this sender's own traffic causes. */
+    uint64_t usual_ms;
 };
 
 size_t window_bytes(const struct window *window, uint64_t now_ms);

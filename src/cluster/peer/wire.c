@@ -20,7 +20,9 @@ struct wire {
     struct acceptor *acceptor;
     struct senders senders;
     struct receivers receivers;
-    struct channel *state_channel; /* Held for wire_channel_take during serve_state */
+    /* The TLS state of a connection for a state transfer. Set only during the serve_state callback,
+     * which takes it with wire_channel_take. */
+    struct channel *state_channel;
 };
 
 /* Passes a connection for a state transfer to the callback. The callback gets a duplicate of the

@@ -27,8 +27,9 @@ struct tls;
 struct wire_callbacks {
     /* Whether to accept a connection with this preamble. Its destination is not checked yet. */
     bool (*admit)(void *context, const struct preamble *preamble);
-    /* Fills in cluster_id, incarnation and the confirmed entry of the preamble for a connection to
-     * `destination`. As long as it leaves `incarnation` 0, it is called again for each message. */
+    /* Fills in the preamble for a connection to `destination`: cluster_id, `incarnation` (the id of
+     * the destination's data directory), and the last log entry that the destination has confirmed.
+     * As long as it leaves `incarnation` 0, it is called again for each message. */
     void (*introduce)(void *context, raft_id destination, struct preamble *preamble);
     /* Called for an admitted connection that asks for a state transfer. The callback takes
      * ownership of `fd`, and gets the connection's TLS state from wire_channel_take. */
@@ -76,8 +77,8 @@ int wire_send(struct wire *wire, const struct raft_message *message, wire_done d
 /* Holds writes back while `is_corked` is true, so that the messages to a peer share one write. It
  * has no effect on TLS connections. */
 void wire_cork(struct wire *wire, bool is_corked);
-/* Returns whether both connections with the peer have been open since `since_ms`, so that no
- * message was lost since then. */
+/* Returns whether the connection to the peer and the connection from it have both been open since
+ * `since_ms`, so that no message was lost since then. */
 bool wire_is_unbroken(struct wire *wire, raft_id peer, uint64_t since_ms);
 /* How many connections have ended because of damaged bytes. */
 uint64_t wire_damaged(const struct wire *wire);

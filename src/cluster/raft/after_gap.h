@@ -6,7 +6,7 @@
 
 #include "cluster/raft/segment_bases.h"
 
-/* Initialize it with zeros. */
+/* What is known about the log after its last gap. Initialize the struct with zeros. */
 struct remainder {
     /* The first position after which the log can begin. Valid only if its configuration has
      * servers. */

@@ -248,7 +248,7 @@ int backend_read(struct backend *backend, raft_index index, size_t bytes_max, un
     return 0;
 }
 
-/* ---- Before the driver loads the log ---- */
+/* ---- Functions for the start, before Raft takes the entries with io_load ---- */
 
 bool backend_is_new(const struct backend *backend)
 {
@@ -295,7 +295,8 @@ static int configuration_entry_store(struct backend *backend, const struct raft_
                                .type = RAFT_CHANGE,
                                .payload = entry->buf.base,
                                .bytes = entry->buf.len};
-    segment_bases_truncate(&backend->bases, index); /* loaded_entry_take adds it again */
+    /* Forget the entry here, because loaded_entry_take records it again. */
+    segment_bases_truncate(&backend->bases, index);
     return io_status(&backend->io, loaded_entry_take(backend, index, &loaded));
 }
 
@@ -393,7 +394,9 @@ static int files_load(struct backend *backend, struct log_options options, char 
     uint64_t term = 0, vote = 0;
     error = log_vote_load(backend->log, &term, &vote);
     if (error == 0 && term == 0 && log_damage(backend->log)->last.index > 0) {
-        error = -ENOENT; /* The term is stored before any entry, so it was lost */
+        /* The term is stored before any entry, so entries without a term mean that the vote file
+         * was lost. */
+        error = -ENOENT;
     }
     if (error != 0) {
         snprintf(error_text, error_text_size, "%s/vote: %s", backend->directory,

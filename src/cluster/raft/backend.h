@@ -30,7 +30,8 @@ struct state;
 /* The entries that backend_open has read. They stay here until io.load passes them to the driver.
  */
 struct backend_loaded {
-    struct segment_base base; /* The position before entries[0]; index 0 for a complete log */
+    /* The position before entries[0]. Its index is 0 if the log begins with entry 1. */
+    struct segment_base base;
     struct raft_entry *entries;
     size_t n, capacity;
     size_t batch_left; /* Free bytes in the allocation that holds the last payload */
@@ -42,7 +43,7 @@ struct backend {
     struct log *log;
     const char *directory;
     const struct state *state; /* Supplies the cluster's id and members; may be NULL */
-    uint64_t cluster_id;       /* Used if `state` is NULL. The caller sets it */
+    uint64_t cluster_id;       /* The cluster's id if `state` is NULL. The caller sets it */
     struct segment_bases bases;
     struct backend_loaded loaded;
     struct remainder remainder;
@@ -107,7 +108,9 @@ bool backend_knows(const struct backend *backend, raft_index index, raft_term te
 /* Stores term and vote durably, in one step. Returns 0, or a RAFT_ code with a message in
  * io.errmsg. */
 int backend_vote_store(struct backend *backend, raft_term term, raft_id vote);
-/* Reads entries that are durable: see driver_callbacks.stored_read. */
+/* Reads durable entries from `index` on: at least one, then more while they fit into `bytes_max`,
+ * and at most `n_max`. *ret_base holds their payloads, and the caller frees it. Returns 0 or a
+ * RAFT_ code. */
 int backend_read(struct backend *backend, raft_index index, size_t bytes_max, unsigned n_max,
                  struct raft_entry *entries, unsigned *ret_n, void **ret_base);
 

@@ -64,9 +64,9 @@ static bool state_covers_gaps(const struct backend *backend, bool is_only_voter)
 {
     const struct segment_base *base = &backend->remainder.base;
     const struct log_damage *damage = log_damage(backend->log);
-    /* Refuse if more entries may be missing than are known. A sole voter applies only stored
-     * entries, so a state beyond the log's known end proves that. With other voters, a missing last
-     * file may have had acknowledged entries beyond the receipt. */
+    /* Return false if the log may have been longer than is known. A sole voter applies only stored
+     * entries, so a state beyond the log's known end proves that the log was longer. With other
+     * voters, a missing last file may have had acknowledged entries beyond the receipt. */
     if (is_only_voter
             ? backend->applied != BACKEND_ANY_STATE && backend->applied > damage->last.index
             : damage->error == -ENOENT && base->index == damage->last.index &&
@@ -175,8 +175,9 @@ int gaps_decide(struct backend *backend)
         return error;
     }
     backend->is_cut_alone = is_only_voter && damage->is_end_unknown;
-    /* The log's end is unknown, so assume that any index up to the current term may be lost. Two
-     * voters need no such limit, since the other voter has all committed entries. */
+    /* The log's end is unknown, so record every entry up to the current term as possibly lost,
+     * which restricts this node's votes. With two voters that is not needed, since the other voter
+     * has all committed entries. */
     if (damage->is_end_unknown && !is_only_voter && n_voters != 2) {
         backend->lost = (struct log_position){UINT64_MAX, backend->term};
     }

@@ -1,9 +1,12 @@
-/* What the files of the backend share.
+/* What the files of Raft's storage backend share. "Loaded" entries are those read from the log at
+ * the start, and held in memory until Raft takes them. The "state" is the node's data, to which
+ * entries are applied.
  *
  *   backend.c            struct raft_io; opening and closing
- *   backend_loaded.c     the entries that a start has read
+ *   backend_loaded.c     the loaded entries
  *   backend_gaps.c       what a start does if entries are missing
- *   backend_snapshot.c   the contents of a snapshot */
+ *   backend_snapshot.c   the contents of a snapshot
+ */
 #ifndef TIERKV_CLUSTER_RAFT_BACKEND_PRIVATE_H
 #define TIERKV_CLUSTER_RAFT_BACKEND_PRIVATE_H
 
@@ -40,8 +43,8 @@ int gaps_configuration_newest(const struct backend *backend,
                               struct raft_configuration *ret_configuration, raft_index *ret_index);
 /* Returns whether damage has left a sole voter without any entry, in both the state and the log. */
 bool gaps_leave_nothing(const struct backend *backend);
-/* Decides what to do about missing entries, by the cases in backend.h. It changes no file. Returns
- * 0 or a negative errno number. */
+/* Decides whether a log with missing entries begins after them, ends before them, or cannot be
+ * opened; backend.h lists the cases. It changes no file. Returns 0 or a negative errno number. */
 int gaps_decide(struct backend *backend);
 /* gaps_store makes the decision of gaps_decide durable. gaps_applied_end_check then handles a
  * damaged last write that the state contains. Both return 0 or a RAFT_ code. */

@@ -11,7 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* An index at which the term or the configuration changes. */
+/* A "mark": a log index at which the term or the configuration changes. */
 struct segment_bases_mark {
     raft_index index;
     raft_term term;

@@ -1,13 +1,14 @@
-/* A rate limiter whose rate falls as a buffer fills: see brake.h. If no room is freed, the share of
- * the room that is left after t milliseconds is about SCALE_MS / t. */
+/* A rate limiter whose rate falls as a buffer fills: see brake.h. The "pressure" rises from 0 when
+ * the buffer is half full to 1 when it is full, and the "room" is 1 minus the pressure. If no flush
+ * empties the buffer, the room after t milliseconds is about SCALE_MS / t. */
 #include "cluster/replica/brake.h"
 
 #define SCALE_MS 250
-/* The rate stops falling when only this share of the room is left. */
+/* The rate stops falling when the room is this small. */
 #define ROOM_MIN (1.0 / 128)
 /* A smaller buffer gets the same rate as a buffer of this size, because its flushes are short. */
 #define BUFFER_BYTES_MIN (2u << 20)
-#define PIECES_MIN       8 /* A buffer holds at least this many pieces of work */
+#define PIECES_MIN       8 /* brake_piece_bytes returns at most 1/PIECES_MIN of the buffer's size */
 #define PIECE_MS         10
 #define CREDIT_MS        5
 #define RELEASE_MS_MAX   4000

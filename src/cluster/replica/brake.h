@@ -16,7 +16,8 @@
 
 /* The state of one rate limiter. Initialize it with zeros. */
 struct brake {
-    double pressure;     /* Smoothed pressure, from 0 to 1. 0: no rate limit */
+    /* How full the buffer is, as brake_pressure measures it, but smoothed. 0: no rate limit. */
+    double pressure;
     double bytes_per_ms; /* The rate limit */
     double buffer_bytes;
     double debt_bytes;  /* Work done in excess of the rate. Negative: credit */

@@ -1,5 +1,5 @@
-/* Passes each operation to the part of the replica that serves its type. Requests for a read index
- * go straight to the Raft driver. */
+/* Passes each operation (a request to the replica, operation.h) to the part of the replica that
+ * serves its type. Requests for a read index go straight to the Raft driver. */
 #include "cluster/replica/dispatch.h"
 
 #include "cluster/replica/replica_private.h"

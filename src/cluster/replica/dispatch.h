@@ -1,4 +1,6 @@
-/* Passes each operation to the part of the replica that serves its type. Runs on the Raft loop. */
+/* Passes each operation (a request to the replica) to the part of the replica that serves its type.
+ * An operation is "admitted" once replica_admit has accepted it under the load limit. Runs on the
+ * Raft loop. */
 #ifndef TIERKV_CLUSTER_REPLICA_DISPATCH_H
 #define TIERKV_CLUSTER_REPLICA_DISPATCH_H
 

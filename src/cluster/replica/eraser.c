@@ -1,9 +1,11 @@
-/* Removes erased versions of keys from this node's files: see eraser.h. The history and the engine
- * work in the background. This file drives the purge of the Raft log, in passes:
+/* Carries out erasures on this node: see eraser.h. An "erasure" removes the earlier versions of a
+ * range of keys from all files, and has a serial number. The history and the engine do their part
+ * in the background. This file drives the "purge" of the Raft log, which deletes all that the log
+ * has written so far:
  *
  * 1. Collect erasures for GATHER_MS.
  * 2. Wait until their entries are committed and stored in this node's log.
- * 3. Ask the log to purge all that it has written so far.
+ * 3. Ask the log to purge.
  * 4. Wait for members that are still fetching the old entries, then truncate these entries.
  *
  * An erasure that cannot be finished stays pending, and the next start repeats it.
@@ -133,8 +135,9 @@ void eraser_turn(struct replica *replica)
     if (eraser->logged == eraser->last) {
         return;
     }
-    /* Do not purge the log while a state transfer is being received. No purge reaches that state,
-     * and after a restart the log's serial tells which erasures are done. */
+    /* Do not purge the log while a copy of another node's state is being received. That copy may
+     * hold erased versions, and no purge covers it. If the log's purge finished, a restart would
+     * take these erasures for done. */
     if (log_purged(replica->backend.log) < eraser->last && !replica->fetching.has_part &&
         replica->fetching.fetch == NULL) {
         log_pass(replica);
@@ -148,7 +151,8 @@ void eraser_turn(struct replica *replica)
 
 void eraser_status(const struct replica *replica, struct replica_status *status)
 {
-    /* A closing replica has no log any more. */
+    /* A closing replica has closed its Raft log, which finished() would read. Use the last known
+     * serial then. */
     const uint64_t serial = replica->driver.closing || replica->eraser.last == 0
                                 ? replica->eraser.logged
                                 : finished(replica);

@@ -30,7 +30,7 @@ struct eraser {
      * last erasure that the Raft log and the engine had finished. */
     uint64_t logged;
 
-    /* The current purge of the Raft log: */
+    /* The current purge, in which the Raft log drops all entries up to the erasures: */
     uint64_t serial;  /* The last erasure that the purge covers */
     raft_index index; /* These erasures are in the entries up to this index */
     uint64_t begins_ms;

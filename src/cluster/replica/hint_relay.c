@@ -26,8 +26,8 @@
 /* The leader holds a batch back for at most this long, to wait until all members are ready for it.
  */
 #define WAIT_MS_MAX 400
-/* A member asks for no hints if its state is older than one heartbeat plus this time. It has more
- * urgent work, and may lack the keys. */
+/* A member asks for no hints if its data lags behind the cluster by more than one heartbeat
+ * interval plus this time. Catching up is more urgent, and the member may lack the keys. */
 #define LAG_MS_MAX 5000
 
 static bool frame_post(struct replica *replica, enum forward_kind kind, raft_id to, uint64_t number,

@@ -23,8 +23,8 @@ struct hint_relay {
     /* Used on the leader: the members that ask for hints. */
     struct hint_receiver {
         raft_id id;
-        /* From the member's last request: the id of its process, and how often it has dropped
-         * hints. */
+        /* From the member's last request. `run` is an id that changes when the member restarts, and
+         * `losses` is how often it has dropped hints. */
         uint64_t run, losses;
         uint64_t asked_ms; /* When that request came. 0: the slot is free */
         bool waits;        /* The last request is not answered yet */
@@ -40,7 +40,8 @@ struct hint_relay {
 /* Sends hints if this node leads, and otherwise asks for them. Call it every
  * REPLICA_HOUSEKEEPING_MS. */
 void hint_relay_turn(struct replica *replica);
-/* The handlers of the frames FORWARD_HINTS_WANTED and FORWARD_HINTS, in this order. */
+/* hint_relay_asked handles a member's request for hints, on the leader. hint_relay_receive handles
+ * the leader's batch of hints, on the member. */
 void hint_relay_asked(struct replica *replica, const struct forward_frame *frame);
 void hint_relay_receive(struct replica *replica, const struct forward_frame *frame);
 

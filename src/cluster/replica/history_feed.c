@@ -35,7 +35,8 @@
 #define LOOK_MS 10
 /* The engine's flushes wait at most this long for a history that makes no progress. */
 #define LIMIT_MS_MAX 10000
-/* The same wait is at most this long if it holds up writes. */
+/* While the engine is short of memory, which holds up writes, its flushes wait at most this long
+ * for the history. The next entry waits at most as long to be applied. */
 #define PRESSED_MS_MAX 3000
 
 #define LOAN_ENTRIES_MAX 1024
@@ -170,11 +171,11 @@ static bool is_urgent(const struct history_feed *feed)
     return feed->limit <= feed->urgent || feed->pressed_ms != 0;
 }
 
-/* Returns the last applied entry whose committed form is known to be in the log's files.
+/* Returns the last applied entry that the history may read from the log's files.
  *
- * After that entry, the files may hold entries that a later leader has replaced. The replacements
- * are either in the log's cache, or only in the state, if a crash came before they were written.
- * The second case is impossible if the log ends in the current term.
+ * At later indexes, the files may still hold old entries that a later leader has replaced. The new
+ * entries are either in the log's cache, or only in the state, if a crash came before they were
+ * written. The second case is impossible if the log ends in the current term.
  */
 static raft_index last_readable(const struct driver *driver)
 {
@@ -348,8 +349,8 @@ void history_feed_applied(struct replica *replica, raft_index index, size_t byte
         history_outline(feed->history, index, effects->outline);
     }
     if (!effects->is_unknown) {
-        /* A replay after a crash may not know the outcome. The history then has it from before the
-         * crash, or gets a gap. */
+        /* The outcome may be unknown if the entry is applied again after a crash. The history then
+         * has the outcome from before the crash, or gets a gap. */
         history_outcome(feed->history, index, effects->outcome, effects->outcome_bytes,
                         feed->needed == index);
     }
@@ -441,7 +442,8 @@ void history_feed_status(const struct replica *replica, struct replica_status *s
     if (replica->history_feed.history == NULL) {
         return;
     }
-    /* After a state transfer the history takes a moment to notice its gap. */
+    /* Check here whether the log has dropped entries that the history lacks. After a state
+     * transfer, the history itself takes a moment to notice that gap. */
     const bool is_before_gap =
         !replica->driver.closing &&
         history_durable(replica->history_feed.history, false) + 1 < log_first(replica->backend.log);

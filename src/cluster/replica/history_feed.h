@@ -1,6 +1,10 @@
 /* Connects the history (src/cluster/history) with the Raft log. Hands over entries that are applied
  * and stored, and keeps them in the log until the history has them. Also hands over each entry's
- * outcome, the record of what it has changed.
+ * "outcome", the record of what it has changed.
+ *
+ * Once the storage engine has flushed an entry to disk, that entry is never applied again, so its
+ * outcome cannot be recomputed. The "flush limit" therefore keeps the engine from flushing entries
+ * whose outcome the history has not stored yet.
  *
  * All functions run on the Raft loop, unless marked otherwise.
  */
@@ -38,16 +42,20 @@ struct history_feed {
     uint64_t limit;
     uint64_t limited_ms;  /* When the engine's current wait for the history began */
     size_t limited_bytes; /* Size of the entries applied since `limit` last changed */
-    uint64_t pressed_ms;  /* Since when `limit` holds up writes; 0: it does not */
-    bool gave_up;         /* The engine may flush, although the history still needs an outcome */
-    uint64_t told;        /* The last value passed to tiers_flush_limit */
-    raft_index needed;    /* The last entry whose outcome the history needs */
-    raft_index applying;  /* The entry that is being applied */
-    uint64_t progress;    /* The last value seen of history_progress() */
+    /* Since when the engine is short of memory while it waits for the history; 0: it is not. */
+    uint64_t pressed_ms;
+    bool gave_up;        /* The engine may flush, although the history still needs an outcome */
+    uint64_t told;       /* The last value passed to tiers_flush_limit */
+    raft_index needed;   /* The last entry whose outcome the history needs */
+    raft_index applying; /* The entry that is being applied */
+    /* The history's progress counter at the last check. A change shows that the history is not
+     * stuck. */
+    uint64_t progress;
     /* The history should store the entries up to here at once, for example after a change of
      * members. */
     raft_index urgent;
-    /* The last entry that had a large outcome, or that left many replaced versions queued. */
+    /* The last entry that made later entries wait for the history: it had a large outcome, or left
+     * many replaced versions of keys queued for the history. */
     raft_index large;
     uint64_t large_ms; /* When the entry `large` was applied */
 };

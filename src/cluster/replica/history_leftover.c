@@ -1,5 +1,5 @@
-/* Looks after the files of a history that is turned off, and deletes them if an erasure requires
- * it. See history_leftover.h. */
+/* Looks after the files of a history that is turned off. It deletes them all when an erasure (a
+ * command to remove old versions of keys from all files) arrives. See history_leftover.h. */
 #include "cluster/replica/history_leftover.h"
 
 #include "base/file.h"

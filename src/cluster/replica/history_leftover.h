@@ -1,9 +1,10 @@
 /* The leftover files of a history that is turned off. They stay, so that the history can be turned
  * on again.
  *
- * While the history is off, single versions cannot be erased from these files. So the first erasure
- * that they have not undergone deletes them all, on a separate thread. If that fails, the erasure
- * stays pending until the next start.
+ * An "erasure" removes old versions of keys from all files, and has a serial number. While the
+ * history is off, single versions cannot be removed from its files. So the first new erasure
+ * deletes all these files, on a separate thread. If that fails, the erasure stays pending until the
+ * next start.
  *
  * All functions run on the Raft loop, unless marked otherwise.
  */

@@ -13,8 +13,9 @@ enum replica_role leadership_role(const struct replica *replica);
 raft_id leadership_leader(const struct replica *replica);
 /* Whether this node leads, and its leader lease is still valid. */
 bool leadership_has_lease(const struct replica *replica);
-/* Returns the time at which the leader lease ends, as leader_lease_until_ms does. Returns 0 while
- * other members dispute this node's state (health/agreement.h). */
+/* Returns the end of the leader lease, the time until which this node may assume that it leads.
+ * Returns 0 if it has no lease, or while other members' data disagrees with this node's
+ * (health/agreement.h). */
 uint64_t leadership_lease_until_ms(const struct replica *replica);
 /* Whether this node leads and has applied all entries of earlier leaders. Only then does it know
  * the member table. */

@@ -102,7 +102,8 @@ int replica_admit(struct replica *replica, const struct replica_operation *opera
     const int ended = replica_loop_ended(&replica->loop);
     assert(operation->state == OPERATION_WITH_REQUESTER);
     if (ended != 0 || catch_up_is_probe(operation)) {
-        /* Probes (health/catch_up.h) bypass the limit: each node sends only one at a time. */
+        /* A probe, the read by which a node measures how far it lags, bypasses the limit: each node
+         * sends only one at a time. */
         return ended;
     }
     if (operation->type == REPLICA_WRITE &&

@@ -1,13 +1,13 @@
-/* Bounds the operations in the replica, by their number and by the bytes of their commands. Two
- * rules use this limit:
+/* Bounds the operations (requests) in the replica. Their "load" is their number and the bytes of
+ * their commands. Two rules use this limit:
  *
  * - Admission (replica_admit) refuses an operation when the limit is reached. Operations that keep
  *   leases, locks and elections alive have a reserve beyond the limit, so a flood of other writes
  *   cannot end them.
- * - Writes that wait for a lock, a reserved key (write/precedence.h) or a quota take at most three
- *   quarters of the limit. So room remains for the writes that end their wait. Each of the three
- *   kinds leaves room for the other two. The waiters of one lock or quota leave room for those of
- *   other locks and quotas.
+ * - Writes that wait for a lock, for a key reserved for another write (write/precedence.h) or for a
+ *   quota take at most three quarters of the limit. So room remains for the writes that end their
+ *   wait. Each of the three kinds leaves room for the other two. The waiters of one lock or quota
+ *   leave room for those of other locks and quotas.
  */
 #ifndef TIERKV_CLUSTER_REPLICA_LIMIT_H
 #define TIERKV_CLUSTER_REPLICA_LIMIT_H
@@ -39,7 +39,8 @@ void limit_open(struct limit *limit, const struct replica_options *options);
 /* Removes an admitted operation from the load, when it returns to its requester. Any thread may
  * call this. */
 void limit_release(struct limit *limit, const struct replica_operation *operation);
-/* Sets command_bytes of an admitted, active write whose command has changed. */
+/* Sets command_bytes of an admitted write whose command has changed, and corrects the load. The
+ * write must be in the state OPERATION_ACTIVE. */
 void limit_resize(struct limit *limit, struct replica_operation *write, size_t bytes);
 /* Whether one more write may wait in `state`. `loads` has the current load of each state. `cause`
  * is the load of the writes that wait for the same lock or quota, which may take half of the limit.

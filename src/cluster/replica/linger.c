@@ -11,7 +11,9 @@
 #define CROWD_MS 100
 
 #define SUBMITTED_MS_MAX 6
-#define STORED_MS_MAX    2 /* With a millisecond clock, this waits at least 1 ms */
+/* The longest wait after the leader has stored the entry in flight. The clock counts whole
+ * milliseconds, so 2 allows at least 1 ms. */
+#define STORED_MS_MAX 2
 
 /* `doubt` counts signs that waiting does not pay. Each wait adds 1, or DOUBT_STEP if it reaches its
  * deadline. Writes that find the log idle subtract DOUBT_STEP. At DOUBT_MAX, waiting is turned off

@@ -27,7 +27,8 @@
 /* A turn that has taken this long applies no further entry, so that timers and messages are not
  * delayed. */
 #define APPLY_TURN_MS 10
-/* Entries of about this total size are preloaded together. Preloading decompresses each of them. */
+/* Entries of about this total size are preloaded together: the engine reads in advance the data
+ * that applying them needs. Preloading decompresses each entry. */
 #define PRELOAD_BYTES (1u << 20)
 
 void replica_loop_freeze(struct replica *replica)
@@ -449,7 +450,8 @@ static void peer_too_far_behind(void *context, raft_id id, raft_index first_inde
                 LOG_U64("first_log_index", first_index));
 }
 
-/* Returns all operations that wait, for a loop that fails or stops. */
+/* Fails all waiting operations, and hands them back to their requesters. Called when the loop fails
+ * or stops. */
 static void operations_end(struct replica *replica, int status)
 {
     assert(replica_loop_ended(&replica->loop) != 0);
@@ -566,11 +568,11 @@ static void linger_ends(uv_timer_t *timer)
     (void)timer; /* The timer only wakes the loop for another turn */
 }
 
-/* Advances held and forwarded writes, proposes the pending ones, and sets a timer for those that
- * must wait.
+/* Advances the writes that wait or are forwarded, proposes the pending ones, and sets a timer for
+ * those that must wait longer.
  *
- * The wire is corked so that one packet can carry a response to a follower, the new commit index,
- * and the few writes that have waited for this commit.
+ * wire_cork holds outgoing messages back meanwhile. So one packet can carry a response to a
+ * follower, the new commit index, and the few writes that have waited for this commit.
  */
 static void writes_turn(struct replica *replica)
 {
@@ -597,7 +599,7 @@ static void writes_turn(struct replica *replica)
 }
 
 /* Does one turn: applies committed entries, lets each part of the replica react to the last events,
- * and returns finished operations. */
+ * and hands finished operations back to their requesters. */
 static void run_turn(struct replica *replica)
 {
     agreement_turn(replica);
@@ -690,7 +692,8 @@ static void on_housekeeping(uv_timer_t *timer)
 void replica_loop_close(struct replica *replica)
 {
     struct replica_loop *loop = &replica->loop;
-    repair_close(replica->repair); /* First, or the engine could wake a closed handle */
+    /* Close this first, or the engine could signal loop->wake after it is closed. */
+    repair_close(replica->repair);
     uv_close((uv_handle_t *)&loop->inbox_readable, NULL);
     uv_close((uv_handle_t *)&loop->wake, NULL);
     uv_close((uv_handle_t *)&loop->raft_timer, NULL);
@@ -771,7 +774,7 @@ void replica_loop_run(void *argument)
 {
     struct replica *replica = argument;
     uv_run(&replica->loop.uv, UV_RUN_DEFAULT);
-    /* Return the operations that arrived after the inbox was closed and emptied. */
+    /* Fail the operations that arrived after begin_stop had emptied the inbox. */
     take_operations(replica);
     queue_flush(&replica->queue);
     assert(queue_is_idle(&replica->queue));

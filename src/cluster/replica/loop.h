@@ -1,4 +1,5 @@
-/* The Raft loop and its handles. */
+/* The Raft loop: the libuv event loop that runs Raft and applies committed entries, on a thread of
+ * its own. Other threads send it requests, called "operations". */
 #ifndef TIERKV_CLUSTER_REPLICA_LOOP_H
 #define TIERKV_CLUSTER_REPLICA_LOOP_H
 
@@ -28,11 +29,12 @@ struct replica_loop {
     bool is_frozen;   /* The loop has seen `freezing`. Guarded by the thread's lock */
     _Atomic bool freezing; /* replica_loop_freeze has asked the loop to stop applying */
     _Atomic bool stopping;
-    _Atomic bool stopped;      /* The node has failed and accepts nothing */
-    _Atomic bool watched;      /* Clients are watching keys: see replica_watch */
-    bool observed;             /* The state machine was told to report changed keys */
-    uint64_t revision;         /* The store's revision after the last applied command */
-    struct access_lane *trace; /* NULL: changes are not traced */
+    _Atomic bool stopped; /* The node has failed and accepts nothing */
+    _Atomic bool watched; /* Clients are watching keys: see replica_watch */
+    bool observed;        /* The state machine was told to report changed keys */
+    uint64_t revision;    /* The store's revision after the last applied command */
+    /* Where changes of keys are recorded for the access trace; NULL if tracing is off. */
+    struct access_lane *trace;
     /* The log's last index and the node's term at the start. Entries up to here are replays: they
      * may have been acknowledged before the restart, and are not traced. */
     raft_index replayed_index;
@@ -62,7 +64,7 @@ bool replica_loop_replay_bound(struct replica *replica);
 /* Makes the loop stop applying entries, and waits until it has done so. The loop keeps running.
  * Call it from another thread, before replica_loop_stop. */
 void replica_loop_freeze(struct replica *replica);
-/* Asks the loop to return all operations and to end. Any thread may call this. */
+/* Asks the loop to fail all waiting operations, and to end. Any thread may call this. */
 void replica_loop_stop(struct replica *replica);
 /* Returns 0 if the replica accepts operations, and otherwise the reason: REPLICA_STOPPED or
  * REPLICA_SHUTDOWN. Any thread may call this. */

@@ -1,4 +1,5 @@
-/* Creates operations on the requester's thread, so that the Raft loop only copies bytes. */
+/* Creates and frees operations, the requests that other threads send to the replica. Commands are
+ * encoded here, on the requester's thread, so that the Raft loop only copies bytes. */
 #include "cluster/replica/operation_private.h"
 
 #include "base/bytes.h"
@@ -226,8 +227,8 @@ struct replica_operation *replica_compact_new(uint64_t revision)
 
 /* Creates a write that changes users, roles or rules. Frees `change`, which may be NULL.
  *
- * The write is marked with `deletes`, because a full disk must not prevent revoking a right or
- * setting a quota.
+ * It sets `deletes`, which lets a write pass on a full disk. A full disk must not prevent revoking
+ * a right or setting a quota.
  */
 static struct replica_operation *policy_new(enum command_type type, const char *key, void *change,
                                             size_t bytes)
@@ -282,8 +283,8 @@ int replica_operation_id_add(struct replica_operation *operation,
     unsigned char own[COMMAND_REQUEST_BYTES];
     memcpy(own, id, sizeof(own));
     little_endian_put(own, little_endian_get(id, 8) ^ n_refused, 8);
-    /* Give the creation of a lease a different id: one request for a lock may first create its
-     * lease, and then take the lock. */
+    /* Give the command that creates a lease a different request id. One client request for a lock
+     * may need two commands: first to create its lease, and then to take the lock. */
     own[8] ^= *(const unsigned char *)operation->command == COMMAND_LEASE_SET;
     void *command = command_with_request(operation->command, operation->command_bytes, own,
                                          &operation->command_bytes);
@@ -398,7 +399,7 @@ int operation_result(struct replica_operation *operation, const struct state_res
     return status_of(result->status);
 }
 
-/* ---- The rows of leases, which state/machine/lease.c writes ---- */
+/* ---- The stored records (rows) of leases, which state/machine/lease.c writes ---- */
 
 #define ROW_NUMBERS_BYTES 24 /* Size of the numbers that precede the text in a row */
 

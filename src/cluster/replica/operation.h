@@ -1,5 +1,7 @@
 /* Operations: the requests that other threads send to the replica with replica_submit, and their
- * results. */
+ * results. An operation "returns" when the Raft loop hands it back, finished, to its requester.
+ * Before a write enters the log, it passes a series of checks, the "stages" of write/write.h. Some
+ * stages may make it wait. */
 #ifndef TIERKV_CLUSTER_REPLICA_OPERATION_H
 #define TIERKV_CLUSTER_REPLICA_OPERATION_H
 
@@ -78,7 +80,7 @@ enum replica_operation_type {
     REPLICA_LEASE_RENEW,  /* Give a lease its full time again */
     REPLICA_LEASE_GET,    /* Get the remaining time of a lease, and its keys */
     REPLICA_ASK,          /* Send a question to a member, and wait for its answer */
-    REPLICA_ANSWER,       /* A received REPLICA_ASK: see replica_questions() */
+    REPLICA_ANSWER,       /* Another member's question, which this node has to answer */
 };
 
 /* Where an operation is. It becomes OPERATION_ACTIVE when the Raft loop takes it from its
@@ -89,7 +91,8 @@ enum operation_state {
     /* The loop is working on the operation. Or it waits in no queue of the loop: for a read index,
      * the history, a member's reply or a change of members. */
     OPERATION_ACTIVE,
-    OPERATION_RELEASED, /* A write between two stages: see write/write.h */
+    /* A write that has finished waiting, and is queued to go on through the stages. */
+    OPERATION_RELEASED,
     OPERATION_WAITS_FOR_LOCK,
     OPERATION_WAITS_FOR_CONTENDER,
     OPERATION_WAITS_FOR_QUOTA,
@@ -154,12 +157,14 @@ struct replica_operation {
             uint64_t waited_ms;
             /* Identifies a request whose conditions keep failing because of competing writes;
              * otherwise 0. It is a random number, the same in all further retries. After a refusal,
-             * other writes of the guarded keys wait until a command with this number succeeds. */
+             * other writes of the keys in these conditions wait until a command with this number
+             * succeeds, but at most for one election timeout. */
             uint64_t contender;
             /* For the replica's use */
             uint64_t until_ms; /* Deadline for waiting in the current queue; 0: none */
             uint64_t lock_until_ms, arrival;
-            uint8_t stage; /* The enum write_stage at which a released write goes on */
+            /* The stage (enum write_stage) at which the write goes on after a wait. */
+            uint8_t stage;
             bool is_charged;
             /* Results of a transaction:
              *
@@ -170,8 +175,9 @@ struct replica_operation {
              */
             union {
                 uint32_t refused_at;
-                /* Bits of enum command_mark, if the write has a client's request id and its status
-                 * is 0 or REPLICA_FORGOTTEN. */
+                /* Flags of enum command_mark, such as whether the result comes from an earlier
+                 * request with the same id. Valid if the write has a client's request id, and its
+                 * status is 0 or REPLICA_FORGOTTEN. */
                 uint32_t marks;
             };
             uint64_t present;
@@ -241,7 +247,9 @@ struct replica_history {
     size_t key_len;
     uint64_t before; /* Only versions before this revision; UINT64_MAX: all */
     size_t n_max, bytes_max;
-    bool gaps, asks_engine;           /* As the fields of struct history_query */
+    /* `gaps`: also return versions beyond a missing one. `asks_engine`: also set versions.present
+     * to the revision of the key's current version. */
+    bool gaps, asks_engine;
     struct history_versions versions; /* Result; freed with the operation */
 };
 
@@ -295,9 +303,9 @@ struct replica_operation *replica_history_new(const void *key, size_t key_len, u
  */
 struct replica_operation *replica_changes_new(const void *from, size_t from_len, const void *to,
                                               size_t to_len, uint64_t after, size_t bytes_max);
-/* Creates a REPLICA_HISTORY_COPY operation, or returns NULL if out of memory. Its `copy` is zeroed,
- * and `copy->bytes` is freed with the operation. The status REPLICA_BUSY stands for the -EAGAIN of
- * copy.h. No other member is asked. */
+/* Creates a REPLICA_HISTORY_COPY operation, which reads only this node's own history. Returns NULL
+ * if out of memory. Its `copy` is zeroed, and `copy->bytes` is freed with the operation. The status
+ * REPLICA_BUSY means that the history has answered -EAGAIN (try again). */
 struct replica_operation *replica_history_copy_new(void);
 /* Creates a write that ends a lease. Returns NULL if out of memory. */
 struct replica_operation *replica_lease_end_new(uint64_t id);
@@ -308,8 +316,9 @@ struct replica_operation *replica_compact_new(uint64_t revision);
 /* Creates a write that changes users and roles (the "grants"), with `forward` and `everywhere` set.
  * Returns NULL if out of memory, or if the change cannot be encoded.
  *
- * After REPLICA_REFUSED, `present` is an enum grants_refusal. If `marks` has COMMAND_KEPT,
- * `present` is twice the version of the grants after the change, plus 1 if they were enabled.
+ * After REPLICA_REFUSED, `present` is an enum grants_refusal. After a success with a client's
+ * request id (COMMAND_KEPT in `marks`), `present` is twice the version of the grants after the
+ * change, plus 1 if they were enabled.
  */
 struct replica_operation *replica_grant_new(const struct grants_change *change);
 /* Like replica_grant_new, but changes a rule. The result `present` is the version of the rules

@@ -1,18 +1,20 @@
 /* Delays and batches the leader's messages that no commit waits for. Every message costs both nodes
  * a system call, and the follower a synced write.
  *
- * An entry is sent at once only to a majority. That is the followers that forwarded its writes,
- * since they get a response anyway, or else the majority of the last commit. For the other
- * followers the entry is held for at most GATHER_MS, and later entries join it. So a follower that
- * fails or stalls delays commits once, by that time. Every RACE_MS all followers get an entry at
- * once, so that a faster follower can replace a slower one.
+ * An entry is sent at once only to enough followers for a majority. These are the followers that
+ * forwarded its writes, since they get a response anyway. If they are too few, it is the followers
+ * that acknowledged the last committed entry in time. For the other followers the entry is held for
+ * at most GATHER_MS, and later entries join it. So a follower that fails or stalls delays commits
+ * once, by that time. Every RACE_MS all followers get an entry at once, so that a faster follower
+ * can replace a slower one.
  *
- * If a voter has no usable state, its entries are held, and those of the other voters are not. Such
- * a voter cannot lead, so it should not be the only follower with the newest entries.
+ * If a voter has no usable state, the entries for it are held, and those for the other voters are
+ * not. Such a voter cannot lead, so it should not be the only follower with the newest entries.
  *
  * Followers learn of a commit with their next entries, and apply the committed entries while they
- * store the new ones. If no entries are sent within ANNOUNCE_MS, a separate commit notice tells
- * them. Their watchers would otherwise wait for a heartbeat.
+ * store the new ones. If no entries are sent within ANNOUNCE_MS, a "commit notice", an empty
+ * AppendEntries, tells them. Clients that watch keys on a follower would otherwise wait for a
+ * heartbeat.
  *
  * Safety does not depend on any of this: Raft allows every message to be late. Nothing here fails.
  */

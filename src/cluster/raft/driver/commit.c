@@ -44,7 +44,7 @@ static void report_configuration(struct driver *driver, raft_index index,
         raft->configuration_committed_index = index;
         return;
     }
-    /* libraft takes ownership of the copy, even if the step fails. */
+    /* libraft takes ownership of the copy, even if driver_step fails. */
     struct raft_event event = {.type = RAFT_CONFIGURATION,
                                .configuration = {.index = index, .conf = copy}};
     rv = driver_step(driver, &event);

@@ -1,6 +1,8 @@
 /* The driver runs libraft, which does no I/O itself. In each "step", raft_step takes an event and
  * returns what has to be done, and the driver does it. A struct raft_io, the "backend", stores the
- * log.
+ * log. The "state" is the node's data, to which committed entries are applied. In a "read round",
+ * the leader asks the voters to confirm that it still leads. A "commit notice" is an empty
+ * AppendEntries that only tells a follower the commit index.
  *
  * The driver knows neither threads nor event loops. Time, the timer, messages and committed entries
  * go through driver_callbacks. So several drivers can run in one process over a simulated clock,
@@ -9,11 +11,11 @@
  *   driver.c           the step
  *   start.c            start and stop
  *   receive.c          filtering received messages before the step
- *   leader_conflict.c          refusing leaders whose log contradicts the state
+ *   leader_conflict.c  refusing leaders whose log contradicts the state
  *   send.c             sending messages to peers
- *   in_flight.c           tracking entries in flight, so that each is sent once
- *   batching.c           batching messages that no commit waits for
- *   failover.c         replacing a lost leader
+ *   in_flight.c        tracking entries in flight, so that each is sent once
+ *   batching.c         batching messages that no commit waits for
+ *   failover.c         fast failover: replacing a lost leader before libraft would
  *   election.c         who may lead, if the log lacks entries
  *   commit.c           applying committed entries
  *   snapshot.c         truncation of the log
@@ -34,7 +36,8 @@
 #include <stdint.h>
 
 #define DRIVER_PEERS_MAX 64 /* Room for all members, and for some former members */
-/* The buffer size for a moved peer's address. Longer addresses are not remembered. */
+/* The buffer size for the address of a peer that has changed its address. Longer addresses are not
+ * remembered. */
 #define DRIVER_ADDRESS_BYTES 256
 /* How often a peer that is too far behind is offered a snapshot. Offers may be lost, especially the
  * first offer to a peer that has just gone down. */
@@ -62,10 +65,10 @@ struct driver_callbacks {
     bool (*apply_ready)(void *context);
     /* Called when the role or the term has changed. */
     void (*state_changed)(void *context);
-    /* Returns whether this node may become a candidate, which requires that the log or the state
-     * confirms its identity. A node may have come back under its old name with an empty disk. The
-     * leader then sends it old configurations first, in which it is a voter, or even the only
-     * voter. */
+    /* Returns whether this node may become a candidate. The log or the state must confirm that this
+     * very node is the member of its name. The configuration alone does not prove that: a node that
+     * returns under its old name with an empty disk is first sent old configurations, which list
+     * that name as a voter, or even as the only voter. */
     bool (*may_stand)(void *context);
     /* Returns whether all voters support the fast failover of failover.c. */
     bool (*fails_over)(void *context);
@@ -78,7 +81,7 @@ struct driver_callbacks {
      */
     bool (*log_takes)(void *context, size_t held_bytes, const struct raft_buffer *payload,
                       bool former);
-    /* Stores term and vote durably, in one step. Returns 0, or a RAFT_ code with a message in
+    /* Stores term and vote together, durably. Returns 0, or a RAFT_ code with a message in
      * io->errmsg. */
     int (*vote_store)(void *context, raft_term term, raft_id vote);
     /* Returns the first entry that can be read from disk. If NULL, no entries are read from disk.
@@ -123,14 +126,18 @@ enum driver_health {
  * changes this struct. */
 struct driver_gathered {
     struct raft_append_entries append; /* The delayed message; none if n_entries is 0 */
-    bool can_wait;                     /* The last commit did not need this peer */
+    bool can_wait; /* Commits do not need this peer now, so its entries may be delayed */
     uint64_t held_ms, last_ms; /* When the first and the last entry of `append` were added */
-    raft_index preferred_for;  /* The entry that has a write forwarded by this peer */
-    raft_index commit_told;    /* The commit index in the last message to the peer */
-    uint64_t announce_ms;      /* When to send the peer a newer commit index; 0: never */
-    bool announce_waits;       /* The commit notice waits for entries that are still queued */
-    raft_index last_rejected;  /* The last entry whose rejection has repeated a commit notice */
-    raft_index last_sent;      /* The index at which the last entries or heartbeat ended */
+    /* The index of the last entry with a write that this peer forwarded. */
+    raft_index preferred_for;
+    raft_index commit_told; /* The commit index in the last message to the peer */
+    uint64_t announce_ms;   /* When to send the peer a newer commit index; 0: never */
+    bool announce_waits;    /* The commit notice waits for entries that are still queued */
+    /* The last index that the peer rejected and for which the commit notice was therefore resent.
+     */
+    raft_index last_rejected;
+    /* prev_log_index + n_entries of the last entries or heartbeat sent to the peer. */
+    raft_index last_sent;
 };
 
 struct driver_position {
@@ -142,8 +149,9 @@ struct driver_position {
  * changes this struct. */
 struct driver_flight {
     uint64_t number;
-    bool is_alive;               /* No entry of the flight is known to be lost */
-    bool is_doubted;             /* A rejection may still refer to an earlier flight */
+    bool is_alive; /* No entry of the flight is known to be lost */
+    /* A rejection from the peer may still refer to an earlier flight, and so proves no loss. */
+    bool is_doubted;
     raft_index from;             /* The index just before the flight's first entry */
     struct driver_position sent; /* The last entry passed to the `send` callback */
     struct driver_position left; /* The last entry that the network has written or dropped */
@@ -173,7 +181,9 @@ struct driver_peer {
     bool is_closed; /* The peer's port was found closed after its last message */
     struct driver_gathered gathered;
     struct driver_flight flight;
-    uint64_t beat_ms; /* When the peer was last sent a heartbeat, or entries with no queue ahead */
+    /* When the peer was last sent a heartbeat. Entries count as one if no others were queued before
+     * them. */
+    uint64_t beat_ms;
     /* The last entry sent under the rate limit. Further entries wait for its acknowledgement: see
      * send.c. */
     raft_index paced_upto;
@@ -230,11 +240,12 @@ struct driver {
     raft_term disk_term; /* Term stored by the backend */
     raft_id disk_vote;
     struct driver_position lost; /* The log's end before damage shortened it; zeros: no loss */
-    raft_index persisted;        /* The last durable entry, to be reported to libraft; 0: none */
+    /* The last durable entry, which driver_flush reports to libraft; 0: none. */
+    raft_index persisted;
     /* Last entry handed to callbacks.apply, or contained in the state at the start */
     raft_index applied;
     raft_index committed_seen; /* The last committed entry that commit.c has processed */
-    raft_index snapshot_index; /* Newest snapshot on disk */
+    raft_index snapshot_index; /* The index of the newest snapshot */
     raft_term snapshot_term;
     /* First entry of this leader's term. No read is served before it is committed */
     raft_index election_index;
@@ -249,7 +260,8 @@ struct driver {
     uint64_t appends_done;
     enum driver_health health; /* Whether this node can take writes */
     uint8_t pressure;          /* How much this node wants the leader to slow down */
-    /* This leader must still append the empty entry for election_index or handover_index. */
+    /* This leader must still append an empty entry: the first of its term, or the first after a
+     * TimeoutNow. */
     bool barrier_due;
     bool committing;
     bool closing;
@@ -347,7 +359,8 @@ void driver_note_commit(struct driver *driver, uint64_t took_ms, size_t bytes);
 int driver_snapshot(struct driver *driver, raft_index index, unsigned trailing, raft_index wanted,
                     const void *manifest, size_t manifest_bytes);
 
-/* Calls `done` once a read of the local state is linearizable. 0, RAFT_NOTLEADER or RAFT_NOMEM. */
+/* Calls `done` once a read of the local state is linearizable. `witness` is the node that has
+ * forwarded the read, or zeros. Returns 0, RAFT_NOTLEADER or RAFT_NOMEM. */
 int driver_read_witnessed(struct driver *driver, struct driver_witness witness,
                           driver_read_done done, void *owner);
 /* Calls `done` once a majority has confirmed this leader. Unlike a read, it does not wait for
@@ -359,7 +372,8 @@ static inline int driver_read(struct driver *driver, driver_read_done done, void
     return driver_read_witnessed(driver, (struct driver_witness){0}, done, owner);
 }
 
-/* Whether a majority of the voters has answered that read round, or a later one. */
+/* Whether a majority of the voters has answered the read round with the number `nonce`, or a later
+ * one. */
 bool driver_round_is_confirmed(struct driver *driver, uint64_t nonce);
 /* Begins a read round that asks every voter, if this node leads. An ordinary round may ask only a
  * majority. */
@@ -383,8 +397,8 @@ const struct raft_server *driver_server_find(const struct driver *driver, raft_i
 /* Returns whether no other server could supply a copy of the state. Servers that may still be
  * joining do not count: spares, and observers that have acknowledged nothing to this leader. */
 bool driver_lacks_source(const struct driver *driver);
-/* On the leader, marks the next entry as containing a write that this peer has forwarded. The peer
- * is then preferred for the majority that gets the entry at once. */
+/* On the leader, records that the next entry contains a write that this peer has forwarded. An
+ * entry is sent at once only to a majority, and this peer is then preferred for that majority. */
 void driver_prefer(struct driver *driver, raft_id id);
 /* Tells the peer at once that entry `index`, which this leader has applied, is committed. Otherwise
  * the peer learns that with the next entry, or some milliseconds later. */
@@ -462,7 +476,8 @@ void driver_gather_left(struct driver *driver, struct driver_peer *peer);
 /* Schedules the commit notice again after the peer has rejected `index`, since the notice may have
  * overtaken that entry. An `index` of 0 means no rejection. */
 void driver_gather_rejected(struct driver *driver, raft_id id, raft_index index);
-/* Returns whether entries were sent recently, and the last commit did not need this server. */
+/* Returns whether a read round may skip this server: there were entries for it recently, and
+ * commits do not need it now. */
 bool driver_gather_spares(struct driver *driver, raft_id id);
 /* When driver_gather_timeout has something to send; UINT64_MAX: never. */
 uint64_t driver_gather_due_ms(const struct driver *driver);
@@ -478,7 +493,8 @@ void driver_failover_sent(struct driver *driver, const struct raft_message *mess
 /* Returns whether a candidate whose log ends at `last` has all committed entries that this node's
  * log may have lost. */
 bool driver_may_elect(const struct driver *driver, struct driver_position last);
-/* Returns whether this node's own log passes the test of driver_may_elect. */
+/* Returns whether this node's own log has all committed entries that it may once have lost, so that
+ * the node may become a candidate. */
 bool driver_may_elect_itself(const struct driver *driver);
 /* Sets the timer to the earliest deadline of libraft, batching, reads and failover. */
 void driver_timer_arm(struct driver *driver);

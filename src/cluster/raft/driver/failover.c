@@ -151,7 +151,8 @@ static void leader_lose(struct driver *driver, const char *cause)
     struct raft *raft = &driver->raft;
     struct driver_failover *failover = &driver->failover;
     const uint64_t now = driver->callbacks->now_ms(driver->context);
-    if (now >= failover->until_ms) { /* Log only once, since a bad link repeats the loss */
+    if (now >= failover->until_ms) {
+        /* Log once for each failover: on a bad link, the leader is lost again and again. */
         log_info("leader lost", LOG_HEX("raft_id", followed_leader(driver)),
                  LOG_TEXT("cause", cause));
     }

@@ -126,8 +126,9 @@ static bool leader_is_refused(struct driver *driver, const struct raft_message *
         return false;
     }
     /* This node is outvoted only once the leader has committed both an entry of its own term and
-     * the disputed entry. A state copied from another node may be ahead of a deposed leader, whose
-     * last entries were never committed. */
+     * the disputed entry. Until then the sender may be a deposed leader whose last entries were
+     * never committed. A state that was copied from another node may rightly contradict such
+     * entries. */
     dissent->is_outvoted =
         dissent->heard.commit_index >= number_most(dissent->heard.own_index, dissent->index);
     return true;

@@ -34,7 +34,9 @@ struct driver_leader_conflict {
     raft_id leader;
     raft_term term;
     raft_index index;
-    bool is_outvoted; /* Never cleared. The driver's caller must stop the node */
+    /* The refused leader has a majority, so the driver's caller must stop the node. Never cleared.
+     */
+    bool is_outvoted;
 };
 
 /* Turns the check on. Call it after driver_start, before any message. `state_may_be_later` means

@@ -12,8 +12,8 @@
  * heartbeat, which may itself be late by one interval. */
 #define HEARTBEATS 3
 
-/* Reads the coarse monotonic clock. Each request calls this, and that clock costs only a few
- * nanoseconds. */
+/* Reads the coarse monotonic clock, which costs only a few nanoseconds. That matters because client
+ * requests call this function. */
 uint64_t leader_lease_clock_ms(void)
 {
     struct timespec now;
@@ -21,8 +21,7 @@ uint64_t leader_lease_clock_ms(void)
     return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 
-/* Returns ms, or the longest time that a leader may wait for a majority's answer, if that is
- * longer. */
+/* Returns `ms`, but at least HEARTBEATS heartbeat intervals. */
 static uint64_t at_least_heartbeats(const struct driver *driver, uint64_t ms)
 {
     uint64_t least = HEARTBEATS * (uint64_t)driver->raft.heartbeat_timeout;
@@ -62,7 +61,9 @@ static void answered(void *owner, int status, raft_index index)
 void leader_lease_settle(struct leader_lease *lease, struct driver *driver)
 {
     if (!driver_is_leader(driver)) {
-        lease->settled = lease->doubts; /* A later election asks all voters anyway */
+        /* A node that does not lead needs no confirmation of its leadership: a later election asks
+         * the voters anyway. */
+        lease->settled = lease->doubts;
         return;
     }
     if (lease->settled == lease->doubts || lease->asked != 0) {

@@ -36,15 +36,16 @@ struct driver;
 struct leader_lease {
     uint64_t turned_ms; /* When the loop last ran; 0: never */
     uint64_t doubts;    /* Number of times that leadership came into doubt */
-    uint64_t settled;   /* The value of `doubts` that a majority's confirmation has resolved */
+    uint64_t settled;   /* How many of the `doubts` a majority's confirmation has resolved */
     uint64_t asked; /* The value of `doubts` when the pending probe was sent; 0: none is pending */
 };
 
 /* Reads the event loop's clock directly, not the loop's cached time. Any thread may call it. */
 uint64_t leader_lease_clock_ms(void);
 
-/* Records that the loop runs at `now_ms`, and puts leadership in doubt after a long pause. Call it
- * before the loop acts on its knowledge, which a pause may have outdated. */
+/* Records that the Raft loop runs at `now_ms`, and puts leadership in doubt after a long pause.
+ * Call it before the loop acts as the leader, since another node may have been elected during the
+ * pause. */
 void leader_lease_turn(struct leader_lease *lease, const struct driver *driver, uint64_t now_ms);
 /* If leadership is in doubt, asks the voters to confirm it. Do not call it from within driver_step.
  */

@@ -117,8 +117,9 @@ static size_t slot_bytes(const struct log_cache *log, raft_index index)
     return log_cache_at(log, index)->payload.len + sizeof(struct log_slot);
 }
 
-/* Size of the committed entries in the log in memory, if the log agrees with the leader's up to
- * `agreed`. The first entry does not count, because a truncation keeps it. */
+/* Returns the size of the committed entries in the log in memory. `agreed` is the last index at
+ * which this log matches the leader's. The first entry does not count, because it stays when a
+ * snapshot trims the log. */
 static size_t held_bytes(const struct driver *driver, raft_index agreed, raft_index leader_commit)
 {
     const struct log_cache *log = &driver->log;
@@ -158,8 +159,8 @@ static void leave_out_what_has_no_room(struct driver *driver, struct raft_messag
     append->n_entries = n;
 }
 
-/* Returns whether this node already has the offered state, for example after a transfer that has
- * just ended. libraft then only acknowledges the offer. */
+/* Returns whether this node already has the last entry of the offered snapshot, for example after a
+ * state transfer that has just ended. libraft then only acknowledges the offer. */
 static bool has_snapshot(const struct driver *driver, const struct raft_message *message)
 {
     const struct raft_install_snapshot *install = &message->install_snapshot;

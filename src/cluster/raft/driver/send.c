@@ -23,13 +23,13 @@
 _Static_assert(MESSAGE_BYTES_MAX / 8 < MESSAGE_ENTRIES_MAX, "peers take a message's entries");
 /* A peer with more bytes waiting receives only heartbeats until it reads them. */
 #define QUEUED_BYTES_MAX (16u << 20)
-/* The lower limit on queued bytes for a server without a vote. There may be many such servers, and
- * no commit waits for them. */
+/* The smaller maximum of queued bytes for a server without a vote. There may be many such servers,
+ * and no commit waits for them. */
 #define QUEUED_BYTES_MAX_OBSERVER (2u << 20)
 /* The limit for the number of messages that wait, however small they are. */
 #define QUEUED_MAX 1024
-/* Lower limits for messages with entries, and for those of driver_post, which leave room for
- * heartbeats. */
+/* Messages with log entries, and messages that are not Raft's own (driver_post), are refused from
+ * these queue lengths on. The rest of the queue stays free for heartbeats. */
 #define QUEUED_ENTRIES_MAX 768
 #define QUEUED_POSTS_MAX   960
 /* driver_post ignores the limit on queued bytes for a message up to this size, which may be the
@@ -47,7 +47,9 @@ struct send_request {
     struct driver *driver;
     raft_id peer;
     size_t bytes;
-    uint64_t flight; /* The flight's number (in_flight.c); 0 for a message without log entries */
+    /* The number of the run of consecutive entries (a "flight", in_flight.c) to which the message
+     * belongs; 0 if it has no log entries. */
+    uint64_t flight;
     struct driver_position last;
     /* The next five fields are used only to offer a snapshot. The request owns their memory. */
     struct raft_configuration configuration;
@@ -59,8 +61,8 @@ struct send_request {
     struct log_batch *batches[];
 };
 
-/* Allocates a request, and counts it in the peer's queue. Returns NULL if out of memory, or if the
- * queue is full. */
+/* Allocates a send_request for one message, and counts it in the peer's queue. Returns NULL if out
+ * of memory, or if the queue is full. */
 static struct send_request *send_request_new(struct driver *driver, raft_id id, size_t n_batches)
 {
     struct driver_peer *peer = driver_peer(driver, id);
@@ -548,9 +550,10 @@ void driver_send_entries(struct driver *driver, const struct raft_message *messa
  * only if the response shows that this log lacks entries that the peer needs. Otherwise the peer
  * gets entries.
  *
- * libraft does not ask first, although the peer may have received the state a moment ago. It also
- * ignores the responses if its own snapshot has changed since. Its heartbeats make the peer
- * respond.
+ * libraft itself would send the snapshot without asking where the peer's log ends, although the
+ * peer may have received the state a moment ago. libraft also ignores the peer's responses if its
+ * own snapshot has changed since. The responses keep coming, because libraft still sends
+ * heartbeats.
  */
 void driver_answered(struct driver *driver, raft_id id,
                      const struct raft_append_entries_result *result)
@@ -568,9 +571,10 @@ void driver_answered(struct driver *driver, raft_id id,
     if (!peer->snapshot_due) {
         return;
     }
-    /* Keep the lowest usable index that the peer reports. A peer with conflicting entries reports
-     * one index less at each try. But it also rejects the messages after that try, and then reports
-     * the end of its log again. */
+    /* Keep the lowest index that the peer reports, as long as this log has it. A peer with
+     * conflicting entries reports one index less each time that the leader steps back. But the peer
+     * also rejects the messages that follow, and then reports the end of its log again, which would
+     * undo the progress. */
     if (result->last_log_index < peer->told_last || !is_sendable(driver, peer->told_last)) {
         peer->told_last = result->last_log_index;
     }

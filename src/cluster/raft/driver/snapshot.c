@@ -62,8 +62,9 @@ static void snapshot_done(struct raft_io_snapshot_put *put, int status)
         .term = request->snapshot.term,
         .configuration = request->snapshot.configuration, /* libraft takes ownership */
         .configuration_index = request->snapshot.configuration_index};
-    /* Trim only the cache to `trailing`. libraft keeps track of all entries that can still be sent,
-     * even from disk, so that it knows when a peer needs a state transfer. */
+    /* The log in memory keeps only `trailing` entries up to the snapshot. But libraft is told of
+     * all entries that can still be sent, even from disk, so that it knows when a peer needs a
+     * state transfer. */
     if (request->snapshot.index > request->trailing) {
         log_cache_trim(&driver->log, request->snapshot.index - request->trailing);
     }

@@ -1,5 +1,9 @@
 /* Repairs a log of release 0.1 whose truncation was interrupted by a crash. It runs before
- * libraft's disk backend opens the directory. See segments.h. */
+ * libraft's disk backend opens the directory. See segments.h.
+ *
+ * A "segment" is a file of that log. A finished segment is named FIRST-LAST, by the indexes of its
+ * entries. An "open" segment, named open-N, may still take entries.
+ */
 #include "cluster/raft/takeover/segments.h"
 
 #include "base/array.h"

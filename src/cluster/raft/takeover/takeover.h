@@ -14,7 +14,8 @@ struct state;
  * -1 with a message in `error_text`. */
 
 /* Writes a converted copy of the log in `former` beside `directory`. The old log stays the valid
- * one. See backend_open for `applied` and `cache_bytes`. */
+ * one. `applied` is the last entry that `state` contains. `cache_bytes`, the size of the log in
+ * memory, determines the size of the new files. */
 int takeover_write(const char *former, const char *directory, const struct state *state,
                    raft_index applied, uint64_t cache_bytes, char *error_text,
                    size_t error_text_size);
