@@ -90,7 +90,7 @@ static void message_await(int fd)
     for (size_t n = 0; n < sizeof(message);) {
         ssize_t got = read(fd, message + n, sizeof(message) - n);
         if (got <= 0) {
-            exit(got == 0 ? 0 : 1); /* The client has ended */
+            exit(got == 0 ? 0 : 1); /* The connection was closed or has failed */
         }
         n += (size_t)got;
     }

@@ -179,7 +179,8 @@ static int slot_open(struct fill *fill, struct slot *slot)
     }
     curl_easy_setopt(slot->easy, CURLOPT_URL, url);
     curl_easy_setopt(slot->easy, CURLOPT_NOPROXY, "*");
-    /* gRPC needs HTTP/2. libcurl before 8.0 cannot use such a connection twice. */
+    /* gRPC needs HTTP/2. libcurl before 8.0 cannot reuse an HTTP/2 connection without TLS, so each
+     * request to etcd gets a new connection. */
     curl_easy_setopt(slot->easy, CURLOPT_HTTP_VERSION,
                      fill->etcd ? (long)CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE
                                 : (long)CURL_HTTP_VERSION_1_1);

@@ -25,7 +25,8 @@
 #define CLOCK_STRIDE         64 /* Look-ups between two readings of the clock */
 #define PAGE_KEYS            1000
 #define FILE_MODE            0644
-/* Overhead for each key: at most a half-filled page, and the branch pages above it. */
+/* Room in LMDB's map for each key, besides its value: a half-filled page, and the branch pages
+ * above it. */
 #define OVERHEAD_BYTES 8192
 
 struct load {

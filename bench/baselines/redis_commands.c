@@ -1,4 +1,5 @@
-/* Prints the documents of tiers_load as SET commands, for `redis-cli --pipe`. */
+/* Prints SET commands for `redis-cli --pipe`. They give Redis the same keys and JSON values that
+ * the benchmark tiers_load writes to TierKV's engine. */
 #include "compare/documents.h"
 
 #include <stdio.h>

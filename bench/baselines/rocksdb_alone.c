@@ -1,9 +1,11 @@
-/* The baseline for space and written bytes: the documents of tiers_load in RocksDB. Prints its
- * figures as lines of NAME VALUE.
+/* The baseline for disk space and written bytes. Writes to RocksDB the same keys and JSON values
+ * that the benchmark tiers_load writes to TierKV's engine. Prints its results as lines of NAME
+ * VALUE.
  *
- * RocksDB has its default settings, but compresses with zstd. It writes no log, because the engine
- * writes none either. The program flushes, and waits until no compaction is left. It exits with 1
- * after any error. */
+ * RocksDB has its default settings, but compresses with zstd. Its write-ahead log is off, because
+ * the engine has none either. The program flushes, and waits until no compaction is left. It exits
+ * with 1 after any error.
+ */
 #include "compare/documents.h"
 #include "tierbench/load/workload.h"
 #include "tierbench/run/process_usage.h"

@@ -36,8 +36,9 @@ void document_key(uint64_t number, char key[DOCUMENT_KEY_BYTES + 1])
              number / 1000 % 1000000, number % 1000);
 }
 
-/* Writes a random word of a fixed vocabulary, and returns its end. The ranks 1, 2-3, 4-7 and so on
- * are equally likely as groups, as under Zipf's law. */
+/* Writes a random word of a fixed vocabulary, and returns its end. The words are numbered. The
+ * groups of numbers 1, 2-3, 4-7 and so on are equally likely, so that a few words are frequent and
+ * most are rare (Zipf's law). */
 static char *write_word(char *out, uint64_t random)
 {
     uint64_t first = UINT64_C(1) << random % WORDS_LOG2;

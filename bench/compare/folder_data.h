@@ -1,5 +1,7 @@
-/* The keys and values of folder_load. Each value holds a stamp: the microsecond at which its write began, by the
- * machine's monotonic clock. Key and stamp decide the rest of the value, so that any run can verify it. */
+/* The keys and values of the benchmark folder_load. A folder is FOLDER_KEYS keys with a common
+ * prefix. Each value holds a stamp: the microsecond at which its write began, by the machine's
+ * monotonic clock. Key and stamp decide the rest of the value, so that any run of the program can
+ * verify it. */
 #ifndef TIERKV_BENCH_COMPARE_FOLDER_DATA_H
 #define TIERKV_BENCH_COMPARE_FOLDER_DATA_H
 
@@ -17,7 +19,7 @@
 #define FOLDER_RANGE_BYTES  40
 
 struct folder {
-    size_t last_key; /* Key number of this run's last acknowledged write */
+    size_t last_key; /* Number of the key whose write was acknowledged last */
     uint64_t last_stamp;
     uint64_t writes, stamps_sum; /* Number of acknowledged writes, and the sum of their stamps */
 };

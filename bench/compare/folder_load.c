@@ -72,7 +72,7 @@ struct reader {
     size_t folder, key;
     uint64_t oldest;   /* The value of `key` must have this timestamp or a later one */
     uint64_t began_ns; /* When the request began; at a fixed rate, when it was due */
-    char asked[128];   /* The path, or the gRPC message */
+    char asked[128];   /* The request's URL path, or its gRPC message */
 };
 
 /* A write in flight. Writer i writes key i of any folder, with one request at a time. */
@@ -94,8 +94,8 @@ static struct {
     /* Buffers of `room` bytes, one for each reader (`answers`) and each writer (`bodies`). */
     unsigned char *answers, *bodies;
     size_t room, value_bytes, reading, writing;
-    char query[48]; /* The end of each read's path */
-    bool repeats;   /* A reader asks again after its answer */
+    char query[48]; /* Query parameters that are appended to each read's path */
+    bool repeats;   /* Each reader sends a new request as soon as it has a response */
     uint64_t random, answered, refused, written, answer_bytes, last_answer_ns;
     struct latency latency;
 } load;

@@ -14,7 +14,8 @@
 
 struct stream {
     struct h2_request request;
-    char asked[FOLDER_WATCHES_MAX * FOLDER_RANGE_BYTES]; /* The path, or the gRPC messages */
+    /* The request's URL path, or its gRPC messages. */
+    char asked[FOLDER_WATCHES_MAX * FOLDER_RANGE_BYTES];
     char *input; /* The start of a message whose end has not arrived */
     size_t input_bytes;
     uint64_t messages, events, stamps_sum;

@@ -1,5 +1,7 @@
-/* The watches of folder_load: a stream of server-sent events for each folder, or one gRPC stream for all folders
- * of a connection, as etcd's client has it. The program ends with 1 if a stream ends or has a wrong event. */
+/* The watches of the benchmark folder_load. A folder is a group of keys with a common prefix. The
+ * native API has a stream of server-sent events for each folder. With gRPC, all folders of a
+ * connection share one stream, as in etcd's client. The program exits with 1 if a stream ends or
+ * has a wrong event. */
 #ifndef TIERKV_BENCH_COMPARE_FOLDER_WATCH_H
 #define TIERKV_BENCH_COMPARE_FOLDER_WATCH_H
 
@@ -14,7 +16,8 @@ void folder_watch_open(size_t connections, size_t each, size_t n_folders, bool g
 /* Starts to measure the delay of events. Only writes that begin after this call count. */
 void folder_watch_measure(void);
 
-/* Waits for the events of all writes, which must be acknowledged. Prints their delay, and how many are missing. */
+/* Waits for the events of all writes. Prints their delay, and how many are missing. Call it after
+ * all writes have been acknowledged. */
 void folder_watch_report(const struct folder *folders);
 
 #endif

@@ -1,5 +1,6 @@
-/* TLS for a connection of h2_client.h. It does not check the server's certificate: the loads talk only to
- * servers that their script has started. The program must ignore SIGPIPE. */
+/* TLS for a connection of h2_client.h. It does not check the server's certificate: the load
+ * generators talk only to servers that the benchmark script has started. The program must ignore
+ * SIGPIPE. */
 #ifndef TIERKV_BENCH_COMPARE_TLS_TRANSPORT_H
 #define TIERKV_BENCH_COMPARE_TLS_TRANSPORT_H
 

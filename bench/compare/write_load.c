@@ -42,7 +42,7 @@
 #define CONNECT_MS_MAX  1000
 #define END_NS_MAX      (30 * NS_PER_SECOND) /* How long to wait for unfinished calls at the end */
 #define KEY_PREFIX      "/key/"
-/* Fits the longer of the two key formats, with its NUL. */
+/* Fits a key of document_key() or the shorter one of WRITES_KEY_FORMAT, with its NUL. */
 #define KEY_BYTES       (DOCUMENT_KEY_BYTES + 1)
 #define KEY_PATH_BYTES  (sizeof(KEY_PREFIX) + KEY_BYTES)
 #define BATCH_KEYS_MAX  100 /* Keys in one transaction of --fill; etcd's limit is 128 */
@@ -275,7 +275,8 @@ static bool node_connect(const struct load *load, struct node *node, size_t i)
     return true;
 }
 
-/* Returns the next node to ask, with this connection open. NULL if there is none at the moment. */
+/* Chooses the node for the next request, preferring the leader, and opens its connection number
+ * `connection` if necessary. Returns NULL if all nodes are paused or unreachable. */
 static struct node *node_choose(struct load *load, size_t connection)
 {
     uint64_t now = clock_now_ns();

@@ -52,11 +52,13 @@ void load_apply_all(struct load *load, uint64_t keep_every);
 void run_fill(struct load *load);
 /* Prints the memory in use, and how many keys the tiers have. */
 void run_memory(struct load *load);
-/* Moves values from the warm to the cold tier, according to the budget in the options. */
+/* Prints how fast the engine moves values from the warm to the cold tier, to meet the warm budget
+ * in `load->options`. */
 void run_demote(struct load *load);
-/* Deletes three of four values, so that their segments are compacted. */
+/* Deletes three of every four keys, and prints how fast the cold tier's segment files are then
+ * compacted. */
 void run_compact(struct load *load);
-/* Prints how fast the engine writes to the cold tier while it is left alone. */
+/* Prints how fast the engine writes to the cold tier while it gets no requests. */
 void run_stay(struct load *load);
 
 /* ---- read.c ---- */
@@ -68,7 +70,8 @@ void run_hot(struct load *load);
 
 /* ---- space.c ---- */
 
-/* Writes JSON documents into empty folders. Prints their space, and the bytes written to the SSD. */
+/* Writes JSON documents into an empty engine. Prints their disk space, and the bytes written to
+ * disk. */
 void run_documents(struct load *load);
 /* Reads the documents of run_documents() with a Zipf distribution. Prints the shares of the reads
  * that the hot and the cold tier answer. */

@@ -1,9 +1,10 @@
 /* Benchmarks the engine through its public API, for bench/tiers. Each run makes one measurement,
- * and prints its figures as lines of NAME VALUE.
+ * and prints its results as lines of NAME VALUE.
  *
- * The command `fill` creates the folders that the other commands open. Values other than documents
- * are random bytes, because compression would make the rates look better. The program exits with 1
- * after any error, because a benchmark with half of the data would be worthless.
+ * The command `fill` creates the data that most other commands use. The command `documents` writes
+ * JSON values. All other values are random bytes, because compression would make the rates look
+ * better. The program exits with 1 after any error, because a benchmark with half of the data would
+ * be worthless.
  */
 #include "compare/tiers_load/load.h"
 

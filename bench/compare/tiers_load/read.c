@@ -9,9 +9,11 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define CLOCK_STRIDE 1024       /* Reads from memory between two readings of the clock */
-#define KEYS_AHEAD   1024       /* Key names that are formatted in one batch */
-#define DRAWN        (1u << 22) /* Keys drawn in advance per thread, because a draw takes time */
+#define CLOCK_STRIDE 1024 /* Reads from memory between two readings of the clock */
+#define KEYS_AHEAD   1024 /* Key names that are formatted in one batch */
+/* Random key numbers that each thread computes in advance, to keep that work out of the
+ * measurement. */
+#define DRAWN (1u << 22)
 
 struct slot {
     struct tiers_read read;

@@ -77,7 +77,8 @@ static uint64_t demoted(const struct tiers_stats *figures)
     return figures->cold_written_bytes;
 }
 
-/* Counts the segments that were removed and the bytes that were written again. */
+/* Measures the progress of compaction: the bytes of removed segment files, plus the bytes that were
+ * written again. */
 static uint64_t compacted(const struct tiers_stats *figures)
 {
     return figures->cold_written_bytes - figures->cold_bytes + figures->compacted_bytes;
@@ -90,9 +91,10 @@ static uint64_t moved_now(struct load *load, moved_bytes moved)
     return moved(&figures);
 }
 
-/* Waits until a counter has not changed for STILL_SECONDS. Prints how fast it grew from its first
- * step to its last. The beginning of the first step is not known. Prints nothing if there were
- * fewer than two steps: small amounts may be moved before the clock starts. */
+/* Polls the counter `moved` until it has not changed for STILL_SECONDS. Prints how fast it grew
+ * between its first and last observed change. The first increase does not count, because it is
+ * unknown when that work began. Prints nothing after fewer than two changes: a small job may end
+ * before the polling starts. */
 static void print_rate(struct load *load, const char *name, moved_bytes moved)
 {
     double began = clock_seconds(CLOCK_MONOTONIC), first = 0, last = began;
@@ -117,7 +119,8 @@ static void print_rate(struct load *load, const char *name, moved_bytes moved)
     }
 }
 
-/* Demotion also counts as ended when it makes no progress, because the index alone may exceed the
+/* Writes all keys, waits until demotion to the cold tier has ended, and prints the memory in use.
+ * Demotion also counts as ended when it makes no progress, because the index alone may exceed the
  * warm tier's budget. */
 void run_fill(struct load *load)
 {

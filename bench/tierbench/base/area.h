@@ -1,5 +1,5 @@
 /* Memory for large tables with random access. It comes straight from the kernel, in huge pages
- * where they help: with small ones, most accesses also miss the translation buffer. Any thread. */
+ * where they help: with small pages, most accesses would miss the TLB. Any thread. */
 #ifndef TIERKV_BENCH_TIERBENCH_BASE_AREA_H
 #define TIERKV_BENCH_TIERBENCH_BASE_AREA_H
 

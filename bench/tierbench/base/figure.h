@@ -1,5 +1,6 @@
-/* The figures that the commands measure in each round: their names, their units, and which way is
- * better. Any thread. */
+/* The names and units of tierbench's figures, and whether higher or lower is better. A figure is a
+ * measured quantity, such as the miss ratio. A round is one repetition of a measurement, and gives
+ * one value of each figure. Any thread. */
 #ifndef TIERKV_BENCH_TIERBENCH_BASE_FIGURE_H
 #define TIERKV_BENCH_TIERBENCH_BASE_FIGURE_H
 

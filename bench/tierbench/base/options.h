@@ -5,8 +5,14 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The types of the fields. count: uint64_t, a whole number. bytes: uint64_t, with KiB, MiB or GiB.
- * real: double. text: const char *. list: struct option_list. */
+/* The types of options, and the C type of the field that receives each:
+ *
+ * - count: uint64_t, a whole number.
+ * - bytes: uint64_t, optionally given in KiB, MiB, GiB or TiB.
+ * - real: double.
+ * - text: const char *.
+ * - list: struct option_list.
+ */
 enum option_type { OPTION_count, OPTION_bytes, OPTION_real, OPTION_text, OPTION_list };
 
 #define OPTION_LIST_MAX 16
@@ -66,7 +72,8 @@ int options_choose(const char *option, const char *text, const char *const *word
 /* Returns 1024 for "KiB", and so on up to "TiB"; 1 for "", and 0 for any other text. */
 double options_unit_factor(const char *unit);
 
-/* Reads a whole number, with or without KiB, MiB or GiB. Returns 0 or -1. */
+/* Parses a size in bytes, optionally with KiB, MiB, GiB or TiB. Returns 0, or -1 if the text is
+ * invalid. */
 int options_bytes(const char *text, uint64_t *ret_bytes);
 
 #endif

@@ -11,8 +11,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* The check opens the file for writing. It skips pipes and devices, because the other end might
- * notice the open. */
+/* Checks that a report can be written to `path`, by opening the file for writing. Skips pipes and
+ * devices, because their reader might notice the open. */
 int output_check(const char *path)
 {
     struct stat status;

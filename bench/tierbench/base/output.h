@@ -10,7 +10,8 @@
 int output_check(const char *path);
 
 /* Checks that no report would replace an input or another report. The first `n_inputs` of the `n`
- * paths are read. Paths may be NULL or empty. Returns 0, or -1 after a message on stderr. */
+ * paths are inputs, and the others are reports. Paths may be NULL or empty. Returns 0, or -1 after
+ * a message on stderr. */
 int output_check_apart(const char *const *paths, size_t n_inputs, size_t n);
 
 /* A callback that writes a report to `out`. Returns 0, or -1 with errno. */

@@ -14,14 +14,15 @@ int plot_check(const char *path);
  * Returns NULL after one line on stderr. */
 struct plot *plot_open(const char *path);
 
-/* The stream for the script. Write texts with plot_text(). */
+/* Returns the stream to which the caller writes gnuplot's commands. Use plot_text() for strings in
+ * them. */
 FILE *plot_script(struct plot *plot);
 
 /* Writes a text as a quoted string of gnuplot, without markup. */
 void plot_text(struct plot *plot, const char *text);
 
-/* Waits until the chart is drawn. Returns 0, or -1 after one line on stderr; then there is no
- * chart. */
+/* Waits until gnuplot has drawn the chart, and frees `plot`. Returns 0, or -1 after a message on
+ * stderr. */
 int plot_close(struct plot *plot);
 
 #endif

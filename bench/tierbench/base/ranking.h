@@ -1,5 +1,6 @@
-/* Says in plain sentences which of several contenders is ahead in a figure, and where a difference
- * is noise. All contenders had the same load in the same round. */
+/* Says in plain sentences which of several measured configurations ("contenders") is best in a
+ * measured quantity ("figure"), and where a difference is noise. Within each repetition of the
+ * measurement ("round"), all contenders had the same load. */
 #ifndef TIERKV_BENCH_TIERBENCH_BASE_RANKING_H
 #define TIERKV_BENCH_TIERBENCH_BASE_RANKING_H
 
@@ -9,7 +10,8 @@
 
 struct contender {
     const char *name;
-    const struct figure_values *figures; /* Array of FIGURES_N entries */
+    /* The measured values: FIGURES_N entries, indexed by enum figure_id. */
+    const struct figure_values *figures;
 };
 
 /* Appends sentences that rank the contenders to the JSON array `findings`. They cover the share of

@@ -19,7 +19,7 @@
 #define SENTENCE_BYTES 1001
 #define LINE_BYTES     256
 
-static char *command_line; /* Lives as long as the process */
+static char *command_line; /* The command line, quoted for a shell; not freed at exit */
 static time_t started;
 
 void results_begin(int argc, char **argv)

@@ -24,11 +24,11 @@ json_t *results_about(const char *command, const uint64_t *seeds, size_t n_seeds
  * the list of seeds is empty. */
 json_t *results_about_rounds(const char *command, bool seeded, uint64_t seed, size_t rounds);
 
-/* Returns {"mean", "low", "high", "values"} for a figure of `n` rounds that cannot be negative.
- * The interval is cut at 0. */
+/* Returns {"mean", "low", "high", "values"} for `n` measurements of a non-negative quantity. "low"
+ * and "high" bound the confidence interval, and "low" is at least 0. */
 json_t *results_interval(const double *values, size_t n);
 
-/* Like results_interval(), for a share or a ratio. The interval is also cut at 1. */
+/* Like results_interval(), for a fraction from 0 to 1: "high" is at most 1. */
 json_t *results_share_interval(const double *values, size_t n);
 
 /* Returns a JSON string, with U+FFFD for each byte that is not UTF-8. */

@@ -1,4 +1,5 @@
-/* Intervals and verdicts for a figure that was measured in several rounds. Pure; any thread. */
+/* Confidence intervals and t-tests for a quantity that was measured repeatedly. Each repetition is
+ * a "round". No side effects; any thread. */
 #ifndef TIERKV_BENCH_TIERBENCH_BASE_STATISTICS_H
 #define TIERKV_BENCH_TIERBENCH_BASE_STATISTICS_H
 
@@ -7,7 +8,8 @@
 
 #define STATISTICS_ROUNDS_MAX 100
 
-/* A mean with its 95 % confidence interval, by Student's t. With one value all three are equal. */
+/* A mean with its 95 % confidence interval, by Student's t. For a single measurement, `low` and
+ * `high` equal `mean`. */
 struct interval {
     double mean, low, high;
 };
@@ -19,7 +21,7 @@ struct interval statistics_interval(const double *values, size_t n);
 enum verdict {
     VERDICT_UNKNOWN, /* Too few rounds to tell */
     VERDICT_NOISE,   /* The interval of the difference contains 0 */
-    VERDICT_LOWER,   /* b is below a */
+    VERDICT_LOWER,   /* Series b is significantly lower than series a */
     VERDICT_HIGHER,
 };
 

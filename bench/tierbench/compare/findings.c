@@ -1,5 +1,6 @@
 /* Describes the comparison of two result files, A and B, in sentences: the outcomes, warnings about
- * unequal conditions, and notes on the method. */
+ * unequal conditions, and notes on the method. A row of the comparison holds one measured quantity
+ * of one configuration. Its outcome says how B compares with A: better, worse, noise and so on. */
 #include "tierbench/compare/findings.h"
 
 #include "tierbench/base/results.h"
@@ -53,7 +54,8 @@ static double relative_change(const struct compare_row *row)
     return larger > 0 ? fabs(row->difference.mean) / larger : 0;
 }
 
-/* Counts the rows with an outcome, and finds the largest change among them. */
+/* Counts the rows that have `outcome`, and finds the row with the largest relative change among
+ * them. */
 static size_t count_rows(const struct comparison *comparison, enum outcome outcome,
                          const struct compare_row **ret_largest)
 {

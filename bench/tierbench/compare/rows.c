@@ -1,8 +1,11 @@
-/* Compares two result files, A and B: pairs their entries, makes a row for each figure that both
- * entries have, and tests each difference. Fails if the files have nothing in common.
+/* Compares two result files, A and B. An entry is one measured configuration in a file, and a
+ * figure is a measured quantity, such as the miss ratio. The comparison pairs the entries, makes a
+ * row for each figure that both entries have, and tests each difference. Fails if the files have
+ * nothing in common.
  *
- * Entries match by policy and cache capacity. For traces of different sizes, the same share of the
- * trace gives different capacities. Entries are then matched by share, if that gives more pairs.
+ * Entries match by policy and cache capacity. An entry's "share" is its capacity relative to the
+ * trace's data. For traces of different sizes, the same share gives different capacities. Entries
+ * are then matched by share, if that gives more pairs.
  */
 #include "tierbench/compare/rows.h"
 
@@ -27,7 +30,9 @@ const char *const compare_outcome_names[OUTCOMES] = {"worse", "better", "differs
 struct matching {
     bool any_policy; /* Each file has only one policy, so the names need not match */
     bool by_share;
-    unsigned varied; /* For `tierbench tiers`: the mask of compare_placements_varied() */
+    /* For `tierbench tiers`: mask of the settings that vary within a file, and so must be equal in
+     * matching entries. */
+    unsigned varied;
     size_t n;
     /* For each entry of A, the index of its match in B, or NO_PARTNER. */
     size_t partners[COMPARE_ENTRIES_MAX];

@@ -1,5 +1,6 @@
-/* Matches the entries of two result files (the "sides" A and B), and judges each figure that both
- * have. */
+/* Compares two result files, the "sides" A and B. An entry is one measured configuration in a file,
+ * and a figure is a measured quantity, such as the miss ratio. Each pair of matching entries gives
+ * a row for each figure that both have. */
 #ifndef TIERKV_BENCH_TIERBENCH_COMPARE_ROWS_H
 #define TIERKV_BENCH_TIERBENCH_COMPARE_ROWS_H
 
@@ -12,7 +13,7 @@ enum outcome {
     OUTCOME_DIFFERS, /* B differs, but neither direction is better for this figure */
     OUTCOME_NOISE,
     OUTCOME_EQUAL,   /* The values are equal in every round */
-    OUTCOME_UNKNOWN, /* Too few rounds */
+    OUTCOME_UNKNOWN, /* Too few rounds of measurement for a statistical test */
     OUTCOMES
 };
 
@@ -33,7 +34,7 @@ struct comparison {
     unsigned varied;
     struct compare_row *rows; /* The caller of compare_rows() frees this array */
     size_t n_rows;
-    size_t n_matched; /* Entries of each side that have a partner */
+    size_t n_matched; /* Pairs of matching entries */
     size_t n_tests;   /* Rows that need a statistical test, for the Bonferroni correction */
     /* Use the paired t-test: both sides are simulations with the same requests in each round. */
     bool paired;

@@ -1,6 +1,7 @@
 /* Loads and validates one result file of a comparison. The JSON members show which command wrote
- * the file. Results of release 0.1.0 have no member "intervals", so the figures of their single
- * round are calculated from other members. */
+ * the file. An entry is one measured configuration, and a figure is a measured quantity, such as
+ * the miss ratio. Results of release 0.1.0 have no member "intervals", so the figures of their
+ * single round are calculated from other members. */
 #include "tierbench/compare/side.h"
 
 #include "tierbench/base/saved_results.h"

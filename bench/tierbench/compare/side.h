@@ -10,11 +10,13 @@ enum compare_command { COMPARE_SIMULATE, COMPARE_RUN, COMPARE_REPLAY, COMPARE_TI
 
 extern const char *const compare_command_names[];
 
-/* One measured configuration. Depending on the command, this is a policy at a capacity (simulate),
- * a row (tiers), a policy (run), or the cluster (replay). */
+/* One measured configuration. Depending on the command, this is an eviction policy at a cache size
+ * (simulate), a placement rule with a trace and tier sizes (tiers), an eviction policy (run), or
+ * the cluster (replay). */
 struct compare_entry {
     const json_t *json;
-    /* JSON object with the entry's load and settings: the root, or for `tiers` the entry's case. */
+    /* JSON object with the entry's load and settings. For `tiers` it is the object for the entry's
+     * trace and tier sizes; otherwise it is the file's root. */
     const json_t *conditions;
     const char *load;
     const char *policy;
@@ -44,7 +46,7 @@ void compare_side_close(struct compare_side *side);
 void compare_side_values(const struct compare_side *side, const struct compare_entry *entry,
                          enum figure_id id, struct figure_values *ret_values);
 
-/* Whether two loads are the same, apart from their seeds. */
+/* Whether two descriptions of a workload are the same, apart from their random seeds. */
 bool compare_same_load(const char *a, const char *b);
 
 #endif

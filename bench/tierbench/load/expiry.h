@@ -6,8 +6,9 @@
 #include "tierbench/trace/trace.h"
 
 /* Turns the first read of a key after the end of its TTL into a delete, by the clock of the trace.
- * Later reads find nothing until the key is written again. The trace must be numbered and have
- * TTLs. Takes 8 bytes for each key meanwhile. Returns 0 or a negative errno. */
+ * Later reads find nothing until the key is written again. The trace must have key numbers
+ * (TRACE_NUMBERS) and TTLs. `block` is scratch space. Temporarily allocates 8 bytes for each key.
+ * Returns 0 or a negative errno. */
 int expiry_apply(struct trace *trace, struct trace_block *block);
 
 #endif

@@ -54,8 +54,9 @@ static int parse_sizes(struct source *source, const char *text)
     return 0;
 }
 
-/* Fills `source->key_sizes` with the value sizes of the trace, indexed by the scattered key number.
- * Returns 0 or a negative errno. */
+/* Fills `source->key_sizes` with the value sizes of the trace. The index is the key as
+ * source_next() returns it: the trace's key number after workload_scatter(). Returns 0 or a
+ * negative errno. */
 static int gather_sizes(struct source *source, struct trace_block *block)
 {
     const struct trace *trace = &source->trace;
@@ -374,8 +375,8 @@ void source_tell_coverage(json_t *findings, uint64_t trace_requests, uint64_t se
     }
 }
 
-/* The description must keep the wording of release 0.1.0, because `tierbench compare` identifies
- * loads by this text. */
+/* Describes the load in one line. The wording must stay that of release 0.1.0, because `tierbench
+ * compare` identifies loads by this text. */
 void source_describe(const struct source *source, const struct source_options *options, char *text,
                      size_t text_size)
 {

@@ -54,7 +54,8 @@ struct source {
     _Atomic uint64_t taken; /* Requests given to cursors */
 };
 
-/* The requests of one thread. Threads share a trace by taking turns with short parts of it. */
+/* One thread's position in the requests. The thread takes a batch of SOURCE_SHARE requests at a
+ * time from the shared source. */
 struct source_cursor {
     struct workload_random random;
     uint64_t next, end;
@@ -79,11 +80,13 @@ int source_open(struct source *source, const struct source_options *options, cha
                 size_t error_text_size);
 void source_close(struct source *source);
 
-/* Prepares a round, from 0 on. A generated trace is made again with its seed plus `round`, so that
- * `keys` may change. Returns 0, or -1 after a message on stderr. */
+/* Prepares repetition number `round` of the measurement, counted from 0. A generated trace is made
+ * again with its seed plus `round`, which may change `source->keys`. Returns 0, or -1 after a
+ * message on stderr. */
 int source_begin_round(struct source *source, const struct source_options *options, uint64_t round);
 
-/* The seed of the first round. A trace file has none. */
+/* Returns the random seed of the first round. The result is meaningless for a trace that was read
+ * from a file. */
 uint64_t source_seed(const struct source *source, const struct source_options *options);
 
 /* Restarts the requests; no cursor may be in use. A trace gives the same requests again. Without a

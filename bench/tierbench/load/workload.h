@@ -63,9 +63,9 @@ static inline void workload_wide_key(uint64_t number, char key[WORKLOAD_WIDE_KEY
     memcpy(key + WORKLOAD_WIDE_KEY_BYTES - sizeof(big_endian), &big_endian, sizeof(big_endian));
 }
 
-/* workload_value() fills a value for this key and version. Half of it is compressible.
- * workload_value_belongs() checks the head of a value that was read. Values have at least 16
- * bytes. */
+/* workload_value() generates the value for a key number and version. Half of the value is
+ * compressible. workload_value_belongs() returns whether a value begins with this key number.
+ * Values have at least 16 bytes. */
 void workload_value(uint64_t number, uint64_t version, void *value, size_t value_bytes);
 bool workload_value_belongs(uint64_t number, const void *value, size_t value_bytes);
 

@@ -1,4 +1,5 @@
-/* The parts of the page that all commands share. */
+/* Writes the sections that the HTML reports of all tierbench commands share. `results` is the
+ * command's JSON output. */
 #ifndef TIERKV_BENCH_TIERBENCH_PAGE_ABOUT_H
 #define TIERKV_BENCH_TIERBENCH_PAGE_ABOUT_H
 
@@ -6,7 +7,7 @@
 
 #include <jansson.h>
 
-/* Writes the findings, if there are any. */
+/* Writes the section "Findings", the sentences that sum up the results, if there are any. */
 void about_findings(struct page *page, const json_t *results);
 
 /* Writes the command line, version, seeds and machine of the member "about" into an open <dl>. */

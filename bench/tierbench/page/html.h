@@ -9,12 +9,12 @@
 
 struct page {
     FILE *out;
-    unsigned n_figures; /* Figures begun so far */
+    unsigned n_figures; /* Number of <figure> elements begun so far */
     bool out_of_memory; /* A part is missing, so that the page must not be used */
 };
 
-/* Returns `n` zeroed elements, which the caller frees. If out of memory, marks the page and returns
- * NULL. */
+/* Returns `n` zeroed elements, which the caller frees. On failure, sets `page->out_of_memory` and
+ * returns NULL. */
 void *html_allocate(struct page *page, size_t n, size_t size);
 
 /* Writes UTF-8 text, escaped for an element or a quoted attribute. Control characters become
@@ -25,10 +25,11 @@ void html_text(struct page *page, const char *text);
  * before that unit or a percent sign. */
 void html_sentence(struct page *page, const char *text);
 
-/* Writes <tag>text</tag>. `tag` may go on with attributes. */
+/* Writes <tag>text</tag>. `tag` may include attributes after the element's name. */
 void html_element(struct page *page, const char *tag, const char *text);
 
-/* Opens the <dl> for the row of facts about the load, which stands below the findings. */
+/* Opens the <dl> near the top of the report that describes the workload. Fill it with html_fact().
+ */
 void html_facts_begin(struct page *page);
 
 void html_facts_end(struct page *page);

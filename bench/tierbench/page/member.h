@@ -1,5 +1,6 @@
-/* Reads members of the results. Any member may be missing or of another type, and `object` may be
- * NULL: the results may come from a file. */
+/* Reads members of tierbench's JSON results. Any member may be missing or have the wrong type, and
+ * `object` may be NULL, because the results may come from a file. An estimate is a mean with its
+ * confidence interval. */
 #ifndef TIERKV_BENCH_TIERBENCH_PAGE_MEMBER_H
 #define TIERKV_BENCH_TIERBENCH_PAGE_MEMBER_H
 
@@ -23,7 +24,8 @@ struct estimate member_interval(const json_t *interval);
 /* Returns the interval object.intervals.name, or else `fallback` without an interval. */
 struct estimate member_estimate(const json_t *object, const char *name, double fallback);
 
-/* Writes a number with html_fact(), if it is known. */
+/* Writes `term` and the numeric member `name` into an open <dl>. Writes nothing if the member is
+ * missing or invalid. */
 void member_fact(struct page *page, const char *term, const json_t *object, const char *name,
                  enum number_unit unit);
 

@@ -10,14 +10,14 @@ enum number_unit {
     NUMBER_COUNT,
     NUMBER_RATE, /* Per second */
     NUMBER_BYTES,
-    NUMBER_SHARE,  /* 1 is 100 % */
-    NUMBER_CHANGE, /* A share with its sign */
+    NUMBER_SHARE,  /* A fraction, shown as a percentage: 1 is 100 % */
+    NUMBER_CHANGE, /* Like NUMBER_SHARE, but positive values get a plus sign */
     NUMBER_POINTS, /* A difference of two shares, in percentage points */
     NUMBER_MICROSECONDS,
     NUMBER_SECONDS,
 };
 
-/* A mean, and its confidence interval. Without an interval all three are equal. */
+/* A mean, and its confidence interval. Without an interval, `low` and `high` equal `mean`. */
 struct estimate {
     double mean, low, high;
 };
@@ -34,7 +34,7 @@ struct number number_text(double value, enum number_unit unit);
 /* Returns the short form for a round number on an axis: "20k", "1.5 MiB" or "50 %". */
 struct number number_tick(double value, enum number_unit unit);
 
-/* Returns the unit of the bare number, such as "bytes"; an empty text if it has none. */
+/* Returns the name of the unscaled unit, such as "bytes", or "" for counts and fractions. */
 const char *number_unit_name(enum number_unit unit);
 
 struct estimate estimate_exact(double value);

@@ -1,5 +1,6 @@
-/* Writes a table: table_begin(), its columns, for each row table_row() and its cells, table_end().
- * Cells keep their bare numbers, by which page.js sorts and which it copies. */
+/* Writes an HTML table. Call table_begin(), add the columns, call table_row() and add the cells for
+ * each row, and call table_end(). Numeric cells also carry their unformatted value, which page.js
+ * uses for sorting and copying. */
 #ifndef TIERKV_BENCH_TIERBENCH_PAGE_TABLE_H
 #define TIERKV_BENCH_TIERBENCH_PAGE_TABLE_H
 
@@ -15,7 +16,7 @@ struct table {
 /* Begins a table. If `folded`, the table shows only its title until the reader opens it. */
 struct table table_begin(struct page *page, const char *title, bool folded);
 
-/* Begins the folded table of the current figure. */
+/* Begins the folded table that lists the data of the current <figure>. */
 struct table table_begin_numbers(struct page *page);
 
 void table_text_column(struct table *table, const char *name);

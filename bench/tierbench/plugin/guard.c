@@ -1,7 +1,7 @@
 /* Wraps a user's eviction policy in a guard, which checks each call against the contract of
- * tiers/policy.h. Only the node that a call takes or returns is checked. Damage to another node is
- * found when that node becomes a victim or is removed. The thread rules are the same as for any
- * policy. */
+ * tiers/policy.h. A node is the policy's record of one cached entry. Only the node that a call
+ * takes or returns is checked. Damage to another node is found when that node is chosen for
+ * eviction or is removed. The thread rules are the same as for any policy. */
 #include "tierbench/plugin/guard.h"
 
 #include "tierbench/plugin/node_set.h"

@@ -1,5 +1,5 @@
-/* A hash set of the nodes that a policy holds. It uses open addressing with linear probing, and is
- * at most half full. */
+/* A hash set of the cache entries ("nodes") that an eviction policy holds. It uses open addressing
+ * with linear probing, and is at most half full. */
 #include "tierbench/plugin/node_set.h"
 
 #include <assert.h>

@@ -25,7 +25,8 @@ struct plugin {
 static struct plugin plugins[GUARDS_MAX + 1];
 static size_t n_plugins;
 static size_t n_registered;
-/* Bit i is set if the command line has named tiers_policy_extra_at(i). */
+/* Bit i is set if the command line has named the built-in policy tiers_policy_extra_at(i). A
+ * library may then not reuse that policy's name. */
 static unsigned extras_named;
 
 bool plugin_is_path(const char *word)
@@ -161,9 +162,9 @@ static const struct policy_type *policy_of(const struct library *library)
     return type;
 }
 
-/* Callback of library_load(): wraps the library's policy in a guard and registers it, unless the
- * library was loaded before. Returns the library's entry in the table of loaded libraries, or NULL
- * after printing an error. */
+/* Callback of library_load(): registers the library's policy, in a wrapper that checks each call
+ * (guard.h), unless the library was loaded before. Returns the library's entry in the table of
+ * loaded libraries, or NULL after printing an error. */
 static const void *examine_library(const struct library *library)
 {
     struct plugin *plugin = &plugins[n_plugins];

@@ -35,7 +35,8 @@ const char *plugin_unknown(const char *word);
  * one. A library that exports both counts as a rule. Returns 0, or -1 after one line on stderr. */
 int plugin_is_policy(const char *word, bool *ret_is_policy);
 
-/* Lists the built-in policies and their parameters, for --help. `other` is the last name in the list. */
+/* Lists the built-in policies and their parameters, for --help. The text `other` is appended to the
+ * list of names. */
 void plugin_policies_help(const char *other, FILE *out);
 
 /* Returns the placement rule for a word such as `balanced` or `./mine.so`. The same file always

@@ -1,6 +1,7 @@
-/* Finds or loads the placement rule for a word of the command line. A library's rule is wrapped in
- * a guard, which checks each rank against the contract of tiers/placement.h. Any thread may ask for
- * ranks. */
+/* Finds or loads the placement rule for a word of the command line. A rule computes a key's rank
+ * from how the key was used, and the ranks decide which values stay on the SSD. A library's rule is
+ * wrapped in a guard, which checks each rank against the contract of tiers/placement.h. Any thread
+ * may ask for ranks. */
 #include "tierbench/plugin/plugin.h"
 
 #include "tierbench/base/options.h"

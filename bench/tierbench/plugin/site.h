@@ -1,4 +1,5 @@
-/* A call into the user's code, and the message that ends the process when it fails. Any thread. */
+/* Records which function of a user's library a thread is running (the "site"), and ends the process
+ * with a message if that function fails. Any thread. */
 #ifndef TIERKV_BENCH_TIERBENCH_PLUGIN_SITE_H
 #define TIERKV_BENCH_TIERBENCH_PLUGIN_SITE_H
 
@@ -14,7 +15,7 @@ struct watch_site {
 /* Tracks one thread's calls into the user's code. Only that thread writes the struct. */
 struct watch_calls {
     _Atomic(const struct watch_site *) site; /* The current call; NULL in tierbench's own code */
-    _Atomic uint64_t n;                      /* Calls begun. 0: the thread is not watched yet */
+    _Atomic uint64_t n; /* Calls begun; 0 while the thread is not monitored for crashes and hangs */
 };
 
 /* Prints the site and the formatted error text, and ends the process. If several threads fail, only

@@ -1,7 +1,9 @@
 /* Watches calls into the user's code. If a call crashes, hangs, or ends its thread or the process,
  * one line on stderr names the call. Then the process ends with status 1.
  *
- * Any thread may make such calls, also in a forked process. They cost three stores each. */
+ * Any thread may make such calls, also in a forked process. Watching adds three memory writes to
+ * each call.
+ */
 #ifndef TIERKV_BENCH_TIERBENCH_PLUGIN_WATCH_H
 #define TIERKV_BENCH_TIERBENCH_PLUGIN_WATCH_H
 

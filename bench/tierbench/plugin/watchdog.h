@@ -1,7 +1,10 @@
-/* A thread that finds calls that hang, and reports them with watch_fail. Only for watch.c.
+/* A thread that finds hanging calls into a user's library, and reports them with watch_fail(). Only
+ * for watch.c.
  *
- * A call hangs if it has used the limit in processor time, or has slept for four times the limit.
- * Time counts for neither while the thread waits for a processor or a disk, or is stopped. */
+ * A call hangs if its processor time reaches the limit (TIERBENCH_POLICY_SECONDS), or if it has
+ * slept for four times the limit. Time does not count while the calling thread waits for a
+ * processor or a disk, or is stopped.
+ */
 #ifndef TIERKV_BENCH_TIERBENCH_PLUGIN_WATCHDOG_H
 #define TIERKV_BENCH_TIERBENCH_PLUGIN_WATCHDOG_H
 

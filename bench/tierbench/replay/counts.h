@@ -1,4 +1,5 @@
-/* The outcome of the calls that ended during a measurement of `tierbench replay`. No I/O. */
+/* Response counts and latencies of one measurement of `tierbench replay`. A call is one read or
+ * write that is sent to the cluster, including its redirects. No I/O. */
 #ifndef TIERKV_BENCH_TIERBENCH_REPLAY_COUNTS_H
 #define TIERKV_BENCH_TIERBENCH_REPLAY_COUNTS_H
 
@@ -15,7 +16,7 @@ struct replay_counts {
     uint64_t redirects;
     uint64_t absent;     /* Reads that got 404 under a trace that deletes keys; not errors */
     uint64_t wrong;      /* Values that do not belong to their key */
-    uint64_t unfinished; /* Calls that still waited at the end, which is no error */
+    uint64_t unfinished; /* Calls still unanswered when the measurement ended; not errors */
 };
 
 void replay_counts_add(struct replay_counts *sum, const struct replay_counts *counts);

@@ -32,8 +32,8 @@ struct h2_request {
     void *owner;
 
     /* Set before `done` runs: */
-    int status;          /* HTTP status; 0: the connection broke before the end of the answer */
-    size_t answer_bytes; /* Size of the whole body, even if only a part was kept */
+    int status; /* HTTP status; 0 if the connection or the stream broke before the response ended */
+    size_t answer_bytes;             /* Size of the whole body, even if only a part was kept */
     char location[H2_ADDRESS_BYTES]; /* "host:port" of the redirect; empty if none */
 
     /* Private to h2_client.c: */
@@ -48,7 +48,8 @@ int h2_address_parse(const char *url, char ret_address[H2_ADDRESS_BYTES]);
 /* Connects; blocks for at most `timeout_ms`. Returns 0 or a negative errno. */
 int h2_client_open(const char *address, unsigned timeout_ms, struct h2_client **ret_client);
 
-/* A layer between the client and its socket, such as TLS. The results are those of recv() and send(). */
+/* A layer between the client and its socket, such as TLS. `receive` and `send` return and set errno
+ * like recv() and send(). */
 struct h2_transport {
     ssize_t (*receive)(void *context, void *bytes, size_t n);
     ssize_t (*send)(void *context, const void *bytes, size_t n);

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #define ANSWER_BYTES_MAX ((size_t)1 << 20)
-/* Limit of poll() calls for one response. Each call brings bytes or times out. */
+/* Most poll() calls while waiting for one response. */
 #define POLLS_MAX    10000
 #define PREFIX_BYTES 80
 

@@ -9,7 +9,8 @@
 
 extern const char *const replay_tier_names[REPLAY_TIERS];
 
-/* The time that a node took to find values. Bucket i counts times above 2^(i-1) up to 2^i us. */
+/* Read latencies of one tier, measured inside a node. Bucket i counts times above 2^(i-1) up to 2^i
+ * us. */
 struct replay_histogram {
     uint64_t count;
     uint64_t sum_us;
@@ -43,7 +44,7 @@ bool replay_hits_add(struct replay_hits *sum, const struct replay_hits *before,
 double replay_histogram_mean_us(const struct replay_histogram *histogram);
 double replay_histogram_quantile_us(const struct replay_histogram *histogram, double share);
 
-/* Reads the text of /metrics into *ret_hits. Missing figures become 0. */
+/* Parses the text of /metrics into *ret_hits. Missing counters become 0. */
 void replay_metrics_parse(const char *text, struct replay_hits *ret_hits);
 
 #endif

@@ -22,7 +22,7 @@
 #include <unistd.h>
 
 #define WATCH_NS      10000000
-#define WATCHES_SHOWN 50 /* The progress is shown after this number of checks */
+#define WATCHES_SHOWN 50 /* The progress line is updated once in this many periods of WATCH_NS */
 
 /* Whether at least `calls` requests have ended. Always false if `calls` is 0, which means no limit.
  */

@@ -1,4 +1,5 @@
-/* `tierbench replay`: the load of `tierbench run`, sent to a running cluster. */
+/* `tierbench replay`: measures a running cluster with requests from a trace or a Zipf distribution.
+ */
 #ifndef TIERKV_BENCH_TIERBENCH_REPLAY_REPLAY_H
 #define TIERKV_BENCH_TIERBENCH_REPLAY_REPLAY_H
 

@@ -1,4 +1,5 @@
-/* The collected results of `tierbench replay`, from which all report formats are written. */
+/* The collected results of `tierbench replay`, from which all report formats are written. A round
+ * is one repetition of the measurement. */
 #ifndef TIERKV_BENCH_TIERBENCH_REPLAY_REPORT_H
 #define TIERKV_BENCH_TIERBENCH_REPLAY_REPORT_H
 
@@ -29,7 +30,8 @@ struct replay_report {
     struct replay_counts counts;
     double load_seconds; /* Time spent loading keys; 0 if none were loaded */
     double seconds;
-    struct replay_hits hits;  /* Growth of the counters of the --http nodes during the requests */
+    /* Increase of the nodes' tier counters (/metrics) while the requests ran. */
+    struct replay_hits hits;
     const char *hits_unknown; /* Short reason why `hits` is unknown; NULL if it is known */
     size_t nodes_counted;     /* Fewest nodes that sent their counters in any round */
     struct replay_node nodes[REPLAY_TARGETS_MAX];

@@ -11,8 +11,9 @@
  * not beyond --timeout. */
 #define ASK_SECONDS_MIN 1
 
-/* Adds the reads by tier since the previous reading to the sums. Counts a gap instead if no node
- * answers, or if a node has left, returned or restarted. */
+/* Adds each tier's reads since the previous snapshot of the metrics to the sums. These reads are
+ * unknown if no node answers, or if a node has left, returned or restarted; `gaps` then grows
+ * instead. */
 static void add_reading(struct replay_series *series, const struct replay_reading *reading)
 {
     struct replay_hits grown = {0};

@@ -8,15 +8,15 @@
 
 #include <pthread.h>
 
-/* Must be even. When the array of samples is full, every second sample is removed and the interval
- * doubles. */
+/* Capacity of the array of samples; must be even. When the array is full, every second sample is
+ * removed and the time between samples doubles. */
 #define REPLAY_SAMPLES_MAX 1000
 
 struct replay_sample {
     double seconds; /* Since the requests began, warm-up included */
     uint64_t completed, failures;
     uint64_t hot, warm, cold;
-    uint64_t gaps; /* Grows with each interval in which the reads of the tiers are not known */
+    uint64_t gaps; /* Intervals so far for which `hot`, `warm` and `cold` could not be counted */
 };
 
 /* The samples of one replay. Zero the struct before use. Read the samples only after

@@ -1,13 +1,14 @@
 /* A thread of `tierbench replay` that sends requests to the cluster. All state here belongs to that
- * thread.
+ * thread. A "call" is one read, write or delete with its redirects, and a "target" is a node with
+ * its connection.
  *
  * The worker takes the next request from the source, sends it to the next node, and checks the
  * response. A request that needs the leader goes there once a redirect has named the leader. A
  * redirected call is sent again to the named node.
  *
  * If a connection breaks, or brings no response during --timeout, its calls fail. The next call
- * reconnects. While loading, a call is retried until it gets status 200, or until
- * replay_loading_refused() gives up.
+ * reconnects. While all keys are written before the measurement ("loading"), a call is retried
+ * until it gets status 200, or until replay_loading_refused() gives up.
  *
  * With --speed or --rate a request waits for its planned time, and its latency counts from then. So
  * a slow cluster cannot hide its delays by holding back the next requests.
@@ -251,7 +252,8 @@ static bool connect_target(struct replay_worker *worker, struct target *target)
     return true;
 }
 
-/* Sends the call to its target. The call already counts as unfinished. */
+/* Sends the call to its target, and connects first if necessary. The call must already be counted
+ * in `n_under_way`. */
 static void send_call(struct call *call)
 {
     struct replay_worker *worker = call->worker;
@@ -427,7 +429,8 @@ static void work_once(struct replay_worker *worker)
         fds[n++] = (struct pollfd){.fd = h2_client_fd(target->client),
                                    .events = h2_client_events(target->client)};
     }
-    /* If a call has already ended, a new one must follow at once: then poll() does not wait. */
+    /* If there is room for another call, wait only until the next request is due. Without pacing,
+     * that means no wait. */
     bool idle =
         worker->free == NULL || worker->exhausted || (worker->n_under_way == 0 && !worker->paced);
     if (pace_poll(fds, n, idle ? UINT64_MAX : worker->due_ns, POLL_TIMEOUT_MS) < 0 &&

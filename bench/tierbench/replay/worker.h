@@ -1,4 +1,6 @@
-/* A thread of `tierbench replay`, and the state that its threads share. */
+/* The worker threads of `tierbench replay`, and the state that they share. Each round writes all
+ * keys ("loads" them), warms up, and measures. A call is one request to the cluster, including its
+ * redirects. */
 #ifndef TIERKV_BENCH_TIERBENCH_REPLAY_WORKER_H
 #define TIERKV_BENCH_TIERBENCH_REPLAY_WORKER_H
 
@@ -22,15 +24,15 @@ struct replay {
     _Atomic uint64_t load; /* Next key to load */
     _Atomic int phase;
     _Atomic bool failed; /* A signal or an error ended the replay; an error is already on stderr */
-    _Atomic uint64_t completed; /* Calls that have ended, for the progress */
+    _Atomic uint64_t completed; /* Calls that have ended, successfully or not */
     _Atomic uint64_t failures;  /* Completed calls that failed */
     _Atomic bool told_of_waiting;
     /* The first message of replay_fail(). Read it only after joining the workers. */
     char failure[REPLAY_FAILURE_BYTES];
 
     /* For the main thread: */
-    uint64_t answered;   /* Successful calls of the current workers at the last check */
-    uint64_t silent_ns;  /* Time spent on requests since the last success, across rounds */
+    uint64_t answered;   /* `completed` minus `failures`, when the main thread last looked */
+    uint64_t silent_ns;  /* Time without a successful call, not counting pauses between rounds */
     uint64_t silence_ns; /* Maximum of `silent_ns` during a measurement */
 };
 
@@ -43,7 +45,7 @@ struct replay_worker *replay_worker_start(struct replay *replay, uint64_t number
 /* Waits for the worker's end, adds its counts, and frees it. `worker` may be NULL. */
 void replay_worker_join(struct replay_worker *worker, struct replay_counts *counts);
 
-/* Prints a line on stderr, in place of the progress. Any thread. */
+/* Prints a warning on stderr. On a terminal it replaces the progress line. Any thread. */
 void replay_warn(const char *what, const char *why);
 
 /* Prints the first failure and ends the replay. Any thread. */

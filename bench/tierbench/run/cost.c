@@ -30,7 +30,7 @@ _Static_assert(SAMPLES_MAX < 1u << (TIERS_COST_POINTS_MAX - 2),
  * node of the policy. */
 #define MEMORY_OVERHEAD_BYTES (sizeof(struct tiers_record) + sizeof(struct tiers_record_tail) + 48)
 
-/* What LMDB needs at least for a key, its metadata and its pointer. */
+/* Minimum bytes in LMDB for each key: the key, its metadata and the pointer to its value. */
 #define INDEX_BYTES_PER_KEY 88
 
 static double memory_bytes_all(const struct source *source)
@@ -62,7 +62,8 @@ static uint64_t sample_length(const struct source *source)
     return (uint64_t)fmin(fmax(wanted, SAMPLES_MIN), SAMPLES_MAX);
 }
 
-/* Turns the first requests of the source into a trace. Its sizes are bytes of memory. */
+/* Turns the first requests of the source into a trace. Each request's size is the memory that its
+ * key and value would take in the hot tier. */
 static int sample_requests(struct source *source, uint64_t seed, struct trace *ret_trace)
 {
     struct trace_builder *builder = trace_builder_new(&(struct trace_options){.numbered = true});
@@ -101,8 +102,9 @@ static double hit_rate_of_second_half(const struct trace *trace,
     return accesses > 0 ? 1 - (double)misses / (double)accesses : 0;
 }
 
-/* Simulates the policy's hit rate with half of the memory, with a quarter, and so on. The setting
- * "auto" is simulated by policy_auto, an ensemble of policies: both come near the best policy. */
+/* Builds the hot tier's curve: simulates the policy's hit rate with half of `memory_bytes`, a
+ * quarter, and so on. The engine's setting "auto" is approximated by policy_auto, an ensemble of
+ * policies. Like that setting, the ensemble comes near the best single policy. */
 static int hot_curve(const struct trace *trace, const char *policy, double memory_bytes,
                      struct tiers_cost_curve *curve)
 {

@@ -6,7 +6,7 @@
 
 struct run_cost {
     double tiered; /* Cost of the memory, SSD and HDD that the run used */
-    double memory; /* Cost with all data in memory, in a store with the same overhead */
+    double memory; /* Cost if all data were in memory, with the hot tier's overhead for each key */
     double memory_bytes;
     double fixed; /* The part of `tiered` for memory outside the hot tier; not in `memory` */
     double fixed_bytes;
@@ -17,9 +17,10 @@ struct run_cost {
 void run_cost(const struct run_options *options, const struct source *source,
               const struct run_result *result, struct run_cost *ret_cost);
 
-/* Fills in the sizes and curves of the load, but not prices, latencies and target. It simulates the
- * policy with several sizes of memory, which takes about a second at most. Nobody else may use the
- * source meanwhile. Returns 0 or TIERS_NO_MEMORY. */
+/* Fills the cost model with the data's sizes and the curves of hit rate by tier size. The caller
+ * adds prices, latencies and the target latency. Simulates the policy with several sizes of memory,
+ * which takes about a second at most. Nobody else may use the source meanwhile. Returns 0 or
+ * TIERS_NO_MEMORY. */
 int run_cost_model(const struct run_options *options, struct source *source, const char *policy,
                    struct tiers_cost_input *ret_model);
 

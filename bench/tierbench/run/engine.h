@@ -1,4 +1,5 @@
-/* One run of the engine with one policy: the state that its parts share. */
+/* One measurement ("run") of the tier engine with one eviction policy, and the state that its
+ * threads share. */
 #ifndef TIERKV_BENCH_TIERBENCH_RUN_ENGINE_H
 #define TIERKV_BENCH_TIERBENCH_RUN_ENGINE_H
 
@@ -26,9 +27,9 @@ struct run {
     _Atomic uint64_t writes; /* Puts and deletes */
 };
 
-/* Runs `policy` in two empty folders and fills in the result, which has room for `samples_max`
- * samples. Returns false after a message on stderr. If stderr is a terminal, it also shows the
- * progress. */
+/* Measures the engine with the eviction policy `policy`. `warm_dir` and `cold_dir` must be empty.
+ * Fills in `result`, which has room for `samples_max` samples. Shows the progress if stderr is a
+ * terminal. Returns false after a message on stderr. */
 bool run_engine(const struct run_options *options, struct source *source, const char *policy,
                 const char *warm_dir, const char *cold_dir, struct run_result *result,
                 size_t samples_max);

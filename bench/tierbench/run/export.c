@@ -1,6 +1,10 @@
 /* Writes the results of `tierbench run` as CSV or JSON. CSV columns and JSON fields have the same
- * names. Latencies are in microseconds, sizes in bytes. Each number is the mean of the rounds,
- * except that the latencies of a kind of call cover all rounds together. */
+ * names. Latencies are in microseconds, sizes in bytes.
+ *
+ * A round is one repetition of the measurement. The kinds of "call" are hot, warm and cold reads,
+ * and writes. Each number of the summary is the mean of the rounds, except that the latencies of a
+ * kind of call cover all rounds together.
+ */
 #include "tierbench/run/export.h"
 
 #include "tierbench/base/results.h"
@@ -54,7 +58,7 @@
     X(warm_bytes, (double)rates.warm_bytes)                                                        \
     X(cold_bytes, (double)rates.cold_bytes)
 
-/* The figures that get CSV columns for their confidence intervals. */
+/* The measured quantities that get CSV columns for their confidence intervals. */
 static const enum figure_id interval_columns[] = {
     FIGURE_reads_per_second, FIGURE_writes_per_second,   FIGURE_share_hot,   FIGURE_share_warm,
     FIGURE_share_cold,       FIGURE_read_mean_us,        FIGURE_read_p50_us, FIGURE_read_p99_us,

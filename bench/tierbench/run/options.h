@@ -63,7 +63,7 @@ struct run_options {
     enum run_format format_kind;
     struct tiers_cost_tiers prices_each;
     struct tiers_cost_tiers latencies_min_us; /* Minimum latency of each tier in cost estimates */
-    bool splits; /* Some report shows the cost of other sizes of the tiers */
+    bool splits; /* The chosen report formats need cost estimates for other tier sizes */
     bool cold_modelled;
     struct tiers_disk_model disk;
 };

@@ -86,7 +86,8 @@ static bool ticks_have_room(const struct axis *axis)
     return axis->n_ticks >= 2;
 }
 
-/* Tries ticks at the powers of `base`, each times the `multiples`, which end with 0. */
+/* Places a tick at each power of `base` times each of the `multiples`, a list that ends with 0.
+ * Returns whether the ticks' labels fit. */
 static bool try_powers(struct axis *axis, double base, const double *multiples)
 {
     int last = (int)ceil(log(axis->most) / log(base));
@@ -141,7 +142,8 @@ static void widen(struct axis *axis)
     }
 }
 
-/* Returns the least round step that is at least `step`. */
+/* Rounds the distance between ticks up to a convenient number: usually 1, 2 or 5 times a power of
+ * ten, or a power of two for bytes. */
 static double round_step(double step, enum number_unit unit)
 {
     if (unit == NUMBER_BYTES || unit == NUMBER_COUNT) {

@@ -1,4 +1,5 @@
-/* Draws dot and bar charts. Each row has a name, its marks and a note. Name and note move above the
+/* Draws dot and bar charts. Each row has a name on the left, marks (the dots or the bar) in the
+ * middle, and a note (a short text, usually the value) on the right. Name and note move above the
  * marks if they would leave too little room beside them. */
 #include "tierbench/page/chart/dots.h"
 

@@ -1,5 +1,6 @@
-/* A chart of rows over one axis: a name, then a bar or some marks with their intervals, then a
- * note. */
+/* A dot or bar chart whose rows share one horizontal axis. Each row has a name, then its marks
+ * (dots or a bar, with their confidence intervals), then a note (a short text, usually the value).
+ */
 #ifndef TIERKV_BENCH_TIERBENCH_PAGE_CHART_DOTS_H
 #define TIERKV_BENCH_TIERBENCH_PAGE_CHART_DOTS_H
 
@@ -9,7 +10,8 @@
 #define DOTS_MARKS_MAX 4
 
 struct dot_row {
-    const char *group; /* A heading for this row and the next ones of that group; or NULL */
+    /* Heading above consecutive rows that have the same `group`; NULL for none. */
+    const char *group;
     const char *name;
     struct svg_style style;
     struct estimate marks[DOTS_MARKS_MAX]; /* A mark whose mean is NAN is not drawn */

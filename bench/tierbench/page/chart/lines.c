@@ -10,9 +10,11 @@
 
 #define LEADER_WIDTH 26
 #define KEY_WIDTH    26 /* Width of the line sample before a curve's name */
-#define MARKS_MAX    13 /* Visible marks on one curve; other points show only on hover */
-#define CROWD        12 /* With more curves than this, each gets fewer marks */
-/* Pixels by which a callout's label moves to the right, where a falling curve leaves room. */
+/* Most points of one curve that get a visible symbol; other points show only on hover. */
+#define MARKS_MAX 13
+#define CROWD     12 /* With more curves than this, fewer points get a visible symbol */
+/* A callout is a labelled point. Its label moves this many pixels to the right, where a falling
+ * curve leaves room. */
 #define CALLOUT_SHIFT 90
 
 struct layout {

@@ -1,4 +1,5 @@
-/* A chart of curves. Each curve has its name at its end, and a band for its intervals. */
+/* A line chart. Each curve has its name at its end, and a shaded band for its confidence intervals.
+ */
 #ifndef TIERKV_BENCH_TIERBENCH_PAGE_CHART_LINES_H
 #define TIERKV_BENCH_TIERBENCH_PAGE_CHART_LINES_H
 
@@ -9,7 +10,7 @@
 #define LINES_POINTS_MAX   128
 #define LINES_CALLOUTS_MAX 2
 #define LINES_COLUMNS_MAX                                                                          \
-    10 /* If both curves and points exceed this, a table has a row for each point */
+    10 /* Most columns of y values in the chart's table; if more are needed, each point gets a row */
 
 struct point {
     double x;
@@ -24,7 +25,7 @@ struct line {
     bool bound; /* The curve is a theoretical optimum, so a table never marks it as the best */
 };
 
-/* A single point, with two lines of text above the chart. */
+/* A highlighted point. Its label, `name` and `detail`, stands above the chart. */
 struct callout {
     const char *name;
     char detail[112];

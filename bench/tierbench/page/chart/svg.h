@@ -63,8 +63,9 @@ struct svg_place {
     size_t index; /* Lets the caller identify the label after sorting */
 };
 
-/* Sorts labels by the wanted place and moves them as little as it can, until they are `gap` apart
- * and between `first` and `last`. The caller provides room for all. */
+/* Moves labels along one direction so that they do not overlap. Sorts them by `wanted`, and sets
+ * each `given` as near to `wanted` as possible, at least `gap` apart and within [first, last]. That
+ * range must be long enough for all labels. */
 void svg_spread(struct svg_place *places, size_t n, double gap, double first, double last);
 
 #endif

@@ -35,7 +35,8 @@ static const struct verdict_words {
 struct row {
     const json_t *json;
     size_t index;
-    enum figure_id figure; /* FIGURES_N if this release does not know the figure */
+    /* The measured quantity; FIGURES_N if this release does not know its name. */
+    enum figure_id figure;
     struct number figure_name;
     const struct verdict_words *verdict;
     struct estimate change; /* (B - A) / A; NAN if A is 0 and B is not */

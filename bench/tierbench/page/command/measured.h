@@ -24,7 +24,7 @@ void measured_comparison(struct page *page, const json_t *const *owners, size_t 
 /* Writes all figures as tables. */
 void measured_tables(struct page *page, const json_t *const *owners, size_t n);
 
-/* The latency of one kind of call. */
+/* The latency of one kind of operation ("call"), such as hot reads or writes. */
 struct measured_latency {
     const char *group; /* Heading shared by related rows; may be NULL */
     const char *name;

@@ -1,4 +1,5 @@
-/* The figure of cost against latency for the splits of the data over the tiers. */
+/* Draws cost against read latency in the HTML report of `tierbench run`. Each point is a "split":
+ * one choice of sizes for memory, SSD and disk. */
 #ifndef TIERKV_BENCH_TIERBENCH_PAGE_COMMAND_SPLITS_H
 #define TIERKV_BENCH_TIERBENCH_PAGE_COMMAND_SPLITS_H
 

@@ -191,7 +191,7 @@ static void draw_work(struct page *page, const json_t *rows, const struct column
     }
 }
 
-/* Writes the columns [from, to) as the table of the current figure, and ends it. */
+/* Writes the columns [from, to) as the table of the current <figure>, and closes the <figure>. */
 static void end_figure(struct page *page, const json_t *rows, size_t from, size_t to)
 {
     struct table table = table_begin_numbers(page);

@@ -86,7 +86,8 @@ static void read_series(const json_t *owner, const struct kind *kind, struct ser
     }
 }
 
-/* Returns the sum of the first `n` tiers. */
+/* Returns the sum of the step's values for the first `n` tiers, which is the height of their
+ * stacked areas. */
 static double level(const struct step *step, size_t n)
 {
     double sum = 0;

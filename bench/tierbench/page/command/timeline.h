@@ -1,4 +1,5 @@
-/* The figure of the three tiers over time: stacked areas, with a panel for each series. */
+/* Draws the three tiers' shares of the reads, or their sizes, over time as stacked areas. Each
+ * series of samples gets its own chart. */
 #ifndef TIERKV_BENCH_TIERBENCH_PAGE_COMMAND_TIMELINE_H
 #define TIERKV_BENCH_TIERBENCH_PAGE_COMMAND_TIMELINE_H
 
