@@ -34,8 +34,8 @@ uint64_t control_group_number(const char *folder, const char *name)
     return limit_parse(text);
 }
 
-/* Calls `figure` for the folder of `group` and of each of its ancestors, and returns the lowest
- * result. */
+/* Calls `figure`, which reads one limit from a cgroup's folder, for `group` and each of its
+ * ancestors. Returns the lowest limit. */
 static uint64_t hierarchy_least(const char *root, const char *hierarchy, const char *group,
                                 uint64_t (*figure)(const char *folder))
 {

@@ -13,8 +13,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Calls `figure` with the folder of this process's group and of each ancestor, for a controller
- * such as "memory". Returns the lowest result. */
+/* Returns the lowest limit among this process's group and its ancestors, for a controller such as
+ * "memory". The callback `figure` reads the limit from one group's folder. */
 uint64_t control_groups_least(const char *root, const char *controller,
                               uint64_t (*figure)(const char *folder));
 /* Reads the file `name` in `folder` into a string. The string is empty if the file cannot be read.

@@ -1,4 +1,5 @@
-/* Remembers which check has found damage: see damage_site.h. */
+/* Remembers, for each thread, the source file and line of the check that last found damage in
+ * stored data, so that a log line can name that check. See damage_site.h. */
 #include "base/damage_site.h"
 
 #include <stdio.h>
@@ -12,7 +13,8 @@ void damage_site_note(const char *file, int line)
     noted_line = line;
 }
 
-/* Returns the last folder and the name of a path. The rest depends on where the program was built. */
+/* Returns the last folder and the file name of a source path, such as "warm/block.c". The part
+ * before them depends on where the program was built. */
 static const char *path_end(const char *path)
 {
     const char *folder = path;

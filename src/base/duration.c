@@ -10,8 +10,8 @@
 
 #define NS_PER_MS 1000000
 #define DIGITS    "0123456789"
-/* Limits of the native and the command-line syntax. The first applies to each number whose unit is
- * larger than ms, the second to the whole duration. */
+/* Limits for DURATION_NATIVE and DURATION_COMMAND_LINE. NATIVE_NUMBER_MAX applies to each number
+ * whose unit is larger than ms, and NATIVE_MS_MAX to the whole duration. */
 #define NATIVE_NUMBER_MAX 1e10
 #define NATIVE_MS_MAX     0x1p62
 

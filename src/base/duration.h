@@ -21,8 +21,9 @@ enum duration_syntax {
 /* Parses a duration into milliseconds. Returns false if the text is invalid or the duration is too
  * long. */
 bool duration_parse(enum duration_syntax syntax, const char *text, uint64_t *ret_ms);
-/* Converts nanoseconds to milliseconds. Rounds up, because 0 often means "forever". A negative time
- * becomes 0. Returns false if `ns` exceeds INT64_MAX, which is the limit of Go's durations. */
+/* Converts nanoseconds to milliseconds. Rounds up, so that a short time does not become 0, which
+ * callers often take for "forever". A negative time becomes 0. Returns false if `ns` exceeds
+ * INT64_MAX, which is the limit of Go's durations. */
 bool duration_of_ns(double ns, uint64_t *ret_ms);
 
 #endif

@@ -20,8 +20,8 @@ static inline bool entropy_is_high(const unsigned char *value, size_t value_len)
     }
     bool seen[256] = {false};
     unsigned distinct = 0;
-    /* The step is odd, because fields in binary data have even sizes. An even step could sample the
-     * same byte of every field. */
+    /* The distance between sampled bytes is odd, because fields in binary data usually have even
+     * sizes. An even distance could sample the same byte of every field. */
     size_t step = (value_len / ENTROPY_PROBED_BYTES - 1) | 1;
     for (size_t i = 0; i < ENTROPY_PROBED_BYTES; i++) {
         distinct += !seen[value[i * step]];

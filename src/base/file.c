@@ -73,9 +73,9 @@ int file_open_direct(int folder_fd, const char *name, int flags, size_t block_by
     return file_open(folder_fd, name, flags, 0600);
 }
 
-/* Compares `block_bytes` with the alignment that O_DIRECT needs. If the kernel is too old to report
- * the alignment, the blocks fit: such a kernel has no file systems on sectors larger than a page.
- */
+/* Compares `block_bytes` with the alignment that O_DIRECT needs. Returns true if the kernel is too
+ * old to report the alignment: such a kernel supports no file systems on sectors larger than a
+ * page, so page-aligned I/O always works. */
 bool file_direct_fits(int fd, size_t block_bytes)
 {
     struct statx status;
@@ -361,8 +361,8 @@ int file_parent_sync(const char *path)
 int file_write_back(int fd)
 {
     int rv = sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE);
-    /* Ignore errors other than these three: they mean that the system does not support
-     * sync_file_range(). */
+    /* Only EIO, ENOSPC and EDQUOT report a failed write. Any other error means that the system does
+     * not support sync_file_range(), and is ignored. */
     return rv != 0 && (errno == EIO || errno == ENOSPC || errno == EDQUOT) ? -1 : 0;
 }
 

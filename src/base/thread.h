@@ -4,8 +4,8 @@
  * works while no thread runs, and the owner may guard its own data with it. Only one thread at a
  * time may call the functions that start, join and stop.
  *
- * No thread gets a lower scheduling priority. The sockets of a killed process close only after its
- * last thread has been scheduled, so such a thread would keep them open for longer.
+ * We never lower a thread's scheduling priority. The sockets of a killed process close only after
+ * its last thread has been scheduled, so a low-priority thread would keep them open for longer.
  */
 #ifndef TIERKV_BASE_THREAD_H
 #define TIERKV_BASE_THREAD_H

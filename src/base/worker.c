@@ -16,8 +16,8 @@ struct worker {
     int event_fd;
 };
 
-/* Dequeues the first job, runs it, and reports its result if the owner wants one. The caller holds
- * the lock, which is released while the job runs. */
+/* Dequeues the first job and runs it. If worker_begin() queued the job, stores its result and
+ * signals the eventfd. The caller holds the lock, which is released while the job runs. */
 static void run_first_job(struct worker *worker)
 {
     struct worker_job *job = worker->first;
@@ -32,10 +32,11 @@ static void run_first_job(struct worker *worker)
         job->result = result;
         job->under_way = false;
         thread_notify(&worker->thread);
-        /* Unlock before signalling the eventfd, or the owner would wake up only to block on the
-         * lock. */
+        /* Unlock before signalling the eventfd, or the thread that polls it would wake up only to
+         * block on the lock. */
         thread_unlock(&worker->thread);
-        /* The write fails only if the eventfd is readable already. */
+        /* Ignore a failure: the write fails only if the eventfd's counter is full, and then the
+         * eventfd is readable already. */
         (void)eventfd_write(worker->event_fd, 1);
         thread_lock(&worker->thread);
     }

@@ -5,8 +5,9 @@
 #include "front/http/write.h"
 
 void txn_endpoint(const struct write_request *write);
-/* Serves POST /key?rows: puts all keys of the body, which is a response of GET /key?prefix=. Call
- * json_is_taken() first. */
+/* Serves POST /key?rows: stores all keys of the body, which has the format of a response to GET
+ * /key?prefix=. The caller must first call json_is_taken(), which checks the body's encoding, type
+ * and size, and that this node can take the write. */
 void txn_rows_endpoint(const struct write_request *write);
 
 #endif

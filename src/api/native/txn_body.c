@@ -294,8 +294,7 @@ static bool row_read(const struct place *place, const struct body_object *object
     return true;
 }
 
-/* The parsed elements of a JSON array, with the function that parses one element of `size` bytes.
- */
+/* The parsed elements of a JSON array. `read` parses one element into a struct of `size` bytes. */
 struct items {
     bool (*read)(const struct place *place, const struct body_object *object, void *item);
     size_t size;

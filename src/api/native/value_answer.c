@@ -251,7 +251,8 @@ static void on_turn_end(h2o_timeout_entry_t *entry)
     }
     req->res.content_length = large->stream.left;
     h2o_start_response(req, &large->generator);
-    /* No output filter is installed, so libh2o can pull the body. */
+    /* The server installs no libh2o output filter, so the top of the output chain is the HTTP
+     * connection itself, which supports start_pull. */
     assert(req->_ostr_top->start_pull != NULL);
     req->_ostr_top->start_pull(req->_ostr_top, answer_pull);
 }
@@ -388,7 +389,8 @@ void value_answer(h2o_req_t *req, struct loop *loop, const struct value_asked *a
         return;
     }
     if (compares && preferences_has(req, revision)) {
-        req->res.status = 304; /* The same header fields as for 200, but no body */
+        /* 304 Not Modified has the same header fields as 200, but no body. */
+        req->res.status = 304;
         unchanged = *asked;
         unchanged.head = true;
         asked = &unchanged;

@@ -8,8 +8,10 @@
 
 struct room;
 
-/* Adds the headers of a stale read: the log index that this node had applied, and the age of that
- * state. Sample both before the read, so that its result is at least as new as the headers say. */
+/* Adds the headers of a stale read, which is served from this node's state without asking the
+ * leader. `index` is the log index that this node had applied, and `age_ms` the age of that state.
+ * Take these two numbers before reading the key, so that the result is at least as new as the
+ * headers say. */
 void value_answer_add_state(h2o_req_t *req, uint64_t index, uint64_t age_ms);
 
 /* The parsed GET or HEAD request for one key. */

@@ -193,8 +193,8 @@ static void caught_up(struct runner *runner)
     }
 }
 
-/* Handles a long poll whose revision this node has not applied: redirects the client to the leader,
- * or catches up with the leader and then calls caught_up(). */
+/* Handles a long poll whose `after` is a revision that this node has not applied yet: redirects the
+ * client to the leader, or catches up with the leader and then calls caught_up(). */
 static void leader_ask(struct long_poll *poll)
 {
     struct loop *loop = poll->waiter.loop;
@@ -270,7 +270,8 @@ static void state_read(struct runner *runner)
     const struct kv_page *page = &runner->call.page;
     char head[64];
 
-    runner->call.stale.index = 0; /* Omit the age headers of a stale read */
+    /* Index 0 omits the response headers that tell how old this node's state is. */
+    runner->call.stale.index = 0;
     if (native_call_failed(runner, false)) {
         return;
     }

@@ -21,7 +21,9 @@ struct part {
 };
 
 struct watch_state {
-    struct runner runner; /* Must be the first field. In use while runner.request is not NULL */
+    /* Runs the kv_range() call for one page. Must be the first field. In use while runner.request
+     * is not NULL. */
+    struct runner runner;
     struct loop *loop;
     const struct caller *caller;
     struct range_keys keys;
@@ -76,8 +78,9 @@ static bool part_add(struct watch_state *state, const struct kv_page *page)
     return true;
 }
 
-/* Converts a page of rows to put events, and passes them to the owner's callback. The callback may
- * free `state`, so the rows are copied and the call is closed first. */
+/* Converts the keys that kv_range() has read to put events, and passes them to state->done. That
+ * callback may free `state`, so the keys and values are copied and the kv_range() call is closed
+ * first. */
 static void page_give(struct runner *runner)
 {
     struct watch_state *state = (struct watch_state *)runner;

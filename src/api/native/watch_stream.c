@@ -38,8 +38,8 @@ struct stream {
     char message[300]; /* Buffer for a progress, compacted or error event */
     uint64_t sent_ms;
     uint64_t wait_ms;
-    /* The initial state. NULL without ?initial, and once the stream has reached the revision of the
-     * state's last page. */
+    /* Reads the initial state, and remembers which key versions it contained. NULL without
+     * ?initial, and once the stream has reached the revision of the state's last page. */
     struct watch_state *state;
     bool state_sent;
     bool values; /* Events include their values */
@@ -133,8 +133,8 @@ static void stream_deliver(struct waiter *waiter, struct watch_page *page)
     struct stream *stream = (struct stream *)waiter;
 
     if (waiter->sending) {
-        /* A progress event was sent while this page waited for memory, and is still in flight. Take
-         * the page later. */
+        /* A progress event was sent while this page of changes waited for memory, and is still in
+         * flight. Refuse the page, so that its changes are delivered again later. */
         subscriber_refuse(&waiter->subscriber, page);
     } else if (stream->state != NULL) {
         deliver_unseen_events(stream, page);

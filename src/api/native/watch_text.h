@@ -9,7 +9,8 @@
 enum watch_form {
     WATCH_POLL,
     WATCH_STREAM,
-    WATCH_PART,  /* Server-sent events without ids, where a client could not resume */
+    /* Server-sent events without ids, for a part of a stream from which a client cannot resume. */
+    WATCH_PART,
     WATCH_STATE, /* Like WATCH_PART, but the last event has the page's revision as its id */
     WATCH_FORMS
 };

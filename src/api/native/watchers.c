@@ -1,8 +1,9 @@
 /* Serves GET /watchers. The list does not show the watched keys, because a watch may cover keys on
  * which the caller has no right. Runs on the loop's thread.
  *
- * A "host" is a client that runs `tierkv sync`, `render` or `exec`. It sends a delivery report with
- * its watch requests.
+ * A "host" is a client that runs `tierkv sync`, `render` or `exec`. With its watch requests it
+ * sends a delivery report, which tells the revision that it has applied. The "run id" in the report
+ * identifies the host's process. A "rollout" gives a change to the hosts in stages.
  */
 #include "api/native/watchers.h"
 
@@ -27,9 +28,11 @@
 struct watcher_list {
     struct text text;
     size_t total;
-    unsigned long part, n_parts; /* I and N of ?part=I/N; I counts from 1 */
-    bool is_parted;              /* ?part= was given, so also list the hosts that have stopped */
-    /* The caller may only read a rollout. List only its hosts, without users and addresses. */
+    /* ?part=I/N splits the list into N parts, and asks for part I. I counts from 1. */
+    unsigned long part, n_parts;
+    bool is_parted; /* ?part= was given, so also list the hosts that have stopped */
+    /* The requested key is a rollout's plan, which the caller may read but not write. List only the
+     * hosts that take part in rollouts, without users and addresses. */
     bool is_for_reader;
 };
 

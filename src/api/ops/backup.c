@@ -230,9 +230,10 @@ static void caught_up(struct runner *runner)
     }
 }
 
-/* Redirects the client to the leader, or confirms this node's state with a quorum and then calls
- * caught_up(). A follower that would forward other requests makes a new backup itself. Even the
- * leader asks a quorum first, because it may have been replaced before its leader lease expires. */
+/* Redirects the client to the leader, or confirms with a quorum that this node's state is current
+ * and then calls caught_up(). A request for a new backup is never forwarded: where another request
+ * would be, the follower catches up and makes the backup itself. Even the leader asks a quorum
+ * first, because it may have been replaced before its leader lease expires. */
 static void leader_ask(h2o_req_t *req, struct loop *loop, const struct backup_query *query)
 {
     struct request *request;

@@ -1,5 +1,6 @@
 /* Serves the endpoints that list and change the cluster's members. A change is submitted to the
- * replica, and the response is sent when its result arrives. Runs on the loop's thread. */
+ * replica (this node's Raft layer), and the response is sent when its result arrives. Runs on the
+ * loop's thread. */
 #include "api/ops/members.h"
 
 #include "front/http/body.h"

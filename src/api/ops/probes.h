@@ -9,12 +9,14 @@
 
 void livez_endpoint(h2o_req_t *req, struct loop *loop);
 void readyz_endpoint(h2o_req_t *req, struct loop *loop);
-/* Answers 200 only on the leader, for load balancers that send it all requests. A full disk makes
- * no difference: the leader still answers reads, and no other node would accept writes. */
+/* Answers 200 only on the leader, for load balancers that send all requests to the leader. It
+ * answers 200 even if the leader's disk is full: the leader still serves reads, and no other node
+ * would accept writes. */
 void leader_endpoint(h2o_req_t *req, struct loop *loop);
 
-/* The probes as plain text, for status_open_page(). Both functions write the response into the
- * empty `body`, and return the HTTP status. Any thread. */
+/* Serve /livez and /readyz as plain text on the separate metrics port (the setting metrics_listen).
+ * Both functions write the response into the empty `body`, and return the HTTP status. Any thread.
+ */
 int livez_page(const char *query, struct text *body);
 int readyz_page(struct http_server *server, const char *query, struct text *body);
 

@@ -1,4 +1,5 @@
-/* Reports the usage and limits of quota rules in /status and /metrics. Any thread. */
+/* Reports the usage and limits of quota rules in /status and /metrics. A quota rule limits the
+ * bytes, the number of keys or the write rate under a key prefix. Any thread. */
 #ifndef TIERKV_API_OPS_QUOTAS_H
 #define TIERKV_API_OPS_QUOTAS_H
 

@@ -383,8 +383,8 @@ static void render_hosts(struct text *text, struct watcher_registry *audience)
     }
 }
 
-/* Writes all metrics. Anybody may read them on the port metrics_listen, so no sample may name a
- * key, a service or a user. The names of rules are shown. */
+/* Writes all metrics. Anybody may read them on the metrics port (the setting metrics_listen), so no
+ * sample may name a key, a service or a user. The names of quota rules do appear as labels. */
 static void render_all(struct text *text, struct http_server *server)
 {
     struct replica_status status;
@@ -449,7 +449,7 @@ void metrics_endpoint(h2o_req_t *req, struct loop *loop)
                  h2o_memis(req->method.base, req->method.len, H2O_STRLIT("HEAD")));
 }
 
-/* ---- The port of metrics_listen ---- */
+/* ---- The separate metrics port (the setting metrics_listen) ---- */
 
 int status_open_page(struct http_server *server, const char *path, const char *query,
                      struct text *body)

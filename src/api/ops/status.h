@@ -8,8 +8,8 @@
 void status_report(struct report *report);
 void metrics_endpoint(h2o_req_t *req, struct loop *loop);
 
-/* Serves /metrics, /livez and /readyz on the port metrics_listen. Writes plain text to `body`, and
- * returns the HTTP status: see open_page in http/api.h. Any thread. */
+/* Serves /metrics, /livez and /readyz without authentication, on the separate metrics port (the
+ * setting metrics_listen). Writes plain text to `body`, and returns the HTTP status. Any thread. */
 int status_open_page(struct http_server *server, const char *path, const char *query,
                      struct text *body);
 

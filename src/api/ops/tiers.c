@@ -175,9 +175,9 @@ static json_t *keep_warm_json(const struct tiers_stats *stats)
     return object;
 }
 
-/* Returns the warning that the index fills most of the warm tier. It advises twice the index's
- * size: that leaves half of the tier to the values, and lets the index grow by half before the next
- * warning. */
+/* Returns the warning that the index fills over three quarters of the warm tier. It advises setting
+ * warm-bytes to twice the index's size: that leaves half of the tier to the values, and lets the
+ * index grow by half before the next warning. */
 static json_t *index_warning_json(const struct tiers_stats *stats)
 {
     return json_sprintf(

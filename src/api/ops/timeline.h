@@ -1,4 +1,5 @@
-/* The recent past of a node: GET /status/series and GET /status/events. */
+/* Serves GET /status/series, a time series of this node's recent load, and GET /status/events, a
+ * list of its recent events. */
 #ifndef TIERKV_API_OPS_TIMELINE_H
 #define TIERKV_API_OPS_TIMELINE_H
 

@@ -13,8 +13,8 @@
 
 #define ROWS_MAX 50
 
-/* Whether the caller may see this row. The numbers of a prefix reveal something about all its keys,
- * so the caller needs the right `read` on all of them. */
+/* Whether the caller may see this entry of the list. The read counts of a prefix reveal something
+ * about all its keys, so the caller needs the right `read` on all of them. */
 static bool is_readable(struct loop *loop, const struct caller *caller, const struct top_row *row)
 {
     unsigned char end[TIERS_LONG_KEY_BYTES_MAX + 1];

@@ -8,6 +8,9 @@
  *
  * Compilation also fails on a remote or dangling $ref, an invalid pattern, or an unsupported
  * keyword of a later draft. The first error is stored in the tree's `fault`.
+ *
+ * A "clause" is one keyword of a compiled schema. A "spot" is a node of a parsed tree together with
+ * its ancestors.
  */
 #include "base/form/schema.h"
 #include "base/form/uri.h"
@@ -105,7 +108,8 @@ static bool uri_of(struct compiler *compiler, const struct schema *schema,
 }
 
 /* Registers the schema under its $id, if it has one, and makes that its base URI. Draft-07 ignores
- * an $id beside a $ref. We honour it at the root anyway, because schema generators rely on that. */
+ * an $id beside a $ref. We honour such an $id in the root schema anyway, because schema generators
+ * rely on that. */
 static bool id_read(struct compiler *compiler, struct schema *schema)
 {
     const struct tree_node *id = keyword_find(schema->spot.node, KEYWORD_ID);

@@ -1,5 +1,6 @@
-/* Parses .properties and .env files into a tree, with the same parsers as `tierkv import`. Each
- * document becomes one object whose members are strings. */
+/* Parses .properties and .env files into a tree, with the same parsers as `tierkv import`. A
+ * "setting" is one name with its value. A .properties file may hold several documents, as in Spring
+ * Boot. Each document becomes one object whose members are strings. */
 #include "base/form/tree.h"
 #include "base/json/body_fault.h"
 #include "base/syntax/syntax.h"

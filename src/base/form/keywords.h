@@ -1,5 +1,6 @@
-/* The keywords of JSON Schema draft-07, and the kind of value that each keyword takes. This table
- * replaces the meta-schema. Private to this folder. */
+/* The keywords of JSON Schema draft-07, and the kind of value that each keyword takes. Schemas are
+ * checked against this table instead of the draft's meta-schema (the schema of schemas). Private to
+ * this folder. */
 #ifndef TIERKV_BASE_FORM_KEYWORDS_H
 #define TIERKV_BASE_FORM_KEYWORDS_H
 
@@ -26,7 +27,8 @@ enum takes {
 #define KIND(kind) (1U << TREE_##kind)
 #define KIND_ANY   0x3fU
 #define KIND_NONE  0U
-/* The type "integer" in a set from keyword_types(). No node has this kind. */
+/* The bit for JSON Schema's type "integer" in a set from keyword_types(). It has no KIND(), because
+ * a parsed integer is a TREE_NUMBER like any other number. */
 #define KIND_INTEGER 0x40U
 
 /* All keywords, in the order in which they are checked. The columns are: the enum constant, the

@@ -1,5 +1,6 @@
-/* Recognizes keys that only mark a lock or a folder, and so need not hold a valid document. The
- * server's check of a write and the check of stored values share these functions. */
+/* Recognizes keys that only stand for a lock or a folder. An operator's rule may demand that the
+ * values under a prefix are valid documents, such as JSON; these keys are exempt. The server's
+ * check of a write and the check of stored values share these functions. */
 #ifndef TIERKV_BASE_FORM_MARKER_H
 #define TIERKV_BASE_FORM_MARKER_H
 
@@ -8,7 +9,8 @@
 #include <stdio.h>
 #include <string.h>
 
-/* A staged rollout stores the candidate value for KEY under this prefix, as .rollout/KEY. */
+/* A rollout gives a new value to clients in stages. Until it ends, the new value for KEY is stored
+ * under this prefix, as .rollout/KEY. */
 #define FORM_STAGE       ".rollout/"
 #define FORM_STAGE_BYTES (sizeof(FORM_STAGE) - 1)
 
@@ -22,9 +24,10 @@ struct form_key {
 };
 
 /* `tierkv import` splits a file into one key for each field, and records the field's position and
- * type in the key's flags. These format flags ("hints") have a wide and a former layout, which the
- * following high bits identify. Both layouts have SHAPE_QUOTED and SHAPE_BARE in their lowest bits.
- * Only the wide layout has SHAPE_REFERENCES. See base/syntax/format_flags.h. */
+ * type in the key's flags. Such flags are called a "hint". A hint has either the current ("wide")
+ * or an older ("former") bit layout; the following high bits tell which. In both layouts the lowest
+ * bits say whether the value was quoted (SHAPE_QUOTED, SHAPE_BARE). Only the wide layout has the
+ * bit SHAPE_REFERENCES. See base/syntax/format_flags.h. */
 #define FORM_HINT_WIDE   (UINT64_C(0x6b) << 46)
 #define FORM_HINT_FORMER (UINT64_C(0x544b) << 32)
 
@@ -44,7 +47,8 @@ static inline bool form_key_is_named_after_lease(const struct form_key *key)
     return key->lease != 0 && key->key_len >= n && memcmp(key->key + key->key_len - n, end, n) == 0;
 }
 
-/* Whether the key stands for a lock or a folder. Only a rule with a suffix checks such a key. */
+/* Whether the key stands for a lock or a folder. Such a key's value is checked only by a rule that
+ * selects keys by a suffix, such as ".json". */
 static inline bool form_key_is_marker(const struct form_key *key)
 {
     return (key->holder != 0 && key->holder == key->lease) ||

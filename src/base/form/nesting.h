@@ -7,8 +7,8 @@
 #include "base/form/schema.h"
 
 /* Both functions below change the node in place. They allocate from `room`, an empty tree that the
- * caller frees. They return false if no conversion applies, or if the walk has stopped at a limit.
- */
+ * caller frees. `walk` is the state of the running validation, and counts its work. They return
+ * false if no conversion applies, or if the validation has stopped at a limit. */
 
 /* Groups members such as db.host and db.port into an object db, and urls[0] and urls[1] into an
  * array urls, where the schema expects that. The caller must not rely on the order of the resulting

@@ -5,8 +5,9 @@
 #include <assert.h>
 
 #define EXPONENT_MAX INT64_C(100000000000000000)
-/* numeral_is_multiple() considers at most this many trailing zeros. A divisor has fewer than 64
- * prime factors 2 or 5, so further zeros cannot change the result. */
+/* numeral_is_multiple() considers at most this many trailing zeros of the dividend. Each zero adds
+ * one prime factor 2 and one factor 5. A divisor has fewer than 64 of either, so further zeros
+ * cannot change the result. */
 #define SHIFTS_MAX 64
 
 static int64_t exponent_read(const char *at, const char *end)

@@ -25,8 +25,8 @@
 struct pattern {
     struct pattern *older;
     pcre2_code *code;
-    /* An extra cost in bytes, charged for each item: PCRE2 may copy all capture groups, or step
-     * back for a lookbehind. */
+    /* An extra cost for each matched item, counted like this many bytes of text read: at any item
+     * PCRE2 may copy all capture groups, or step back for a lookbehind. */
     size_t overhead;
     struct text text; /* The source of the pattern, terminated by a NUL */
 };
@@ -35,7 +35,9 @@ struct matcher {
     pcre2_match_context *context;
     pcre2_match_data *data;
     const struct pattern *pattern;
-    size_t position, weight; /* The text position of the previous item, and its cost per byte */
+    /* The position in the text at which the previous pattern item began, and that item's cost for
+     * each byte that it reads. */
+    size_t position, weight;
 };
 
 static bool is_class_escape(const char *at, const char *end)

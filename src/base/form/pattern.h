@@ -1,5 +1,9 @@
 /* Regular expressions, implemented with PCRE2. For JSON Schema, PCRE2 is configured to behave like
- * JavaScript (ECMA-262). Private to this folder. */
+ * JavaScript (ECMA-262). Private to this folder.
+ *
+ * A "walk" (struct walk) is the state of one compilation or validation. It receives the error,
+ * counts the work in "steps", and stops when they exceed a limit.
+ */
 #ifndef TIERKV_BASE_FORM_PATTERN_H
 #define TIERKV_BASE_FORM_PATTERN_H
 

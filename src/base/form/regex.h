@@ -18,9 +18,10 @@ void regexes_free(struct regexes *regexes); /* `regexes` may be NULL */
 /* Compiles a pattern, and adds it to the set. On failure returns NULL, and sets *ret_why to a
  * message that is valid until the next call. */
 const struct pattern *regexes_add(struct regexes *regexes, const char *text, const char **ret_why);
-/* Returns whether the pattern matches anywhere in the UTF-8 text. Subtracts the steps used from the
- * budget *steps_left; one call uses at most a million. If the match is aborted, sets *steps_left to
- * 0, and the result means nothing. */
+/* Returns whether the pattern matches anywhere in the UTF-8 text. Work is counted in steps, about
+ * one for each pattern item tried. Subtracts the steps used from the budget *steps_left; one call
+ * uses at most a million. If the match is aborted, sets *steps_left to 0, and the result means
+ * nothing. */
 bool regexes_match(struct regexes *regexes, const struct pattern *pattern, const char *text,
                    size_t *steps_left);
 /* Frees the scratch memory for matching. The next match allocates it again. */

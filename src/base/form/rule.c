@@ -15,6 +15,9 @@
  * 3. If the key could also be a file, decide between the two: by the value, by the stored version
  *    of the key, by neighbouring keys, and last by the heuristics of value_heuristics.c.
  * 4. If the key is a file, parse it, and validate it against the whole schema.
+ *
+ * A "clause" is one keyword of a compiled schema. A "single value" is one that is not an object
+ * with members of its own.
  */
 #include "base/form/rule.h"
 
@@ -120,8 +123,8 @@ static bool pattern_names(struct walk *walk, const struct pattern *pattern, cons
            !pattern_matches(pattern, walk, "word", strlen("word"));
 }
 
-/* A test for shorthand_describes(): returns whether the clause names the start of the path, by
- * properties or patternProperties. */
+/* Returns whether the clause names the start of the path, by properties or patternProperties. A
+ * callback for shorthand_describes(), which tries it on each clause of a schema. */
 static bool names_path(struct walk *walk, const struct clause *clause, const struct tree_node *path)
 {
     const char *slash = memchr(path->name, '/', path->name_len);
@@ -148,8 +151,8 @@ static bool names_path(struct walk *walk, const struct clause *clause, const str
 static bool declares_path(struct walk *walk, const struct clause *clause,
                           const struct tree_node *path);
 
-/* Continues declares_path() one level deeper. `schema` describes the member that the first `n`
- * bytes of the path name. */
+/* Returns whether `schema` declares the rest of the path, in the sense of declares_path(). `schema`
+ * is the subschema of the member whose name is the first `n` bytes of the path. */
 static bool declares_rest(struct walk *walk, const struct schema *schema, struct tree_node path,
                           uint32_t n)
 {
@@ -172,7 +175,7 @@ static bool limits_value(struct walk *walk, const struct clause *clause,
 }
 
 /* Returns whether subschema `i` of an additionalProperties or patternProperties clause describes
- * the member that the first `n` bytes of the path name. */
+ * the member whose name is the first `n` bytes of the path. */
 static bool takes_name(struct walk *walk, const struct clause *clause, size_t i,
                        const struct tree_node *path, uint32_t n)
 {
@@ -259,8 +262,9 @@ static bool resembles_document(const struct form_rule *rule, const struct form_k
     return does;
 }
 
-/* Guesses from the text whether the key is a field; used when nothing else decides. An entry of a
- * map of single values may also be empty, or have several lines. */
+/* Guesses from the text whether the key is a field; used when nothing else decides. The test is
+ * looser if the schema allows arbitrary names with single values at this path, as by
+ * additionalProperties: the text may then also be empty, or have several lines. */
 static bool resembles_field(const struct form_rule *rule, const struct form_key *key)
 {
     return plain_is_value(rule, key) ||
@@ -331,8 +335,8 @@ static bool may_name_member(struct walk *walk, const struct clause *clause,
 }
 
 /* Returns whether the value is a valid document with a member that the schema names. To save time,
- * a short value is parsed only if it may contain a property name. A backslash counts as such a
- * sign, because an escape can hide a name. */
+ * a short value is parsed only if it may contain one of the schema's property names. A value with a
+ * backslash is always parsed, because a name may be written with escapes. */
 static bool is_recognized_document(const struct form_rule *rule, const struct form_key *key)
 {
     struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
@@ -369,8 +373,8 @@ enum claim {
     CLAIM_FILE, /* The key is a file, or at least not a field */
     CLAIM_HINT,
     CLAIM_VALUE, /* The schema declares a single value at the key's path */
-    /* The schema names only the start of the path. That could also be the name of a folder of
-     * files. */
+    /* The schema names only the start of the path, such as db in db/x. So the key may be a field in
+     * the section db, or a file in a folder db. */
     CLAIM_SECTION
 };
 
@@ -424,8 +428,9 @@ struct path {
     size_t n;
 };
 
-/* Splits the name of `whole` at its slashes into the nodes of `path`. A flat format is not split.
- * `inner_slashes` marks the slashes that are part of a name, as in struct form_reading. */
+/* Splits the name of `whole` at its slashes into the nodes of `path`. With `is_flat` (.properties
+ * and .env), the name is not split. `inner_slashes` has one bit for each slash, with bit 0 for the
+ * last; a set bit means that the slash is part of a name. */
 static void path_split(struct path *path, struct tree_node whole, bool is_flat,
                        uint32_t inner_slashes)
 {
@@ -563,8 +568,9 @@ static bool setting_fits(const struct form_rule *rule, const struct form_key *ke
     path_split(&path, whole, tree_is_flat(tree),
                shape_slashes_of_key(key->flags, key->key, key->key_len));
     if (!typed_read(tree, key, &string, &typed)) {
-        /* Force quotes only for a text that looks like a list. An unquoted word such as `no` stays
-         * unquoted. */
+        /* The text can only be a string. If it looks like a list, it must be quoted when the field
+         * is written to a file (FORM_AS_STRING). Other texts are written as usual, so an unquoted
+         * word such as `no` stays unquoted. */
         reading.type = text_begins(text, n, "[") ? FORM_AS_STRING : FORM_AS_USUAL;
         fits =
             !tree->is_out_of_memory && path_fits(walk, root, path, string, &reading.inner_slashes);
@@ -672,10 +678,11 @@ static enum form_kind store_ask(const struct form_rule *rule, const struct form_
     return rule->store_ask(rule, key, of_neighbours);
 }
 
-/* Decides between field and file for a value that is valid only as the field that the schema
- * declares. The value could still be a broken file with the name of that field, so look at the
- * stored version of the key. A stored field may happen to be a valid document, so the neighbouring
- * keys decide if the stored and the new value disagree. */
+/* Decides between field and file for a value that is valid as the field that the schema declares,
+ * but not as a document. The value could still be a broken file whose key has the name of that
+ * field. So look at the stored version of the key: if that is a field, so is the new value. A
+ * stored field may happen to look like a file, so the neighbouring keys decide if only one of the
+ * stored and the new value looks like a file. */
 static enum form_kind declared_kind_decide(const struct form_rule *rule, const struct form_key *key)
 {
     const enum form_kind own = store_ask(rule, key, false);
@@ -725,8 +732,9 @@ static enum form_kind kind_decide(const struct form_rule *rule, const struct for
     if (claim == CLAIM_VALUE || (whole == WHOLE_NOT && resembles_field(rule, key))) {
         return FORM_SETTING;
     }
-    /* A value that is valid neither as an object nor as a field counts as a field, so that it is
-     * rejected. As a file it could pass, if the schema has no `type`. */
+    /* A value that is valid neither as a document with an object at its root nor as a field counts
+     * as a field, so that it is rejected. As a file it could pass, because a schema without `type`
+     * accepts any value that is not an object. */
     return whole == WHOLE_NOT && !fits && *rule->suffix == '\0' ? FORM_SETTING : FORM_FILE;
 }
 

@@ -16,14 +16,15 @@
 #include "base/form/form.h"
 #include "base/form/marker.h"
 
-/* Whether a key is a file or a field. When the kinds of several keys are combined, the highest
- * value wins. */
+/* Whether a key is a file or a field. When the kinds of several keys are combined, FORM_SETTING
+ * wins over FORM_FILE, and FORM_FILE over FORM_UNKNOWN. */
 enum form_kind { FORM_UNKNOWN, FORM_FILE, FORM_SETTING };
 
 struct form_rule {
     enum form_syntax syntax;
-    struct form_schema *schema;  /* NULL if the rule demands only the format */
-    const char *prefix, *suffix; /* Select the keys of the rule; either may be empty */
+    struct form_schema *schema; /* NULL if the rule demands only the format */
+    /* The rule applies to keys with this prefix and suffix; either may be empty. */
+    const char *prefix, *suffix;
     /* Check as release 0.4 does, because a member of the cluster may still run that release. */
     bool is_former;
     bool takes_files; /* The client has declared that each value without format flags is a file */
@@ -39,8 +40,8 @@ struct form_rule {
 /* Returns the offset in the key at which a field's path begins, or SIZE_MAX if the key cannot be a
  * field of this rule. */
 size_t form_rule_folder(const struct form_rule *rule, const char *key, size_t key_len);
-/* A quick filter on the text of a schema, which needs no compilation. Returns false if the schema
- * names no field with this path. */
+/* A quick filter that searches the JSON text of a schema without compiling it. Returns false if the
+ * schema certainly names no field with this path, and true if it may name one. */
 bool form_rule_may_name(const char *schema, const char *path, size_t n);
 /* Returns whether the schema names the start of the key's path, so that the key may be a field.
  * Ignores the key's value and flags. */

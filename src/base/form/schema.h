@@ -1,4 +1,6 @@
-/* A compiled JSON Schema. compile.c makes it, and validate.c applies it. Private to this folder. */
+/* A compiled JSON Schema. compile.c makes it, and validate.c applies it. A struct spot is a node of
+ * a parsed tree together with its ancestors, and a struct walk is the state of one validation.
+ * Private to this folder. */
 #ifndef TIERKV_BASE_FORM_SCHEMA_H
 #define TIERKV_BASE_FORM_SCHEMA_H
 
@@ -20,7 +22,8 @@ struct clause {
         unsigned types;
         const struct numeral *number;
         const struct tree_node **sorted; /* The values of `enum`, sorted by walk_order() */
-        /* One for `pattern`, or one for each member of `patternProperties`. */
+        /* The compiled regular expressions: one for `pattern`, or one for each member of
+         * `patternProperties`. */
         const struct pattern **patterns;
     };
 };
@@ -29,8 +32,8 @@ struct schema {
     struct spot spot;
     struct clause *clauses; /* The list of the schema's keywords, in the order of KEYWORDS */
     bool has_format;
-    /* The compiler's state: the base URI, the link in the list of all schemas, and the mark of the
-     * search for cycles. */
+    /* Set during compilation: the base URI for resolving $ref, the next entry in the list of all
+     * subschemas, and how far the depth-first search for $ref cycles has got with this schema. */
     const char *base;
     struct schema *next;
     enum { SCHEMA_NEW, SCHEMA_ENTERED, SCHEMA_ENDS } search;

@@ -107,8 +107,9 @@ char *form_source_write(json_t *schema)
 {
     char *text = json_exact_dump(schema);
 
-    /* If the text is too large, drop the annotations. Drop `format` only in a second round, because
-     * it affects the result of oneOf. */
+    /* If the text is too large, drop the annotations. Drop `format` only in a second round: our
+     * validator never checks it, but lets a string match several branches of oneOf if they have a
+     * `format`. */
     for (int round = 0; round < 2 && text != NULL && strlen(text) > FORM_SOURCE_BYTES_MAX;
          round++) {
         struct dropping dropping = {json_object(), .keeps_format = round == 0};

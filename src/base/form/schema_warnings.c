@@ -103,8 +103,8 @@ static const char *why_ineffective(const struct form_schema *whole, const struct
 }
 
 /* Checks one keyword of a schema. Returns true if it deserves a warning, which is then stored in
- * the fault of the walk's tree. With `wants_mistake`, reports only probable mistakes. Without it,
- * reports only keywords that may be intended as annotations. */
+ * walk->tree->fault. With `wants_mistake`, reports only probable mistakes. Without it, reports only
+ * keywords that check nothing but may be intended as annotations. */
 static bool find_warning(struct walk *walk, const struct form_schema *whole,
                          const struct spot *member, bool wants_mistake)
 {
@@ -131,8 +131,8 @@ static bool find_warning(struct walk *walk, const struct form_schema *whole,
            !walk_fail(walk, member, "this unknown keyword checks nothing");
 }
 
-/* Calls `tell` for the warnings of one class in all subschemas. See find_warning() for
- * `wants_mistake`. */
+/* Calls `tell` for the warnings in all subschemas: with `wants_mistake` for probable mistakes, and
+ * otherwise for keywords that check nothing but may be intended as annotations. */
 static void report_warnings(const struct form_schema *schema, enum form_syntax syntax,
                             form_tell *tell, bool wants_mistake)
 {

@@ -45,8 +45,8 @@ const struct tree_node *shorthand_section(struct walk *walk, const struct clause
 
     for (size_t n = member->name_len < SECTION_BYTES_MAX ? member->name_len : SECTION_BYTES_MAX;
          n > 0; n--) {
-        /* A slash separates levels only in flat formats. In YAML it is part of a name, as in
-         * kubernetes.io/name. */
+        /* A slash separates levels only in the flat formats, .properties and .env. In YAML it is
+         * part of a name, as in kubernetes.io/name. */
         const bool parts =
             shorthand_parts_at(member, n) && (member->name[n] == '.' || tree_is_flat(walk->tree));
         const struct tree_node *section =

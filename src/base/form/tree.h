@@ -64,7 +64,8 @@ struct tree {
     struct form_fault *fault;
     bool is_out_of_memory;
     enum form_syntax syntax;
-    bool is_former;  /* Validate as release 0.4 does; see struct form_rule */
+    /* Validate as TierKV 0.4 does, because a member of the cluster may still run that release. */
+    bool is_former;
     form_tell *tell; /* Receives warnings about syntax that some parsers reject. May be NULL */
     /* The stack of values that have no parent yet. After parsing, it holds the root of each
      * document. */

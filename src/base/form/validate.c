@@ -12,6 +12,9 @@
  * - A dotted name such as server.port may stand for nested objects.
  * - An *overlay*, which is a document that Spring merges into another, may lack required
  *   properties.
+ *
+ * A "clause" is one keyword of a compiled schema. A "spot" is a node of a parsed tree together with
+ * its ancestors. A "walk" is the state of one validation; it counts the work in steps.
  */
 #include "base/form/nesting.h"
 #include "base/form/shorthand.h"
@@ -24,8 +27,9 @@
 /* Expands to the two arguments of "%.*s", and limits the text to SHOWN_BYTES_MAX bytes. */
 #define SHOWN(text, n) (int)((n) < SHOWN_BYTES_MAX ? (n) : SHOWN_BYTES_MAX), (text)
 
-/* The amount that a placeholder adds to walk->guesses. It exceeds the number of values in any
- * document, so one placeholder outweighs all ordinary guesses. */
+/* The amount that a placeholder adds to walk->guesses, by which oneOf prefers the branch with the
+ * fewest guesses. It exceeds the number of values in any document, so one placeholder outweighs all
+ * ordinary guesses. */
 #define PLACEHOLDER_GUESSES (UINT64_C(1) << 32)
 
 static bool fits(struct walk *walk, const struct schema *schema, const struct spot *spot);
@@ -304,8 +308,8 @@ static bool has_dotted_names(const struct walk *walk)
     return tree_may_be_of_spring(walk->tree) && (!walk->is_strict || walk->is_dotted);
 }
 
-/* Returns whether a member's name continues `name`, as server.port or server[0] continues `server`.
- */
+/* Returns whether the object has a member whose name is `name` followed by a separator or an index,
+ * such as server.port or server[0] for `server`. */
 static bool has_section(struct walk *walk, const struct tree_node *object,
                         const struct tree_node *name)
 {
@@ -441,9 +445,9 @@ static bool other_properties_fit(struct walk *walk, const struct schema *schema,
 {
     const struct clause *named = clause_find(schema, KEYWORD_PROPERTIES);
     const struct clause *matched = clause_find(schema, KEYWORD_PATTERN_PROPERTIES);
-    /* A name such as server.port counts as covered by the property `server` only if walk->is_dotted
-     * is set. That is normally not so in YAML, because most YAML parsers do not expand dotted
-     * names. */
+    /* A name such as server.port counts as covered by the property `server` only within an object
+     * that was built from dotted names (walk->is_dotted). An ordinary YAML mapping is no such
+     * object, because most YAML parsers do not expand dotted names. */
     const bool has_sections = named != NULL && walk->is_dotted;
 
     for (size_t i = 0; i < object->node->n; i++) {
@@ -529,7 +533,8 @@ static bool choice_fail(struct walk *walk, const struct clause *clause, const st
  *
  * For oneOf, only the matching branches with the fewest guesses count. So the untyped text 80
  * matches a branch for strings rather than a branch for numbers. We do not check `format`, so a
- * string may match additional branches that have this keyword.
+ * string may match branches that `format` would have excluded. Such extra matches do not violate
+ * oneOf.
  */
 static bool choice_fits(struct walk *walk, const struct clause *clause, const struct spot *spot)
 {
@@ -667,8 +672,9 @@ __attribute__((noinline)) static bool check_placeholder(struct walk *walk,
                                                         const struct spot *spot, bool *ret_fits)
 {
     struct tree_node value;
-    /* An error about the copy could not name an array index. So if the default of an array element
-     * is invalid, the caller reports the error of the literal text. */
+    /* The default is validated as a temporary node, `value`. That node lies outside any array, so
+     * an error about it could not name an array index. So if the default of an array element is
+     * invalid, return false, and the caller reports the error of the literal text. */
     const bool is_item = spot->parent != NULL && spot->parent->node->kind == TREE_ARRAY;
     const struct spot copy = {&value, is_item ? NULL : spot->parent};
 
@@ -681,7 +687,8 @@ __attribute__((noinline)) static bool check_placeholder(struct walk *walk,
         return true;
     }
     if (*value.text == '-') {
-        /* Skip the '-': the default of ${A:-1} is -1 for Spring, but 1 for a shell. */
+        /* Read the placeholder as a shell does, where ":-" introduces the default: that of ${A:-1}
+         * is 1. Spring's reading, -1, was tried above unless the format is .env. */
         value.also = tree_other_kind(++value.text, value.n - 1);
         value.n--;
     }

@@ -1,17 +1,18 @@
-/* Heuristics that guess whether a new key holds a single value or a whole configuration file.
- * rule.c uses them if the client, the schema and the stored keys leave that question open. Private
- * to this folder. */
+/* Heuristics that guess whether a new key holds a single value or a whole configuration file. A
+ * "rule" demands a format and a JSON Schema for a set of keys, and checks these two kinds
+ * differently. rule.c uses the heuristics if the client, the schema and the stored keys leave the
+ * kind open. Private to this folder. */
 #ifndef TIERKV_BASE_FORM_VALUE_HEURISTICS_H
 #define TIERKV_BASE_FORM_VALUE_HEURISTICS_H
 
 #include "base/form/rule.h"
 
-/* Returns whether the value looks like a single value: a JSON array, a PEM block, or one line that
- * does not begin like a document.
+/* Returns whether the key's text looks like a single value: a JSON array, a PEM block, or one line
+ * that does not begin like a document.
  *
- * If the rule has a suffix, returns true for a JSON array and for any single line of UTF-8, even if
- * it is empty or ends with a newline. Such a rule would not check the key at all if it counted as a
- * file.
+ * If the rule selects its files by a suffix, such as .yaml, returns true for a JSON array and for
+ * any single line of UTF-8, even if it is empty or ends with a newline. The test is this generous
+ * because the key lacks the suffix: counted as a file, it would not be checked at all.
  */
 bool plain_is_value(const struct form_rule *rule, const struct form_key *key);
 /* Returns whether the key looks like a file: its name has the format's extension, or its value is

@@ -1,5 +1,6 @@
-/* Helpers for validation: reports errors with their JSON pointer, and compares and sorts values
- * within the step limit. See walk.h. */
+/* Helpers for validation against a JSON Schema: reports errors with their JSON pointer, and
+ * compares and sorts values. A "walk" is one validation, which stops when its work exceeds a limit.
+ * A "spot" is a node together with its ancestors. See walk.h. */
 #include "base/form/walk.h"
 
 #include "base/form/numeral.h"
@@ -29,7 +30,7 @@ static bool pointer_write(const struct spot *spot, char *out, size_t size)
     out[begin] = '/';
     if (parent->kind == TREE_ARRAY) {
         /* Derive the index from the node's address. A temporary copy of an element lies outside the
-         * array, so its pointer ends at the array. */
+         * array and has no index, so its JSON pointer names only the array. */
         const size_t i = ((uintptr_t)node - (uintptr_t)parent->members) / sizeof(*node);
         if (i < parent->n) {
             n += (size_t)snprintf(out + n, size - n, "%zu", i);

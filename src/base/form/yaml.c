@@ -12,8 +12,9 @@
 
 /* Limits the total size of %TAG directives, because libyaml needs quadratic time for them. */
 #define DIRECTIVES_BYTES_MAX 1024
-/* Each this many bytes of a name count as one node against TREE_NODES_MAX. Aliases and merge keys
- * can repeat a long name cheaply, but each use must be compared again. */
+/* A mapping key counts against TREE_NODES_MAX as one extra node per NAME_NODE_BYTES of its length.
+ * Aliases and merge keys can repeat a long key in a few bytes of input, but each repetition costs
+ * time when the keys are sorted. */
 #define NAME_NODE_BYTES  256
 #define RADIX_DIGITS_MAX 256 /* The most digits that a hexadecimal or octal number may have */
 

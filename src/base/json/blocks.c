@@ -31,7 +31,8 @@ static char *write_escape(char *out, unsigned char c)
     return out;
 }
 
-/* Copies `n` bytes, and up to JSON_BLOCK_BEYOND more. */
+/* Copies `n` bytes in chunks of fixed size, so it may read and write up to JSON_BLOCK_BEYOND bytes
+ * too many. Returns out + n. */
 static char *blocks_copy(char *out, const unsigned char *bytes, size_t n)
 {
     size_t done = 0;

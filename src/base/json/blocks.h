@@ -5,7 +5,9 @@
 
 #include "base/byte_block.h"
 
-#define JSON_BLOCK_BEYOND 16 /* Bytes after a block that may be read and written */
+/* The functions may read this many bytes past the end of a block, and write this many past the end
+ * of their output. */
+#define JSON_BLOCK_BEYOND 16
 
 static inline uint64_t json_block_quotes(const unsigned char *block)
 {

@@ -35,7 +35,9 @@ struct edits {
     struct body_range text;
     struct edit *all, **table;
     size_t n, capacity; /* `capacity` is the length of both `all` and `table` */
-    char *names;        /* Each decoded name lies at the offset that it has in `text` */
+    /* Buffer for the unescaped names. Each name lies at the same offset as its escaped form in
+     * `text`. */
+    char *names;
 };
 
 /* Looks up a member of `parent` by name. Returns the link that points to its edit, or the NULL link
@@ -149,9 +151,11 @@ bool json_merge_check(struct body_range patch, struct body_error *ret_error)
 /* The white space around the name of a member. */
 struct layout {
     struct body_range newline; /* The line break before a member; empty if members share a line */
-    struct body_range indent;  /* The blanks after that line break, or else after the comma */
-    struct body_range step;    /* The blanks of one level of indentation */
-    unsigned steps;            /* How many times to write `step` after `indent` */
+    /* The blanks before the member's name: after `newline`, or after the comma if members share a
+     * line. */
+    struct body_range indent;
+    struct body_range step; /* The blanks of one level of indentation */
+    unsigned steps;         /* How many times to write `step` after `indent` */
     struct body_range colon;
 };
 
@@ -279,9 +283,9 @@ static void emit_new(struct splice *splice, const struct edit *edit, const struc
     }
 }
 
-/* Returns the edit for a member of the document, and marks it as met. Returns NULL if the patch
- * does not name the member. If the name was met before, records the duplicate in splice->twice and
- * returns NULL. */
+/* Returns the edit for a member of the document, and sets its `was_met`. Returns NULL if the patch
+ * does not name the member. If the document's object had this name already, records the duplicate
+ * in splice->twice and returns NULL. */
 static const struct edit *match_edit(struct splice *splice, const struct edit *parent,
                                      struct body_range name)
 {

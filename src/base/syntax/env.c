@@ -68,9 +68,10 @@ static size_t references_count(const char *value)
     return depth == 0 ? n : 0;
 }
 
-/* Records in the setting's shape whether its name keeps its letter case, and whether its value has
- * references. Sets a warning if a shell would expand the value. The range from `written` to `end`
- * is the value's source text, with any quotes. */
+/* Sets the bits in setting->shape that say how to write the setting back: whether its name keeps
+ * its letter case, and whether its value has references. Puts a warning into setting->loss if a
+ * shell would expand the value. The range from `written` to `end` is the value's source text, with
+ * any quotes. */
 static void shape_find(struct setting *setting, const char *written, const char *end)
 {
     const size_t n_active = count_expansions(written, end);

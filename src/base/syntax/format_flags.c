@@ -1,5 +1,6 @@
-/* Decodes the format flags in which `tierkv import` records the position, type and nesting of a
- * field. format_flags.h describes their layouts. */
+/* Decodes format flags. `tierkv import` stores each field of a configuration file as a key, and
+ * records the field's position ("place"), and its quoting and nesting ("shape"), in the key's
+ * 64-bit flags. format_flags.h describes the bit layouts. */
 #include "base/syntax/format_flags.h"
 
 #include "base/syntax/syntax.h"

@@ -12,8 +12,8 @@
 /* The *shape* of a setting is a set of bits that say how the setting was written in its file. These
  * bits are stored in a key's flags, so they must not change. */
 #define SHAPE_QUOTED 1u /* The value is a string that looks like another type, such as "1.10" */
-/* The value was unquoted in YAML, and quotes would change its meaning: no, ~, 0644. An array is
- * stored as JSON, in which a space after a string marks such an element. */
+/* The value was unquoted in YAML, and quotes would change its meaning: no, ~, 0644. If the value is
+ * an array, it is stored as JSON, with a space after each string that was unquoted in this way. */
 #define SHAPE_BARE       2u
 #define SHAPE_REFERENCES 4u /* In .env, $NAME and ${NAME} in the value refer to other variables */
 #define SHAPE_VARIABLE   8u /* The name is an environment variable that keeps its letter case */
@@ -57,8 +57,8 @@ struct setting *settings_add(struct settings *settings, const void *name, size_t
                              const void *value, size_t value_len);
 /* Like settings_add(), but copies all fields of `from`. */
 struct setting *settings_copy(struct settings *settings, const struct setting *from);
-/* Sorts the settings by name, in the order of keys, and then by line. Returns the first setting
- * that has the same name as its predecessor, or NULL if all names differ. */
+/* Sorts the settings bytewise by name, and then by line. Returns the first setting that has the
+ * same name as its predecessor, or NULL if all names differ. */
 const struct setting *settings_sort(struct settings *settings);
 /* Returns the setting with this name, or NULL. The list must be sorted. */
 const struct setting *settings_find(const struct settings *settings, const void *name,

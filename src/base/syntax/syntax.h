@@ -1,5 +1,5 @@
 /* The parsers ("readers") and writers of .env and .properties files, and helpers for all formats of
- * configuration files. No I/O. */
+ * configuration files. A "setting" is one name with its value. No I/O. */
 #ifndef TIERKV_BASE_SYNTAX_SYNTAX_H
 #define TIERKV_BASE_SYNTAX_SYNTAX_H
 
@@ -73,15 +73,16 @@ bool syntax_add(struct settings *settings, const struct text *name, const struct
  */
 size_t syntax_document(const char *name, size_t n);
 
-/* One entry in a writer's order of output: a name that covers `n` consecutive settings, starting at
- * `first`. */
+/* One entry in the list that a writer sorts to get its order of output. It stands for `n`
+ * consecutive settings from `first` on: a single setting, or all that are nested under one name. */
 struct turn {
     const struct setting *first;
     size_t n, document;
     uint32_t rank;
 };
 
-/* Sorts by document, then by rank, then by name. */
+/* Sorts the entries by the number of their document, then by `rank` (the position in the original
+ * file), then by name. */
 void syntax_turns_sort(struct turn *turns, size_t n);
 /* Returns the setting's sort key for output: its position in the original file. Settings with no
  * recorded position come last. */

@@ -36,9 +36,9 @@ bool syntax_fail_yaml(struct format_error *error, const yaml_parser_t *parser, c
                        parser->context, parser->context_mark.line + 1);
 }
 
-/* Checks the start of the scalar, or the text after a colon or a leading dash. YAML does not count
- * a no-break space as white space, so in these positions it silently changes the document's
- * structure. */
+/* Fails if an unquoted scalar has a leftover of pasting, such as a no-break space, at its start or
+ * after a leading dash, or has a no-break space after a colon. YAML does not count a no-break space
+ * as white space, so in these positions it silently changes the document's structure. */
 bool syntax_check_yaml_scalar(const char *text, size_t line, struct format_error *error)
 {
     const char *colon = strstr(text, ":" SYNTAX_NBSP);

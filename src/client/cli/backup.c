@@ -45,7 +45,8 @@ struct backup {
     /* The `n` bytes received so far of the file header or of the next part. */
     unsigned char *buffer;
     size_t n;
-    /* `fresh` means that the current request has delivered a valid header or part. */
+    /* `has_head`: the file header is known. `ended`: the empty part that ends the state has
+     * arrived. `fresh`: the current HTTP request has delivered a valid header or part. */
     bool has_head, ended, fresh;
     uint64_t waits_ms; /* Time at which the node first asked to wait; 0: never */
     /* Thread that verifies a copy of all written bytes; may be NULL. */
@@ -54,8 +55,9 @@ struct backup {
     struct backup_head head;
     uint32_t parts;
     uint64_t bytes, plain_bytes;
-    const char *fault; /* Error text if this side has aborted the download, otherwise NULL */
-    int cause;         /* errno if `fault` is a failed write, otherwise 0 */
+    /* Error text if this program, not the server, has aborted the download; otherwise NULL. */
+    const char *fault;
+    int cause; /* errno if `fault` is a failed write, otherwise 0 */
 };
 
 static int fault_report(const struct backup *backup)
@@ -191,8 +193,9 @@ static int part_write(void *context, unsigned char *bytes, size_t n)
     return good ? 0 : -1;
 }
 
-/* Converts a result of the packer to an exit code. Records a lack of memory in backup->fault;
- * part_write() has already recorded a write error. */
+/* Converts a result of a backup_packer function, which packs the appendix into parts, to an exit
+ * code. Records a lack of memory in backup->fault; part_write() has already recorded a write error.
+ */
 static int packer_result(struct backup *backup, int error)
 {
     if (error == BACKUP_PACKER_NO_MEMORY) {
@@ -201,8 +204,8 @@ static int packer_result(struct backup *backup, int error)
     return error == 0 ? CLI_OK : CLI_FAILED;
 }
 
-/* Sets *lease to 0 if that lease has ended, so that a restore does not omit its key. Returns an
- * exit code. */
+/* Sets *lease to 0 if that lease has ended, because a restore omits a key whose lease no longer
+ * exists. Returns an exit code. */
 static int clear_ended_lease(struct cli *cli, uint64_t *lease)
 {
     char *text = NULL;
@@ -416,8 +419,8 @@ static int backup_done(const struct backup *backup)
 static int backup_to_output(struct backup *backup)
 {
     backup->fd = STDOUT_FILENO;
-    /* Ask for damage of the history now, because a header on standard output cannot be corrected
-     * later. */
+    /* Ask the node before the download whether its history is damaged. The backup's header records
+     * that, and on standard output it cannot be corrected later. */
     backup->history_is_damaged = backup_options.history && history_is_damaged(backup->cli);
     if (backup_options.skip_damaged && (backup->beside = backup_check_beside_begin()) == NULL) {
         return cli_report_errno("the check of the backup");

@@ -1,6 +1,9 @@
-/* Verifies a backup as a restore would: each part, and each value against its digest.
+/* Verifies a backup as a restore would: each part (chunk) of the file against its checksum, and
+ * each value against its digest.
  *
- * The functions return an exit code. They report their failures, and name damaged and missing values on standard error. */
+ * The functions return an exit code. They report their failures, and name damaged and missing
+ * values on standard error.
+ */
 #ifndef TIERKV_CLIENT_CLI_BACKUP_CHECK_H
 #define TIERKV_CLIENT_CLI_BACKUP_CHECK_H
 
@@ -11,7 +14,7 @@
 int backup_check_run(const struct cli *cli, const char *path);
 
 /* Verifies a backup that was just written, from the current offset of `fd`. *ret_n_lost is the
- * number of lost values that the backup omits on purpose. */
+ * number of values that the backup omits on purpose, because the node had lost them to damage. */
 int backup_check_new(int fd, const char *path, uint64_t *ret_n_lost);
 
 /* These functions verify a backup on another thread while it is written, for output that cannot be

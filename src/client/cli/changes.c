@@ -46,15 +46,15 @@ static int changes_send(struct changes *changes, bool keeps)
     for (bool is_first = true;; is_first = false) {
         int status;
         if (changes->bytes > CHANGES_BYTES_MAX) {
-            /* Only a single large value can exceed this limit. */
+            /* Only a single large value can exceed CHANGES_BYTES_MAX. Send it with a plain PUT. */
             status = changes_put_alone(client, changes->operations, present, options,
                                        &changes->revision);
         } else {
             status = call_txn(client, changes->conditions, changes->n_conditions,
                               changes->operations, changes->n, options, &changes->revision);
         }
-        /* Retry at a rate limit if an earlier transaction was already written, so that the command
-         * does not stop halfway. */
+        /* If a quota's write rate refuses this transaction, and an earlier transaction was already
+         * written, pause and retry, so that the command does not stop halfway. */
         if (status != TIERKV_UNAVAILABLE || changes->total == 0 ||
             strcmp(client->code, "quota_exceeded") != 0) {
             return status;
@@ -73,8 +73,9 @@ int changes_finish(struct changes *changes)
         return CLI_OK;
     }
     /* A key that is written without a condition may have got a lease or TTL since it was read, so
-     * ask the server to keep those. Release 0.2 refuses that option. Then send again without it,
-     * unless a key is known to need it. */
+     * ask the server to keep the keys' leases and TTLs. Servers of release 0.2 refuse that option.
+     * Then send again without it, unless a key is known to have a lease or TTL that must be kept.
+     */
     const bool must_keep = changes->transients.n_kept > 0;
     const bool keeps = must_keep || changes->n_conditions < changes->n;
     int status = changes_send(changes, keeps);

@@ -16,7 +16,9 @@ struct changes {
     size_t n_conditions, n, bytes;
     size_t total; /* Number of changes that were written so far */
     uint64_t revision;
-    bool breaks_rule; /* A dry run has found a value that violates a rule */
+    /* A dry run has found a value that violates one of the cluster's rules, such as a required
+     * format. */
+    bool breaks_rule;
     /* The deletes must be sent before the puts, because otherwise a transaction would exceed a
      * quota. */
     bool deletes_first;
@@ -38,14 +40,16 @@ int changes_add(struct changes *changes, const struct tierkv_operation *operatio
 /* Sends the changes that are still queued. Returns an exit code. */
 int changes_finish(struct changes *changes);
 /* Sets one key with a plain PUT request. This is for large values, which would exceed the server's
- * limit as JSON. `options` are as for call_txn(). Returns 0 or a TIERKV_ code. */
+ * limit as JSON. `options` may have CALL_KEEPS (keep the key's lease and expiry) and CALL_DRY (a
+ * dry run). Returns 0 or a TIERKV_ code. */
 int changes_put_alone(struct tierkv_client *client, const struct tierkv_operation *operation,
                       const uint64_t *present, unsigned options, uint64_t *ret_revision);
 /* Reports that a transaction with these operations failed with the TIERKV_ code `status`, and names
  * the key at fault if it is known. Returns the exit code. */
 int changes_fail(const struct cli *cli, int status, const struct tierkv_operation *operations,
                  size_t n);
-/* Prints how many keys were changed, and how many were left out. */
+/* Prints how many keys were changed, and how many were skipped because they have a lease, a lock or
+ * a TTL. Returns an exit code. */
 int changes_report(const struct changes *changes);
 /* Frees the changes that are still queued, without sending them. */
 void changes_close(struct changes *changes);

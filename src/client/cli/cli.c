@@ -17,8 +17,8 @@ int cli_report(const struct cli *cli, int error)
 
     progress_clear();
     snprintf(what, sizeof(what), "%s", tierkv_strerror(error));
-    /* Not only keys can be missing. Take the noun from the server's code, such as no_such_lease or
-     * no_user. */
+    /* TIERKV_NOT_FOUND may also mean a missing lease, user or the like, not a key. Take the noun
+     * for the message from the server's error code, such as no_such_lease or no_user. */
     if (error == TIERKV_NOT_FOUND && strncmp(code, "no_such_", 8) == 0) {
         snprintf(what, sizeof(what), "no such %s", code + 8);
     } else if (error == TIERKV_NOT_FOUND && strncmp(code, "no_", 3) == 0) {

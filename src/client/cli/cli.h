@@ -45,11 +45,13 @@ struct cli {
     uint64_t timeout_ms, before, limit, revision, ttl_ms;
     bool json, help, version, force, keys, prefix, wait, follow, delete;
     bool dry_run, allow_empty, show_secrets;
-    /* transient.h explains the first two options, and dry_run.h explains --need-write. */
+    /* --keep-ttl: no key's expiry changes. --include-transient: keys with a lease, a lock or a TTL
+     * are not spared (see transient.h). --need-write: a dry run fails if the user may not write. */
     bool keep_ttl, include_transient, need_write;
     struct cli_item items[CLI_ITEMS_MAX];
     size_t n_items;
-    /* Makes input_compare() also report keys whose only change is that they lose their TTL. */
+    /* When a file is compared with the stored keys (input_compare()), also report keys whose only
+     * change is that they lose their TTL. */
     bool compares_ttls;
     bool was_unchecked; /* The cluster's access control was off before this command */
     enum tierkv_level level;
@@ -59,7 +61,9 @@ struct cli {
      * it. */
     char *secret;
     struct tierkv_client *client;
-    struct json_t *rules; /* Cache of the cluster's rules: see rules/rulebook.h */
+    /* The cluster's rules (formats, schemas and quotas for key prefixes), cached after the first
+     * request for them. See rules/rulebook.h. */
+    struct json_t *rules;
     bool has_asked_rules;
 };
 
@@ -171,8 +175,9 @@ int cli_run_watch(struct cli *cli, char **arguments, int n);
 int cli_run_whoami(struct cli *cli, char **arguments, int n);
 int cli_run_complete(struct cli *cli, char **arguments, int n);
 
-/* Returns a copy of the prefix, with a slash added if it ends with a letter or digit. So "app" does
- * not match "apple/". The caller must free() the result. Returns NULL if out of memory. */
+/* Returns a copy of the prefix, with a slash added unless it is empty or ends with punctuation. So
+ * "app" does not match "apple/". The caller must free() the result. Returns NULL if out of memory.
+ */
 char *cli_folder(const char *prefix);
 
 /* Prints "out of memory" on standard error. Returns CLI_FAILED. */

@@ -22,7 +22,7 @@
 struct place {
     const char *word;
     size_t kept; /* Number of leading bytes of `word` that the shell does not replace */
-    char quote;  /* The quote character that is open after those bytes; 0: none */
+    char quote;  /* The quote character that is still open after the first `kept` bytes; 0: none */
 };
 
 static bool begins(const char *text, const char *with)
