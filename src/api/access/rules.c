@@ -1,4 +1,9 @@
-/* The endpoints of /rules, which list, read, set and delete the rules for key prefixes. */
+/* The endpoints of /rules, which list, read, set and delete the rules for key prefixes.
+ *
+ * A rule sets a format, quotas or a write rate for the keys with its prefix, or marks them as
+ * secret. A call (struct kv_call) is one operation of the key-value core. A runner executes a call
+ * for a request, and then invokes a callback.
+ */
 #include "api/access/rules.h"
 
 #include "api/access/form.h"
@@ -63,9 +68,9 @@ static bool may_use(h2o_req_t *req, struct loop *loop, const char *prefix, size_
                           &scope);
 }
 
-/* Whether the caller may see the rule: it must be allowed to read or write some key with the rule's
- * prefix. A secret rule also covers the rollout candidates under .rollout/PREFIX, so a right on
- * those keys is enough too. */
+/* Whether the caller may see the rule: the caller must be allowed to read or write some key with
+ * the rule's prefix. A rule that marks keys as secret also covers .rollout/PREFIX, where a gradual
+ * rollout stores their new values. So a right on those keys is enough too. */
 static bool is_visible(h2o_req_t *req, struct loop *loop, const struct rule *rule)
 {
     char staged[FORM_STAGE_BYTES + RULE_PREFIX_BYTES_MAX];
@@ -276,8 +281,8 @@ static struct changing *changing_new(const struct write_request *write,
     return changing;
 }
 
-/* Continues a PUT after the check of its schema. The caller's right is checked again, because the
- * request has waited. */
+/* Continues a PUT after the check of its schema. The caller's right is checked again, because it
+ * may have been revoked meanwhile. */
 static void schema_checked(struct request *request, enum form_result result,
                            const struct form_fault *fault)
 {

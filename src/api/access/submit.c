@@ -1,6 +1,10 @@
 /* Submits a change of users and roles to the cluster, and sends the response. Two kinds of change
  * need a step before that: a new password is hashed, and a token that is to be removed is looked up
- * by its id. The caller's rights are checked again after either step. */
+ * by its id. The caller's rights are checked again after either step.
+ *
+ * A call (struct kv_call) is one operation of the key-value core. A runner executes a call for a
+ * request, and then invokes a callback.
+ */
 #include "api/access/submit.h"
 
 #include "front/http/call_error.h"
@@ -90,8 +94,8 @@ static void change_submit(struct changing *changing)
     runner_run(runner);
 }
 
-/* Checks the caller's rights again after the request has waited. Returns false if it has sent an
- * error response. */
+/* Checks the caller's rights again, because they may have been revoked during the hashing or the
+ * token lookup. Returns false if it has sent an error response. */
 static bool is_still_permitted(struct changing *changing)
 {
     struct runner *runner = &changing->runner;

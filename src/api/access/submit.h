@@ -8,7 +8,9 @@
 /* A change to submit. All its pointers must stay valid until the request ends. */
 struct submission {
     struct grants_change change;
-    unsigned rights;      /* The rights that the caller must still have after a wait */
+    /* The rights that are checked again after the password is hashed, or before the token is looked
+     * up. */
+    unsigned rights;
     h2o_iovec_t password; /* A new password, whose hash goes into the change; or empty */
     const char *secret;   /* The secret of a new token, for the response; or NULL */
     /* This node generated `secret`, so a retry of the request cannot return the same secret. */

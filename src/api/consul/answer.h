@@ -23,8 +23,8 @@ void answer_bool(h2o_req_t *req, struct loop *loop, bool value);
 /* Adds the X-Consul-* headers that the response to every read has. Index 0 is sent as 1, because
  * clients treat 0 as an error. */
 void answer_add_index(h2o_req_t *req, struct loop *loop, uint64_t index);
-/* Adds the header which says that the caller's rights may hide some results. The call must not
- * depend on whether results were in fact hidden, or the header would reveal that they exist. */
+/* Adds the header which says that results may be missing because the client may not read them. Add
+ * it whether or not results were in fact omitted, or the header would reveal that they exist. */
 void answer_add_filtered(h2o_req_t *req);
 /* Sends 200 with a JSON body. Takes ownership of json->bytes. */
 void answer_json(h2o_req_t *req, struct loop *loop, struct text *json);

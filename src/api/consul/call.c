@@ -1,5 +1,9 @@
 /* Connects Consul's endpoints to the key-value core: creates and runs a kv_call for a request, and
- * turns its error or result into a response. */
+ * turns its error or result into a response.
+ *
+ * A kv_call is one operation of the core. A blocking query is Consul's long poll: it waits for a
+ * change after the revision ("index") that the client sends.
+ */
 #include "api/consul/call.h"
 
 #include "api/consul/answer.h"
@@ -35,11 +39,14 @@ void *consul_call_new(h2o_req_t *req, struct loop *loop, const struct query_read
     return runner;
 }
 
-/* The wait sets `widens` for the sake of Spring's client. Consul ends a blocking query on an empty
- * prefix as soon as any key is newer than the index. Spring relies on that: it polls its folders in
- * turn, and never updates the index of an empty folder. Here only keys in the parent folder end
- * such a query, and at most once a second. That limits the wake-ups of clients that do update their
- * index. */
+/* Runs the call, as a blocking query if the client has sent an index.
+ *
+ * `widens` lets a change in the parent folder end a query on a prefix that has no keys. Spring's
+ * client needs that: it polls its folders in turn, and never updates the index of an empty folder.
+ * Consul ends such a query as soon as any key is newer than the index. Here only keys in the parent
+ * folder do so, and at most once a second. That limits the wake-ups of clients that do update their
+ * index.
+ */
 void consul_call_run(struct runner *runner, const struct query_read *options, h2o_iovec_t key,
                      bool is_prefix)
 {

@@ -1,5 +1,10 @@
 /* Runs calls of the key-value core (core/kv/kv.h) for Consul's endpoints. Runs on the event loop's
- * thread. */
+ * thread.
+ *
+ * A call (struct kv_call) is one operation of the key-value core. A runner executes a call for a
+ * request, and then invokes a callback. The read level (stale, default or consistent) says how
+ * current the data must be.
+ */
 #ifndef TIERKV_API_CONSUL_CALL_H
 #define TIERKV_API_CONSUL_CALL_H
 

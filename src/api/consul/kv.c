@@ -63,7 +63,8 @@ static void found(struct runner *runner)
         return;
     }
     h2o_req_t *req = request_take(runner->request);
-    /* The index of an existing key is its own revision, because clients pass it to ?cas later. */
+    /* For an existing key, X-Consul-Index is the revision of the key's last change, because clients
+     * pass that number to ?cas later. */
     answer_add_index(req, loop,
                      call->is_over    ? get->index
                      : record != NULL ? tiers_record_meta(record)->mod_revision

@@ -1,8 +1,9 @@
 /* Lists keys for Consul's GET /v1/kv/PREFIX?recurse and ?keys.
  *
- * A long list is read in parts. If the parts cannot be brought to one revision, the response
- * carries the index of the first part. The client's next blocking query then returns any change
- * that the list has missed.
+ * A long list is read in parts, and keys may change meanwhile. If the list cannot be made
+ * consistent with a single revision, X-Consul-Index is the revision at which the first part was
+ * read. The client's next blocking query (long poll) then returns any change that the list has
+ * missed.
  */
 #include "api/consul/answer.h"
 #include "api/consul/call.h"

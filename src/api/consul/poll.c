@@ -1,5 +1,6 @@
-/* The steps that blocking queries of the catalog and of sessions share: wait until this node is up
- * to date, compare the client's index with its revision, and call the endpoint's `read`. */
+/* The logic that blocking queries (long polls) of the service catalog and of sessions share: wait
+ * until this node is up to date, compare the client's index with this node's revision, and call the
+ * endpoint's `read`. The index is the last revision that the client has seen. */
 #include "api/consul/poll.h"
 
 #include "api/consul/answer.h"
@@ -17,8 +18,8 @@ void poll_end(h2o_req_t *req, struct loop *loop, struct poll *poll)
     poll_ask(req, loop, poll);
 }
 
-/* Runs once this node's state satisfies the read level. Handles a client whose index is ahead of
- * this node, and calls poll->read. */
+/* Runs once this node's state is as current as the client demands. Handles a client whose index is
+ * ahead of this node, and calls poll->read. */
 static void caught_up(struct runner *runner)
 {
     struct poll *poll = runner->call.context;

@@ -6,6 +6,8 @@
  *
  * Any node can respond. Unless the read is stale, the node first asks the leader how much of the
  * log it must apply. Runs on the event loop's thread.
+ *
+ * The read level (stale, default or consistent) says how current this node's state must be.
  */
 #ifndef TIERKV_API_CONSUL_POLL_H
 #define TIERKV_API_CONSUL_POLL_H

@@ -19,7 +19,8 @@ struct query_read {
     enum uri_level level;
     uint64_t stale_ms_max; /* The maximum age of the state for a stale read; 0: no limit */
     uint64_t index;        /* Wait for a change after this revision; 0: do not wait */
-    /* The timeout of the wait, with random jitter so that clients do not all return at once. */
+    /* The timeout of the wait, with random jitter so that the waits of many clients do not end
+     * together. */
     uint64_t wait_ms;
 };
 

@@ -3,6 +3,10 @@
  * A session is stored as a lease. Without a renewal it lasts twice its TTL, as in Consul, and
  * clients rely on that. The lease's `kind` string holds the session's properties as JSON fields.
  * state/machine/session.h describes what happens to the keys of a session that ends.
+ *
+ * A blocking query, or poll, is a read that waits for a change after the revision ("index") that
+ * the client sends. A call (struct kv_call) is one operation of the key-value core. A runner
+ * executes a call for a request, and then invokes a callback.
  */
 #include "api/consul/session.h"
 
@@ -52,7 +56,8 @@ static void session_write(struct text *json, const struct kv_lease *lease)
 
 /* The state of a request about sessions. Allocated in the request's pool. */
 struct session {
-    struct poll poll; /* Must be first: the call's context is used as either struct */
+    /* Must be first: call.context is cast both to struct poll and to struct session. */
+    struct poll poll;
     struct loop *loop;
     uint64_t lease;
     const char *id; /* The session id or node name from the path */
@@ -68,8 +73,9 @@ static void session_disposed(void *pointer)
     free(((struct session *)pointer)->node.bytes);
 }
 
-/* Runs the prepared call, and then `done`. Reads use this node's local state, because the poll or
- * an earlier write has already brought it up to date. */
+/* Runs the prepared call, and then `done`. A read uses this node's local state without asking the
+ * leader: where necessary, the poll or an earlier write has already brought that state up to date.
+ */
 static void run(struct runner *runner, runner_done *done)
 {
     runner->call.freshness = (struct kv_freshness){.level = KV_STALE};
@@ -163,8 +169,8 @@ static void found(struct runner *runner)
     const struct session *session = runner->call.context;
     const struct kv_lease *lease = &runner->call.lease;
     const uint64_t changed = lease->exists ? lease->revision : session->stamp;
-    /* A restore can bring back a session that the client has seen end. So every session counts as
-     * changed at `first`, the revision before which this node knows no changes. */
+    /* Restoring a backup can bring back a session that the client has seen end. So every session
+     * counts as changed at `first`, the revision at which this node's record of changes begins. */
     const uint64_t first = naming_registry_first(runner->loop->server->options.naming);
 
     if (!consul_call_failed(runner) &&

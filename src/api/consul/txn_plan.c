@@ -34,7 +34,7 @@ struct txn_key {
      * changes nothing. */
     bool is_hidden;
     bool is_written, is_asked; /* Whether any operation writes the key, or gets it */
-    struct kv_read *read;      /* NULL: it is not read */
+    struct kv_read *read;      /* The key as read from the store; NULL if the key is not read */
     struct kv_row now;         /* The key's state after the operations so far */
 };
 
@@ -294,9 +294,10 @@ static bool request_reads(struct kv_call *call)
     struct txn_state *state = call->context;
 
     for (struct txn_key *key = state->keys; key < state->keys + state->n_keys; key++) {
-        /* The core keeps a read with `is_shown` exact, and without a history it does that with a
-         * guard. So a key that must stay unguarded gets the flag only if the history is in use
-         * (`is_contended`). */
+        /* `is_shown` asks the core to return the key exactly as it was when the transaction
+         * committed. Under contention (`is_contended`) the core uses the history for that;
+         * otherwise it adds a guard. So a key that must stay unguarded gets the flag only under
+         * contention. */
         const bool is_shown = call->txn.is_contended ? !key->is_hidden : !is_unguarded(call, key);
         key->read = NULL;
         if (key->is_hidden && key->need == NEEDS_NOTHING) {
@@ -341,7 +342,8 @@ static enum kv_error decide(struct kv_call *call)
         const struct txn_op *op = &state->body.ops[i];
         call->txn.writes |= op->writes && !state->has_failed;
     }
-    /* A lock writes the value, so a key that holds data needs RIGHT_WRITE, too. */
+    /* Locking a key overwrites its value. So locking an existing key that has never been locked
+     * needs RIGHT_WRITE, too. */
     for (const struct txn_op *op = state->body.ops; op < state->body.ops + state->body.n; op++) {
         if (op->verb != TXN_LOCK) {
             continue;

@@ -1,6 +1,6 @@
-/* Runs the operations of a Consul transaction through kv_txn(), as a plan in the sense of
- * core/kv/txn.h. The operations run in order, and each sees the changes of the earlier ones. Does
- * no I/O. */
+/* Runs the operations of a Consul transaction through kv_txn(), as a plan: a set of callbacks that
+ * check rights, decide what to write, build the command and collect the results. The operations run
+ * in order, and each sees the changes of the earlier ones. Does no I/O. */
 #ifndef TIERKV_API_CONSUL_TXN_PLAN_H
 #define TIERKV_API_CONSUL_TXN_PLAN_H
 
@@ -25,8 +25,9 @@ struct txn_state {
     /* A key that the caller tries to lock, although the key holds data that the caller may not
      * overwrite; or NULL. */
     const struct kv_span *refused;
-    /* Set while the results are collected. The rows may have been updated since the decision, so
-     * the operations repeat their earlier outcome without checking their conditions again. */
+    /* Set during the second pass over the operations, which collects their results. The keys that
+     * were read may have been updated since the first pass. So each operation writes or not as the
+     * first pass decided, without checking its condition again. */
     bool is_answering;
 };
 

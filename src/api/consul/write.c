@@ -10,6 +10,10 @@
  * guessed the value.
  *
  * The state machine checks ?cas and locks when it applies the write, so their results are final.
+ *
+ * A plan is the set of callbacks permit(), decide(), command() and answer(). A call (struct
+ * kv_call) is one operation of the key-value core. A runner executes a call for a request, and then
+ * invokes a callback.
  */
 #include "api/consul/answer.h"
 #include "api/consul/call.h"
@@ -67,8 +71,8 @@ static enum kv_error permit(struct kv_call *call)
     return KV_OK;
 }
 
-/* Whether a caller with only RIGHT_LOCK tries to lock a key that holds data. That is denied,
- * because a lock overwrites the value. */
+/* Whether a caller without RIGHT_WRITE tries to lock a key that holds plain data: the key exists,
+ * and has never been locked. That is denied, because locking overwrites the value. */
 static bool lock_overwrites_data(const struct put *put)
 {
     const struct kv_row row = put->only_locks ? kv_read_row(put->read) : (struct kv_row){0};
@@ -107,9 +111,9 @@ static enum kv_error decide(struct kv_call *call)
                         (!put->has_cas || put->cas == row.mod_revision) &&
                         (!locks || (row.claims.holder == change->lease && call->conflicts == 0));
     }
-    /* A lock needs a command even if its holder changes nothing, because only the state machine
-     * knows whether the session is still alive. That command has only guards, so it wakes no
-     * blocking query. */
+    /* ?acquire needs a Raft command even if the session already holds the lock and the value is
+     * unchanged, because only the state machine knows whether the session is still alive. That
+     * command has only guards, so it wakes no blocking query. */
     txn->writes = !lock_overwrites_data(put) && (locks || !put->is_equal);
     txn->is_final = put->has_cas;
     /* While a member runs release 0.1, fall back to a plain put. It would drop the key's lease, but
@@ -163,7 +167,8 @@ static void session_refuse(struct runner *runner)
 }
 
 /* Responds to an acquire that failed because the key is locked or in its lock delay. If the session
- * has also ended, reports that instead of false, so that the client creates a new session. */
+ * has also ended, reports that instead of false, so that the client creates a new session. The lock
+ * delay is the time after a holder's session has ended in which nobody may lock the key. */
 static void session_found(struct runner *runner)
 {
     if (runner->call.error == KV_OK && !runner->call.lease.exists) {

@@ -1,5 +1,8 @@
 /* etcd's Auth service: logins, and reading and changing users and roles. All APIs share the same
- * users and roles, which the code calls `grants`. */
+ * users and roles, which the code calls `grants`.
+ *
+ * A single grant (struct grant) gives a role some rights on a range of keys.
+ */
 #include "api/etcd/auth.h"
 
 #include "front/loop/newcomer.h"

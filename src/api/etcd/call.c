@@ -194,8 +194,9 @@ struct etcd_header etcd_header_of(struct loop *loop, uint64_t revision)
 
 /* ---- Keys ---- */
 
-/* Only the memory budget limits the size of a response, here and in etcd_call_txn(). The server
- * must not shorten a page, because clients treat a short page as the last one. */
+/* Prepares the call for etcd's Range. Only the memory budget limits the size of a response, here
+ * and in etcd_call_txn(). The server must not stop before the request's `limit` of keys, because
+ * clients would take that for the end of the range. */
 void etcd_call_range(struct kv_call *call, const struct kv_range *request,
                      void (*encode)(struct text *text, const struct kv_row *row, bool is_first))
 {
@@ -260,8 +261,8 @@ static enum kv_step ttl_refuse(struct kv_call *call)
     return etcd_call_fail(call, ETCD_LEASE_TTL_TOO_LARGE);
 }
 
-/* Raises a short TTL to one and a half election timeouts, so that the lease survives an election.
- */
+/* Prepares the call for LeaseGrant. Raises a short TTL to one and a half election timeouts, so that
+ * the lease survives an election. */
 void etcd_call_lease_grant(struct kv_call *call, int64_t ttl, int64_t id)
 {
     const int64_t election =
@@ -282,7 +283,8 @@ void etcd_call_lease_time_to_live(struct kv_call *call, int64_t id, bool keys)
     kv_lease_look(call, (uint64_t)id, keys ? SIZE_MAX : 0, false);
 }
 
-/* The renewal of an expired lease gets TTL 0, by which clients learn that the lease has ended. */
+/* Builds the response to a lease request. The renewal of an expired lease gets TTL 0, by which
+ * clients learn that the lease has ended. */
 struct etcd_lease_answer etcd_lease_of(const struct kv_call *call, bool is_look)
 {
     const struct kv_lease *lease = &call->lease;

@@ -1,5 +1,9 @@
 /* Turns etcd's requests into calls of the key-value core (core/kv/kv.h), and maps their errors to
- * etcd's. Serves both gRPC and the JSON gateway. Runs on the event loop's thread. */
+ * etcd's. Serves both gRPC and the JSON gateway. Runs on the event loop's thread.
+ *
+ * A call (struct kv_call) is one asynchronous operation of the key-value core. It runs as a chain
+ * of step functions, each of which returns an enum kv_step that says how to continue.
+ */
 #ifndef TIERKV_API_ETCD_CALL_H
 #define TIERKV_API_ETCD_CALL_H
 

@@ -83,8 +83,8 @@ static struct kv_bytes url_make(const struct kv_call *call, enum tls_side side, 
     return (struct kv_bytes){url, strlen(url)};
 }
 
-/* If the call has removed or promoted a member, the list is adjusted to show that, because a
- * follower may not have applied the change yet. */
+/* Lists the members for a response. If this request has removed or promoted a member, the list is
+ * adjusted to show that, because a follower may not have applied the change yet. */
 void cluster_members(const struct kv_call *call, struct cluster_members *ret_members)
 {
     const struct member_change *change = call->context;

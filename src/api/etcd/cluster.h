@@ -1,5 +1,9 @@
 /* The node's status, the list of members, and membership changes, for etcd's API over both gRPC and
- * JSON. Runs on the event loop's thread. */
+ * JSON. Runs on the event loop's thread.
+ *
+ * A call (struct kv_call) is one operation of the key-value core. A runner executes a call for a
+ * request, and then invokes a callback.
+ */
 #ifndef TIERKV_API_ETCD_CLUSTER_H
 #define TIERKV_API_ETCD_CLUSTER_H
 

@@ -8,6 +8,9 @@
  *
  * The call fails if the candidate's key has disappeared, for example with its lease. If the client
  * disconnects while it waits, its key is deleted.
+ *
+ * Here "leader" means the winning candidate, not Raft's leader. The method Leader returns that
+ * candidate, and Observe streams its changes.
  */
 #include "api/etcd/election.h"
 

@@ -1,6 +1,9 @@
 /* etcd's Lock and Election services. A candidate puts the key NAME/LEASE with its lease, and leads
  * once no key below NAME/ is older. A lock is an election without values. Clients that implement
- * this protocol themselves, such as etcdctl, take part in the same elections. */
+ * this protocol themselves, such as etcdctl, take part in the same elections.
+ *
+ * A call (struct kv_call) is one asynchronous operation of the key-value core.
+ */
 #ifndef TIERKV_API_ETCD_ELECTION_H
 #define TIERKV_API_ETCD_ELECTION_H
 

@@ -2,6 +2,8 @@
  *
  * Failures: the server itself answers a request that waits too long, or for which it has no
  * capacity. Those responses are written by etcd_answer_error().
+ *
+ * A call (struct kv_call) is one asynchronous operation of the key-value core.
  */
 #include "api/etcd/json_endpoint.h"
 
@@ -77,8 +79,8 @@ static void send_stream(h2o_req_t *req, const struct text *text)
     h2o_send(req, &piece, 1, H2O_SEND_STATE_FINAL);
 }
 
-/* Sends run->out as a 200 response. The keys of a range are in a separate blob, which is inserted
- * after the first `head_bytes` of run->out. */
+/* Sends run->out as a 200 response. The keys of a Range response are already encoded in a separate
+ * buffer, call->page.blob, which is inserted after the first `head_bytes` of run->out. */
 static void answer_send(struct run *run, size_t head_bytes)
 {
     struct kv_call *call = &run->runner.call;

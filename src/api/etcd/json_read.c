@@ -291,8 +291,9 @@ static void field_read(struct json_reader *reader, const json_t *json,
     }
 }
 
-/* Reads the message's protobuf oneof. With CHOICE_GIVEN, another field has already selected the
- * alternative. Otherwise the first alternative that is present as a JSON object is used. */
+/* Reads the message's protobuf oneof. With CHOICE_GIVEN, an enum field of the message, such as a
+ * comparison's `target`, says which alternative to read. Otherwise the first alternative that is
+ * present as a JSON object is used. */
 static void choice_read(struct json_reader *reader, const struct etcd_message *type,
                         const json_t *json, char *object)
 {

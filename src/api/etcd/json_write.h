@@ -16,8 +16,9 @@ void json_write(struct text *text, const struct etcd_message *type, const void *
 void json_write_result(struct text *text, const struct etcd_header *header,
                        const struct etcd_message *type, const void *object);
 void json_write_kv(struct text *text, const char *name, const struct kv_row *kv);
-/* Appends one row of a range to the array "kvs", as the callback for kv_list.encode. The first row
- * is preceded by ,"kvs":[ and the caller must close the array. */
+/* Appends one key with its value and metadata to the array "kvs" of a Range response. This is a
+ * callback for kv_list.encode. For the first key it also opens the array, which the caller must
+ * close. */
 void json_write_listed(struct text *text, const struct kv_row *row, bool is_first);
 
 /* Writes an error as a complete JSON object. Some fields are redundant, because older and newer

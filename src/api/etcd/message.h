@@ -36,7 +36,7 @@
     X(ETCD_RANGE_CHANGES, 8,                                                                       \
       "etcdserver: the answer is too large to read during writes without a history "               \
       "(history-bytes): set a limit, or a lower one")                                              \
-    /* Keep "larger than max": it makes tierkv import retry with a smaller page */                 \
+    /* Keep "larger than max" below: it makes `tierkv import` retry with fewer keys */             \
     X(ETCD_NO_ROOM, 8,                                                                             \
       "etcdserver: the answer is too large for the memory of this member (buffers-bytes-max): "    \
       "set a limit, or a lower one, or raise that setting (answer larger than max)")               \

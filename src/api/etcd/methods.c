@@ -1,6 +1,10 @@
 /* The table of all etcd methods, for both gRPC and JSON, and their adapters. A *_begin() function
  * starts a call of the core, and *_result() returns the struct of its response. An *_answer()
- * function responds at once. */
+ * function responds at once.
+ *
+ * A call (struct kv_call) is one asynchronous operation of the key-value core. A row is a key with
+ * its value and metadata.
+ */
 #include "api/etcd/methods.h"
 
 #include "api/etcd/auth.h"

@@ -1,4 +1,9 @@
-/* The methods of etcd's services, in one table for gRPC (rpc.h) and JSON (etcd.h). Runs on the loop's thread. */
+/* The methods of etcd's services, in one table for gRPC (rpc.h) and JSON (etcd.h). Runs on the
+ * loop's thread.
+ *
+ * A call (struct kv_call) is one asynchronous operation of the key-value core. A row is a key with
+ * its value and metadata.
+ */
 #ifndef TIERKV_API_ETCD_METHODS_H
 #define TIERKV_API_ETCD_METHODS_H
 
@@ -26,18 +31,21 @@ struct etcd_answer {
 
 /* A decoded request, as passed to etcd_method.begin. */
 struct etcd_asked {
-    int verb; /* Copied from etcd_method.verb */
+    /* Selects the operation, such as KV_PUT, if several methods share one `begin` function. Copied
+     * from etcd_method.verb. */
+    int verb;
     /* Encodes one row of a Range response in the client's protocol, JSON or protobuf. */
     void (*encode)(struct text *text, const struct kv_row *row, bool is_first);
     union etcd_request request;
 };
 
 struct etcd_method {
-    /* Must be first. Its path is NULL if the method is not served over gRPC. */
+    /* The method's gRPC path and handlers. The path is NULL if the method is not served over gRPC.
+     * Must be first, because rpc.c casts it to this struct. */
     struct grpc_method rpc;
     size_t path_length;
-    /* The JSON gateway's path after /v3/, where * matches any rest. NULL if the method is not
-     * served as JSON. */
+    /* The JSON gateway's path after /v3/, where a trailing * is a wildcard. NULL if the method is
+     * not served as JSON. */
     const char *route;
     const struct etcd_message *request, *response; /* NULL: the message has no fields */
     int verb;

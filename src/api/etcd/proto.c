@@ -107,8 +107,9 @@ void proto_put_bytes(struct text *text, unsigned field, struct kv_bytes bytes)
     }
 }
 
-/* Reserves one byte for the length, because most nested messages are shorter than 128 bytes.
- * proto_end() moves a longer message to make room. */
+/* Starts a nested message, and returns the offset of its content. Reserves one byte for the length,
+ * because most nested messages are shorter than 128 bytes. proto_end() moves a longer message to
+ * make room. */
 size_t proto_begin(struct text *text, unsigned field)
 {
     char head[VARINT_BYTES_MAX + 1];

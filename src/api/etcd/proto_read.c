@@ -182,7 +182,8 @@ static void fields_read(struct proto_reader *reader, const struct etcd_message *
     if (chosen != NULL && chosen->number == etcd_chosen(type, object)) {
         value_read(reader, chosen, &choice, object);
     } else if (type->choice.rule == CHOICE_REQUIRED) {
-        fail(reader, ETCD_KEY_NOT_FOUND); /* etcd returns this error for an empty operation */
+        /* A transaction's operation has no request. etcd reports that as "key not found", too. */
+        fail(reader, ETCD_KEY_NOT_FOUND);
     }
 }
 

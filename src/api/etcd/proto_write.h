@@ -1,5 +1,8 @@
 /* Encodes etcd's responses as protobuf. Each function appends fields to the message in `text`.
- * Callers write the response header first. No I/O. */
+ * Callers write the response header first. No I/O.
+ *
+ * A row (struct kv_row) is a key with its value and metadata.
+ */
 #ifndef TIERKV_API_ETCD_PROTO_WRITE_H
 #define TIERKV_API_ETCD_PROTO_WRITE_H
 

@@ -1,12 +1,12 @@
-/* The right that each path and each gRPC method of etcd's API needs: see http/route.h. Rights on
- * individual keys are checked later, by src/core/kv. */
+/* The route tables of etcd's API, which give the rights that each JSON path and each gRPC method
+ * needs. Rights on individual keys are checked later, by src/core/kv. */
 #ifndef TIERKV_API_ETCD_RIGHTS_H
 #define TIERKV_API_ETCD_RIGHTS_H
 
 #include "front/http/authenticate.h"
 
-/* The rights for calls that any known caller may use. Every authenticated caller has at least one
- * of them. So has the user "anonymous", if it has any right on keys. */
+/* The rights of a method that any known caller may use. One of these rights is enough, and every
+ * authenticated caller has one. The user "anonymous" qualifies if it has any right on keys. */
 #define RIGHTS_ANY (RIGHT_SELF | RIGHT_MONITOR | RIGHTS_ON_KEYS)
 
 /* The route tables: etcd_rights for JSON and WebSocket, and etcd_rpc_rights for gRPC. */

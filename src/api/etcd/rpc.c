@@ -92,8 +92,8 @@ void rpc_call_sent(struct grpc_call *call)
     }
 }
 
-/* Encodes the response's fields after the header. A large response goes into a blob, so that it
- * counts in the memory budget until it has been sent. */
+/* Encodes the response's fields after the header. A large response goes into a blob, a
+ * reference-counted buffer that counts in the memory budget until it has been sent. */
 static void fields_write(struct rpc *rpc, struct text *out)
 {
     struct kv_call *call = &rpc->runner.call;
@@ -116,8 +116,8 @@ static void fields_write(struct rpc *rpc, struct text *out)
     blob_release(blob);
 }
 
-/* Sends the response or the error of a finished call. If the method streams responses, the call
- * runs again for the next response. */
+/* Sends the response or the error once the key-value core has finished the operation. If the method
+ * streams responses, the operation is resumed to produce the next response. */
 static void done(struct runner *runner)
 {
     struct rpc *rpc = (struct rpc *)runner;

@@ -18,7 +18,8 @@ const char *etcd_rpc_path(size_t number);
 struct rpc {
     struct runner runner; /* Must be the first field */
     struct grpc_call *call;
-    /* A stream has sent a response, and waits for room to produce the next one. */
+    /* A streaming method has sent a response, and produces the next one when the send buffer has
+     * room. */
     bool has_answered;
 };
 
@@ -30,7 +31,7 @@ void rpc_call_closed(struct grpc_call *call);
  */
 void rpc_answer_message(struct grpc_call *call, const void *bytes, size_t n);
 
-/* The streams in rpc_streams.c. */
+/* The paths and handlers of the streaming methods that rpc_streams.c implements. */
 #define RPC_WATCH_PATH      "/etcdserverpb.Watch/Watch"
 #define RPC_KEEP_ALIVE_PATH "/etcdserverpb.Lease/LeaseKeepAlive"
 #define RPC_HEALTH_PATH     "/grpc.health.v1.Health/Watch"

@@ -121,8 +121,8 @@ static void client_look(struct waiting_client *client, uint64_t now_ms)
     watches_look(&H2O_STRUCT_FROM_MEMBER(struct stream, client, client)->watches, now_ms);
 }
 
-/* Ends a watch stream because the server stops or has no leader. Returns false if the stream is too
- * young to end: see LEADERLESS_MS_MIN.
+/* Ends a watch stream because the server stops or has no leader. Returns false if the stream must
+ * stay open because it began less than LEADERLESS_MS_MIN ago.
  *
  * etcd's error text "no leader" makes the Go client give up its watches. So only clients that
  * explicitly require a leader get this text.
@@ -315,9 +315,9 @@ static bool health_end(struct waiting_client *client, enum waiter_end end)
     return true;
 }
 
-/* Handles the request of a health stream: sends the current status, and subscribes to changes. Any
- * named service is unknown here. Its stream stays open anyway, as gRPC's health protocol requires.
- */
+/* Handles the request of a health stream: sends the whole server's status, and subscribes to
+ * changes. A request that names a single service gets HEALTH_SERVICE_UNKNOWN instead. Its stream
+ * stays open anyway, as gRPC's health protocol requires. */
 static void health_message(struct grpc_call *call, const void *bytes, size_t n)
 {
     static const struct waiting_client_type type = {health_look, health_end};

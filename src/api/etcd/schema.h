@@ -17,11 +17,13 @@ enum etcd_kind {
     FIELD_UINT32, /* Only in responses. Written to JSON without quotes, and even if it is 0 */
     FIELD_BOOL,
     FIELD_ENUM,
-    FIELD_FLAGS,  /* A list of an enum's values, as one bool for each. Only in requests */
+    /* A repeated enum field, stored as an array of bools that is indexed by the enum. Only in
+     * requests. */
+    FIELD_FLAGS,
     FIELD_BYTES,  /* struct kv_bytes. This and all later kinds are length-delimited in protobuf */
     FIELD_TEXT,   /* struct kv_bytes, but a plain string in JSON instead of base64 */
     FIELD_STRING, /* const char *, which may be NULL. Only in responses */
-    FIELD_ROW,    /* struct kv_row. Only in responses */
+    FIELD_ROW,    /* struct kv_row: a key with its value and metadata. Only in responses. */
     FIELD_MESSAGE,
 };
 

@@ -92,8 +92,8 @@ static bool has_room(struct watches *watches)
 }
 
 /* Closes all watches, and returns the request, so that the caller can finish the response. Every
- * path that ends the stream must call this: the struct lives until the client has taken the last
- * message, and no watch may wake it meanwhile. */
+ * path that ends the stream must call this: the struct stream lives until the last message has been
+ * sent, and no watch may deliver events to it meanwhile. */
 static h2o_req_t *stream_take(struct stream *stream)
 {
     watches_close(&stream->watches);

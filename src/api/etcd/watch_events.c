@@ -4,8 +4,8 @@
 
 #include <stdlib.h>
 
-/* The text of a page is split by revision only up to this size, because each watch has to copy the
- * parts of a split text. */
+/* The encoded events of a page are split into one message per revision only up to this size. Each
+ * watch has to copy such messages, whereas an unsplit text can be shared. */
 #define CUT_BYTES_MAX (256u << 10)
 
 static struct kv_row kv_of(const struct watch_event *event)

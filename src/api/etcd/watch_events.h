@@ -17,9 +17,11 @@ struct etcd_event {
 struct watch_events_form {
     /* Appends one encoded event to the text. */
     void (*event_write)(struct text *text, const struct etcd_event *event);
-    bool cuts; /* Record in small texts where each revision ends: see page_text.cuts */
-    /* One byte for each combination of filter flags. The byte's address is the cache key of a
-     * page's text. */
+    /* For small pages, record in page_text.cuts where each revision's events end, so that each
+     * revision can be sent as its own message. */
+    bool cuts;
+    /* Only the addresses of these bytes are used, as keys under which a page caches its encoded
+     * texts. There is one byte for each combination of the three flags of struct watch_filter. */
     char keys[8];
 };
 
@@ -30,8 +32,8 @@ struct watch_filter {
 };
 
 /* Returns the encoded events of the page that pass the filter. The caller must release the text. It
- * is empty if no event passes, and NULL if out of memory. `previous` has the key's version before
- * each event, or is NULL: see struct subscriber_type. */
+ * is empty if no event passes, and NULL if out of memory. `previous` is NULL, or an array parallel
+ * to the page's events, with each key's state before its event. */
 struct page_text *watch_events_text(const struct watch_filter *filter, struct watch_page *page,
                                     const struct watch_event *previous);
 /* Like watch_events_text(), but starts at event *next, stops after about `bytes_max` bytes, and

@@ -45,7 +45,8 @@ struct watch {
     /* If compaction canceled the watch: the oldest revision left. Else 0. */
     uint64_t compact_revision;
     bool denied; /* The watch was canceled because the caller lost its right */
-    /* Why the watch was not created, or NULL. A refused watch does not count for watches_max. */
+    /* Why the watch was not created, or NULL. A refused watch does not count against the node's
+     * limit on open watches. */
     const char *refused;
     bool progress_notify, fragment;
     bool subscribed;

@@ -53,7 +53,7 @@ struct watches_form {
     bool (*send)(struct watches *watches, const struct etcd_watch_answer *answer);
     /* Ends the stream. */
     void (*fail)(struct watches *watches, enum etcd_error error);
-    bool copies; /* `send` copies the events */
+    bool copies; /* True if `send` copies the encoded events instead of sharing their buffer */
 };
 
 /* The watches of one stream. Embed this in the stream's struct. */
@@ -89,9 +89,9 @@ void watches_close(struct watches *watches);
 
 /* Executes a create, cancel or progress request.
  *
- * The response to WATCH_PROGRESS has the watch id -1. It is sent when all watches have got the
- * changes that this node had applied at the time of the request. It is delayed while any watch
- * starts beyond the next revision.
+ * The response to WATCH_PROGRESS has the watch id -1, and reports a revision R. It is sent when all
+ * watches have got the changes that this node had applied at the time of the request. It is delayed
+ * while the start revision of any watch is greater than R + 1.
  */
 void watches_request(struct watches *watches, const struct etcd_watch_request *request);
 

@@ -1,5 +1,4 @@
-/* Helpers for the native API's checks of rights: the scope of a prefix, and the expiry of a session
- * token. */
+/* Finds out when the session token of a request to the native API expires. */
 #include "api/native/access_check.h"
 
 #include "base/clock.h"

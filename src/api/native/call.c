@@ -35,8 +35,9 @@ bool native_call_failed(struct runner *runner, bool is_write)
     struct request *request = runner->request;
     char message[96];
 
-    /* Add the headers of a stale read only once. A call that had to wait for memory for its
-     * response gets here a second time. */
+    /* A stale read reports this node's log index and the age of its state in response headers. Add
+     * them only once: a request that had to wait for memory for its response gets here a second
+     * time. */
     if (call->stale.index != 0 && !runner->room.is_granted) {
         value_answer_add_state(request->req, call->stale.index, call->stale.age_ms);
     }

@@ -1,4 +1,9 @@
-/* Calls of the core (kv/kv.h) for the native endpoints. Runs on the loop's thread. */
+/* Runs operations of the key-value core (core/kv/kv.h) for the native endpoints, and sends their
+ * responses. Runs on the event loop's thread.
+ *
+ * A call (struct kv_call) is one operation of the key-value core. A runner executes a call for a
+ * request, and then invokes a callback. A blob is a reference-counted buffer.
+ */
 #ifndef TIERKV_API_NATIVE_CALL_H
 #define TIERKV_API_NATIVE_CALL_H
 
@@ -15,21 +20,21 @@ static inline struct kv_freshness native_freshness(const struct uri_query *query
                                  .confirms_future = true};
 }
 
-/* Creates a waiting request and its runner, which is the start of a zeroed struct of `bytes` bytes:
- * see runner_new(). The call redirects to the leader, unless the client wants forwarding. It reads
- * at the query's level, or at the default level if `query` is NULL. On failure, sends an error
- * response and returns NULL. */
+/* Creates a struct request for `req`, and returns a zeroed struct of `bytes` bytes that begins with
+ * its runner. A call that needs the leader redirects the client, unless the client wants
+ * forwarding. It reads at the consistency level in `query`, or at the default level if `query` is
+ * NULL. On failure, sends an error response and returns NULL. */
 void *native_call_new(h2o_req_t *req, struct loop *loop, const struct uri_query *query,
                       size_t bytes, runner_done *done);
-/* If the call has failed, sends its error response and returns true. Also adds the headers of a
- * stale read, so a `done` callback calls this first. */
+/* If the call has failed, sends its error response and returns true. For a stale read it also adds
+ * the headers that tell how old the data is, so a `done` callback uses this function first. */
 bool native_call_failed(struct runner *runner, bool is_write);
 /* Sends a 200 response whose JSON body is `before`, the blob and `after`. Takes over the reference
  * to the blob. If the blob is NULL, sends an out-of-memory error instead. */
 void native_call_answer(struct runner *runner, h2o_iovec_t before, struct blob *blob,
                         h2o_iovec_t after);
-/* Sends call->record as the response to GET /key/K. If the query has a revision, call
- * runner_room_find() first. */
+/* Sends call->record as the response to GET /key/K. If the query has a revision, first reserve
+ * memory for the response with runner_room_find(). */
 void native_call_answer_key(struct runner *runner, const struct uri_query *query,
                             struct kv_bytes key);
 

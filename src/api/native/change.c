@@ -163,7 +163,8 @@ struct put {
         bool exists, is_owned;
     } present;
     bool may_revive;
-    int lost_cause; /* call->cause of the read that failed with KV_COMPACTED */
+    /* The detailed error (call->cause) if the version to restore was not in the history. */
+    int lost_cause;
 };
 
 /* Sends the response to a finished write. If a guard has failed, its index decides which error is
@@ -181,8 +182,9 @@ static void put_done(struct runner *runner)
             change_answer(request_take(runner->request), loop, call->revision);
         }
     } else if (call->written.guard >= put->change.write.n_guards && put->change.query.from != 0) {
-        /* This is a retry, and got the stored refusal that earlier_result_fetch() caused in the first
-         * request. */
+        /* The failed guard is not one of this request's. So this is a retry with the same
+         * Idempotency-Key, and the cluster has repeated its refusal of the dummy write that
+         * earlier_result_fetch() sent in the first attempt. */
         respond_error(request_take(runner->request), loop, 410, "compacted",
                       "the first request with this Idempotency-Key did not find the version: try "
                       "again with a new one",
@@ -321,8 +323,9 @@ static void put_continue(struct runner *runner)
         return;
     }
     if (change_failed(runner, runner->request->id_is_added)) {
-        /* So far, the only possible write is the lookup of an earlier request's result: see
-         * kv/saved_result.h. */
+        /* The PUT itself has not been submitted yet. The error is reported as that of a write only
+         * if a command with the Idempotency-Key was submitted to fetch an earlier attempt's result
+         * (`id_is_added`). */
         return;
     }
     if (put->change.query.from != 0 && put->asked != ASKED_PAST) {

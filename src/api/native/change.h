@@ -1,4 +1,5 @@
-/* The write of one key: its conditions, its time to live, its lease, a rollback. Runs on the loop's thread. */
+/* Parses and executes the write of one key, with its conditions, TTL and lease. A write with
+ * ?from=N is a rollback: it restores the key's value of revision N. Runs on the loop's thread. */
 #ifndef TIERKV_API_NATIVE_CHANGE_H
 #define TIERKV_API_NATIVE_CHANGE_H
 
@@ -13,7 +14,9 @@ struct runner;
 struct change {
     struct kv_bytes key;
     struct write_query query;
-    struct kv_write write; /* With ?locked=, the last guard checks the fencing token */
+    /* The write's author and conditions ("guards"). With ?locked=, the last guard checks the lock's
+     * fencing token. */
+    struct kv_write write;
 };
 
 /* Parses the key and the conditions of a write. Checks the caller's rights on the keys, but not on

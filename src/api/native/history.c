@@ -66,7 +66,8 @@ static void version_write(struct text *text, const struct history_version *versi
     }
 }
 
-/* Sets up answer->stream to encode the given part of the response: see struct answer. */
+/* Sets up answer->stream to encode one part of the response. Part 0 is the key, parts 1 to n are
+ * the versions, and the last part has the closing fields. */
 static void part_open(struct answer *answer, size_t part)
 {
     const struct history_versions *found = &answer->versions.found;

@@ -1,5 +1,9 @@
 /* Serves POST /import: parses one step of a migration from another store, and submits it. The state
- * machine decides whether the step may happen. */
+ * machine decides whether the step may happen.
+ *
+ * A step is one request of the import protocol. For example, "begin" starts an import, "keys"
+ * carries a batch of keys, and "end" completes it.
+ */
 #include "api/native/import.h"
 
 #include "api/native/call.h"

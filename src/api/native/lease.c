@@ -3,6 +3,9 @@
  * Only the leader tracks how long a lease still lasts. So another node forwards the request to the
  * leader, or redirects the client. A lease that has ended gets 404. kv/lease_rule.h says who may
  * use a lease.
+ *
+ * A call (struct kv_call) is one operation of the key-value core. A runner executes a call for a
+ * request, and then invokes a callback.
  */
 #include "api/native/lease.h"
 

@@ -232,8 +232,8 @@ void list_endpoint(h2o_req_t *req, struct loop *loop)
     const struct list_cursor *cursor = memcpy(&list->cursor, &read, sizeof(read));
     const char *from = cursor->from;
     list->runner.call.peeks |= cursor->peeks;
-    /* With details, do not count the list as an access: that would change the tiers and read counts
-     * that it reports. */
+    /* With ?details, do not count this list as a read of its keys: that would change the tiers and
+     * read counts that it reports. */
     list->runner.call.peeks |= cursor->details;
     kv_range(&list->runner.call,
              &(struct kv_range){.key = {from, cursor->prefix_len},

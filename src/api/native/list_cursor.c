@@ -6,6 +6,8 @@
  *
  * `values` is 0 for a list without values, 1 for values with ?peek (which does not count as an
  * access), and 2 for values that are read normally. The bit WITH_DETAILS may be added.
+ *
+ * The count of a key's accesses decides in which tier its value is kept.
  */
 #include "api/native/list_cursor.h"
 

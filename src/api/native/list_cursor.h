@@ -12,7 +12,9 @@ struct list_cursor {
     uint64_t revision; /* The revision that the list shows; 0: the current one */
     uint64_t limit;
     bool values, details;
-    bool peeks;        /* The list does not count as an access, as on its earlier pages */
+    /* As with ?peek: the list does not count as a read of its keys, so it moves no value between
+     * tiers. */
+    bool peeks;
     size_t prefix_len; /* The listed prefix is the first `prefix_len` bytes of `from` */
     size_t from_len;
     size_t delimiter_len; /* 0: the list has no delimiter */

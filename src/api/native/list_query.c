@@ -1,5 +1,9 @@
 /* Parses the query parameters of lists and scans. The cursor `next` of a scan is the key at which
- * to continue, in base64url. */
+ * to continue, in base64url.
+ *
+ * A scan walks through the keys of a prefix page by page, to search them, find locks, or sum up
+ * their sizes.
+ */
 #include "api/native/list_query.h"
 
 #include "base/base64.h"

@@ -1,5 +1,9 @@
 /* The query parameters that lists, searches and other scans of keys have in common. Runs on the
- * loop's thread. */
+ * loop's thread.
+ *
+ * A scan walks through the keys of a prefix page by page, to search them, find locks, or sum up
+ * their sizes.
+ */
 #ifndef TIERKV_API_NATIVE_LIST_QUERY_H
 #define TIERKV_API_NATIVE_LIST_QUERY_H
 
@@ -24,7 +28,7 @@ struct list_query {
 #define LIST_PEEK      {.name = "peek", .kind = PARAMETER_FLAG, .at = LIST_MEMBER(usual.peek)}
 /* clang-format on */
 
-/* The default and the maximum number of rows in the response to a scan. */
+/* The default and the maximum number of results in one page of a scan. */
 #define LIST_SCAN_LIMIT_DEFAULT 100
 #define LIST_SCAN_LIMIT_MAX     1000
 

@@ -6,7 +6,8 @@
 #include "api/native/row.h"
 #include "base/json/writer.h"
 
-/* The state of one usage scan. It is allocated in the report's memory pool. */
+/* The state of one request. It is allocated in report->pool. The struct report stands for the
+ * request, and receives the response. */
 struct usage {
     struct runner runner; /* Must be the first field */
     struct report *report;

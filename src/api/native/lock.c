@@ -1,8 +1,8 @@
 /* Serves POST and DELETE /lock/K with kv_lock() and kv_unlock(). Runs on the loop's thread.
  *
- * A write that waits for a lock continues if its client disconnects. It may even get the lock after
- * the client has lost the right to it. To handle that result, the call outlives the HTTP request:
- * see runner_new_lasting().
+ * An attempt to take a lock keeps waiting if its client disconnects. It may even get the lock after
+ * the client has lost the right `lock` on the key. So that kv_lock() can still handle that result,
+ * its state is allocated with runner_new_lasting(), and outlives the HTTP request.
  */
 #include "api/native/lock.h"
 

@@ -1,7 +1,8 @@
-/* The fast path for reading one key's current value and for plain writes. See short_path.h.
+/* The fast path for reading one key's current value and for plain writes. It uses the tiers and the
+ * replica directly, without a struct kv_call.
  *
- * Read levels follow the same rule as for all other reads: see kv/level.h. Latencies are recorded
- * by src/front, not here.
+ * core/kv/level.h decides whether this node's state is current enough for a read, as for all other
+ * reads. Latencies are recorded by src/front, not here.
  */
 #include "api/native/short_path.h"
 
@@ -118,7 +119,9 @@ void short_path_get_again(void *own, h2o_req_t *req, struct loop *loop, struct r
     } else if ((request = request_new(req, loop)) != NULL) {
         asked->room = room;
         read_await(request, asked);
-        request->peeks = true; /* The first read has already counted as an access */
+        /* Do not raise the key's read count again: the read before the wait for memory has done so.
+         */
+        request->peeks = true;
         request_read(request);
     }
 }

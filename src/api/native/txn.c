@@ -18,7 +18,8 @@
 enum mode {
     MODE_TXN,
     MODE_DRY_RUN,
-    MODE_ROWS, /* POST /key?rows, which puts all keys of a list */
+    /* POST /key?rows: the body is a JSON list of keys with their values, which are all written. */
+    MODE_ROWS,
 };
 
 /* The state of one transaction. It is allocated in the request's memory pool. */

@@ -5,6 +5,8 @@
  * they affect. The catalog may change before the steps are applied. So a final step lists the
  * checked services, and the command is refused if it affects any other. Runs on the event loop's
  * thread.
+ *
+ * A step is one operation on an item of the catalog, such as a node, a service or a health check.
  */
 #ifndef TIERKV_API_CONSUL_NAMING_ACCESS_CHECK_H
 #define TIERKV_API_CONSUL_NAMING_ACCESS_CHECK_H

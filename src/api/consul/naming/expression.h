@@ -1,5 +1,10 @@
 /* Parses Consul's ?filter= into a syntax tree, and validates its selectors (field paths such as
- * Service.Tags) and values. Does no I/O. */
+ * Service.Tags) and values. Does no I/O.
+ *
+ * A loop is an `any` or `all` expression over a list or map. An instance is a service on one node,
+ * and its checks are its health checks. The struct form supplies the memory pool, and records the
+ * first error.
+ */
 #ifndef TIERKV_API_CONSUL_NAMING_EXPRESSION_H
 #define TIERKV_API_CONSUL_NAMING_EXPRESSION_H
 

@@ -1,8 +1,10 @@
 /* Evaluates a parsed ?filter= expression on entries of the service catalog. All work is charged to
- * a budget of steps, which bounds the processor time of one filter.
+ * a budget of steps, which bounds the processor time of one filter. A step is about one comparison,
+ * or STEP_BYTES of text.
  *
- * As in Consul, a comparison with `Checks.` is true if it is true for any check. For a key that a
- * map lacks, `is empty` is true, and ==, `contains` and `matches` are false.
+ * As in Consul, a comparison of a field such as Checks.Status is true if it is true for any of the
+ * entry's health checks. For a key that a map lacks, `is empty` is true, and ==, `contains` and
+ * `matches` are false.
  */
 #include "api/consul/naming/filter.h"
 
@@ -26,7 +28,7 @@ struct filter {
     struct regexes *regexes;
     const char *datacenter;
     size_t steps_left; /* The remaining budget; 0: exhausted */
-    /* Indexed by the nesting depth of the loop. */
+    /* The current element of each running loop, indexed by the loop's nesting depth. */
     struct element elements[EXPRESSION_DEPTH_MAX + 1];
 };
 
@@ -36,7 +38,7 @@ static bool spend(struct filter *filter, size_t n_steps)
     return filter->steps_left > 0;
 }
 
-/* ---- Comparing values. The callers apply `is_opposite` ---- */
+/* ---- Comparing values. The callers invert the result for != and `not` ---- */
 
 /* Whether a string satisfies the comparison. `text` is NULL for a key that the map lacks. */
 static bool text_fits(struct filter *filter, const struct expression *comparison, const char *text)

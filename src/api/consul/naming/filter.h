@@ -13,9 +13,9 @@
 
 #define FILTER_STEPS_MAX 4000000
 
-/* Parses `text` into a condition, which lives in the form's pool and borrows `datacenter`. Returns
- * NULL if the text is empty, if responses of this shape support no filter, or after setting the
- * form's error. */
+/* Parses `text` into a condition, which lives in form->pool and borrows `datacenter`. Returns NULL
+ * if the text is empty, if this kind of response (`shape`) supports no filter, or after recording
+ * an error in `form`. */
 struct naming_condition *filter_new(struct form *form, h2o_iovec_t text, enum render_shape shape,
                                     const char *datacenter);
 

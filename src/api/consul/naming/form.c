@@ -1,5 +1,8 @@
 /* Reads the JSON fields of a request to the service catalog by Consul's rules, and collects the
- * steps of the resulting command. A struct form holds these steps and the first error. */
+ * steps of the resulting command. A struct form holds these steps and the first error.
+ *
+ * A step is one operation on an item of the catalog, such as a node, a service or a health check.
+ */
 #include "api/consul/naming/form.h"
 
 #include "base/duration.h"
@@ -14,7 +17,8 @@
 #include <string.h>
 
 #define BODY_BYTES_MAX (512 * 1024)
-/* The most steps in one request: its checks, plus a node, a service and two removals. */
+/* The most steps in one request: one for each health check, one each for the node and the service,
+ * and two that remove old checks for ?replace-existing-checks. */
 #define STEPS_MAX (NAMING_CHECKS_MAX + 4)
 
 void form_fail(struct form *form, int status, const char *format, ...)

@@ -171,8 +171,9 @@ static const char *machine_read(struct form *form, const struct replica *replica
 /* Returns the URL with the host 0.0.0.0 or :: replaced by the client's address. With a Consul agent
  * these hosts mean the client's machine, and Nomad's own checks rely on that.
  *
- * `member_host` is not NULL if the client is on loopback and the leader may run on another machine.
- * It is then used instead of the client's address, and replaces loopback hosts too.
+ * `member_host` is the host in this member's Raft address if the client is on loopback and the
+ * leader may run on another machine; otherwise it is NULL. If given, that host is used instead of
+ * the client's address, and replaces loopback hosts too.
  */
 static const char *target_complete(struct form *form, const char *url, const char *member_host)
 {

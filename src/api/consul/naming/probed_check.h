@@ -5,11 +5,12 @@
 
 #include "api/consul/naming/form.h"
 
-/* Sets check->type, ->flags and ->details from the JSON object. The check belongs to the client's
- * node. Returns false if the object has none of the fields HTTP, TCP and GRPC.
+/* Sets check->type, ->flags and ->details from the JSON object. Returns false if the object has
+ * none of the fields HTTP, TCP and GRPC.
  *
- * A target that is an IP address is refused here if core/checks/allowed_addresses.h forbids it. Host names are
- * resolved later, by the leader.
+ * If the check's target is an IP address that checks may not connect to
+ * (core/checks/allowed_addresses.h), records an error in `form`. Host names are resolved later, by
+ * the leader.
  */
 bool probed_check_read(struct form *form, json_t *object, const struct http_server_options *options,
                        struct naming_item *check);

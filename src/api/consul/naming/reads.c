@@ -1,9 +1,9 @@
-/* Serves reads of the service catalog, including blocking queries.
+/* Serves reads of the service catalog, including blocking queries (long polls).
  *
- * Each query has a topic, for which the registry (state/naming/registry.h) records the revision of
- * the last change. A request with ?index is answered at once if its topic has changed after that
- * index. Otherwise the client already has the current result, and waits until the result's hash
- * (its fingerprint) changes.
+ * Each query depends on one part of the catalog, its topic. The registry, which holds the catalog,
+ * records the revision of each topic's last change. A request with ?index is answered at once if
+ * its topic has changed after that revision. Otherwise the client already has the current result,
+ * and waits until the result's hash (its fingerprint) changes.
  *
  * A response that does not fit the memory budget waits for memory, and is then rendered again.
  */
@@ -30,7 +30,8 @@
 
 /* The state of one read of the catalog. Allocated in the request's pool. */
 struct reading {
-    struct poll poll; /* Must be first: the call's context is used as either struct */
+    /* Must be first: one pointer is cast both to struct poll and to this struct. */
+    struct poll poll;
     struct form form;
     struct response_cache_question asked;
     struct loop *loop;
@@ -53,8 +54,8 @@ static uint64_t catalog_take(struct reading *reading, struct naming_catalog *ret
     return revision;
 }
 
-/* Returns a hash that changes when the caller's rights show or hide other services of this query.
- * Returns 0 if nothing is hidden. */
+/* Returns a hash of the caller's read rights, as far as they affect this query. Returns 0 if the
+ * result need not be filtered by rights. */
 static uint64_t rights_hash_of(const struct reading *reading)
 {
     const struct services_reader *reader = &reading->asked.reader;
@@ -189,8 +190,8 @@ static void waited_read(struct runner *runner)
     waited_answer(runner->call.context, request_take(runner->request));
 }
 
-/* Responds when a blocking query's wait has ended. This node satisfied the read level when the
- * request arrived, so only ?max_stale needs a second check. */
+/* Responds when a blocking query's wait has ended. Whether this node's state is current enough was
+ * checked when the request arrived. Only the age limit ?max_stale is checked again. */
 static void wait_ended(void *context, h2o_req_t *req, struct loop *loop, enum topic_end end)
 {
     struct reading *reading = context;

@@ -1,5 +1,9 @@
 /* Validates the JSON bodies that register or deregister nodes, services and health checks, and
- * turns them into the steps of a catalog command (form.h). */
+ * turns them into the steps of a catalog command (form.h).
+ *
+ * A step is one operation on an item of the catalog, such as a node, a service or a health check.
+ * The client's node, `agent` in the code, is the catalog node that stands for the client's machine.
+ */
 #include "api/consul/naming/registration.h"
 
 #include "api/consul/naming/probed_check.h"

@@ -1,6 +1,10 @@
 /* Turns the bodies of Consul's registration requests into the steps of a catalog command. Each
  * function adds steps to the form, or sets the form's error. `agent` is the name of the client's
- * own node, from naming_agent(). Runs on the event loop's thread. */
+ * own node, from naming_agent(). Runs on the event loop's thread.
+ *
+ * A step is one operation on an item of the catalog, such as a node, a service or a health check. A
+ * form (struct form) holds a request's memory pool, its first error and the steps of its change.
+ */
 #ifndef TIERKV_API_CONSUL_NAMING_REGISTRATION_H
 #define TIERKV_API_CONSUL_NAMING_REGISTRATION_H
 

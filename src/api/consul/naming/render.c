@@ -1,5 +1,9 @@
 /* Encodes the results of catalog queries as Consul's JSON. For speed the text is written directly,
- * without a JSON tree, because many clients ask for the same long list after each change. */
+ * without a JSON tree, because many clients ask for the same long list after each change.
+ *
+ * The text may be collected in a blob: a reference-counted list of chunks, which is charged to the
+ * memory budget.
+ */
 #include "api/consul/naming/render.h"
 
 #include "base/json/text.h"

@@ -28,9 +28,10 @@ enum render_shape {
  * RENDER_BYTES_MAX is truncated, and must not be sent. */
 struct text render_answer(const struct naming_catalog *catalog, const struct naming_query *query,
                           enum render_shape shape, const char *datacenter);
-/* Like render_answer(), but returns a blob that is charged to `account`, and sets *ret_bytes to its
- * size. Returns NULL if the account has no room for *ret_bytes, or if that exceeds
- * RENDER_BYTES_MAX. NULL with a size of 0 means that an allocation has failed. */
+/* Like render_answer(), but returns the JSON as a reference-counted blob, and sets *ret_bytes to
+ * its size. The blob is charged to the memory budget through `account`. Returns NULL if the size
+ * exceeds the free budget or RENDER_BYTES_MAX. NULL with a size of 0 means that an allocation has
+ * failed. */
 struct blob *render_blob(const struct naming_catalog *catalog, const struct naming_query *query,
                          enum render_shape shape, const char *datacenter, struct account *account,
                          size_t *ret_bytes);

@@ -1,6 +1,9 @@
 /* A small per-thread cache of the responses to catalog queries. An entry is valid until the
  * registry records a change that may affect its query. If the cache cannot be allocated, every
- * response is computed again. */
+ * response is computed again.
+ *
+ * The registry holds the service catalog, and the revisions at which its parts last changed.
+ */
 #include "api/consul/naming/response_cache.h"
 
 #include "api/consul/naming/filter.h"

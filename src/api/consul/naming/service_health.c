@@ -17,7 +17,8 @@
 
 /* The state of one request. Allocated in the request's pool. */
 struct health_request {
-    struct poll poll; /* Must be first: the call's context is used as either struct */
+    /* Must be first: one pointer is cast both to struct poll and to this struct. */
+    struct poll poll;
     const char *service;
     bool is_id;
     struct naming_catalog catalog; /* A snapshot, valid only within verdict_send() */

@@ -8,6 +8,11 @@
  * has changed meanwhile (state/naming/catalog_txn.h), and the heartbeat is then logged. A critical
  * check has no TTL timer to renew. Before the node acknowledges an unlogged heartbeat, it compares
  * the status again in a linearizable read.
+ *
+ * A heartbeat is a client's report of the status of a TTL check. A step is one operation on an item
+ * of the catalog, such as a node, a service or a health check. A form (struct form) holds a
+ * request's memory pool, its first error and the steps of its change. To bind a session means to
+ * make it end when its node or one of its health checks fails.
  */
 #include "api/consul/naming/writes.h"
 
@@ -24,7 +29,8 @@
 /* The state of one write, to which call->context points. Allocated in the request's pool. */
 struct writing {
     struct form form;
-    size_t n_steps; /* The number of steps before access_check_steps() appends its own */
+    /* The number of steps in the request, without the step that access_check_steps() appends. */
+    size_t n_steps;
     unsigned attempts;
     bool says_true;
     uint64_t renewed; /* The lease id of the timer that this heartbeat has renewed; or 0 */
@@ -166,8 +172,8 @@ static void redirect_heartbeat(struct form *form, const struct naming_catalog *c
     }
 }
 
-/* Takes the next step of a heartbeat: logs a new status, renews the timer, or confirms that the
- * catalog is current. */
+/* Continues a heartbeat: writes a new status to the Raft log, renews the TTL timer, or confirms
+ * with the leader that this node's catalog is current. */
 static enum kv_step heartbeat_take(struct kv_call *call, const struct naming_catalog *catalog)
 {
     struct writing *writing = call->context;
@@ -205,8 +211,8 @@ static enum kv_step writing_decide(struct kv_call *call, const struct naming_cat
     struct form *form = &writing->form;
     const bool is_heartbeat = form->status == 0 && form_step_verb(form, 0) == NAMING_REPORT;
     if (is_heartbeat && call->is_confirmed) {
-        /* Redirect only with a current catalog, because a lagging node may lack the client's own
-         * check. */
+        /* Look for the check on other catalog nodes only once the catalog is known to be current.
+         * An outdated catalog may just lack the client's own check. */
         redirect_heartbeat(form, catalog);
     }
     form->steps.size = writing->n_steps;
