@@ -33,7 +33,7 @@ struct deletion {
     unsigned char key[TIERKV_LONG_KEY_BYTES_MAX];
     bool cannot_list;
     uint64_t deleted, revision;
-    uint64_t steps; /* Requests that deleted something */
+    uint64_t steps; /* Number of requests that deleted at least one key */
 };
 
 static json_t *operation_make(const void *key, size_t n, bool is_prefix)

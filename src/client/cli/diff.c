@@ -35,9 +35,9 @@ static int past_print(void *context, const struct tierkv_row *before,
     return difference_print(context, before, after);
 }
 
-/* Prints how a key of the file (`own`) differs from the stored key. Skips a stored key that only
- * lacks the format flags, which record its position in the file. An import would add them, but
- * without them the key has no position that could differ. */
+/* Prints how a key of the file (`own`) differs from the stored key. An import records each key's
+ * position in the file in the key's flags (the format flags). A stored key that only lacks these
+ * flags is skipped, because it has no position that could differ. */
 static int file_print(void *context, const struct tierkv_row *own, const struct tierkv_row *stored)
 {
     const struct diff *diff = context;

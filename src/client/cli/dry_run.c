@@ -30,8 +30,8 @@ struct rehearsal {
     size_t n_refused;
     bool is_unknown; /* The server is too old to support dry runs */
     bool lacks_right;
-    /* A part of the plan, taken alone, exceeds a quota. Other changes of the plan may free enough
-     * room. */
+    /* The server refused a part of the plan for exceeding a quota. That is not final, because other
+     * changes of the plan may free enough room. */
     bool lacks_room;
 };
 

@@ -1,5 +1,6 @@
-/* A rehearsal sends planned changes to the server as dry runs, with their real values. The server
- * checks rights, limits and rules, but writes nothing. */
+/* A plan is a list of puts and deletes. A rehearsal sends them to the server as dry runs, with
+ * their real values. The server checks rights, limits and rules (the formats, schemas and quotas
+ * set for key prefixes), but writes nothing. */
 #ifndef TIERKV_CLIENT_CLI_DRY_RUN_H
 #define TIERKV_CLIENT_CLI_DRY_RUN_H
 
@@ -21,9 +22,9 @@ bool rehearsal_lacks_right(const struct cli *cli);
  * user with read access can check, and warns about the rest. Returns an exit code; failures are
  * reported. */
 int rehearsal_run_alone(const struct plan *plan);
-/* Checks a plan whose values are whole files against the rules, on the client. A server of release
- * 0.5 may mistake such a file for a single field of a schema. Returns an exit code; failures are
- * reported. */
+/* If each value of the plan is the content of a whole file, checks the values against the rules on
+ * the client. The server's check is not enough: release 0.5 may validate such a value as one field
+ * of the rule's JSON Schema, instead of as a file. Returns an exit code; failures are reported. */
 int rehearsal_files_check(const struct plan *plan);
 
 #endif

@@ -140,7 +140,8 @@ static int draft_write(struct cli *cli, const struct draft *draft, const char *t
     }
     diff_show(cli->json ? stderr : stdout);
     /* Drop a byte-order mark that the editor has added, because the user cannot see it in the diff.
-     * A mark that the old value had is dropped only if a rule would refuse it. */
+     * If the old value had one too, drop it only if a validation rule of the cluster would refuse
+     * it. */
     const bool had_mark = utf8_mark_bytes(draft->old, draft->old_len) > 0;
     size_t added;
     if (had_mark) {
@@ -155,8 +156,8 @@ static int draft_write(struct cli *cli, const struct draft *draft, const char *t
                                         .body_len = n - added,
                                         .is_conditional = true,
                                         .revision = draft->revision};
-    /* Send the key's flags explicitly, because a rule only sees the format flags that are in the
-     * request. */
+    /* Send the key's flags explicitly. They may record the type of the value, and the server
+     * validates the value only with the flags that are in the request. */
     if (draft->flags != 0) {
         snprintf(note, sizeof(note), "?flags=%" PRIu64, draft->flags);
     }

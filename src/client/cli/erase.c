@@ -140,8 +140,8 @@ static size_t members_count(const struct survey *survey, uint64_t serial, enum p
 }
 
 /* Waits until all members have removed the erased bytes from their files. There is no time limit
- * for members that answer. Once these are done, silent members get the time of --timeout. Returns
- * an exit code. */
+ * for members that answer. Once these are done, it waits at most --timeout longer for members that
+ * do not answer. Returns an exit code. */
 static int members_wait(const struct cli *cli, uint64_t serial)
 {
     static struct survey survey;
@@ -188,9 +188,10 @@ static int erasure_send(const struct cli *cli, const char *key, struct tierkv_er
     return tierkv_erase(cli->client, key, strlen(key), ret_erasure);
 }
 
-/* Erases the earlier versions of the copy that a rollout stores for this key or prefix under
- * .rollout/. It first looks in the history, because most keys never had a rollout. A failed erasure
- * is only a warning, because the user may lack the rights there. */
+/* Erases the earlier versions of this key's or prefix's copy under .rollout/. A rollout, which
+ * gives a change to a few hosts first, stores its values there. Most keys never had a rollout, so
+ * the history is checked first. A failed erasure is only a warning, because the user may lack the
+ * rights for .rollout/. */
 static int staged_erase(struct cli *cli, const char *key)
 {
     char *staged = stage_key(key);

@@ -48,8 +48,8 @@ struct reason {
     char text[4 * (CALL_BY_BYTES_MAX + CALL_NOTE_BYTES_MAX) + sizeof("by : ")];
 };
 
-/* Formats the author and the note of version `i` of the response. Both share one column, so that
- * scripts find the other columns in their usual places. */
+/* Formats the author (--by) and the note (--note) of version `i` of the response as one text. They
+ * share a column of the table, so that scripts find the other columns in their usual places. */
 static struct reason reason_of(const json_t *root, size_t i)
 {
     const json_t *version = json_array_get(json_object_get(root, "versions"), i);

@@ -81,8 +81,8 @@ static int password_complete(struct cli *cli, bool may_ask)
 }
 
 /* Checks the text of --by or --note, and returns false if it is not UTF-8. A text that is too long
- * only causes a warning, and is truncated later: a CI job cannot shorten the message of a merged
- * commit. */
+ * only causes a warning, and is truncated later. It may be a commit message that a CI job passes on
+ * and cannot change. */
 static bool remark_check(const struct cli *cli, const char *option, size_t bytes_max)
 {
     const char *text = cli_item(cli, option);

@@ -20,8 +20,9 @@ int identity_connect(struct cli *cli);
 int identity_client_open(const struct cli *cli, const char *endpoints, uint64_t timeout_ms,
                          struct tierkv_client **ret_client);
 
-/* Gives all further writes of the client this author and note. NULL or "" changes nothing. A text beyond the
- * server's limit is cut. */
+/* Sets the author and the explanatory note that the history records for all further writes of the
+ * client. An argument that is NULL or "" keeps the previous text. A text beyond the server's limit
+ * is truncated. */
 void identity_remarks_set(struct tierkv_client *client, const char *by, const char *note);
 
 #endif

@@ -1,13 +1,18 @@
-/* Runs the command of `tierkv lock`, and ends it before the lock can be lost. Three processes take
- * part:
+/* Runs the command of `tierkv lock`, and ends it before the lock's lease can expire. The command
+ * and all its descendants are the job. Three processes take part:
  *
  * - tierkv renews the lock, and stores deadlines in shared memory;
  * - its child, the guard, enforces the deadlines with SIGTERM and SIGKILL, even if tierkv hangs or
  *   dies;
  * - the guard's child executes the command.
  *
- * A pipe, the tripwire, makes the kernel kill the command's process group if the guard is killed:
- * see tripwire_set().
+ * If the guard is killed, tierkv kills the job. In addition a pipe, the tripwire, can make the
+ * kernel kill the command's process group:
+ *
+ * - Without a terminal, the command has a group of its own. The tripwire fires when the guard is
+ *   killed.
+ * - With a terminal, the command shares tierkv's group. The tripwire is armed only if tierkv leads
+ *   that group, and fires only when both tierkv and the guard are dead.
  *
  * The guard blocks all signals and takes them one by one. It prints nothing while the command runs,
  * since printing may block.
@@ -30,7 +35,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-/* Tells the guard that the limits have changed, or that tierkv has died. */
+/* Tells the guard that the deadlines have changed, or that tierkv has died. */
 #define SIGNAL_LOOK SIGALRM
 /* Longest single sleep. The timeout of sigtimedwait() does not advance while the machine is
  * suspended, so the clock must be read again regularly. */
@@ -91,7 +96,7 @@ struct guard {
     bool has_term;       /* A SIGTERM was already forwarded to the command */
 };
 
-/* Arms the tripwire pipe: when one end is closed, for example by the guard's death, the kernel
+/* Arms the tripwire pipe: when the last process that holds an end closes it or dies, the kernel
  * sends SIGKILL to the process group `group`. A `group` of 0 disarms the pipe. */
 static void tripwire_set(const int ends[2], pid_t group)
 {
@@ -212,8 +217,8 @@ static _Noreturn void guard_run(struct guard *guard, char **arguments, const sig
             setpgid(0, 0);
             tripwire_set(guard->tripwire, getpid());
         } else if (getpgrp() == guard->parent) {
-            /* Kill a shared group only if tierkv leads it. Otherwise it belongs to a calling
-             * script. */
+            /* Arm the tripwire for a shared process group only if tierkv leads the group. Otherwise
+             * the group belongs to another program, such as a calling script. */
             tripwire_set(guard->tripwire, guard->parent);
         }
         command_execute(arguments, mask, self);
@@ -221,9 +226,10 @@ static _Noreturn void guard_run(struct guard *guard, char **arguments, const sig
     if (!guard->shares_group) {
         setpgid(guard->command, guard->command);
     }
-    /* Move the guard to a session of its own. A signal that is sent to tierkv by process group then
-     * misses the guard, as does one sent by process name. The guard also stays out of job control,
-     * so the kernel can still recognise an orphaned process group. */
+    /* Move the guard to a session of its own, so that a signal to tierkv's process group misses it.
+     * (Its own process name, set above, does the same for a signal sent by name.) The guard also
+     * stays out of the shell's job control, so the kernel can still recognise an orphaned process
+     * group. */
     setsid();
     guard_watch(guard);
     tripwire_set(guard->tripwire, 0);

@@ -16,8 +16,9 @@ const char *cli_key_condition(uint64_t revision, char room[static CLI_CONDITION_
     return revision != 0 ? room : "If-None-Match: *";
 }
 
-/* Returns `flags` without the type bits (SHAPE_QUOTED, SHAPE_BARE) that do not fit the new value. A
- * list, an empty value and any other value do not inherit each other's type. */
+/* Returns a key's `flags` without those bits that record the old value's type (SHAPE_QUOTED,
+ * SHAPE_BARE) and do not fit the new value. Both bits are cleared if only one of the values is a
+ * list. SHAPE_BARE is also cleared if the value becomes empty. */
 static uint64_t flags_fit(uint64_t flags, const char *old, size_t old_len, const char *value,
                           size_t value_len)
 {

@@ -22,9 +22,10 @@ struct cli_key_write {
  * is 0. The result may point into `room`. */
 const char *cli_key_condition(uint64_t revision, char room[static CLI_CONDITION_BYTES]);
 
-/* Reads the key's format flags, and writes "?flags=N" to `query` so that a put preserves them. An
- * import records the key's position and type in these flags, and a plain put would clear them.
- * Leaves `query` unchanged if the key has no such flags, or if the user may not read it. */
+/* Reads the key's flags, and writes "?flags=N" to `query` so that a put preserves them. This
+ * applies only to format flags, in which an import records the key's type and its position in the
+ * imported file; a plain put would clear them. Leaves `query` unchanged if the key has no such
+ * flags, or if the user may not read it. */
 int cli_key_shape_keep(struct cli *cli, const struct cli_key_write *write, char *query,
                        size_t capacity);
 /* Sends the put or patch, and prints the new revision. */

@@ -18,7 +18,8 @@
 #define INDENT "    "
 /* After this many edits the search keeps its best path, and begins again from there. */
 #define EDITS_MAX ((size_t)2048)
-/* After this many steps, all lines that are left count as changed. */
+/* Limit for the work of the search; a step is roughly one comparison of two short lines. Beyond it,
+ * all lines that are left count as changed. */
 #define STEPS_MAX 50000000
 /* Longer lines are shortened for printing. A context line loses its end. A changed line loses the
  * start and end that its old and new versions share. */
@@ -301,8 +302,8 @@ bool lines_difference_write(FILE *out, size_t n_context, const char *before, siz
         return true;
     }
     const struct ends old = ends_count(before, before_len), new = ends_count(after, after_len);
-    /* Ignore the CR of CRLF unless a value mixes both line endings. Otherwise lines_summary_write()
-     * already shows which ending each value uses. */
+    /* Ignore the CR of CRLF, because the summary from lines_summary_write() already shows which
+     * line ending each value uses. Keep the CR if a value mixes LF and CRLF. */
     const bool drops_cr = !ends_are_mixed(old) && !ends_are_mixed(new);
     const size_t n_edits = number_least(old.n + new.n + 2, EDITS_MAX);
     struct search search = {.reach = calloc((n_edits + 1) * (n_edits + 2) / 2, sizeof(size_t))};

@@ -1,4 +1,8 @@
-/* tierkv list and tierkv export: print the keys of a prefix in key order. */
+/* tierkv list and tierkv export: print the keys of a prefix in key order.
+ *
+ * With --delimiter, a list omits keys that have the delimiter after the prefix. It names their
+ * common prefix up to the delimiter instead, like a folder. The code calls that a beginning.
+ */
 #include "client/cli/files/export.h"
 #include "client/cli/formats/formats.h"
 #include "client/cli/import/import.h"
@@ -14,8 +18,8 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Appends a common prefix of a list with a delimiter to the JSON array `context`. The form is the
- * server's: a string, or {"key_base64":…} if the prefix is not UTF-8. */
+/* Appends the common prefix `text` to the JSON array `context`. It is encoded as in the server's
+ * responses: as a string, or as {"key_base64":…} if it is not UTF-8. */
 static void beginning_keep(void *context, const char *text)
 {
     json_t *one = json_string(text);

@@ -220,8 +220,8 @@ int cli_run_lock(struct cli *cli, char **arguments, int n)
         .cli = cli, .key = arguments[0], .ttl_ms = cli->ttl_ms != 0 ? cli->ttl_ms : TTL_MS_DEFAULT};
     const int status = lock_take(&holding);
     if (status != 0) {
-        /* Report an unknown outcome as "unavailable". That is safe: the command has not run, and a
-         * lock that nobody renews expires. */
+        /* If it is unknown whether the lock was granted, report "unavailable". That is safe: the
+         * command has not run, and a lock that nobody renews expires. */
         return cli_report(cli, status == TIERKV_OUTCOME_UNKNOWN ? TIERKV_UNAVAILABLE : status);
     }
     int code;

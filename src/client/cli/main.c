@@ -121,8 +121,8 @@ static int command_line_read(struct cli *cli, int argc, char **argv,
     if (verb == NULL) {
         return cli_usage_error("unknown command ", argv[at]);
     }
-    /* Check the items that stood before the verb. When they were parsed, the verb was not yet
-     * known. */
+    /* Check the options in cli->items (those without a field of their own) that stood before the
+     * verb. When they were parsed, the verb was not yet known. */
     for (size_t i = 0; i < n_early; i++) {
         const char *option = cli->items[i].option;
         if (strcmp(option, "note") != 0 && strcmp(option, "by") != 0 &&
@@ -145,7 +145,7 @@ static int command_line_read(struct cli *cli, int argc, char **argv,
 
 /* Runs the verb. CLI_UNAVAILABLE promises that nothing was written, so after a write it becomes
  * CLI_OUTCOME_UNKNOWN. There are two exceptions: verbs that return the exit status of another
- * command, and copies between stores, which can resume where they stopped. */
+ * command, and copies from or to etcd or Consul, which can resume where they stopped. */
 static int verb_run(struct cli *cli, const struct cli_verb *verb, char **arguments, int n)
 {
     const int code = verb->run(cli, arguments, n);

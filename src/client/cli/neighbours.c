@@ -81,9 +81,9 @@ static void changes_note(struct neighbours *neighbours, const json_t *changes)
     }
 }
 
-/* Reads one page of the history of `prefix` before the revision *before, and notes the changed
- * keys. Skips keys with the prefix `except`, which may be NULL. Sets *before for the next page, or
- * to 0 after the last page. Returns 0 or a TIERKV_ code. */
+/* Reads one page of the history of `prefix`, with revisions older than *before, and records the
+ * neighbours among the changed keys. Skips keys with the prefix `except`, which may be NULL. Sets
+ * *before for the next page, or to 0 after the last page. Returns 0 or a TIERKV_ code. */
 static int search_history_page(struct neighbours *neighbours, const char *prefix,
                                const char *except, uint64_t *before)
 {
@@ -135,8 +135,8 @@ static bool past_search(struct neighbours *neighbours, const char *folder)
 
 /* ---- Searching the current keys ---- */
 
-/* Lists one page of the keys and folders that begin with `prefix`, and notes them. Returns 0 or a
- * TIERKV_ code. */
+/* Lists one page of the keys and folders that begin with `prefix`, and records the neighbours among
+ * them. Returns 0 or a TIERKV_ code. */
 static int search_list_page(struct neighbours *neighbours, const char *prefix, unsigned limit,
                             bool *ret_has_more)
 {

@@ -29,9 +29,9 @@ enum kind {
     KIND_TTL,    /* Like KIND_TIME, but at most a year */
     /* Like KIND_TIME, but accepts 0. That is stored as 1 ms, because a stored 0 means no limit. */
     KIND_WAIT,
-    KIND_ITEM,   /* Appended to cli->items */
+    KIND_ITEM,   /* The option's name and argument are appended to the list cli->items */
     KIND_COUNT,  /* Like KIND_ITEM, but the argument must be an integer >= 0 */
-    KIND_FORMAT, /* A string that format_named() knows */
+    KIND_FORMAT, /* The name of a file format, stored as const char * */
     KIND_LEVEL,
     KIND_STALE,
     KIND_OUTPUT,
@@ -524,8 +524,9 @@ static bool check_option_before_verb(const struct cli_option *option, const stru
         fprintf(stderr, "tierkv: --%s must stand after %s\n", option->name, verb->name);
         return false;
     }
-    /* Ignore these options even if the verb does not take them. Wrapper scripts pass them to every
-     * command, and no user expects them to prevent a write. */
+    /* Accept the options in `harmless` even if the verb does not use them, because wrapper scripts
+     * pass them to every command. Ignoring them is safe: unlike --dry-run, they are not expected to
+     * prevent a write. */
     static const char *const harmless = "stale node folder days format in-steps allow-empty "
                                         "show-secrets etcd-user etcd-password-file settle cache";
     return has_word(harmless, option->name) || option_refuse(option, verb);

@@ -1,4 +1,5 @@
-/* The command line of tierkv: its options, their help, and how they are read. */
+/* Parses the options of tierkv, and prints their help. A verb is a subcommand, such as get or put.
+ */
 #ifndef TIERKV_CLIENT_CLI_OPTIONS_H
 #define TIERKV_CLIENT_CLI_OPTIONS_H
 
@@ -18,8 +19,9 @@ bool cli_options_hold(const struct cli *cli, const struct cli_verb *verb);
  * that all verbs accept. */
 void cli_options_print(FILE *out, const struct cli_verb *verb);
 
-/* Returns the argument of the last occurrence of this option in cli->items, or NULL if the option
- * was not given. */
+/* Returns the argument of the last occurrence of this option ("" if it takes none), or NULL if it
+ * was not given. This works only for options that have no field of their own, and are collected in
+ * cli->items. */
 const char *cli_item(const struct cli *cli, const char *option);
 
 /* Prints a usage error that consists of `what` followed by `subject`. Returns CLI_USAGE. */

@@ -25,16 +25,16 @@ struct plan {
  * the key must still have; 0 means that it must be absent. PLAN_UNGUARDED means no condition, and
  * is not allowed in a plan for plan_write(). */
 int plan_add(struct plan *plan, struct tierkv_operation operation, uint64_t present);
-/* Prints the effect of an operation for --dry-run: the difference between the stored and the wanted
- * row. Either row may be NULL. */
+/* Prints the effect of an operation for --dry-run: the difference between the key as it is stored
+ * and as it should become. NULL for `stored` or `wanted` means that the key is absent. */
 void plan_change_print(struct cli *cli, const struct tierkv_row *stored,
                        const struct tierkv_row *wanted, const struct tierkv_operation *operation);
 /* Returns the index after the last operation of the step that begins at the index `first`. */
 size_t plan_step_end(const struct plan *plan, size_t first);
 bool plan_has(const struct plan *plan, const void *key, size_t key_len);
 bool plan_has_deletes(const struct plan *plan);
-/* Returns the round, 0 or 1, in which operation `i` is written. Round 0 comes first. Round 1 has
- * the puts if the deletes must precede them, and is empty otherwise. */
+/* A plan in steps is written in two passes, round 0 and then round 1. Returns the round of
+ * operation `i`: 1 for a put if the deletes must come first, and otherwise 0. */
 int plan_round(const struct plan *plan, size_t i);
 /* Writes the plan. If it takes several steps, all of them get a dry run before the first is
  * written. With --dry-run the server only checks the changes. */

@@ -42,7 +42,8 @@ struct past {
     const struct past_range *range;
     past_difference differs;
     void *context;
-    /* The changes are read up to the revision `seen`, and are needed up to `upto`. */
+    /* The changes have been read up to the revision `seen`, and are needed up to the revision
+     * `upto`. */
     uint64_t seen, upto;
     struct tierkv_row *rows; /* Copies of the changes that were read */
     size_t n, capacity;
@@ -268,9 +269,9 @@ static int key_read(struct past *past)
     return code;
 }
 
-/* Reports the changed keys below the index `end` that this page of old versions covers. A key that
- * the page skips did not exist then. *ret_waste is the cost, in rows, of the page's unchanged keys.
- */
+/* Reports the changed keys that this page of old versions covers, stopping before past->rows[end].
+ * A key that the page skips did not exist at the old revision. *ret_waste is the cost of the
+ * unchanged keys that were listed in vain, counted in rows of a list. */
 static int page_report(struct past *past, const struct tierkv_rows *page, size_t end,
                        size_t *ret_waste)
 {
@@ -352,8 +353,9 @@ static int keys_report(struct past *past, size_t end)
     return code;
 }
 
-/* Reads the current revision, using a list with the command's read level. An arbitrary node would
- * not do, because it may lack the latest changes. Returns 0 or a TIERKV_ code. */
+/* Reads the current revision, by listing one key at the consistency level of --level. Asking an
+ * arbitrary node would not do, because it may lack the latest changes. Returns 0 or a TIERKV_ code.
+ */
 static int revision_now(struct cli *cli, const struct past_range *range, uint64_t *ret_revision)
 {
     const struct tierkv_list_options options = {.prefix = range->prefix,

@@ -16,7 +16,7 @@ typedef int (*past_difference)(void *context, const struct tierkv_row *before,
 struct past_range {
     const char *prefix;
     uint64_t revision, upto;
-    bool keys_only; /* The callback's row `after` has no value */
+    bool keys_only; /* If set, the callback gets `after` without the key's value */
     /* If the user may not read an old secret value, pass a placeholder instead of failing. */
     bool masks;
 };

@@ -30,8 +30,9 @@ static bool is_restored(const struct cli *cli, const struct tierkv_row *before,
            !transient_loses_ttl(cli, before, stored);
 }
 
-/* Callback of past_compare(). Adds to the plan the operation that restores the key to `before`,
- * unless the key needs no change or must be left out. */
+/* Callback of past_compare() for one changed key. Adds to the plan (the list of changes to write)
+ * the operation that restores the old version `before`. Adds nothing if the key needs no change, or
+ * is skipped because of a lease, a lock or a TTL. */
 static int difference_undo(void *context, const struct tierkv_row *before,
                            const struct tierkv_row *after)
 {

@@ -1,5 +1,10 @@
-/* Reads the keys of a prefix page by page, and converts, compares and prints these rows. Also reads
- * input files. */
+/* Reads the keys of a prefix page by page, and converts, compares and prints them. Also reads input
+ * files.
+ *
+ * A row is a key with its value and metadata. A value is lost if the cluster cannot read it because
+ * of damage. Format flags are bits of a key's flags in which an import has recorded the key's type
+ * and its position in the imported file.
+ */
 #include "client/cli/rows.h"
 
 #include "base/array.h"

@@ -22,8 +22,8 @@ struct rows {
     bool takes_lost;
     bool reads_singly; /* A page had a lost value, so each value takes a request */
     int status;        /* TIERKV_ code of the last failure */
-    /* With a delimiter, rows_next() calls this for each common prefix of the omitted keys. If NULL,
-     * these prefixes are ignored. */
+    /* A list with a delimiter replaces the keys of each subfolder with their common prefix.
+     * rows_next() calls this for each such prefix. If NULL, these prefixes are ignored. */
     void (*beginning)(void *context, const char *text);
     void *context;
 };
@@ -39,13 +39,15 @@ void rows_close(struct rows *rows);
  * Returns an exit code; failures are reported. */
 int rows_next(struct rows *rows, const struct tierkv_row **ret_row);
 
-/* Reads the keys below `prefix` at *revision, and adds them to `settings`. If *revision is 0, reads
- * the current state and sets *revision. Skips the empty keys with which Consul marks folders. If
- * the output format has types, the schemas of the rules correct the types of the values. With
- * `peeks`, the reads do not count as accesses.
+/* Reads the keys below `prefix` at *revision, and adds them to `settings`, the list of names and
+ * values for a configuration file. If *revision is 0, reads the current state and sets *revision.
+ * Skips the empty keys with which Consul marks folders. If the output format has types, they are
+ * corrected by the JSON Schemas that the cluster has for these keys. With `peeks`, the reads do not
+ * count as accesses for the placement in tiers.
  *
- * Unless `transients` is NULL, keys with a lease, lock or TTL are counted there, and their setting
- * gets transient_kind() as its `loss`. With --only-permanent they are named and left out instead.
+ * Unless `transients` is NULL, keys with a lease, lock or TTL are counted there, and the field
+ * `loss` of their setting says which of the three they have. With --only-permanent such keys are
+ * named on stderr instead of being added.
  *
  * Returns 0 or a TIERKV_ code, and reports no failure.
  */

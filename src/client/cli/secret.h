@@ -1,6 +1,8 @@
 /* Reads passwords and tokens. A secret is one line that is not empty.
  *
- * The functions return an exit code, and report their failures. Call secret_free() on *ret_secret. */
+ * secret_read() and secret_ask() return an exit code, and report their failures. Call secret_free()
+ * on *ret_secret.
+ */
 #ifndef TIERKV_CLIENT_CLI_SECRET_H
 #define TIERKV_CLIENT_CLI_SECRET_H
 

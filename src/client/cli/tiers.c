@@ -8,7 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Index of the last minute in the array reads.recent of GET /tiers. */
+/* Index of the entry that counts the last minute's reads, in the array reads.recent of the response
+ * to GET /tiers. */
 #define LAST_MINUTE 1
 
 /* Sends a GET for `target`, with --node added, and parses the JSON response. `target` must contain

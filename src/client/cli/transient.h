@@ -35,7 +35,8 @@ bool transient_loses_ttl(const struct cli *cli, const struct tierkv_row *wanted,
                          const struct tierkv_row *stored);
 
 /* Returns the put that writes `wanted`; it borrows the key and the value. `stored` is NULL if the
- * key is absent. Send the put with CALL_KEEPS if transients->n_kept is not 0. */
+ * key is absent. If transients->n_kept is not 0, send the put with CALL_KEEPS, which makes the
+ * server preserve the key's lease and expiry. */
 struct tierkv_operation transients_put(const struct cli *cli, struct transients *transients,
                                        const struct tierkv_row *wanted,
                                        const struct tierkv_row *stored);
@@ -44,9 +45,9 @@ struct tierkv_operation transients_put(const struct cli *cli, struct transients 
 bool transients_plan(const struct cli *cli, struct transients *transients,
                      const struct tierkv_row *wanted, const struct tierkv_row *stored,
                      struct tierkv_operation *ret_operation);
-/* Counts a transient key as left out, and tells the user its name. */
+/* Counts a transient key that the command skips, and tells the user its name. */
 void transients_leave(struct transients *transients, const struct tierkv_row *stored);
-/* Says how many keys were left out, if any. */
+/* Tells the user how many transient keys the command has skipped, if any. */
 void transients_report(const struct transients *transients);
 /* Reports a usage error and returns CLI_USAGE if both --keep-ttl and --include-transient are given.
  * Otherwise returns CLI_OK. */

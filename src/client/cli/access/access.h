@@ -21,8 +21,8 @@ struct access_request {
 
 struct call;
 /* Sends a request, and parses the JSON response. Unlike call_write(), it keeps numbers exact
- * (base/json/exact.h), because a schema may contain any number. Returns 0 or a TIERKV_ code, and
- * reports no failure. */
+ * (base/json/exact.h), because the JSON Schema of a rule may contain numbers of any size. Returns 0
+ * or a TIERKV_ code, and reports no failure. */
 int access_call(struct cli *cli, const struct call *call, json_t **ret_answer);
 /* Sends the request, and parses the response. Call json_decref() on *ret_answer. */
 int access_ask(struct cli *cli, struct access_request request, json_t **ret_answer);

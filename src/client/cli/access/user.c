@@ -176,8 +176,8 @@ static int user_set(struct cli *cli, char **arguments)
                     (struct access_request){.kind = "users", .name = arguments[0]});
 }
 
-/* Runs `tierkv user password`. A user's own password is changed through /whoami/password, which
- * does not need the right admin. */
+/* Runs `tierkv user password`. A user who has authenticated with a password sets a new one through
+ * /whoami/password, which does not need the right `admin`. */
 static int user_password(struct cli *cli, char **arguments)
 {
     json_t *self = NULL;

@@ -104,8 +104,8 @@ static int former_hosts_add(const struct job *job)
     return code;
 }
 
-/* Builds the subject alternative names of a node's certificate: the node's name and identity, the
- * loopback addresses, and the `n` given hosts. */
+/* Builds the subject alternative names of a node's certificate: the node's name, that name with
+ * ISSUE_NODE_SUFFIX, the loopback addresses, and the `n` given hosts. */
 static int hosts_collect(struct job *job, char **hosts, int n)
 {
     char identity[HOST_BYTES];

@@ -19,7 +19,7 @@
 
 #define LAG_ENTRIES_MAX       1000
 #define SILENCE_MS_MAX        5000
-#define RETURN_MS_MAX         10000 /* An empty node repeats its join request within this time. */
+#define RETURN_MS_MAX         10000 /* A node without data repeats its join request within this time. */
 #define DISK_FREE_PERCENT_MIN 10
 /* The cold tier leaves 32 MiB of its disk free. On a small disk that is more than
  * DISK_FREE_PERCENT_MIN, so the warning needs an absolute threshold too. */
@@ -262,9 +262,9 @@ static void split_judge(struct judge *judge)
 
 /* ---- One member ---- */
 
-/* Whether the member's row in /members shows a recent join request, and no contact since. This
- * reveals an empty node behind a proxy: no member relays requests to such a node, but the leader
- * receives its join requests. */
+/* Whether the member's entry in /members shows a recent join request, and no contact with the
+ * leader since. That means that the node runs, but has lost its data. A client behind a proxy
+ * cannot ask such a node, because no member relays requests to it. */
 static bool asks_to_return(const json_t *row)
 {
     const uint64_t age_ms = row_number(row, "lastReturnMs");
@@ -364,8 +364,9 @@ static const char *plural(uint64_t n)
     return n == 1 ? "" : "s";
 }
 
-/* Writes `before`, and then the key in the row's field `name` or NAME_base64. The key is quoted as
- * in JSON, so that it stays on one line. Returns false if the row has neither field. */
+/* Writes the text `before`, and then the key that the JSON object `row` has in its field `name` or
+ * NAME_base64. The key is quoted as in JSON, so that it stays on one line. Returns false if `row`
+ * has neither field. */
 static bool key_write(FILE *out, const char *before, const json_t *row, const char *name)
 {
     char other_name[16];
@@ -469,7 +470,8 @@ static void damage_judge(struct judge *judge, const json_t *damage)
         note(judge, FINDING_REPAIRING, "it is repairing %" PRIu64 " damaged value%s",
              n_values - n_lost, plural(n_values - n_lost));
     } else if (n_segments > 0 && n_lost == 0) {
-        /* The test of n_lost is needed because a segment with a lost value is not replaced. */
+        /* Report this only if no value is lost, because the node does not replace a cold segment
+         * that holds a lost value. */
         note(judge, FINDING_REPAIRING, "it is replacing %" PRIu64 " damaged cold segment%s",
              n_segments, plural(n_segments));
     }
@@ -672,7 +674,7 @@ static void versions_judge(struct judge *judge)
 }
 
 /* Warns of quotas that are nearly used up, or that refuse writes. All members count the same usage,
- * so the numbers of the best informed member suffice. */
+ * so `quotas` comes from one member: the leader, if it answers. */
 static void quotas_judge(struct judge *judge, const json_t *quotas)
 {
     for (size_t i = 0; i < json_array_size(quotas); i++) {

@@ -7,12 +7,12 @@
  *    without progress.
  * 3. Wait until the node has the data and the history.
  *
- * An empty node knows no users, so it may refuse to tell its incarnation. The command then makes
- * the old member leave, as the setting `rejoin` does, and the node's own join request succeeds. The
- * leader checks that the old member is dead.
+ * An empty node has no user accounts to authenticate this client, so it may refuse to tell its
+ * incarnation. The command then makes the old member leave, as the server setting `rejoin` does,
+ * and the node's own join request succeeds. The leader checks that the old member is dead.
  *
- * No member can relay a request to an empty node. So behind a proxy, the command asks the leader
- * about the node.
+ * Behind a proxy, this client reaches a node only through a member that relays the request. No
+ * member relays to an empty node, so the command then asks the leader about the node.
  */
 #include "client/cli/cluster/replace.h"
 
@@ -30,7 +30,9 @@
 
 #define LOOK_EVERY_MS 200
 #define SURVEYS_MAX   5
-#define PENDING       1 /* The request's result while it runs; differs from all TIERKV_ codes */
+/* The result of the replace request while it is still running. It differs from all TIERKV_ codes.
+ */
+#define PENDING 1
 
 /* The phases of a joining node. Each has the reason that /readyz gives, the progress text, and
  * whether the node receives data in that phase. */
@@ -103,7 +105,7 @@ static bool is_within(const json_t *row, const char *age, uint64_t ms)
 }
 
 /* Whether the leader reports that it is bringing the new node up to date. Used while the node
- * itself cannot be asked, because it has not received the users yet. */
+ * itself cannot be asked, because it has not received the cluster's user accounts yet. */
 static bool leader_is_replicating(struct replacement *job)
 {
     const json_t *row = leader_ask(job);
@@ -188,7 +190,8 @@ static int returner_await(struct replacement *job, uint64_t since_ms)
     do {
         const uint64_t waited_ms = cli_now_ms(CLOCK_MONOTONIC) - since_ms;
         const json_t *row = leader_ask(job);
-        /* Fresh contact means that the node joins by itself, as with the setting `rejoin`. */
+        /* If the leader has heard from the node since `since_ms`, the node is already joining
+         * without a replace request, as with the server setting `rejoin`. */
         job->joins_by_itself = is_within(row, "lastContactMs", waited_ms);
         if (job->joins_by_itself || is_within(row, "lastReturnMs", waited_ms)) {
             return CLI_OK;
@@ -229,8 +232,8 @@ static int member_find(const struct replacement *job, struct survey *survey, con
     return CLI_OK;
 }
 
-/* Looks up the addresses of a node that replaces itself, and checks that the node can join. The
- * addresses in job->node are borrowed from the survey. */
+/* Looks up the addresses of a node that replaces itself, and checks that the node can join. Fills
+ * `survey` with the members' status responses; the addresses in job->node may point into it. */
 static int returner_find(struct replacement *job, struct survey *survey)
 {
     const uint64_t began_ms = cli_now_ms(CLOCK_MONOTONIC);
@@ -249,16 +252,16 @@ static int returner_find(struct replacement *job, struct survey *survey)
         fprintf(stderr, "tierkv: there is no member %s; see tierkv members\n", job->old);
         return CLI_NO;
     }
-    /* Send the request to the best informed node, because the first endpoint may be the empty node.
-     */
+    /* Direct the later replace request to the leader, or else to the most up-to-date node. The
+     * first configured endpoint may be the empty node. */
     memcpy(job->cli->client->leader, view->endpoint, sizeof(view->endpoint));
     job->entries = row_number(view->status, "applied_index");
     job->advanced_ms = cli_now_ms(CLOCK_MONOTONIC);
     endpoint_with(job->node.http_address, endpoint_is_tls(view->endpoint), job->seen.endpoint);
     survey_node_ask(job->cli, &job->seen);
-    /* Let an observer, or a node that is already joining (a spare), join by itself. A replace
-     * request would cancel that join halfway, and the leader would forget that the node is an
-     * observer. */
+    /* Let an observer (a member without a vote), or a node that is already joining (a spare), join
+     * by itself. A replace request would cancel that join halfway, and the leader would forget that
+     * the node is an observer. */
     job->joins_by_itself =
         !job->cli->force && (row_says(row, "role", "observer") || (row_says(row, "role", "spare")));
     if (survey->gateway != NULL && row_says(view->status, "role", "leader") &&

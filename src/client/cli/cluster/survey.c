@@ -147,7 +147,8 @@ static void node_try(const struct cli *cli, struct survey_node *node)
 {
     struct tierkv_client *client = NULL;
     survey_node_close(node);
-    /* A relayed request follows a direct one, and both must fit into --timeout. */
+    /* Use only a part of --timeout, because a failed direct request may be followed by a relayed
+     * request to the same member. */
     const uint64_t timeout_ms = *node->member != '\0'
                                     ? number_least((cli->timeout_ms + 2) / 3, SURVEY_RELAY_MS_MAX)
                                     : (cli->timeout_ms + 1) / 2;
@@ -248,8 +249,9 @@ static const struct survey_node *node_enlist(struct survey *survey, const char *
     return &survey->nodes[i];
 }
 
-/* Adds the members that the view lists to the survey. They are asked over TLS if the view was, so
- * credentials meant for TLS are never sent in plain text. */
+/* Adds the members that the best informed node (survey->view) lists to the survey. If that node was
+ * asked over TLS, so are the members. Credentials meant for TLS are thus never sent in plain text.
+ */
 static void members_enlist(struct survey *survey)
 {
     const size_t n = json_array_size(survey->view->members);

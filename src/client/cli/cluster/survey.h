@@ -1,5 +1,6 @@
 /* A survey collects the status that each node of a cluster reports about itself. It needs the
- * permission `monitor`, and works without a leader. */
+ * permission `monitor`, and works without a leader. If the members cannot be reached directly, as
+ * behind a proxy, one of the configured endpoints relays the requests to them. */
 #ifndef TIERKV_CLIENT_CLI_CLUSTER_SURVEY_H
 #define TIERKV_CLIENT_CLI_CLUSTER_SURVEY_H
 
@@ -25,15 +26,16 @@ struct survey_node {
     char error_text[1024];
     json_t *status, *members;
     char *metrics; /* Prometheus text; empty for a relayed member with a release before 0.6 */
-    /* The node's readiness, as /readyz reports it. Available even if the node knows no users. */
+    /* The node's readiness, as /readyz reports it. Available even if the node cannot authenticate
+     * this client. */
     bool is_ready;
     char reason[32], cause[600];
 };
 
 struct survey_member {
     const json_t *row; /* The member's entry in the /members response of survey.view */
-    /* The responses from the member's address, possibly of another node; or the member's relayed
-     * responses. */
+    /* The responses for this member, direct or relayed. Direct responses may come from another node
+     * that now has the member's address. */
     const struct survey_node *node;
 };
 
@@ -58,11 +60,12 @@ void survey_close(struct survey *survey);
  * so. Returns a TIERKV_ code. */
 int survey_client_open(const struct cli *cli, const char *endpoint, uint64_t timeout_ms,
                        struct tierkv_client **ret_client);
-/* Asks node->endpoint, with half of --timeout as the limit, and replaces the earlier responses in
- * `node`. May be called from any thread. */
+/* Fetches status, readiness, member list and metrics from node->endpoint, and replaces the earlier
+ * responses in `node`. Each attempt has a timeout of at most half of --timeout. May be called from
+ * any thread. */
 void survey_node_ask(const struct cli *cli, struct survey_node *node);
 void survey_node_close(struct survey_node *node);
-/* Whether no node has answered, not even with a refusal. */
+/* Whether the last survey_node_ask() got neither a status nor a readiness answer from this node. */
 bool survey_node_is_silent(const struct survey_node *node);
 /* Makes later calls of survey_node_ask() ask `member` through `endpoint`. If `member` is "", they
  * ask the endpoint itself. */

@@ -1,5 +1,7 @@
-/* Maintains the --cache file of sync, render and exec, from which a host can start while the
- * cluster is unreachable. cache.h explains when a state is saved. */
+/* Maintains the --cache file of sync, render and exec: a copy of the keys, from which a host can
+ * start while the cluster is unreachable. With `exec --follow`, new keys are first "on trial": they
+ * replace the cached keys only after the command has run with them for --min-uptime, or has
+ * succeeded. */
 #include "client/cli/delivery/cache.h"
 
 #include "base/file.h"
@@ -33,7 +35,8 @@ static void save(struct cache *cache, const struct snapshot *snapshot)
     cache->is_filled = snapshot_save(cache->path, cache->prefixes, snapshot) == CLI_OK;
     if (!cache->is_filled) {
         fputs("tierkv: warning: this state is not cached\n", stderr);
-        cache_drop(cache); /* The outdated file could roll the host back */
+        /* Delete the outdated file. A later start from it would bring old values back. */
+        cache_drop(cache);
     }
 }
 

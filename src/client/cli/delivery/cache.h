@@ -1,11 +1,13 @@
-/* Maintains the --cache file, and decides when a snapshot of the keys may be saved in it.
+/* Maintains the --cache file of sync, render and exec, and decides when a snapshot of the keys may
+ * be saved in it. The "output" is what these commands make from the keys: files, or a command's
+ * environment.
  *
  * With `exec --follow`, a new snapshot is "on trial" until the command has run with it for
  * --min-uptime, or has exited successfully. During the trial, the file keeps the previous snapshot.
  * If there is no previous snapshot, the new one is saved at once, and is removed if the command
  * fails.
  *
- * Errors are printed, but never stop a delivery.
+ * Errors are printed, but never prevent an update of the output.
  */
 #ifndef TIERKV_CLIENT_CLI_DELIVERY_CACHE_H
 #define TIERKV_CLIENT_CLI_DELIVERY_CACHE_H
@@ -31,10 +33,10 @@ void cache_drop(struct cache *cache);
  * snapshot from the cluster. `differs` says whether the output will change. */
 void cache_prepare(struct cache *cache, const struct snapshot *snapshot, bool differs);
 /* Starts the snapshot's trial. Call this after the output has switched. May take ownership of the
- * snapshot's layers. */
+ * snapshot's keys, and leave *snapshot without them. */
 void cache_trial_begin(struct cache *cache, struct snapshot *snapshot, bool differs);
 /* Ends the trial, and discards its snapshot unless it has already passed. Call this when the
- * command gets keys that must not be cached, such as a rollout's candidate. */
+ * command gets keys that must not be cached, such as changes that a rollout is only testing. */
 void cache_trial_end(struct cache *cache);
 /* Saves the snapshot on trial once the trial period is over. Call this periodically. */
 void cache_trial_judge(struct cache *cache);

@@ -1,5 +1,6 @@
-/* A host's part in a rollout. The "base" is the real keys, and a "candidate" is the set of changes
- * that a rollout tests.
+/* A host's part in a rollout, which tests changes on some hosts before it writes them to the real
+ * keys. The "base" is the real keys, and a "candidate" is the set of changes under test. To
+ * "deliver" keys is to turn them into this host's output: files, or a command's environment.
  *
  * 1. canary_read() reads the rollout plan of each prefix, and chooses at most one candidate.
  * 2. canary_preview() reports whether the candidate would change this host's output.
@@ -117,9 +118,9 @@ void canary_reject(struct canary *canary, const struct offer *offer)
 }
 
 /* Considers the rollout plan of the prefix with index `layer`. Skips a candidate that this host has
- * rejected, or that another candidate takes precedence over. Otherwise loads its changes and sets
- * canary->weighed, and also canary->offered if the host should take it. Returns 0 or a TIERKV_
- * code. */
+ * rejected, or that another candidate takes precedence over. Otherwise loads its changes, and makes
+ * it the candidate to preview (canary->weighed). If the host should take it, it also becomes the
+ * candidate to deliver (canary->offered). Returns 0 or a TIERKV_ code. */
 static int consider_rollout(struct canary *canary, size_t layer, const struct stage *stage)
 {
     struct offer offer = {
@@ -372,7 +373,8 @@ static int check_run(const struct canary *canary)
 }
 
 /* Adds the result of a health check to the host's status report. The report holds totals for the
- * candidate, because the import that drives the rollout does not see every report. */
+ * candidate, because the `tierkv import` or `put` that drives the rollout does not see every
+ * report. */
 static void record_health_check(struct canary *canary, bool has_passed)
 {
     const uint64_t now_ms = cli_now_ms(CLOCK_MONOTONIC);

@@ -1,6 +1,10 @@
 /* A host's part in rollouts (client/cli/rollout/stage.h): chooses which candidate the host takes,
- * and checks the host's health. The "base" is the real keys, and a "candidate" is the set of
- * changes that a rollout tests. Only the main thread may call these functions.
+ * and checks the host's health. Only the main thread may call these functions.
+ *
+ * A rollout tests a set of changes, the "candidate", on some hosts. Its "promotion" then writes
+ * them to the real keys, the "base". The rollout's "plan" is a key that says which hosts take the
+ * candidate. A rollout is either manual (--hosts), or a running `tierkv import` or `put` extends it
+ * to more hosts in steps.
  *
  * A host runs at most one candidate, and never retries a candidate that it has rejected. An older
  * rollout in steps takes the host away from a newer rollout, so two rollouts never wait for each
@@ -20,7 +24,8 @@ struct offer {
     size_t layer;
     uint64_t revision, ttl_ms; /* The revision and the TTL of the rollout's plan */
     uint64_t turn;             /* Priority: the host takes the candidate with the lowest turn */
-    /* The rollout is manual and has no steps, so no running import remembers a failure. */
+    /* The rollout is manual. No running command then records that the candidate has failed here, so
+     * the host must remember that itself. */
     bool is_held;
 };
 
@@ -35,7 +40,8 @@ struct canary {
     struct standing *standing;
     bool is_on;
     const char *refused; /* The prefix whose plan the server last refused to show, or NULL */
-    bool is_urgent;      /* canary_alarm() has something to report */
+    /* A rejection or a failed health check is waiting for canary_alarm() to report it. */
+    bool is_urgent;
     struct snapshot bases[CANARY_BASES];
     char *keys[PREFIXES_MAX];    /* The key of each prefix's rollout plan */
     uint64_t read[PREFIXES_MAX]; /* The revision at which each plan was read */
@@ -43,10 +49,12 @@ struct canary {
     /* The path of the file that remembers the last rejected manual rollout across restarts. May be
      * empty. */
     char memo[PATH_MAX];
-    /* The sum of the base's key revisions at the last preview, to detect a changed base. */
+    /* The sum of the revisions of the base's keys, by which canary_preview() detects that the base
+     * has changed. */
     uint64_t previewed_sum;
     struct offer offered, taken; /* The candidate to deliver next, and the one in use */
-    /* The candidate to preview: `offered`, or else one that may select this host later. */
+    /* The candidate that canary_preview() examines: `offered`, or else the candidate of a rollout
+     * that may select this host later. */
     struct offer weighed;
     char loaded[STAGE_ID_BYTES]; /* The ID of the rollout that `typing` and `changes` belong to */
     /* The prefix's schemas, so that a candidate is rendered exactly as it will be after its
@@ -68,16 +76,18 @@ struct canary {
 int canary_open(struct canary *canary, const struct output *output);
 void canary_close(struct canary *canary);
 
-/* Reads the rollout plans, and chooses a candidate. This is a snapshot_prelude whose `context` is
- * the canary. It must run before the keys are read: a promotion in between then shows in the keys'
- * revisions, and the host never falls back to the old values. */
+/* Reads the rollout plans, and chooses a candidate. This is a callback of the type
+ * snapshot_prelude, and `context` is the struct canary. It must run before the base is read. In the
+ * other order, a promotion between the two reads would leave the host with the old base and no
+ * candidate. */
 int canary_read(void *context, uint64_t *ret_revision);
 /* Fills `merged` with the base plus the offered candidate's changes. Returns false if no candidate
  * is offered, or if one of its keys was written since the rollout began. */
 bool canary_merge(const struct canary *canary, const struct snapshot *base,
                   struct snapshot *merged);
-/* Records in the host's status report whether the candidate in `weighed` would change the output.
- * The import uses this to choose only hosts that can test the candidate. */
+/* Records in the host's status report whether the candidate in `weighed` would change the host's
+ * files or environment. The command that drives the rollout uses this to choose only hosts that can
+ * test the candidate. */
 void canary_preview(struct canary *canary, struct output *output, const struct snapshot *base);
 /* canary_base_keep() stores a copy of the snapshot. canary_base_get() copies it back, and returns
  * false if none is stored. */
@@ -89,8 +99,8 @@ bool canary_base_get(const struct canary *canary, enum canary_base base, struct 
 void canary_delivered(struct canary *canary, bool is_candidate, bool differs);
 void canary_reject(struct canary *canary, const struct offer *offer);
 
-/* Reports a rejection, or a first failure of --health, to the cluster at once. The next regular
- * poll might arrive only after the promotion. */
+/* Reports a rejected candidate, or a first failure of --health, to the cluster at once. The host's
+ * next regular status report might arrive only after the promotion. */
 void canary_alarm(struct canary *canary);
 
 enum canary_health {

@@ -1,21 +1,22 @@
-/* The main loop of tierkv sync, render and exec. One "round" has these steps:
+/* The main loop of tierkv sync, render and exec. They "deliver" keys: they turn them into an
+ * "output", which is a folder, a file or a command's environment. One "round" has these steps:
  *
  * 1. Read a snapshot of the keys. At the start and after SIGHUP, --cache is the fallback.
  * 2. Prepare the new output, and run --check on it.
  * 3. Write the cache and the stamp, a file that records the delivered revision (stamp.h). Both come
  *    before the switch, so after kill -9 neither is older than the output. Only `exec --follow`
- *    delays the cache: see cache.h.
+ *    delays the cache, until the command has run with the keys for a while (the "trial").
  * 4. Switch to the new output, and run --reload.
  *
  * With --follow, watch threads ("lookouts") then wait for a change, which starts the next round.
  * --settle counts from the first change, so later changes cannot postpone a switch.
  *
- * Keys that do not fit the output stay undelivered until they change. Every other failure is
+ * Keys that the output cannot represent stay undelivered until they change. Every other failure is
  * retried with backoff.
  *
- * In a rollout, the host gets the real keys (the "base") with a candidate's changes applied: see
- * canary.h. The host keeps the base in memory, so that it can roll back without the cluster. Only
- * the base is cached.
+ * A rollout tests a set of changes (the "candidate") on some hosts, which its "plan" key selects:
+ * see canary.h. Such a host gets the real keys (the "base") with the candidate applied. The host
+ * keeps the base in memory, so that it can roll back without the cluster. Only the base is cached.
  */
 #include "client/cli/delivery/delivery.h"
 
@@ -50,7 +51,8 @@ struct delivery {
     struct cli *cli;
     struct output *output;
     struct prefixes prefixes;
-    /* One watch thread for each prefix, then with --rollout one for each prefix's plan. */
+    /* One watch thread for each prefix. With --rollout, these are followed by one thread for each
+     * prefix's rollout plan. */
     struct lookout *lookouts[2 * PREFIXES_MAX];
     size_t n_lookouts;
     struct canary canary;
@@ -59,14 +61,15 @@ struct delivery {
     struct cache cache;
     struct census census;
     struct standing standing;
-    int renewals;             /* supervisor_renewals() when SIGHUP was last handled */
+    /* The value of the SIGHUP counter, supervisor_renewals(), when SIGHUP was last handled. */
+    int renewals;
     int stamp;                /* Descriptor of the stamp file, or -1 */
     struct position position; /* Cluster and revision of the last accepted snapshot */
     bool owes_reload;
     /* The last --check failed. It is retried, because it may depend on more than the keys. */
     bool is_rejected;
     uint64_t revision_read;  /* Revision of the last read; 0 if that read failed */
-    uint64_t revision_tried; /* Revision of the change that the last attempt was for */
+    uint64_t revision_tried; /* The revision of the change that tierkv last tried to deliver */
     uint64_t revision_used;  /* revision_tried of the attempt that made the present output */
     int failure_told;        /* TIERKV_ code of the last read, to report an outage only once */
 };
@@ -248,10 +251,11 @@ static int reload_run(struct delivery *delivery)
     return record_output_failure(delivery, progress_save(delivery));
 }
 
-/* Returns the revision to name in reports about this delivery: the last change of the host's own
- * keys. If that change is already applied, the cause lies on the host, or in a deletion that no
- * watch has seen. A retry then keeps the revision that failed before, so that it does not blame an
- * unrelated write. */
+/* Returns the revision to name in reports about this delivery: that of the last change below the
+ * host's prefixes. If that change was already delivered, this attempt was caused by something on
+ * the host, or by a deletion that no watch has seen. The result is then the snapshot's revision. A
+ * retry keeps the revision of the failed attempt instead, so that it does not blame an unrelated
+ * write. */
 static uint64_t revision_to_report(const struct delivery *delivery, const struct snapshot *snapshot)
 {
     const struct standing *standing = &delivery->standing;
@@ -477,8 +481,9 @@ static int round_run(struct delivery *delivery, bool may_use_cache)
     /* Use the cache also if a bad value would keep a service from starting again. */
     const bool lacks_start =
         code == CLI_NO && delivery->cli->follow && !delivery->output->has_state;
-    /* An overlay that has suddenly lost all its keys must not fail a run without --follow, because
-     * a service's start may depend on that run. */
+    /* A prefix after the first (an overlay) may suddenly have lost all its keys. Without --follow,
+     * use the cache or the old output then instead of failing, because a service's start may depend
+     * on this command's success. */
     const bool lacks_overlay = code == CLI_NO && !delivery->cli->follow && live.layers[0].n > 0 &&
                                cli_item(delivery->cli, "require-keys") == NULL &&
                                census_misses_overlay(&delivery->census, &live);
@@ -578,8 +583,8 @@ static int change_await(struct delivery *delivery, uint64_t until_ms)
     return CLI_OK;
 }
 
-/* Whether to stop following. Losing access ends sync and render, whose files stay in place. exec
- * keeps running, because its command depends on it. */
+/* Whether to stop following changes. If the cluster refuses access, sync and render end, and their
+ * files stay in place. exec continues, because its exit would also stop the user's command. */
 static bool is_over(const struct delivery *delivery, int code)
 {
     return supervisor_end() >= 0 || (code == CLI_REFUSED && delivery->output->path != NULL);
@@ -695,8 +700,8 @@ static int cache_options_read(struct delivery *delivery)
     return CLI_OK;
 }
 
-/* Before tierkv exits, reports a failed start or a failed command to the cluster. No later poll
- * would carry that report. */
+/* Before tierkv exits, tells the cluster if the first delivery or the command of exec has failed.
+ * Such reports normally travel with the next watch request, but none will follow. */
 static void report_failure_at_exit(struct delivery *delivery)
 {
     if (supervisor_has_failed()) {
@@ -738,8 +743,8 @@ static int supervised_run(struct delivery *delivery)
         canary_farewell(&delivery->canary);
         roll_back_to_base(delivery, CANARY_BASE_NEWEST);
     }
-    /* If the host was asked to stop, tell the nodes, so that nobody waits for it. A host that has
-     * failed stays listed for a minute. */
+    /* If tierkv was asked to stop, tell the nodes, so that no rollout or --wait waits for this
+     * host. A host that has failed stays listed in /watchers for a minute. */
     delivery->standing.is_last = was_asked;
     for (size_t i = 0; i < delivery->n_lookouts; i++) {
         delivery->standing.is_last =

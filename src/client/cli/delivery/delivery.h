@@ -1,6 +1,7 @@
 /* The main loop that tierkv sync, render and exec share: read the keys, prepare the output, check
- * it, switch to it, reload, and wait for a change. Functions print their errors, and return an exit
- * code. */
+ * it, switch to it, reload, and wait for a change. The "output" is what is made from the keys: a
+ * folder, a file or a command's environment. Functions print their errors, and return an exit code.
+ */
 #ifndef TIERKV_CLIENT_CLI_DELIVERY_DELIVERY_H
 #define TIERKV_CLIENT_CLI_DELIVERY_DELIVERY_H
 
@@ -13,7 +14,7 @@
  * struct. The "candidate" is the new output that is prepared, but not yet in use. */
 struct output {
     /* Builds the candidate, unless the present output already matches the snapshot. Returns CLI_NO
-     * if the keys do not fit the output, so that a retry cannot help. */
+     * if the output cannot represent these keys, so that a retry cannot help. */
     int (*prepare)(struct output *output, const struct snapshot *snapshot, bool *ret_differs);
     /* Whether both snapshots give the same output. Writes nothing. Returns false if either snapshot
      * does not fit the output. */

@@ -1,5 +1,7 @@
-/* Counts the keys below each prefix, so that a prefix that was emptied by mistake is not delivered.
- * empty_prefixes.h has the rules. */
+/* Counts the keys below each prefix, so that sync, render and exec keep their old output if a
+ * prefix was emptied by mistake. By default the first prefix must have keys. A later prefix (an
+ * "overlay") may be empty, unless it had several keys and lost them all at once: it has then
+ * "vanished". */
 #include "client/cli/delivery/empty_prefixes.h"
 
 #include "client/cli/options.h"

@@ -18,8 +18,8 @@ struct census {
 
 /* Records the key counts of an accepted snapshot. */
 void census_take(struct census *census, const struct snapshot *snapshot);
-/* Whether an overlay has lost several keys, but not all. In that case a command that deletes in
- * steps may still be running. */
+/* Whether an overlay has lost several keys, but not all. In that case another client may still be
+ * deleting them, in several transactions. */
 bool census_is_shrinking(const struct census *census, const struct snapshot *snapshot);
 /* Whether an overlay has vanished. May ask the cluster. */
 bool census_misses_overlay(const struct census *census, const struct snapshot *snapshot);

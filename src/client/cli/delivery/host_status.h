@@ -1,6 +1,10 @@
 /* The status that sync, render and exec report to a node, which shows it in /watchers: the host's
- * name, the revision in use, and the last failure. Each poll sends the status in a header. Only the
- * main thread changes it; any thread may read it. */
+ * name, the revision in use, and the last failure. Each "poll", a /watch request that waits for
+ * changes, sends the status in a header. Only the main thread changes the status; any thread may
+ * read it.
+ *
+ * A rollout tests a set of changes, its "candidate", on some hosts before it writes the real keys.
+ */
 #ifndef TIERKV_CLIENT_CLI_DELIVERY_HOST_STATUS_H
 #define TIERKV_CLIENT_CLI_DELIVERY_HOST_STATUS_H
 
@@ -16,9 +20,11 @@
 struct standing_trial {
     char id[STANDING_WORD_BYTES];
     bool is_unaffected;
-    uint32_t hidden; /* Bit i % 32 is set if the rollout's change i does not affect the output */
+    /* Bit i % 32 is set if the candidate's change number i has no effect on this host's files or
+     * environment. */
+    uint32_t hidden;
     uint64_t failed_checks;
-    /* The time from the first to the last health check of the present run of passed checks. */
+    /* How long --health has been passing without a failure, measured at its latest check. */
     uint64_t healthy_ms;
 };
 

@@ -1,6 +1,6 @@
 /* Creates and removes "mirrors": temporary copies of a target file's parent folders, whose other
- * entries are symbolic links to the real ones. render --check tests a new file in a mirror;
- * mirror.h says why. */
+ * entries are symbolic links to the real ones. render --check tests a new version of the target in
+ * a mirror. Relative includes work there, but the application cannot pick up the untested file. */
 #include "client/cli/delivery/mirror.h"
 
 #include "base/file.h"

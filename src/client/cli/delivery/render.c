@@ -1,5 +1,7 @@
-/* tierkv render: writes the keys into one file, in a standard format or through a template. The
- * "candidate" is the new file before it replaces the target. */
+/* tierkv render: writes the keys into one file (the "target"), in a standard format or through a
+ * template. The "candidate" is the new file before it replaces the target. For --check it is
+ * normally written to a "mirror": a temporary copy of the target's folders, made of symbolic links,
+ * where the application does not see it. */
 #include "base/file.h"
 #include "client/cli/delivery/delivery.h"
 #include "client/cli/delivery/disk.h"
@@ -30,7 +32,7 @@ struct render {
     /* A temporary path beside the target, with the target's extension. Used for --check if there is
      * no mirror. */
     char alike[PATH_MAX];
-    bool is_mirrored;      /* The candidate is in a temporary folder tree: see mirror.h */
+    bool is_mirrored;      /* The candidate is in a mirror, not beside the target */
     struct stat unchecked; /* The mirrored candidate's status before --check ran */
     bool has_advised_dots;
 };

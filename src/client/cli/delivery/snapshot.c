@@ -46,9 +46,9 @@ static uint64_t cluster_id_of(const json_t *object)
 
 /* ---- Reading from the cluster ---- */
 
-/* Reads the keys of one prefix. Drops expiring keys in STAGE_FOLDER, so that a host that reads all
- * keys does not get the candidates of rollouts. Permanent keys in that folder belong to the user,
- * and stay. */
+/* Reads the keys of one prefix. Drops expiring keys in STAGE_FOLDER, where rollouts store the
+ * changes that they are still testing. A host that reads all keys must not get those. Permanent
+ * keys in that folder belong to the user, and stay. */
 static int layer_read(struct cli *cli, const char *prefix, uint64_t *revision,
                       struct settings *layer)
 {
@@ -96,8 +96,9 @@ static bool is_unchanged(struct cli *cli, const struct prefixes *prefixes, uint6
 }
 
 /* Makes one attempt to read the snapshot. If its keys are unchanged, only advances its revision to
- * `least`. The cluster ID is read before the keys: a new cluster's ID with an old cluster's
- * revision could make all later snapshots look outdated. */
+ * `least`. The cluster ID is read before the keys, in case the cluster is replaced in between. In
+ * the other order, the new cluster's ID could be stored with the old cluster's higher revision, and
+ * all later snapshots would look outdated. */
 static int snapshot_try(struct cli *cli, const struct prefixes *prefixes, uint64_t least,
                         struct snapshot *snapshot)
 {

@@ -1,4 +1,5 @@
-/* Spreads many hosts over the nodes, although all hosts have the same list of endpoints.
+/* Spreads the connections of many hosts (machines that run sync, render or exec) over the cluster's
+ * nodes, although all hosts have the same list of endpoints.
  *
  * Each process tries the endpoints in its own random order. So the hosts of a failed or full node
  * also move to different nodes. A host asks its node to forward requests, because redirects would

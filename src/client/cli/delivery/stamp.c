@@ -1,6 +1,7 @@
-/* Reads and writes the "stamp" file, which records what sync or render has last delivered. It has
- * one line, "#CLUSTER REVISION reload|done SUM COUNT...". The line has a fixed length, so one write
- * replaces it. */
+/* Reads and writes the "stamp" file, which records what sync or render has last written. It has one
+ * line, "#CLUSTER REVISION reload|done SUM COUNT...". "reload" means that --reload still has to
+ * run, SUM is a hash of the prefixes, and each COUNT is the number of keys below one prefix. The
+ * line has a fixed length, so one write replaces it. */
 #include "client/cli/delivery/stamp.h"
 
 #include "base/file.h"

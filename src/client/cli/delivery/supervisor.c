@@ -1,5 +1,7 @@
-/* Handles the signals and child processes of sync, render and exec. The signal handler itself
- * forwards signals and reaps children, so that neither job waits for a slow node or hook.
+/* Handles the signals and child processes of sync, render and exec. The children are the command of
+ * exec, and "hooks": the shell commands of --check, --reload and --health. The signal handler
+ * itself forwards signals and reaps children, so that this happens even while the main loop waits
+ * for a slow node or hook.
  *
  * The command of exec stays in tierkv's process group, and so keeps the terminal. tierkv adopts the
  * command's orphaned processes.
@@ -116,8 +118,8 @@ bool supervisor_open(struct tierkv_client *client, bool renews)
     }
     for (size_t i = 0; i < HANDLED_N; i++) {
         sigaction(handled[i], NULL, &self.former[i]);
-        /* Leave SIGHUP ignored if it was ignored before, as under nohup, unless `renews` needs it.
-         */
+        /* Leave SIGHUP ignored if it was ignored at the start, as under nohup. The exception is
+         * `renews`, with which SIGHUP makes sync or render write its files again. */
         if (handled[i] != SIGHUP || renews || self.former[i].sa_handler != SIG_IGN) {
             sigaction(handled[i], &action, NULL);
         }

@@ -26,9 +26,9 @@ bool supervisor_has_failed(void);
 bool supervisor_has_succeeded(void);
 /* Whether a signal has asked the command to end. */
 bool supervisor_is_leaving(void);
-/* Sets whether the command is "on trial" with a rollout's candidate. An exit during the trial does
- * not end the delivery. It does so when the trial ends, unless supervisor_death_take() has consumed
- * it. */
+/* Sets whether the command is "on trial": it runs with changes that a rollout is still testing. If
+ * the command exits on trial, the delivery continues, and the exit code is stored. If
+ * supervisor_death_take() has not fetched that code when the trial ends, the delivery ends then. */
 void supervisor_trial_set(bool is_on_trial);
 /* Returns and clears the exit code of a command that exited on trial. Returns -1 if there is none.
  */
@@ -36,7 +36,8 @@ int supervisor_death_take(void);
 /* Resets supervisor_end() to -1 after the delivery has ended, so that hooks can run until another
  * signal arrives. */
 void supervisor_linger(void);
-/* Returns a counter that changes with each SIGHUP. */
+/* Returns a counter that changes with each SIGHUP, if supervisor_open() was called with `renews`.
+ */
 int supervisor_renewals(void);
 
 /* Sleeps until the CLOCK_MONOTONIC time `until_ms`, but for at most a second. A signal or
@@ -53,7 +54,8 @@ struct hook {
     bool is_quiet;                    /* Print no message if the hook fails */
 };
 /* Runs the hook with the shell. Returns CLI_NO if its exit code is not 0, and CLI_FAILED if it
- * could not start or had to be killed. Prints a message in both cases. */
+ * could not start or had to be killed. Prints a message in both cases, unless `is_quiet` suppresses
+ * it. */
 int supervisor_hook(const struct hook *hook);
 /* Returns the exit code of the last hook that has finished. */
 int supervisor_hook_code(void);

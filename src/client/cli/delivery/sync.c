@@ -86,9 +86,9 @@ static DIR *trees_open(const struct sync *sync)
     return fdopendir(fd);
 }
 
-/* Writes the missing file lists (see tree_cleanup.h) of trees from release 0.3. A file counts as written
- * by sync if it equals its key's value at the tree's revision. If that revision cannot be read, the
- * present keys are compared instead. */
+/* Gives each tree from release 0.3 its missing list of the files that sync wrote. The clean-up of a
+ * tree removes only listed files. A file counts as written by sync if it equals its key's value at
+ * the tree's revision. If that revision cannot be read, the present keys are compared instead. */
 static void trees_adopt(const struct sync *sync, const struct snapshot *snapshot)
 {
     char *prefix = cli_folder(sync->prefix), path[PATH_MAX];

@@ -15,8 +15,8 @@
 
 #include "base/syntax/settings.h"
 
-/* The name of the temporary symbolic link beside the trees, which sync then renames to its target
- * folder DIR. */
+/* The name of the temporary symbolic link beside the trees. sync renames it to the path DIR of its
+ * command line, which switches readers to the new tree. */
 #define SWEEP_LINK "link"
 
 /* Marks a new tree as a draft. */

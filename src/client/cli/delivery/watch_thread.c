@@ -1,4 +1,6 @@
-/* A "lookout" is a thread that long-polls /watch until a prefix or key changes.
+/* A "lookout" is a thread that long-polls /watch until a prefix or key changes. The main thread
+ * "arms" it to start the polling. After a change, this host is "busy" applying it until the main
+ * thread arms the lookout again.
  *
  * The thread owns the fields of its struct while `is_armed` is set, and the main thread owns them
  * otherwise. There is one exception: after a successful poll the thread keeps using `client`, to
@@ -36,7 +38,9 @@ struct lookout {
      */
     _Atomic uint64_t change, answered_ms;
     uint64_t after;
-    uint64_t read, busy_ms; /* Sent in each poll's header. Only the polling thread uses them */
+    /* The revision after which the poll waits for changes, and how long the host has been busy.
+     * Both are sent in each poll's header. Only the polling thread uses them. */
+    uint64_t read, busy_ms;
 
     int status;
 };

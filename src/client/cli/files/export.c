@@ -1,5 +1,5 @@
 /* tierkv export with --format or --to: writes the keys of a prefix as one configuration file, or as
- * a directory with one file for each key. */
+ * a directory with one file for each key. An "expiring" key has a lease, a lock or a TTL. */
 #include "client/cli/files/export.h"
 
 #include "base/file.h"

@@ -1,5 +1,9 @@
-/* tierkv import FILE|DIR: compares the input with the cluster, and writes the keys that differ in
- * one transaction. The transaction fails if any of those keys has changed since the comparison. */
+/* tierkv import FILE|DIR: compares the input with the cluster, and collects the puts and deletes
+ * for the keys that differ in a "plan". The plan is written in one transaction, unless --in-steps
+ * allows several. A transaction fails if any of its keys has changed since the comparison.
+ *
+ * Without options, the output of `tierkv export` is written in batches, with no comparison.
+ */
 #include "client/cli/import/import.h"
 #include "base/progress.h"
 #include "client/cli/dry_run.h"
@@ -110,9 +114,9 @@ static int hotfix_name(void *context, const struct tierkv_row *own, const struct
     return CLI_OK;
 }
 
-/* After a rollout, warns about keys that differ from the file because another client wrote them
- * meanwhile. The promotion only writes the keys that differed at the start. A failure here does not
- * undo the promotion. */
+/* Warns about keys that differ from the file because another client wrote them during a rollout. A
+ * rollout tests the changes on some hosts first, and then writes only the keys that differed at its
+ * start. A failure here does not undo that write. */
 static void hotfixes_warn(struct cli *cli, const struct input *input)
 {
     struct hotfixes hotfixes = {.cli = cli};

@@ -44,11 +44,12 @@ static void warn(struct notes *notes, size_t i, const char *loss)
     input_warn(input->path, input->origins[i].line, input->rows[i].key, loss, &notes->n_warnings);
 }
 
-/* Chooses the layout from the stored flags:
+/* Chooses the bit layout for new flags from the stored flags:
  *
- * - wide, if release 0.4 has imported the file, so that release 0.3 already misreads the keys;
- * - former (as in release 0.3), if most keys exist, and no key has or needs a note;
- * - common otherwise.
+ * - LAYOUT_WIDE (that of release 0.4), if stored keys already use it. Release 0.3 misreads those
+ *   keys anyway.
+ * - LAYOUT_FORMER (that of release 0.3), if most keys exist, and no key has or needs a note.
+ * - LAYOUT_COMMON otherwise.
  */
 static enum layout layout_find(const struct input *input)
 {

@@ -1,7 +1,9 @@
-/* Reads the input of import and diff, and compares it with the keys in the cluster.
+/* Reads the input of import and diff, and compares it with the keys in the cluster. Each key of the
+ * input, with its value and flags, is a "row".
  *
- * An unmistakable dump of TierKV, Consul or etcd is recognized by its content, whatever --format
- * says. For any other file, --format or the file's name gives the format.
+ * A "dump" is a JSON list of keys from TierKV, Consul or etcd. An unmistakable dump is recognized
+ * by its content, whatever --format says. For any other file, --format or the file's name gives the
+ * format.
  */
 #include "client/cli/files/input.h"
 
@@ -359,8 +361,8 @@ static bool is_stored(const struct cli *cli, const struct input *part, const str
 }
 
 /* Compares one key of the input with `stored`, which may be NULL, and calls `differs` if they
- * differ. A file also counts as equal if the stored value only lacks a byte-order mark that a rule
- * forbids. */
+ * differ. If a validation rule of the cluster forbids the byte-order mark of the input's value, the
+ * value without that mark also counts as equal. */
 static int own_compare(struct cli *cli, const struct input *part, const struct tierkv_row *own,
                        const struct tierkv_row *stored, input_differs *differs, void *context)
 {
@@ -449,8 +451,8 @@ static int part_survey(struct cli *cli, const struct input *part, struct input_o
             origins[i].is_stored = true;
             origins[i].has_stored_value = part->is_env && row_equal(&part->rows[i], stored, false);
         } else if (i == part->n && part->origins == NULL) {
-            /* A view from part_from() ends at its last key. Only the whole input covers the rest of
-             * its prefix. */
+            /* Stop after the last row if `part` is only a slice from part_from(). For the whole
+             * input, read on, so that *highest covers all stored keys of the prefix. */
             break;
         }
     }

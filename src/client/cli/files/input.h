@@ -1,5 +1,5 @@
 /* The input of import and diff: a configuration file, a directory tree, or a dump of TierKV, Consul
- * or etcd.
+ * or etcd. Each of its keys, with value and flags, is a "row".
  *
  * The keys of a configuration file get "format flags", which record each key's type and quoting
  * (its "shape") and its order in the file: see base/syntax/format_flags.h.
@@ -15,7 +15,8 @@ struct input_origin {
     size_t line;
     uint32_t position; /* The row's index in the file's order, from 0 */
     uint32_t shape;
-    const char *loss; /* A warning about what the key cannot preserve, or NULL */
+    /* A warning about what is lost when this entry of the file becomes a key, or NULL. */
+    const char *loss;
     uint64_t stored_flags;
     bool is_stored;
     bool has_stored_value; /* The stored value equals the file's; only set for .env */
@@ -30,7 +31,8 @@ struct input {
     size_t prefix_len;
     const char *doubt; /* The reason why --delete must be refused, or NULL */
     bool is_export;    /* The input is the output of tierkv export */
-    /* The input may be just the last page of a list, which looks like a complete list. */
+    /* The input may be just the last page of a paginated key list from the HTTP API. Such a page
+     * looks like a complete list. */
     bool may_be_page;
     bool has_flags; /* The input has its own flags for each key */
     /* The input is a configuration file, whose format flags replace the stored ones. */

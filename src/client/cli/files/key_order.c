@@ -1,5 +1,6 @@
-/* Gives each name of a file a "place", a number that increases in the file's order, and changes few
- * of the stored places.
+/* Gives each key name in an imported configuration file a "place": a number that increases in the
+ * file's order, and is stored in the key's flags. Few of the places from earlier imports are
+ * changed, so that few keys must be rewritten.
  *
  * 1. Keep the longest increasing subsequence of the stored places.
  * 2. Spread the other names over the gaps in that subsequence.
@@ -15,8 +16,9 @@
 #define FIRST_PLACE (SHAPE_PLACE_END / 8)
 #define STEP_MAX    1024
 
-/* Rounds a step down to a power of two. The low bits of places then stay 0, which the common flag
- * layout needs for deeply nested names: see base/syntax/format_flags.h. */
+/* Rounds a step, the distance between neighbouring places, down to a power of two. The low bits of
+ * places then stay 0. One encoding of the flags (the common layout in base/syntax/format_flags.h)
+ * needs that for deeply nested names. */
 static size_t step_round(size_t step)
 {
     while ((step & (step - 1)) != 0) {

@@ -1,4 +1,6 @@
-/* Numbers the names of a file in their order, with gaps, so that a later import changes few numbers. No I/O. */
+/* Numbers the key names of an imported configuration file in the file's order. The numbers are
+ * stored with the keys, so that the order can be restored. They have gaps, so that a later import
+ * changes few of them. No I/O. */
 #ifndef TIERKV_CLIENT_CLI_FILES_KEY_ORDER_H
 #define TIERKV_CLIENT_CLI_FILES_KEY_ORDER_H
 
