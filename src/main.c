@@ -1,7 +1,8 @@
 /* The main program of tierkvd. Reads the settings, opens the node's parts in the order below, and
  * waits for a signal. Then closes the parts, from the network down to the disk.
  *
- *   settings ▶ data directory ▶ tiers ▶ replica ▶ front loops ▶ DNS ▶ checker ▶ joiner
+ *   settings ▶ data directory ▶ tiers ▶ Raft replica ▶ HTTP server ▶ DNS ▶ health checks
+ *   ▶ joining the cluster
  *
  * A node that finds damaged data closes and opens again, within the same process. node/triage.h
  * then decides what to do about the damage.
@@ -276,8 +277,8 @@ static int stand_by_open(struct node *node)
     return 0;
 }
 
-/* Starts the services that the node's state allows. A node that is checking, rebuilding or isolated
- * serves no keys. */
+/* Starts the services that the node's state allows. A node serves no keys while it checks or
+ * rebuilds its data, or is isolated because its data is wrong. */
 static int services_open(struct node *node)
 {
     if (node->state == NODE_CHECKING || node->state == NODE_REBUILDING) {
@@ -362,7 +363,8 @@ static int node_close(struct node *node, bool is_final)
     feed_free(program.feed);
     int error = storage_close(&node->storage);
     if (node->damage.finding != FINDING_NOTHING && has_run) {
-        /* A failed flush is no error here, because the Raft log has all unflushed changes. */
+        /* Record the damage for the next start. A failed last flush is no error here, because the
+         * Raft log has all unflushed changes. */
         damage_note_keep(&node->damage);
     } else if (error != 0) {
         result = node_fail("last flush failed", tiers_strerror(error));

@@ -183,7 +183,9 @@ struct tierkv_key_version {
     uint64_t revision;
     uint64_t time_ms; /* Unix time in milliseconds; 0: not known */
     int deleted;      /* 1: the key was deleted, and there is no value */
-    int secret;       /* 1: a rule withholds the value, since the user lacks the right admin */
+    /* 1: the value is withheld. A server rule declares the key secret, and the user lacks the right
+     * `admin`. */
+    int secret;
     uint64_t flags;
     uint64_t expires_ms;
     void *value; /* Followed by a NUL; never NULL */
@@ -215,7 +217,9 @@ int tierkv_history(struct tierkv_client *client, const void *key, size_t key_len
 void tierkv_versions_free(struct tierkv_versions *versions);
 
 struct tierkv_erasure {
-    uint64_t serial;   /* Sequence number of this erasure in the cluster, starting at 1 */
+    /* Sequence number of this tierkv_erase() or tierkv_erase_prefix() in the cluster, starting at
+     * 1. */
+    uint64_t serial;
     uint64_t revision; /* Versions that were replaced or deleted up to this revision are erased */
     /* Names of the members that have not confirmed the erasure. They erase when they catch up. */
     char **lagging;

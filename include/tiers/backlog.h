@@ -1,6 +1,6 @@
-/* Reports the flush backlog: changes that are applied in memory, but not yet written to disk. A
- * caller that slows down as the backlog nears its limit never has to pause for tiers_apply_ready.
- */
+/* Reports the flush backlog: changes that are applied in memory, but not yet written to disk. Above
+ * the backlog's limit, tiers_apply_ready returns false and the writer has to pause. A writer can
+ * avoid such pauses by slowing down as the backlog nears the limit. */
 #ifndef TIERS_BACKLOG_H
 #define TIERS_BACKLOG_H
 

@@ -1,12 +1,16 @@
 /* Copies the whole state of an engine to another node, as one stream of bytes.
  *
- * The stream has the state at one position, even though the engine goes on working meanwhile. Both
- * sides check each value against its digest. The receiver also checks the hash of each frame, that the
- * digests of all keys add up to the state hash, and that the end is marked. Both sides need memory for a
- * few frames or values of the largest size. Warm values arrive in the warm tier, cold values in the cold tier.
+ * A checkpoint is a snapshot of the state at one position (one point in the log of applied
+ * changes). The engine goes on working meanwhile. Sender and receiver check each value against its
+ * digest. The receiver also checks the hash of each frame of the stream, that the digests of all
+ * keys add up to the state hash, and that the end is marked. Both sides need memory for a few
+ * frames or values of the largest size. Warm values arrive in the warm tier, cold values in the
+ * cold tier.
+ *
+ * A value is *lost* if it is damaged and no good copy was found (tiers/repair.h).
  *
  * Close a checkpoint soon. While one is open, the engine deletes no cold segment, and LMDB cannot
- * use the pages again that the checkpoint still needs.
+ * reuse the pages that the checkpoint still needs.
  */
 #ifndef TIERS_CHECKPOINT_H
 #define TIERS_CHECKPOINT_H

@@ -101,9 +101,10 @@ struct tiers_cost_measured {
 };
 
 /* Fills in the sizes and curves from a running engine. Prices, latencies, target and quantile stay
- * as they are. A value counts as each tier would hold it: plain in memory, and compressed on the
- * disks. Sizes on the SSD are parts of the option warm_bytes, with the free space in its pages.
- * Any thread. Returns 0, or TIERS_NOT_FOUND if nothing was read yet or the engine keeps no curves. */
+ * as they are. A value counts as each tier would hold it: uncompressed in memory, and compressed on
+ * the disks. Sizes on the SSD include the free space in LMDB's pages, so they are comparable with
+ * the option warm_bytes. Any thread. Returns 0, or TIERS_NOT_FOUND if nothing was read yet or the
+ * engine keeps no curves. */
 int tiers_cost_measure(struct tiers *tiers, struct tiers_cost_input *input,
                        struct tiers_cost_measured *ret_measured);
 

@@ -34,7 +34,7 @@ int tiers_open_finding(const struct tiers_options *options, struct tiers **ret_t
                        enum tiers_finding *ret_finding, char *error_text, size_t error_text_size);
 /* Returns the problem that an open engine has found in its index, or the reason why it has stopped.
  * Any thread may call this. A read error that has not stopped the engine is reported only to the
- * thread on which it occurred, such as the applier. */
+ * thread on which it occurred, such as the thread that applies writes. */
 enum tiers_finding tiers_finding(const struct tiers *tiers);
 
 /* Reads the whole index from its disk, and checks it. The engine must be closed. Changes no data.

@@ -23,9 +23,9 @@
 extern "C" {
 #endif
 
-/* Enables kept versions; until then none is kept or found. Call it on the applier's thread after
- * each tiers_open, once the unfinished purges have been requested again with tiers_purge. Releases
- * up to 0.4 refuse an index that has ever kept a version. */
+/* Enables kept versions; until then none is kept or found. Call it on the thread that changes keys,
+ * after each tiers_open, once the unfinished purges have been requested again with tiers_purge.
+ * Releases up to 0.4 refuse an index that has ever kept a version. */
 void tiers_keep_begin(struct tiers *tiers);
 /* Keeps the version that is being replaced. Call it only inside a tiers_replaced callback. Returns
  * false if tiers_keep_begin was not called. */
@@ -43,8 +43,8 @@ struct tiers_kept_status {
     uint64_t n;         /* Number of kept versions, including those not yet flushed */
     uint64_t bytes;     /* Stored size of the flushed versions */
     uint64_t until_max; /* No kept version was replaced after this revision */
-    /* The latest revision that replaced a version which the engine has dropped. Survives restarts.
-     */
+    /* Among the versions that the engine has dropped: the latest revision at which one was
+     * replaced. Survives restarts. */
     uint64_t lost_until;
     uint64_t n_lost;      /* Versions dropped since the engine was opened */
     uint64_t n_releasing; /* Versions that are released, but not yet removed from the index */

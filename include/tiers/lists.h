@@ -1,6 +1,9 @@
-/* Helpers for callers that build lists from pages of keys (tiers/range.h). They estimate the cost
- * of a list, and control how it affects the placement of values. Call a function that takes a
- * reader only on that reader's thread. */
+/* Helpers for callers that list a range of keys page by page (tiers/range.h). They estimate the
+ * cost of a list, and control how it affects the placement of values. A key's *heat* estimates how
+ * often it was read recently. The *applier* is the one thread that changes keys.
+ *
+ * Call a function that takes a reader only on that reader's thread.
+ */
 #ifndef TIERS_LISTS_H
 #define TIERS_LISTS_H
 
@@ -16,9 +19,9 @@ uint64_t tiers_reader_budget(const struct tiers_reader *reader, enum tiers_tier 
 /* Counts `n` reads of a scan in the hit statistics of a tier. They do not affect placement. */
 void tiers_reader_scanned(struct tiers_reader *reader, enum tiers_tier tier, size_t n);
 
-/* A cheaper tiers_reader_touch, for user keys that were read from the hot or the warm tier. Counts
- * the hits and raises the keys' heat, which keeps their values on the SSD. Copies warm values into
- * the hot tier only while that has free room. */
+/* Counts an access to user keys that were read from the hot or the warm tier, more cheaply than
+ * tiers_reader_touch. Counts the hits and raises the keys' heat, which helps their values to stay
+ * on the SSD. Copies warm values into the hot tier only while that has free room. */
 void tiers_reader_heat_add(struct tiers_reader *reader, enum tiers_tier tier,
                            const struct tiers_access *accesses, size_t n);
 
@@ -40,8 +43,8 @@ void tiers_reader_range_abandon(struct tiers_reader *reader, struct tiers_range 
 /* ---- Support for a single cache of lists in the caller. Any thread may call these ---- */
 
 /* Sets a callback that the applier calls for each change of a user key; NULL removes it. The
- * callback runs before tiers_revision_applied or a page shows the change, and must not use the
- * engine. Do not call this function inside a group of changes. */
+ * callback runs before tiers_revision_applied or a range read shows the change, and must not use
+ * the engine. Do not call this function between tiers_apply_begin and tiers_apply_end. */
 void tiers_observe_keys(struct tiers *tiers,
                         void (*changed)(void *context, const void *key, size_t key_len),
                         void *context);

@@ -26,9 +26,10 @@ typedef void tiers_observer(void *context, const struct tiers_observed *read);
  * including those of tiers_reader_touch. Peeks and reads of absent keys are not sampled. */
 void tiers_reader_observe(struct tiers_reader *reader, tiers_observer *observer, void *context);
 
-/* Decides whether to sample a read that the caller counts with tiers_reader_hits_add, where only
- * the caller knows the key. Returns true once in TIERS_OBSERVED_SHARE calls, at random, and never
- * without an observer. */
+/* Decides whether to sample a read that the caller's own cache has answered
+ * (tiers_reader_hits_add). The engine cannot sample such a read itself, because it does not see the
+ * key. Returns true once in TIERS_OBSERVED_SHARE calls, at random, and never without an observer.
+ */
 bool tiers_reader_observer_draw(struct tiers_reader *reader);
 /* Passes a read to the observer. Call it after tiers_reader_observer_draw has returned true. */
 void tiers_reader_observer_tell(struct tiers_reader *reader, const struct tiers_observed *read);

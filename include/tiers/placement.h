@@ -39,7 +39,8 @@ struct tiers_key_use {
      * history. The scale is logarithmic: 10 means one read in twelve ticks of a value of
      * `mean_bytes`, and each doubling adds 2. The default policy ranks by this field alone. */
     uint8_t density;
-    /* The key's only known read was part of a list, or a hit in memory after the key's creation. */
+    /* The key's only known read came from listing a range of keys, or was a hit in memory after the
+     * key's creation. */
     bool listed;
     uint8_t reserved[2];
     uint32_t stored_bytes; /* Size of the value after compression */
@@ -53,8 +54,9 @@ struct tiers_rule {
     /* If true, reading a cold value promotes it, unless its rank is 0. If false, the value must
      * clearly outrank the values that are being demoted. */
     bool eager;
-    /* If true, and `eager` is false, a lead of one rank is enough for promotion. Leave it false if
-     * the ranks are read counts, which differ by chance. */
+    /* If true, and `eager` is false, a cold value is promoted even if it is only one rank above the
+     * values that are being demoted. Leave it false if the ranks are read counts, which differ by
+     * chance. */
     bool exact;
 };
 

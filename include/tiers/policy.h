@@ -101,9 +101,9 @@ struct policy_type {
     size_t (*bytes)(const struct policy *policy);
     /* Estimated result of `bytes` per cached entry, used to predict memory use. */
     uint32_t bytes_per_entry;
-    /* The owner may leave out a hit on an entry that was inserted or hit very recently. This saves
-     * writes to memory where hits are frequent. "Very recently": since then the policy was told of
-     * fewer insertions and hits than the number of entries divided by
+    /* If true, the cache may skip the call of `hit` for an entry that was inserted or hit very
+     * recently. This saves writes to memory where hits are frequent. "Very recently": since then
+     * the policy was told of fewer insertions and hits than the number of entries divided by
      * TIERS_POLICY_LATE_HITS_DIVISOR. Only the order among these newest entries becomes inexact. */
     bool tolerates_late_hits;
 };

@@ -26,9 +26,10 @@ int tiers_preload_open(struct tiers *tiers, struct tiers_preload **ret_preload);
  * Accepts NULL. */
 void tiers_preload_close(struct tiers_preload *preload);
 
-/* Returns false while the index seems to be in memory. Announcements then only check a sample of
- * the pages. Once a sampled page is missing, this returns true, and the caller should announce
- * everything again. */
+/* Returns whether preloading is needed. It is not while the index seems to be in memory:
+ * tiers_preload_key and tiers_preload_range then only check that for a sample of the pages. Once a
+ * sampled page is not in memory, this returns true, and the caller should announce everything
+ * again. */
 bool tiers_preload_is_needed(const struct tiers_preload *preload);
 
 /* These two functions announce a key or a range that the applier will read. The bounds of a range

@@ -1,4 +1,5 @@
-/* Reads keys in sorted order. The applier scans a range, and readers read it page by page.
+/* Reads keys in sorted order. The applier, the one thread that changes keys, scans a range with a
+ * callback. Readers get a range in *pages*: batches of rows, with one row for each key.
  * tiers/tiers.h includes this header. */
 #ifndef TIERS_RANGE_H
 #define TIERS_RANGE_H
@@ -60,8 +61,9 @@ struct tiers_range_options {
     size_t prefix_len;
 };
 
-/* A page of a range: its first keys, in order, all as they were at one position. The caller fills in
- * the first part, and keeps the struct until `done` has run or the read was cancelled. */
+/* The request and the result for one page: the first keys of a range, in order, from one consistent
+ * state of the store. The caller fills in the fields up to `owner`, and keeps the struct until
+ * `done` has run or the read was cancelled. */
 struct tiers_range {
     enum tiers_space space;
     const void *from; /* Inclusive lower bound; this key need not exist */

@@ -1,16 +1,17 @@
 /* Reindexing: removes damage from LMDB's own pages, for a program that has no other copy of the
  * state.
  *
- * LMDB's own pages only lead to the rows, and each row has its own checksum. So a reindex finds the
- * rows without those pages, and copies them to a new file. It needs disk space for that copy, and
- * may be stopped at any time. The result depends on what is damaged:
+ * The index stores blocks of keys as LMDB records, here called *rows*. LMDB's own pages only lead
+ * to the rows, and each row has its own checksum. So a reindex finds the rows without those pages,
+ * and copies them to a new file. It needs disk space for that copy, and may be stopped at any time.
+ * The result depends on what is damaged:
  *
  * - Branch pages, leaf pages or free lists: nothing is lost. The keys add up to the same state
  *   hash.
- * - The pages that name the trees or hold the position: the index returns to the previous
- *   transaction. Its position may be earlier.
+ * - The pages that name the trees or hold the position (log index and revision): the index returns
+ *   to the previous transaction. Its position may be earlier.
  * - Rows, too: their keys are unreadable, as with any damaged block (tiers/repair.h). The old file
- *   stays as data.mdb.damaged, until a salvage.
+ *   stays as data.mdb.damaged, until a salvage (tiers/salvage.h).
  *
  * With tiers_index_allow_overwrites, the index stores no block inside a leaf page. In other
  * indexes, a damaged leaf page may also destroy the small blocks that it contains.

@@ -31,7 +31,8 @@ extern "C" {
 /* Identifies a damaged version of a key. A copy is good if its record has this digest. */
 struct tiers_damaged {
     enum tiers_space space;
-    /* Set by tiers_repair_take if an earlier attempt has failed, so that no reader waits. */
+    /* Set by tiers_repair_take if an earlier attempt did not succeed. No reader waits for such an
+     * attempt, because reads of the key fail at once. */
     bool is_retry;
     uint32_t value_len;
     uint64_t revision;
@@ -102,15 +103,17 @@ bool tiers_index_is_damaged(const struct tiers *tiers);
  */
 void tiers_index_allow_overwrites(struct tiers *tiers, bool are_allowed);
 
-/* Begins the first group of changes on a salvaged state. Works like tiers_apply_begin, but the log
- * index does not advance. The group is durable no later than the next group. */
+/* Begins the first group of changes after tiers_salvage has removed the unreadable keys. Works like
+ * tiers_apply_begin, but the log index does not advance. The group is durable no later than the
+ * next group. */
 void tiers_amend_begin(struct tiers *tiers);
 
-/* Makes a user key unreadable, as damage would. Use it for a change whose result is unknown.
- * Observers get a tombstone for which tiers_record_is_hidden is true.
+/* Makes a user key unreadable, as damage would. Use it if the key must change, but its new content
+ * cannot be determined. The callback of tiers_apply_observe gets a tombstone for which
+ * tiers_record_is_hidden is true.
  *
- * Only the applier may call this, inside a group, and only with tiers_index_allow_overwrites.
- * Returns the same errors as tiers_delete.
+ * Call this only between tiers_apply_begin and tiers_apply_end, on that thread, and only with
+ * tiers_index_allow_overwrites. Returns the same errors as tiers_delete.
  */
 int tiers_hide(struct tiers *tiers, const void *key, size_t key_len, uint64_t revision);
 
@@ -144,9 +147,10 @@ size_t tiers_index_hidden(struct tiers *tiers, struct tiers_hidden ret_hidden[TI
 bool tiers_index_hides(struct tiers *tiers, const void *from, size_t from_len, const void *to,
                        size_t to_len, size_t keys_max);
 
-/* Makes this reader's reads and pages wait for the repair attempt when they meet a damaged value,
- * as they would wait for the cold disk. They get TIERS_CORRUPT only if the value is lost, or its
- * repair is postponed. tiers_reader_get_wait and tiers_reader_peek_durable never wait for a repair.
+/* Makes this reader's key reads and range reads wait for the repair attempt when they meet a
+ * damaged value, as they would wait for the cold disk. They get TIERS_CORRUPT only if the value is
+ * lost, or its repair is postponed. tiers_reader_get_wait and tiers_reader_peek_durable never wait
+ * for a repair.
  *
  * Call this on the reader's thread. Do not call it for the reader that looks for good copies.
  */

@@ -50,8 +50,8 @@ struct tiers_salvage_options {
     bool is_preview; /* Only report the losses, and change nothing */
     /* Returns the role of a system key. */
     enum tiers_salvage_role (*role)(const void *key, size_t key_len);
-    /* Returns true if the unknown system keys in this range may be dropped. If the callback is
-     * NULL, no such range may be dropped. */
+    /* Called for a lost range of system keys, whose names cannot be read any more. Returns true if
+     * they may be dropped. If the callback is NULL, no such range may be dropped. */
     bool (*range_is_spare)(const struct tiers_loss *range);
     /* Writes the substitute value of a key with the role TIERS_SALVAGE_REPLACED, and returns its
      * length. */

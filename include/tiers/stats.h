@@ -203,12 +203,13 @@ struct tiers_placement_policy {
 /* The last decision about which keys may move to a faster tier. The engine decides once a second.
  */
 struct tiers_placement_control {
-    uint32_t cold_read_permille_max; /* The target, from tiers_options */
-    const char *reason;              /* Reason for promote_heat_min; a constant string */
-    const char *admit_reason;        /* Reason for admit_heat_min; a constant string */
-    uint64_t changed_ms;             /* Time since either threshold changed */
-    unsigned admit_heat_min;         /* Heat that a key needs to enter a full hot tier */
-    uint64_t promote_us_max; /* Disk time that moves from cold to warm may take in a second */
+    /* Target for the cold reads, in thousandths of all reads; from tiers_options. */
+    uint32_t cold_read_permille_max;
+    const char *reason;       /* Reason for promote_heat_min; a constant string */
+    const char *admit_reason; /* Reason for admit_heat_min; a constant string */
+    uint64_t changed_ms;      /* Time since promote_heat_min or admit_heat_min last changed */
+    unsigned admit_heat_min;  /* Heat that a key needs to enter a full hot tier */
+    uint64_t promote_us_max;  /* Disk time that moves from cold to warm may take in a second */
 };
 
 #define TIERS_PLACEMENT_RULES_MAX 8

@@ -35,8 +35,8 @@ void tiers_io_uring_refuse(bool refuse);
 int tiers_simulation_open(const struct tiers_options *options, struct tiers **ret_tiers,
                           char *error_text, size_t error_text_size);
 
-/* Does the background work that is due by the clock. Call it before each request, outside a
- * group. */
+/* Does the background work that is due by the clock. Call it before each request, but not between
+ * tiers_apply_begin and tiers_apply_end. */
 void tiers_simulation_step(struct tiers *tiers);
 
 struct tiers_cold_traffic {

@@ -190,11 +190,12 @@ struct tiers_options {
     /* Both directories are created if absent. The strings may be freed after tiers_open. */
     const char *warm_dir;
     const char *cold_dir;
-    /* Memory for records, their table and the eviction policy. At least 1 MiB */
+    /* Memory budget of the hot tier: for records, their hash table and the eviction policy. At
+     * least 1 MiB. */
     uint64_t hot_bytes;
-    /* Target size for the used pages of the LMDB file; at least 1 MiB. Under many writes, old
-     * versions may exceed it by an eighth. Values always get a quarter of it, even if the index
-     * takes more than three quarters. */
+    /* Target size for the used pages of the LMDB file; at least 1 MiB. Under many writes, obsolete
+     * versions may make the file exceed the target by an eighth. Values may always use a quarter of
+     * the target, even if the index of the keys takes more than three quarters. */
     uint64_t warm_bytes;
     /* Hard limit of the LMDB file: its address range. 0: 1 TiB, or less if address space is
      * limited */
@@ -218,7 +219,8 @@ struct tiers_options {
      * with "lru" and later switches to the policy with the best predicted hit rate
      * (tiers_curve). */
     const char *policy;
-    /* Sample no reads: then tiers_curve is empty, and the policy "auto" is refused */
+    /* Turns off the sampling of reads that predicts hit rates. Then tiers_curve is empty, and the
+     * policy "auto" is refused. */
     bool curve_off;
 
     /* Target for the reads that reach the cold tier, in thousandths of all reads. Above it, the

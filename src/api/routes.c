@@ -197,8 +197,9 @@ static bool target_has(const h2o_req_t *req, const char *text)
     return h2o_strstr(req->path.base, req->path.len, text, strlen(text)) != SIZE_MAX;
 }
 
-/* Whether the request goes to the route's write handler. If the route also has a report handler
- * (/defragment), that handler gets the requests with a `node` or `ticket` parameter. */
+/* Whether the request goes to route->write. A route may also have route->report, a handler that can
+ * answer for any chosen member (/defragment has both). That handler gets the requests with a `node`
+ * or `ticket` parameter. */
 static bool is_write(const h2o_req_t *req, const struct route *route)
 {
     return route->write != NULL &&
@@ -215,7 +216,8 @@ static void dispatch(h2o_req_t *req, struct loop *loop, const struct route *rout
         respond_error(req, loop, 412, "changed", "only one key has an ETag for If-Match",
                       OUTCOME_NONE);
     } else if (route->report != NULL && route->handler == NULL) {
-        /* If a route has a handler too, its report serves only other members. */
+        /* Clients reach route->report only if the route has no plain `handler`. A route with both
+         * (/watch) uses `report` only for requests from other members. */
         report_begin(req, loop, route);
     } else {
         route_call(req, loop, route, path);

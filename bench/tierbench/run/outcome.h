@@ -1,4 +1,6 @@
-/* All rounds of one policy, and the figures that follow from them. No I/O. */
+/* Collects the results of one eviction policy over all rounds of `tierbench run`. A round is one
+ * repetition of the measurement. A figure is a metric with one number for each round, such as reads
+ * per second. No I/O. */
 #ifndef TIERKV_BENCH_TIERBENCH_RUN_OUTCOME_H
 #define TIERKV_BENCH_TIERBENCH_RUN_OUTCOME_H
 
@@ -8,7 +10,8 @@
 /* The results of one policy. Zero the struct before use. */
 struct run_outcome {
     size_t n_rounds;
-    struct run_result *rounds[STATISTICS_ROUNDS_MAX]; /* Only round 0 keeps its samples */
+    /* The result of each round. Only round 0 keeps `samples`, its time series of counters. */
+    struct run_result *rounds[STATISTICS_ROUNDS_MAX];
     struct run_cost costs[STATISTICS_ROUNDS_MAX];
     struct figure_values figures[FIGURES_N];
     /* Totals over all rounds: */

@@ -6,7 +6,7 @@
 
 struct run_report {
     const struct run_options *options;
-    const char *load; /* One-line description of the load */
+    const char *load; /* One-line description of the workload */
     uint64_t keys;
     const struct trace *trace; /* All zeros if the load has no trace */
     /* The value of --rounds. After an interruption, options->rounds is smaller. */
@@ -18,7 +18,8 @@ struct run_report {
     size_t n_outcomes;
 };
 
-/* The names of the RUN_CALLS kinds of calls, and the quantiles in the reports. */
+/* Names for the reports: of the kinds of engine calls (hot, warm and cold reads, and writes), and
+ * of the latency quantiles. */
 #define RUN_QUANTILES 4
 extern const char *const run_call_names[RUN_CALLS];
 extern const double run_quantiles[RUN_QUANTILES];

@@ -1,5 +1,6 @@
-/* The measurements of one policy in one round. The struct has no pointers, because one process writes it
- * and another one reads it. */
+/* The measurements of one eviction policy in one round (repetition) of `tierbench run`. A run first
+ * loads all keys into the engine, then sends warm-up requests, and then measures. The struct has no
+ * pointers, because one process writes it and another one reads it. */
 #ifndef TIERKV_BENCH_TIERBENCH_RUN_RESULT_H
 #define TIERKV_BENCH_TIERBENCH_RUN_RESULT_H
 
@@ -7,7 +8,8 @@
 #include "tierbench/run/options.h"
 #include "tierbench/run/series.h"
 
-/* The kinds of calls: reads by the tier that answered (enum tiers_tier), and writes. */
+/* Indexes into run_result.latencies. The first three are for reads, by the tier that answered (enum
+ * tiers_tier). The last is for writes. */
 #define RUN_CALLS_READ 3
 #define RUN_CALL_WRITE RUN_CALLS_READ
 #define RUN_CALLS      (RUN_CALLS_READ + 1)
@@ -25,22 +27,29 @@ struct run_result {
     double seconds; /* Length of the measurement */
     struct latency latencies[RUN_CALLS];
     uint64_t sent; /* Requests sent, including the warm-up */
-    /* Share of all keys that the load covers; 1 unless its trace is a sample. */
+    /* Share of all keys that the workload covers; 1 unless its trace has only a sample of the keys.
+     */
     double sample_share;
     uint64_t absent;                  /* Reads of keys that the trace had deleted */
     struct tiers_stats before, after; /* The engine's counters before and after measuring */
     struct run_written loading;       /* Written until all loaded keys were durable */
     struct run_written running;       /* Written after loading, up to the final flush */
-    /* The kernel counted the writes. If false, disk_bytes omits the overhead of LMDB's pages. */
+    /* disk_bytes uses the kernel's I/O accounting. If false, it comes from the engine's counters
+     * alone, and omits the overhead of LMDB's pages. */
     bool written_by_kernel;
     /* Growth of the process's anonymous memory since before the engine was opened. */
     uint64_t memory_bytes;
     uint64_t mapped_bytes;
     uint64_t late_ns; /* With --speed: the longest delay of a request behind its planned time */
-    bool modelled;    /* `model` has the sizes and curves of the load */
+    /* `model` is valid: it has the workload's data sizes and hit-rate curves, for cost estimates.
+     */
+    bool modelled;
     struct tiers_cost_input model;
-    double sample_interval; /* Seconds; doubled whenever samples are thinned out */
-    size_t n_samples;       /* The samples span the requests, from their start to their end */
+    /* Seconds between two entries of `samples`. Doubles whenever the array is full and every second
+     * entry is dropped. */
+    double sample_interval;
+    /* Length of `samples`: snapshots of the counters, from the first request to the last. */
+    size_t n_samples;
     struct run_sample samples[];
 };
 

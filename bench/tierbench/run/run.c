@@ -147,8 +147,8 @@ static void run_policy(const struct rounds *rounds, const char *policy, uint64_t
     scratch_remove(warm_dir);
 }
 
-/* Runs each policy that has not failed so far. The outcome of one that fails becomes empty.
- * Returns false if a signal cut the round short. */
+/* Runs one round: measures each policy that has not failed so far. If a policy fails, all its
+ * results in `outcomes` are discarded. Returns false if a signal cut the round short. */
 static bool run_round(const struct rounds *rounds, uint64_t round, struct run_outcome *outcomes)
 {
     const struct run_options *options = rounds->options;
@@ -252,7 +252,8 @@ static int run_rounds(struct rounds *rounds, struct run_outcome *outcomes)
 
 static int run_all(const struct run_options *options, struct source *source)
 {
-    /* An even number, so that samples stay one interval apart when every second one is removed. */
+    /* The capacity of the time series of counters. It is even, so that the samples stay evenly
+     * spaced when a full array drops every second sample. */
     size_t samples_max = RUN_SAMPLES_SPARE +
                          2 * (size_t)((options->warmup + options->seconds) / options->interval / 2);
     size_t result_bytes = sizeof(struct run_result) + samples_max * sizeof(struct run_sample);

@@ -16,8 +16,9 @@ struct run_rates {
     double reads_per_second, writes_per_second;
     /* Each tier's share of the reads that found a value; 0 without such reads. */
     double share_hot, share_warm, share_cold;
-    double flushed_per_second, demoted_per_second, compacted_per_second; /* In bytes */
-    double promoted_warm_per_second, promoted_hot_per_second;            /* In values */
+    double flushed_per_second, demoted_per_second, compacted_per_second; /* Bytes per second */
+    /* Number of values promoted per second. */
+    double promoted_warm_per_second, promoted_hot_per_second;
     uint64_t hot_bytes, warm_bytes, cold_bytes; /* Tier sizes at the end of the interval */
 };
 

@@ -144,7 +144,8 @@ static double share_by_chance(const struct model *model, double share_hot, doubl
 }
 
 /* Returns the input of tiers_cost() for splits with at least `hot_bytes` of memory. The warm tier's
- * curve lies between random and ideal content, as model->sorted says. */
+ * curve (hit rate by size) is interpolated between random and ideal content, with the weight
+ * model->sorted. */
 static struct tiers_cost_input input_for(const struct model *model, double hot_bytes)
 {
     struct tiers_cost_input input = model->input;
@@ -175,9 +176,10 @@ static struct tiers_cost_input with_memory_factor(struct tiers_cost_input input,
     return input;
 }
 
-/* Scales the sizes in the hot curve, by bisection, until the curve predicts no more hits at
- * `hot_bytes` than the run had. Sizes are scaled rather than misses, because only the factor for
- * memory is nearly the same at all sizes. */
+/* Fits the hot curve (simulated hit rate by memory size) to the run. Finds, by bisection, the
+ * factor for the curve's sizes at which it predicts the measured `share_hot` at `hot_bytes`. Sizes
+ * are scaled rather than misses, because only the factor for memory is nearly the same at all
+ * sizes. */
 static void fit_memory(struct model *model, double hot_bytes, double share_hot)
 {
     double low = 1, high = MEMORY_FACTOR_MAX;

@@ -20,12 +20,15 @@
 struct run_splits {
     /* Why there is no estimate, or NULL. If set, the other fields are invalid. */
     const char *unknown;
-    const char *caveat;                /* A sentence on a latency that had to be assumed; or NULL */
+    /* A warning for the report if a tier's latency had to be assumed; or NULL. */
+    const char *caveat;
     struct tiers_cost_tiers latencies; /* The read latency that the model uses for each tier */
-    bool raised; /* A tier answered faster than options->latencies_min_us allows */
+    /* A measured latency was below options->latencies_min_us, and was raised to that minimum. */
+    bool raised;
     double target_us;
     double memory_cost;
-    /* The run's own split; if `raised`, its latency is from `latencies`. */
+    /* The tier sizes and results that the run really had. If `raised`, the mean latency is
+     * calculated from `latencies`. */
     struct tiers_cost_split measured;
     double predicted_us; /* The model's mean read latency for the run's tier sizes */
     /* Share of cold reads for the run's tier sizes, if the warm tier had the most popular values.

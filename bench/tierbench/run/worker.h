@@ -1,5 +1,5 @@
-/* A thread of `tierbench run` that reads and writes as fast as possible, or by the trace's
- * clock. */
+/* A thread of `tierbench run` that reads and writes as fast as possible, or paced by the trace's
+ * timestamps. */
 #ifndef TIERKV_BENCH_TIERBENCH_RUN_WORKER_H
 #define TIERKV_BENCH_TIERBENCH_RUN_WORKER_H
 

@@ -7,9 +7,9 @@
 #include <stdint.h>
 
 /* Replays `n` requests through an empty cache of `capacity` objects, and counts the misses after
- * the first `warmup` requests. A capacity of 0 misses always. `keys` has the number of each
- * request's key. The call takes 4 bytes for each request, and 4 for each number up to the largest.
- * Any thread. Returns 0, -ENOMEM, or -E2BIG if `n` is 2^32 or more. */
+ * the first `warmup` requests. With a capacity of 0, every request misses. keys[i] is the integer
+ * ID of the key of request i. Allocates about 4 bytes for each request, and 4 for each ID up to the
+ * largest. Any thread may call this. Returns 0, -ENOMEM, or -E2BIG if `n` is 2^32 or more. */
 int belady_misses(const uint32_t *keys, size_t n, size_t warmup, uint64_t capacity,
                   uint64_t *ret_misses);
 

@@ -10,8 +10,9 @@
  * saturates at this value, and then never falls. */
 #define PASSED_MAX (UINT64_MAX << 48)
 
-/* Entries for each bucket, when the table is made and when it grows. A small table gets a bucket
- * for each entry: it fits into the processor's cache anyway. */
+/* Load factors, in entries for each bucket: a table starts at LOAD_FIRST, and grows when it reaches
+ * LOAD_MAX. A table of up to BUCKETS_SMALL entries gets a bucket for each entry: it fits into the
+ * processor's cache anyway. */
 #define LOAD_FIRST    3
 #define LOAD_MAX      4
 #define BUCKETS_SMALL 8192
@@ -29,8 +30,8 @@ static void place_entry(struct entries *entries, uint64_t key_hash, uint32_t num
     bucket->numbers[place] = number;
 }
 
-/* Replaces the hash table with a table of `n_buckets`, and inserts all nodes. So every node must be
- * in use: none may be on the free list or in `leaving`. */
+/* Replaces the hash table with a table of `n_buckets`, and inserts all allocated nodes. So every
+ * node must be in use: none may be on the free list, or await its removal in `leaving`. */
 static int make_table(struct entries *entries, uint64_t n_buckets)
 {
     area_free(entries->buckets, entries->n_buckets * sizeof(*entries->buckets));
@@ -96,7 +97,8 @@ static uint32_t make_node(struct entries *entries)
     return entries->n_made++;
 }
 
-/* Takes the oldest entry of the ring `leaving` out of the hash table. Returns its number. */
+/* Completes the oldest delayed removal in the ring `leaving`: takes its node out of the hash table.
+ * Returns the node's number. */
 static uint32_t release_oldest(struct entries *entries)
 {
     const struct policy_node *node = entries->leaving[entries->n_released++ % ENTRIES_LEAVING];

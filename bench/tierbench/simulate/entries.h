@@ -85,8 +85,9 @@ static inline uint64_t entries_tag(uint64_t key_hash)
     return key_hash >> 57 | 0x80;
 }
 
-/* Returns a mask with the top bit of each tag in the bucket that equals the key's tag. Rarely, a
- * used tag above a match is a false positive. */
+/* Compares the key's tag with the bucket's six tags. Returns a mask in which the top bit of each
+ * matching byte is set. Rarely, an occupied place in a higher byte than a true match is marked too.
+ */
 static inline uint64_t entries_matches(const struct entries_bucket *bucket, uint64_t key_hash)
 {
     uint64_t differences = bucket->tags ^ entries_tag(key_hash) * ENTRIES_TAG_ONES;

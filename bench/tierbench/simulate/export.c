@@ -147,8 +147,8 @@ static json_t *json_of_bounds(const struct study *study)
     return bounds;
 }
 
-/* Whether the trace's timestamps are fine enough to give each part of the trace a different end
- * time. */
+/* Miss ratios are also reported for equal, consecutive parts of the trace. Returns whether the
+ * timestamps are fine enough to give each part a different end time. */
 static bool parts_are_timed(const struct study *study)
 {
     const struct trace *trace = &study->trace;

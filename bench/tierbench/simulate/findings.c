@@ -18,10 +18,11 @@
 
 #define NAMES_BYTES           1024
 #define REFUSALS_TOLD_DIVISOR 10
-/* A policy is mentioned if it misses over 1/20 fewer bytes than the winner. */
+/* The report mentions a policy whose missed bytes are more than 5 % below those of the policy with
+ * the fewest misses. */
 #define BYTES_TOLD_DIVISOR 20
 #define CAPACITY_BYTES     128
-/* Capacities that get a sentence: the first, the last, and some between them. */
+/* The report describes at most this many capacities: the first, the last, and some between them. */
 #define CAPACITIES_TOLD 5
 
 /* A list of names for a sentence. */
@@ -105,8 +106,9 @@ static enum verdict judge_lead(const struct study *study, const struct study_cel
     return statistics_compare(a, n, b, ratios_by_part(other, b), true, &difference);
 }
 
-/* Whether policy `p` takes part in the ranking. The ensemble (policy_auto) is only a reference that
- * no server can run. So it takes part only if there is at most one other policy. */
+/* Whether policy `p` takes part in the ranking. The ensemble (policy_auto), which follows the best
+ * of several policies, is only a reference that no server can run. So it takes part only if there
+ * is at most one other policy. */
 static bool competes(const struct study *study, size_t p)
 {
     return study->options->policies[p].type != &policy_auto || study->options->n_policies <= 2;

@@ -8,7 +8,8 @@
 
 /* Each function returns a JSON array of strings, or NULL if out of memory. */
 
-/* Reports which policy misses least at up to five capacities, and whether its lead is noise. */
+/* Reports which policy misses least at up to five capacities, and whether its advantage is
+ * statistically significant. */
 json_t *simulate_findings(const struct study *study);
 
 /* Describes the trace, the parts of it that were ignored, and the meaning of the confidence

@@ -15,7 +15,8 @@
 #include <string.h>
 #include <unistd.h>
 
-/* The simulator's name for policy_auto, since the server's `policy: auto` is another algorithm. */
+/* The ensemble is policy_auto, which follows the best of the engine's policies. It is not called
+ * `auto` here, since the server's `policy: auto` is another algorithm. */
 #define ENSEMBLE "ensemble"
 
 #define CAPACITIES_DEFAULT "0.1%,1%,5%,10%,20%"
@@ -88,8 +89,9 @@ static int add_usual_policies(struct simulate_options *options)
     return add_policy(options, ENSEMBLE, &policy_auto);
 }
 
-/* Adds the built-in policies that a server lacks. Call this after all libraries are loaded, because
- * a library may have taken the name of such a policy. */
+/* Adds the built-in policies that tierkvd does not offer (fifo, lfu, lirs). Call this after the
+ * user's policy libraries are loaded, because a library may replace such a policy by using its
+ * name. */
 static int add_extra_policies(struct simulate_options *options)
 {
     for (size_t i = 0; tiers_policy_extra_at(i) != NULL; i++) {

@@ -37,14 +37,18 @@ struct simulate_options {
     const char *generate;
     struct simulate_policy policies[SIMULATE_POLICIES_MAX];
     size_t n_policies;
-    bool policies_chosen; /* If false, the engine's policies and their ensemble run */
+    /* The user chose the policies. If false, all of the engine's policies run, and also `ensemble`,
+     * which follows the best of them. */
+    bool policies_chosen;
     bool all_named;
-    bool ensemble_named; /* The user wrote `ensemble`, and not only `all` */
-    bool belady_named;   /* The user wrote `belady`, which gets no entry in `policies` */
+    bool ensemble_named; /* --policies names `ensemble` itself, and not only through `all` */
+    /* --policies names `belady`, the lower bound of misses. It gets no entry in `policies`. */
+    bool belady_named;
     struct simulate_capacity capacities[SIMULATE_CAPACITIES_MAX];
     size_t n_capacities;
     bool capacities_given;
-    uint64_t warmup_requests; /* Either this field or `warmup_share` is 0 */
+    /* --warmup as a number of requests; 0 if it was given as `warmup_share`. */
+    uint64_t warmup_requests;
     double warmup_share;
     bool by_bytes;
     bool unit_given;    /* The user gave --by */

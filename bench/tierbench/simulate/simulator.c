@@ -67,7 +67,8 @@ static uint64_t expiry_of(const struct trace_view *view, size_t i, uint64_t befo
     return view->ttls_us[i] == TRACE_TTL_KEPT ? before_us : view->times_us[i] + view->ttls_us[i];
 }
 
-/* Replays request `i` of the view, a read or a write. `number` is its key's entry, if any. */
+/* Replays request `i` of `view`, a block of the trace. The request is a read or a write. `number`
+ * is its key's cache entry, or ENTRIES_NONE. */
 static int replay_access(struct cache *cache, const struct trace_view *view, size_t i,
                          uint32_t number)
 {
@@ -195,7 +196,8 @@ static uint64_t entries_expected(const struct simulation *simulation)
     return (uint64_t)((double)simulation->capacity / (double)whole * (double)trace->n_keys);
 }
 
-/* Replays the warm-up, resets the counters, and then replays and counts each part. */
+/* Replays the warm-up, and resets the counters. Then replays the rest of the trace in equal parts,
+ * and records the accesses and misses of each part. */
 static int replay_trace(struct cache *cache)
 {
     const struct trace *trace = cache->settings.trace;

@@ -148,8 +148,9 @@ static int tell_error(const struct study *study, int error)
     return -1;
 }
 
-/* Adds one round's misses of Belady's algorithm at each capacity. The rounds of a file differ only
- * in hashes, which that algorithm ignores, so they reuse the first result. */
+/* Adds one round's misses of Belady's optimal algorithm at each capacity. With a trace file, the
+ * rounds differ only in the key hashes, which that algorithm ignores. So later rounds reuse the
+ * first result. */
 static int add_bounds(struct study *study, size_t round, const struct trace *trace,
                       uint64_t accesses)
 {

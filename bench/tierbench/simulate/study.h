@@ -1,4 +1,5 @@
-/* All simulations of one `tierbench simulate`: each policy at each capacity, in each round. */
+/* A study is all simulations of one `tierbench simulate`: each policy at each cache capacity, in
+ * each round. A round is a repetition with another seed. */
 #ifndef TIERKV_BENCH_TIERBENCH_SIMULATE_STUDY_H
 #define TIERKV_BENCH_TIERBENCH_SIMULATE_STUDY_H
 
@@ -33,7 +34,8 @@ struct study {
     struct study_capacity capacities[SIMULATE_CAPACITIES_MAX];
     size_t n_capacities;
     struct study_cell *cells;
-    /* Belady's algorithm at each capacity, with accesses and misses only. NULL if left out */
+    /* The lower bound of misses (Belady's algorithm) at each capacity, or NULL if it is not
+     * computed. These cells count no bytes. */
     struct study_cell *bounds;
 };
 
@@ -45,7 +47,7 @@ void study_close(struct study *study);
 
 const struct study_cell *study_cell(const struct study *study, size_t capacity, size_t policy);
 
-/* The miss ratio over all rounds, with its interval. */
+/* The mean miss ratio over all rounds, with its confidence interval. */
 struct interval study_miss_ratio(const struct study *study, const struct study_cell *cell,
                                  enum study_ratio ratio);
 

@@ -1,6 +1,7 @@
-/* Recommends server settings from the results of `tierbench tiers`. A candidate is a placement
- * policy and an eviction policy, with one size each from --hot-bytes and --warm-bytes. Its figures
- * are the means over all traces.
+/* Recommends server settings from the results of `tierbench tiers`. A case is one trace with one
+ * hot size and one warm size. A row is the result of one pair of placement and eviction policies in
+ * a case. A candidate is such a pair, with one size each from --hot-bytes and --warm-bytes. It is
+ * rated by the means of its rows over all traces.
  *
  * 1. For each pair of sizes, the candidate with the best score wins (see league.h).
  * 2. Among these winners, the fewest cold reads decide. Scores are not comparable between sizes.
@@ -48,8 +49,8 @@ static bool server_can_run(const struct placement_row *row)
     return strcmp(row->policy, "auto") == 0;
 }
 
-/* Fills in the candidate's figures. Sets `row` to NULL if the row failed on a trace, or if no trace
- * has reads. Returns 0, or -1 if out of memory. */
+/* Fills in the candidate's score, share of cold reads, and mean latency. Sets `row` to NULL if the
+ * measurement failed on a trace, or if no trace has reads. Returns 0, or -1 if out of memory. */
 static int candidate_rate(const struct placement_result *result, const json_t *results,
                           struct candidate *candidate)
 {
@@ -137,7 +138,7 @@ static int winner_find(const struct placement_result *result, const json_t *resu
 /* The recommended size of one tier of the server. */
 struct server_size {
     const char *option;
-    uint64_t bytes;           /* 0 before the first trace */
+    uint64_t bytes;           /* 0 until size_include() has recorded a size */
     const char *why_left_out; /* Why the command line omits this size, or NULL */
 };
 
@@ -217,7 +218,8 @@ static json_t *command_json(const char *placement, const char *policy,
     return command;
 }
 
-/* Returns the member "server", and appends its sentences to `advice`. NULL if out of memory. */
+/* Returns the recommended settings as the JSON value for "server", or NULL if out of memory.
+ * Appends explanations for the user to `advice`. */
 static json_t *server_json(const struct placement_result *result, const struct candidate *best,
                            json_t *advice)
 {

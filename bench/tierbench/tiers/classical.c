@@ -113,8 +113,9 @@ static void warm_offer(struct store *store, uint64_t key)
 }
 
 /* Returns how many bytes of memory are available for values, and resizes the policy if that
- * changed. As in the engine, the policy's lists of evicted keys take memory. They are not charged
- * for policy_auto, which stands in for the server's far smaller `auto` policy. */
+ * changed. As in the engine, the policy's own memory, such as its lists of evicted keys, is
+ * subtracted. The exception is policy_auto: it only simulates the server's `auto` policy, which
+ * needs far less memory. */
 static uint64_t hot_capacity_update(struct store *store)
 {
     const struct tier *hot = &store->hot;

@@ -6,7 +6,8 @@
 
 #include "tierbench/tiers/result.h"
 
-/* Measures one row. Only reads of existing keys count. Returns 0 or -ENOMEM. */
+/* Simulates the policies in `row` with the trace and tier sizes in `of`. Counts the reads of
+ * existing keys in the trace's second half, by tier. Returns 0 or -ENOMEM. */
 int placement_classical(const struct placement_case *of, const struct placement_row *row,
                         struct placement_figures *ret_figures);
 

@@ -1,6 +1,10 @@
-/* `tierbench tiers`: reads the traces, lays out the cases and their rows, has them measured, and
- * writes the reports. A row that fails is left out, and the exit status is 1. A signal ends the
- * command without a report, after the data is removed. */
+/* `tierbench tiers`: reads the traces, builds the cases and their rows, measures them, and writes
+ * the reports. A case is one trace with one hot size and one warm size. A row is one pair of
+ * placement and eviction policies in a case.
+ *
+ * If a row fails, the reports omit it, and the exit status is 1. A signal ends the command without
+ * a report, after the temporary data is removed.
+ */
 #include "tierbench/tiers/command.h"
 
 #include "tierbench/base/ending_signals.h"
@@ -19,7 +23,8 @@
 #include <string.h>
 
 #define RATE_DEFAULT 1000
-/* Added for each key to a warm size in percent: the index entry, and some reserve. */
+/* If --warm-bytes is a percentage, this many bytes are added for each key: its index entry, and
+ * some reserve. */
 #define INDEX_BYTES_PER_KEY 48
 
 static int refuse_memory(void)
@@ -139,8 +144,8 @@ static void rows_lay_out(const struct placement_options *options, struct placeme
                         row->placement, row->policy);
         }
     }
-    /* Append the two reference rows. If several hot-tier policies are compared, the baseline uses
-     * LRU in memory too. */
+    /* Append the two reference rows: LRU as the baseline, and Belady's optimal algorithm. If
+     * several hot-tier policies are compared, the baseline uses LRU in memory too. */
     row[0] =
         (struct placement_row){.name = "lru",
                                .kind = PLACEMENT_LRU,

@@ -1,6 +1,9 @@
-/* Converts the results of `tierbench tiers` to JSON and CSV. Latency is modelled as in
- * tiers/cost.h: each read takes the time of the device that answers it, and does not wait for other
- * work. */
+/* Converts the results of `tierbench tiers` to JSON and CSV. A case is one trace with one size of
+ * each tier. A row is the result of one choice of policies in a case.
+ *
+ * Latency is modelled as in tiers/cost.h: each read takes the time of the device that answers it,
+ * and does not wait for other work.
+ */
 #include "tierbench/tiers/export.h"
 
 #include "tierbench/base/results.h"
@@ -14,8 +17,8 @@
 
 #define LOAD_BYTES 1024
 #define GB_BYTES   1e9
-/* The smallest gap between LRU's and Belady's share of cold reads for which rows are scored. With a
- * smaller gap the score would be mostly noise. */
+/* A row's score is how much it closes of the gap between LRU's share of cold reads and the optimum
+ * (Belady). If that gap is below GAP_MIN, rows get no score, which would be mostly noise. */
 #define GAP_MIN 0.001
 
 static uint64_t reads_of(const struct placement_figures *figures)

@@ -1,4 +1,5 @@
-/* The results of `tierbench tiers` as JSON, from which all other reports are made, and as CSV. */
+/* The results of `tierbench tiers` as JSON, from which all other reports are made, and as CSV. A
+ * row is one measured combination of trace, tier sizes and policies. */
 #ifndef TIERKV_BENCH_TIERBENCH_TIERS_EXPORT_H
 #define TIERKV_BENCH_TIERBENCH_TIERS_EXPORT_H
 

@@ -1,6 +1,10 @@
-/* Measures each row of the results in its own child process and directory. The reasons: I/O
- * counters belong to a process, and a crash in a user's library must not end other rows. The
- * figures come back through shared memory. */
+/* Runs the measurements of `tierbench tiers`. A case is one trace with one size of each tier. A row
+ * is one choice of policies in a case.
+ *
+ * Each row is measured in its own child process and directory. The reasons: I/O counters belong to
+ * a process, and a crash in a user's library must not end other rows. The results come back through
+ * shared memory.
+ */
 #include "tierbench/tiers/jobs.h"
 
 #include "tierbench/base/clock.h"
@@ -26,7 +30,7 @@
 
 /* A slot for one child process, in shared memory. The child writes the first three fields. */
 struct job {
-    _Atomic uint64_t steps; /* Keys written and requests played */
+    _Atomic uint64_t steps; /* Progress: keys written plus requests replayed so far */
     struct placement_figures figures;
     bool complete;
     pid_t process; /* 0: the job is free */
@@ -44,8 +48,8 @@ struct pool {
     double told_seconds;
 };
 
-/* Returns the row's weight in the progress bar. Rows without the engine are fast, and count as 1.
- */
+/* Returns the row's weight in the progress bar. Rows that are simulated without the real engine are
+ * fast, and count as 1. */
 static uint64_t steps_of(const struct placement_case *of, const struct placement_row *row)
 {
     return row->kind == PLACEMENT_ENGINE

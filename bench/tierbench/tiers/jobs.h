@@ -1,12 +1,13 @@
-/* Measures the rows of `tierbench tiers` on all cores. */
+/* Measures the rows of `tierbench tiers` in parallel child processes. A row is one combination of
+ * trace, tier sizes and policies. */
 #ifndef TIERKV_BENCH_TIERBENCH_TIERS_JOBS_H
 #define TIERKV_BENCH_TIERBENCH_TIERS_JOBS_H
 
 #include "tierbench/tiers/result.h"
 
-/* Fills in the state and the figures of each row, and returns how many are done. Tells on stderr why
- * a row failed, and the progress. Returns early after a signal (base/ending_signals.h). Leaves no process and
- * no data behind. The caller has no other thread. */
+/* Measures each row, and fills in its `state` and `figures`. Returns how many rows succeeded.
+ * Prints the progress and the reasons of failures on stderr. Returns early after a termination
+ * signal. Leaves no process and no data behind. The calling process must have only one thread. */
 size_t placement_jobs_run(struct placement_result *result);
 
 #endif

@@ -1,5 +1,6 @@
 /* Reads the JSON results of `tierbench tiers`, of any release. They may come from a file, so any
- * member may be missing. */
+ * member may be missing. A case is one trace with one size of each tier. A row is the result of one
+ * choice of policies in a case. */
 #ifndef TIERKV_BENCH_TIERBENCH_TIERS_JSON_RESULTS_H
 #define TIERKV_BENCH_TIERBENCH_TIERS_JSON_RESULTS_H
 
@@ -32,7 +33,7 @@ struct placement_cause {
 
 extern const struct placement_cause placement_causes[PLACEMENT_CAUSES_N];
 
-/* Returns the number of cases, at least 1. A case is one trace with one size of each tier. */
+/* Returns the number of cases, at least 1. */
 size_t placement_n_cases(const json_t *results);
 
 /* Returns case `i`, which has the fields load, keys, requests, rate, hot_bytes and warm_bytes. */
@@ -53,8 +54,8 @@ size_t placement_curve_end(const json_t *results, size_t first);
 
 const char *placement_row_name(const json_t *row);
 
-/* Whether the real engine produced the row. False for eviction policies on the SSD, and for Belady.
- */
+/* Whether the real engine produced the row. False for the rows that are only simulated: an SSD
+ * managed by a cache eviction policy, and Belady's lower bound. */
 bool placement_row_of_engine(const json_t *row);
 
 /* The row of this name in case `i`, or NULL. */

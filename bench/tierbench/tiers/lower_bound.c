@@ -19,8 +19,8 @@
 #include <stdlib.h>
 
 struct key {
-    /* ID of the current version. Each write makes a new object, so the cache never keeps a value
-     * just for a write. */
+    /* ID of the key's current value in Belady's algorithm. Each write gets a new ID, so that a
+     * write is never a hit, and the cache keeps values only for reads. */
     uint32_t object;
     uint32_t used_at;
     bool is_deleted;
@@ -30,11 +30,14 @@ struct key {
 struct future {
     const struct placement_trace *trace;
     struct key *keys;
-    uint32_t *objects;     /* The object of each access, after a warm-up that has each key once. */
+    /* The input of Belady's algorithm: first each key once, as a warm-up, then key.object of each
+     * access. */
+    uint32_t *objects;
     double *costs;         /* For each read, the cost of a hit in PFOO-L */
     uint32_t *hot_charges; /* Memory that a value takes, indexed by its size */
     uint32_t n_uses, n_reads;
-    /* The peak number of deleted keys. Values can use their space in the index. */
+    /* The most keys that are deleted at one time. Their index entries take no SSD space, which
+     * leaves more for values. */
     uint64_t deleted_max;
 };
 

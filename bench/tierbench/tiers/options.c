@@ -10,7 +10,8 @@
 #include <string.h>
 
 #define BYTES_MAX 1e15
-/* `--placement all` skips this name, because the row PLACEMENT_DEFAULT runs the same policy. */
+/* The engine's default placement policy. `--placement all` skips this name, because the policy
+ * already runs as "default". */
 #define RULE_DEFAULT "density"
 
 #define OPTION(type, name, field, text_default, least, most, help)                                 \
@@ -148,7 +149,8 @@ static int keep_rule(struct placement_options *options, const struct tiers_rule 
 
 static int keep_classical(struct placement_options *options, const struct policy_type *type)
 {
-    bool is_kept = type == policy_find("lru"); /* LRU always has a row, as the baseline */
+    /* Do not add LRU: it is always measured, as the baseline. */
+    bool is_kept = type == policy_find("lru");
 
     for (size_t i = 0; i < options->n_classicals; i++) {
         is_kept |= options->classicals[i] == type;
@@ -208,8 +210,8 @@ static bool is_name_of_other_row(const struct placement_options *options, const 
            strcmp(name, "belady") == 0;
 }
 
-/* Refuses an eviction library for the SSD that has the name of another row. The reports identify
- * rows by name. */
+/* Refuses a user's eviction policy in --placement if its name is also that of a placement policy,
+ * or `belady`. The reports identify their rows by name. */
 static int check_library_names(const struct placement_options *options)
 {
     for (size_t i = 0; i < options->n_classicals; i++) {

@@ -8,9 +8,10 @@
 #include "tiers/policy.h"
 
 #define PLACEMENT_LIST_MAX  64 /* The longest list of traces, of policies, or of sizes of a tier. */
-#define PLACEMENT_ROWS_MAX  4096 /* Limit on the result rows of one run */
+#define PLACEMENT_ROWS_MAX  4096 /* The most combinations of trace, sizes and policies in one run */
 #define PLACEMENT_BYTES_MIN (UINT64_C(1) << 20)
-#define PLACEMENT_DEFAULT   "default" /* The placement of a node without settings */
+/* Name for the placement policy that a server uses by default. */
+#define PLACEMENT_DEFAULT "default"
 
 enum placement_format { PLACEMENT_TABLE, PLACEMENT_CSV, PLACEMENT_JSON };
 
@@ -27,7 +28,9 @@ struct placement_options {
     struct source_options source;
     double rate; /* Requests per second; 0: by the trace's times */
     uint64_t threads;
-    const char *unread_keys; /* Value of --unread-keys; if empty, the trace decides */
+    /* Value of --unread-keys. If empty, the number is derived from the store size that the trace
+     * records, if any. */
+    const char *unread_keys;
     struct option_list policy, placement;
     const char *hot_bytes, *warm_bytes, *latencies, *prices;
     const char *dir, *format, *output, *report, *plot;
@@ -42,16 +45,18 @@ struct placement_options {
     /* Placement policies; NULL stands for PLACEMENT_DEFAULT. */
     const struct tiers_rule *rules[PLACEMENT_LIST_MAX];
     size_t n_rules;
-    bool has_all_rules;                                       /* --placement has the word `all` */
-    const struct policy_type *classicals[PLACEMENT_LIST_MAX]; /* Policies for the SSD */
+    bool has_all_rules; /* --placement has the word `all` */
+    /* The eviction policies in --placement, which manage the SSD as a cache. */
+    const struct policy_type *classicals[PLACEMENT_LIST_MAX];
     size_t n_classicals;
     struct placement_sizes hot, warm;
     struct tiers_cost_tiers latencies_us, prices_each;
     enum placement_format format_kind;
 };
 
-/* Parses the command line, and loads the libraries that it names. Returns the same as
- * options_parse(). Strings are borrowed from argv. Close the options whatever the result is. */
+/* Parses the command line, and loads the libraries that it names. Returns 0 to go on, 1 after
+ * printing the help, or -1 after an error message. Strings are borrowed from argv. Close the
+ * options whatever the result is. */
 int placement_options_parse(struct placement_options *options, int argc, char **argv);
 void placement_options_close(struct placement_options *options);
 

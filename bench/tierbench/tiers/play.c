@@ -12,8 +12,8 @@
 #include <string.h>
 
 #define CLOCK_START_MS 1000
-#define LOAD_GROUP     64  /* Keys in one group while loading */
-#define SIZE_SAMPLES   256 /* How often the used sizes of the tiers are sampled */
+#define LOAD_GROUP     64  /* Keys in one write batch of the initial load */
+#define SIZE_SAMPLES   256 /* The tier sizes are sampled about this many times in a run */
 #define FRAME_BYTES    12  /* What compression adds to the random part of a value */
 
 struct play {
@@ -63,7 +63,7 @@ static void value_fill(struct play *play, uint32_t bytes)
     memset(play->value + random_bytes, 0, bytes - random_bytes);
 }
 
-/* Puts or deletes the keys [first, end) in one group. */
+/* Puts or deletes the keys [first, end) in one write batch. */
 static int write_keys(struct play *play, uint64_t first, uint64_t end, bool put)
 {
     char key[WORKLOAD_KEY_BYTES + 1];
@@ -227,8 +227,8 @@ static int measure(struct play *play, struct placement_figures *figures)
     return error;
 }
 
-/* Opens an engine in `dir`, writes all keys, and measures the row. Returns 0, or -1 after a
- * message. */
+/* Opens an engine in `dir` with the policies in `row`, writes all keys, and replays the trace.
+ * Returns 0, or -1 after a message. */
 static int play_in(struct play *play, const struct placement_row *row, const char *dir,
                    struct placement_figures *figures)
 {

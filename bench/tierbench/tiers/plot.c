@@ -75,7 +75,8 @@ static void draw_bars(struct plot *plot, const json_t *results)
     fputc('\n', script);
 }
 
-/* Draws a curve of cold reads for each ranked policy, over the cases [first, end). */
+/* Draws one curve for each policy: its share of cold reads by SSD size. The points come from the
+ * entries [first, end) of "cases", which differ only in that size. */
 static void draw_panel(struct plot *plot, const json_t *results, size_t first, size_t end)
 {
     const json_t *league = json_object_get(results, "league");

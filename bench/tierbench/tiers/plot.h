@@ -1,5 +1,6 @@
-/* The chart of `tierbench tiers`: a bar for each row, divided by the tiers that answered its reads.
- * With several sizes of the SSD, it has curves of the cold reads over that size. */
+/* The chart of `tierbench tiers`: a stacked bar for each measured policy, with each tier's share of
+ * the reads. If several SSD sizes were measured, the chart has curves of the cold reads by SSD size
+ * instead. */
 #ifndef TIERKV_BENCH_TIERBENCH_TIERS_PLOT_H
 #define TIERKV_BENCH_TIERBENCH_TIERS_PLOT_H
 

@@ -1,6 +1,10 @@
-/* What `tierbench tiers` measures. A case is one trace with one size of each tier. It has a row for
- * each placement policy and eviction policy, and then the rows of LRU and Belady. All figures count the second half of the
- * trace. */
+/* What `tierbench tiers` measures. A case is one trace with one size of each tier. It has a row of
+ * results for each pair of placement policy and eviction policy, and then the reference rows of LRU
+ * and Belady.
+ *
+ * A row "with the engine" (PLACEMENT_ENGINE) replays the trace through the real tier engine. The
+ * other rows are only simulated. All measurements cover the second half of the trace.
+ */
 #ifndef TIERKV_BENCH_TIERBENCH_TIERS_RESULT_H
 #define TIERKV_BENCH_TIERBENCH_TIERS_RESULT_H
 
@@ -18,8 +22,10 @@ struct placement_trace {
     /* Number of keys that are stored but never requested. They are spread evenly between the
      * trace's keys. */
     uint64_t unread_keys;
-    double stored_share;  /* A value's compressed size divided by its full size */
-    uint64_t index_bytes; /* Index size of the modelled store; see store_shape.h */
+    double stored_share; /* A value's compressed size divided by its full size */
+    /* SSD bytes of the key index in the store that the replay imitates, such as that of the node
+     * that recorded the trace. */
+    uint64_t index_bytes;
     /* The sizes of --hot-bytes and --warm-bytes, converted to bytes for this trace */
     uint64_t hot_bytes[PLACEMENT_LIST_MAX], warm_bytes[PLACEMENT_LIST_MAX];
 };
@@ -47,7 +53,7 @@ static inline uint32_t placement_value_bytes(const struct placement_trace *trace
     X(seeks)                                                                                       \
     X(promoted_bytes)                                                                              \
     X(demoted_bytes)                                                                               \
-    X(warm_written_bytes) /* 0 if the kernel does not count them */                                \
+    X(warm_written_bytes) /* 0 without the kernel's I/O accounting */                              \
     X(cold_written_bytes)                                                                          \
     X(warm_commits)
 
@@ -73,7 +79,7 @@ struct placement_row {
     char name[PLACEMENT_NAME_BYTES];
     enum placement_kind kind;
     const char *placement;
-    const struct tiers_rule *rule;       /* NULL: the engine's default */
+    const struct tiers_rule *rule;       /* The placement policy; NULL for the engine's default */
     const struct policy_type *classical; /* The SSD's policy in a row without the engine */
     const char *policy;                  /* The hot tier's policy; NULL for Belady */
     enum placement_state state;
@@ -83,8 +89,8 @@ struct placement_row {
 struct placement_case {
     struct placement_trace *trace;
     uint64_t hot_bytes, warm_bytes;
-    /* The warm size used in the replay: `warm_bytes`, corrected for the different index size
-     * (store_shape.h). */
+    /* The warm size used in the replay. The replay's index may differ in size from
+     * trace->index_bytes. So `warm_bytes` is adjusted to leave the same space for values. */
     uint64_t played_warm_bytes;
     struct placement_row *rows;
 };

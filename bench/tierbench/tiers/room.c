@@ -1,5 +1,6 @@
-/* Estimates the space that keys and values take in memory and on the SSD. tierbench_tiers_test
- * compares these estimates with the engine. */
+/* Estimates the space that keys and values take in memory and on the SSD. On the SSD, small values
+ * are packed into blocks of one or more LMDB pages, and a large value has its own pages.
+ * tierbench_tiers_test compares these estimates with the engine. */
 #include "tierbench/tiers/room.h"
 
 #include "tierbench/load/workload.h"
@@ -7,9 +8,10 @@
 
 #include <stdlib.h>
 
-#define BUCKET_BYTES    18   /* A key's part of the hash table, which varies from 16 to 20 */
-#define SHARD_BYTES     3072 /* Fixed overhead of one hot shard. Further shards are negligible */
-#define POINTER_BYTES   8    /* A cold key's pointer, which a warm value replaces */
+#define BUCKET_BYTES 18   /* Hash table bytes per hot key; really 16 to 20 */
+#define SHARD_BYTES  3072 /* Fixed overhead of one hot shard. Further shards are negligible */
+/* The part of an index entry that points to a cold value. A warm value needs no such pointer. */
+#define POINTER_BYTES   8
 #define PAGE_BYTES      4096
 #define BLOCK_BYTES     4066 /* Bytes of a page that can hold entries */
 #define ROW_BYTES       64   /* Overhead of a value that has its own pages */
@@ -64,7 +66,8 @@ uint64_t room_in_memory(uint64_t hot_bytes, uint64_t policy_bytes)
 uint32_t room_warm_bytes(uint32_t value_bytes)
 {
     if (value_bytes <= BLOCK_BYTES_MAX) {
-        /* A page ends with half a value of free space, or with less if such values fill it well. */
+        /* Take the smaller of two estimates. `loose` assumes that each page wastes the space of
+         * half a value. `packed` assumes that a page holds as many values of this size as fit. */
         uint32_t loose =
             (value_bytes - POINTER_BYTES) * PAGE_BYTES / (PAGE_BYTES - value_bytes / 2);
         uint32_t in_page = BLOCK_BYTES / (value_bytes + ROOM_INDEX_BYTES - POINTER_BYTES);

@@ -11,8 +11,9 @@
 
 #define ROOM_INDEX_BYTES 35 /* Size of a cold key's index entry on the SSD */
 
-/* Asks the engine how much memory a value takes, with its key and as the allocator rounds it. Returns a
- * table by the value's size, filled for the sizes of `source`. The caller frees it. NULL if out of memory. */
+/* Returns an array whose element n is the memory that a value of n bytes takes in the hot tier,
+ * with its key and the allocator's rounding. Only the sizes that occur in `source` are filled in.
+ * The caller frees the array. Returns NULL if out of memory. */
 uint32_t *room_hot_charges(const struct source *source);
 
 /* Returns the part of `hot_bytes` that is left for keys and values, after the fixed overhead and
@@ -23,8 +24,8 @@ uint64_t room_in_memory(uint64_t hot_bytes, uint64_t policy_bytes);
 uint32_t room_warm_bytes(uint32_t value_bytes);
 
 /* Returns the SSD bytes that are left for values beside an index of `keys` keys. With
- * `is_demoting`, only the space up to the low watermark counts. The engine stays near that mark
- * once the SSD has been full. */
+ * `is_demoting`, only 15/16 of `warm_bytes` count: once the SSD has been full, demotion to the cold
+ * tier keeps it near that level. */
 uint64_t room_for_values(uint64_t warm_bytes, uint64_t keys, bool is_demoting);
 
 /* The inverse of room_for_values() while demoting: the SSD's size that has `room` for values. */

@@ -10,8 +10,9 @@
 #include <inttypes.h>
 #include <math.h>
 
-/* The most unread keys that are stored for each key of the trace. With this limit the run time
- * depends on the trace, and not on the size of the recorded store. */
+/* Unread keys are stored in the replay, but never requested. A recording leads to at most this many
+ * for each key of the trace. So the run time depends on the trace, and not on the size of the
+ * recorded store. */
 #define UNREAD_KEYS_MAX 4
 
 void shape_choose(const struct placement_options *options, struct placement_trace *trace)

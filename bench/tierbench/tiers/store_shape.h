@@ -1,15 +1,16 @@
 /* Makes the store of a replay resemble the store of the node that recorded the trace.
  *
- * Values compress as well as the node's. But keys are short, and only a few unread keys are stored
- * for each key of the trace. The rest of the node's index is not written; its size is subtracted
- * from the warm tier.
+ * Values have the same compression ratio as the node's. But the replay's index is usually smaller:
+ * its keys are short, and it has only some of the unread keys, which the trace never requests. To
+ * make up for that, the difference is subtracted from the size of the warm tier.
  */
 #ifndef TIERKV_BENCH_TIERBENCH_TIERS_STORE_SHAPE_H
 #define TIERKV_BENCH_TIERBENCH_TIERS_STORE_SHAPE_H
 
 #include "tierbench/tiers/result.h"
 
-/* Sets `unread_keys`, `stored_share` and `index_bytes` of an open trace. The options win over the recording. */
+/* Sets `unread_keys`, `stored_share` and `index_bytes` of an open trace, from the store statistics
+ * that the trace records. --unread-keys and --value-bytes override these statistics. */
 void shape_choose(const struct placement_options *options, struct placement_trace *trace);
 
 /* The size of a value after compression. */

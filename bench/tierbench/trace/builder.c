@@ -16,8 +16,9 @@
 #include <xxhash.h>
 
 #define READ_RECORDS 512 /* Records per read; few enough to fit into the L1 cache */
-/* The trace's clock counts as set back if RESET_REQUESTS consecutive requests are at least
- * RESET_LATE_US late. Other late requests only count as out of order. */
+/* A request is late if its timestamp is below the highest so far. If RESET_REQUESTS consecutive
+ * requests are at least RESET_LATE_US late, the trace's clock is assumed to have been set back.
+ * Other late requests only count as out of order. */
 #define RESET_REQUESTS    100
 #define RESET_LATE_US     2000000
 #define DURATION_US_MAX   (UINT64_C(1) << 62)
@@ -278,8 +279,9 @@ static bool is_regular_file(const char *path)
     return strcmp(path, "-") != 0 && stat(path, &status) == 0 && S_ISREG(status.st_mode);
 }
 
-/* Reads a file up to the builder's limit. Reads a pipe to its end, or else its writer would fail.
- * Returns 0, a negative errno, or 1 if the reader failed and has set the error text. */
+/* Reads the requests into the builder. A regular file is read only up to `requests_max`. A pipe is
+ * read to its end, or else the program that writes to it would fail. Returns 0, a negative errno,
+ * or 1 if the reader failed and has set the error text. */
 static int read_all(struct trace_reader *reader, bool is_file, struct trace_builder *builder)
 {
     struct trace_record records[READ_RECORDS];

@@ -1,8 +1,9 @@
-/* Counts the distinct keys of a trace, numbers them, and finds the size of each. The results are
- * exact, and the memory is bounded, however many keys there are. One thread.
+/* Counts the distinct keys of a trace, numbers them, and finds the size of each key's value, here
+ * called the key's size. The results are exact, and the memory is bounded, however many keys there
+ * are. One thread.
  *
- * A key gets the size in the first read or write that names one. A size in a delete counts only if
- * no read or write names one. Else the size is 1.
+ * A key's size is taken from its first read or write that has a size. A size in a delete counts
+ * only if no read or write has one. Else the size is 1.
  *
  * First give all requests to census_count(), then call census_close(). After that you may give the
  * same requests in the same order to census_look_up(). Functions return 0 or a negative errno.
@@ -20,7 +21,7 @@ struct census_totals {
     uint64_t keys_all;
     uint64_t keys;      /* Distinct keys that are read or written, not only deleted */
     uint64_t bytes;     /* Total size of the keys counted in `keys` */
-    uint64_t n_resized; /* Requests that name another size than an earlier one of their key */
+    uint64_t n_resized; /* Requests whose size differs from the size that their key already has */
     bool sized;         /* Some request names a size */
     bool unsized;       /* Some request has no size */
     bool resized;       /* Some request names another size than its key has */

@@ -13,7 +13,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Scans use the key ranks from this number on, or from `keys` on if that is larger. */
+/* A rank is the index from which a key is derived. Ordinary requests use ranks below recipe.keys.
+ * Scans use new ranks, from this number on, or from recipe.keys on if that is larger. */
 #define SCAN_RANK_LEAST 1000000
 
 #define HELP_BYTES 512

@@ -15,7 +15,7 @@
 int trace_generate(const char *text, uint64_t round, const struct trace_options *options,
                    struct trace *ret_trace, char *error_text, size_t error_text_size);
 
-/* Prints the names with their fields and defaults, for a help text. */
+/* Prints the generators' names with their fields and defaults, for a help text. */
 void trace_generate_help(FILE *out);
 
 #endif

@@ -1,7 +1,8 @@
 /* Opens a trace, chooses its format, and passes on the records of that format. The user's choice
- * comes first, then the first format of the table that recognises the beginning of the file. A file
- * that none recognises is read as plain, which refuses its first odd line. No other format may
- * claim a file that can be a true plain trace: scripts rely on its figures. */
+ * comes first, then the first entry of `formats` that recognises the beginning of the file. Any
+ * other file is read in the plain format (KEY [SIZE [OP]]), which fails at the first invalid line.
+ * No other format may recognise a file that can be a true plain trace: users' scripts rely on
+ * unchanged results for such files. */
 #include "tierbench/trace/reader.h"
 
 #include "tierbench/trace/formats/foreign.h"

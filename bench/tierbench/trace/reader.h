@@ -17,7 +17,7 @@ struct trace_record {
     uint64_t time_us;  /* Timestamp, which may step back; 0 if the trace has none */
     uint64_t ttl_us;   /* Time to live, TRACE_TTL_KEPT, or 0 if none is given */
     uint32_t size;     /* Bytes of the object; 1 unless `sized` */
-    char op;           /* r, w or d */
+    char op;           /* 'r' (read), 'w' (write) or 'd' (delete) */
     bool sized;        /* The request names a size */
 };
 
@@ -41,7 +41,7 @@ struct trace_traits {
     uint64_t n_rows_as_comments; /* Skipped lines with # that look like rows; grows while reading */
     /* Number of the first line with more fields than the header, or 0; set while reading. */
     uint64_t wide_line;
-    char unused_columns[128]; /* Names in a header that `plain` does not know */
+    char unused_columns[128]; /* The names of the header's columns that the plain format ignores */
     bool unused_ttls;         /* A plain trace has a column of TTLs, and `plain_ttls` is off */
     struct trace_store store; /* From the last "# store" line; set while reading */
     /* A warning that the file may be truncated or not a plain trace; or empty. May be set while
@@ -73,7 +73,7 @@ long trace_reader_next(struct trace_reader *reader, struct trace_record *ret_rec
 /* Closes and frees the reader, which may be NULL. */
 void trace_reader_close(struct trace_reader *reader);
 
-/* Names the formats and tells how to name columns, for --help. */
+/* Text for --help: lists the formats, and explains --columns. */
 extern const char trace_reader_help[];
 
 #endif

@@ -1,7 +1,9 @@
 /* A trace that was read once and can be replayed many times, by several threads at once.
  *
- * Requests are kept by columns. The first TRACE_MEMORY_REQUESTS are in memory, and the others in
- * temporary files. So the memory does not depend on the length of the trace or on its keys.
+ * Requests are stored by columns: one array for each field. Some columns are optional; a column
+ * that the trace stores is called kept. The first TRACE_MEMORY_REQUESTS requests are in memory, and
+ * the others in temporary files. So the memory does not depend on the length of the trace or on its
+ * keys.
  */
 #ifndef TIERKV_BENCH_TIERBENCH_TRACE_TRACE_H
 #define TIERKV_BENCH_TIERBENCH_TRACE_TRACE_H
@@ -23,8 +25,8 @@ enum trace_column {
     TRACE_COLUMNS
 };
 
-/* Whether a request has its own size or its key's size (see census.h). A request without a size
- * always gets its key's size. */
+/* Whether each request has its own value size, or the size from its key's first read or write (see
+ * census.h). A request without a size always gets its key's size. */
 enum trace_sizing {
     TRACE_SIZING_BY_FORMAT, /* By key for plain traces, by request for all others */
     TRACE_SIZING_BY_REQUEST,
@@ -34,9 +36,10 @@ enum trace_sizing {
 struct trace_options {
     struct trace_reader_options reader;
     enum trace_sizing sizing;
-    bool numbered;         /* Keep the number of each key */
-    bool timed;            /* Keep the times even if no TTL needs them */
-    uint64_t requests_max; /* Later requests are left out, with their keys. 0: no limit */
+    bool numbered; /* Number the distinct keys from 0, and keep the column TRACE_NUMBERS */
+    bool timed;    /* Keep the times even if no TTL needs them */
+    /* Load only this many requests, and count only their keys. 0: no limit. */
+    uint64_t requests_max;
     /* Limits that tests lower. 0 selects TRACE_MEMORY_REQUESTS and TRACE_MEMORY_KEYS. */
     size_t memory_requests, memory_keys;
 };
@@ -49,7 +52,8 @@ struct trace {
     uint64_t n_keys_all;
     uint64_t n_writes;
     uint64_t n_key_changes; /* Requests for another key than the one before */
-    uint64_t n_resized;     /* Requests that name another size than the first of their key */
+    /* Requests whose value size differs from the first size given for their key. */
+    uint64_t n_resized;
     /* The next three fields count reads and writes, but no deletes. */
     uint64_t n_accesses;
     uint64_t n_keys;
@@ -57,7 +61,8 @@ struct trace {
 
     uint64_t seed; /* The random seed, if the trace is generated */
     uint64_t duration_us;
-    uint64_t n_out_of_order; /* Late requests, which got the previous request's time */
+    /* Requests whose timestamp stepped back. They got the previous request's time. */
+    uint64_t n_out_of_order;
     /* How often the trace's clock was set back. The stored times continue without a jump. */
     uint64_t n_clock_resets;
     uint64_t marks_us[TRACE_MARKS]; /* Time of every mark_stride-th request */
@@ -70,7 +75,7 @@ struct trace_view {
     size_t n;
     const uint64_t *hashes;
     const uint32_t *sizes;
-    const char *ops;          /* r, w or d */
+    const char *ops;          /* 'r' (read), 'w' (write) or 'd' (delete) */
     const uint32_t *numbers;  /* Key numbers, below n_keys_all */
     const uint64_t *times_us; /* Time since the first request; never decreases */
     const uint64_t *ttls_us;  /* Time to live, TRACE_TTL_KEPT, or 0 for none */
@@ -86,9 +91,9 @@ struct trace_block {
     char ops[TRACE_BLOCK_REQUESTS];
 };
 
-/* Shows the requests [from, to), at most TRACE_BLOCK_REQUESTS of them. `columns` has the bit
- * 1 << column for each that the caller needs. The view is valid while `block` is not used again.
- * Returns 0 or a negative errno. */
+/* Makes *ret_view point to the requests [from, to), at most TRACE_BLOCK_REQUESTS of them. `columns`
+ * has the bit 1 << column for each column that the caller needs. The view is valid until the buffer
+ * `block` is used again. Returns 0 or a negative errno. */
 int trace_view(const struct trace *trace, uint64_t from, uint64_t to, unsigned columns,
                struct trace_block *block, struct trace_view *ret_view);
 

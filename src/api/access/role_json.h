@@ -5,8 +5,8 @@
 #include "api/access/form.h"
 #include "state/grants/change.h"
 
-/* Parses the request's body into change->rights and change->grants. Returns false if it has sent an
- * error response. */
+/* Parses the request's body into change->rights (rights on the cluster) and change->grants (rights
+ * on ranges of keys or service names). Returns false if it has sent an error response. */
 bool role_json_read(h2o_req_t *req, struct loop *loop, struct grants_change *change);
 /* Returns the role as a new JSON object, or NULL if out of memory. */
 json_t *role_json_write(const struct grants_role *role);

@@ -1,4 +1,4 @@
-/* Decompression of streams with zstd, gzip and xz, behind one table. */
+/* Decompression of streams with zstd, gzip and xz, behind one interface (struct codec). */
 #ifndef TIERKV_BENCH_TIERBENCH_TRACE_FORMATS_CODEC_H
 #define TIERKV_BENCH_TIERBENCH_TRACE_FORMATS_CODEC_H
 

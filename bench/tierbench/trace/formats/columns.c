@@ -152,8 +152,9 @@ bool line_is_phrase(struct text line)
     return second.length > 0 && !text_is_number(second) && !text_begins(second, "#");
 }
 
-/* Whether each whole line is one key. Release 0.1.0 reads KEY SIZE OP below the lone header `key`.
- * That reading is kept unless a line looks like a key of several words. */
+/* Whether the header has one column, and each whole line below it is one key. If that header is an
+ * unquoted `key`, release 0.1.0 parses the lines as KEY SIZE OP. This stays so, unless a line looks
+ * like a key of several words. */
 static bool has_one_column(const struct columns *columns, const struct sample *sample)
 {
     bool one = !columns->bare;
@@ -425,7 +426,8 @@ static void guess_header(const struct wish *wish, const struct sample *sample,
     struct fields first, second = {0};
     size_t i = 0;
 
-    /* A title has one field. It is skipped only if a header follows. */
+    /* Look for the header after any title lines, which have at most one non-empty field. They are
+     * skipped only if a header follows. */
     (void)table_split(sample->lines[0], columns->separator, &first);
     while (count_filled(&first) < 2 && i + 1 < sample->n && i < TITLES_MAX) {
         (void)table_split(sample->lines[++i], columns->separator, &first);
@@ -445,7 +447,8 @@ static void guess_header(const struct wish *wish, const struct sample *sample,
     }
 }
 
-/* Is the first line a header that names the key alone? `guess` is the likeliest separator. */
+/* Whether `line`, the first line, is a header whose only column is the key. `guess` is the
+ * likeliest separator. */
 static bool header_has_one_column(const struct wish *wish, const struct columns *columns,
                                   struct text line, char guess)
 {

@@ -33,8 +33,12 @@ struct columns {
     size_t n_fields;       /* Fields in the header, or else in the first row */
     struct text header;    /* Points into the input buffer; empty without a header */
     struct text first_row; /* Points into the input buffer; the header if no row follows */
-    const char *skip;      /* A byte of the last line before the rows, or NULL */
-    bool bare; /* A plain header without quotes, semicolons or bars; keys keep their quotes */
+    /* Points into the header's line: the input is skipped up to the end of that line. NULL without
+     * a header. */
+    const char *skip;
+    /* The header has an unquoted field `key`, and is not separated by ; or |. Quotes in the rows
+     * are then part of the keys. */
+    bool bare;
     struct op_word words[COLUMNS_WORDS_MAX];
     size_t n_words;
 };

@@ -93,7 +93,8 @@ static bool key_opens_quote(struct csv *csv, struct text line)
     return has(csv, COLUMN_KEY) && text_begins(field(csv, COLUMN_KEY), "\"");
 }
 
-/* Whether two tabs were used for alignment, which shifts the size into the operation's field. */
+/* Whether two tabs in a row only align the columns. The size's field is then empty, and the size
+ * appears in the operation's field. */
 ALWAYS_INLINE bool tabs_align(const struct csv *csv)
 {
     return csv->columns.separator == '\t' && csv->columns.bare && has(csv, COLUMN_SIZE) &&
@@ -240,7 +241,8 @@ static int csv_refuse(struct parser *parser, const char *why)
     return 0;
 }
 
-/* Notes a row with more fields than the header, unless these are empty or a comment. */
+/* Records a warning about a row with more fields than the header, unless the extra fields are empty
+ * or a comment. */
 __attribute__((cold)) static void note_wide_row(struct parser *parser)
 {
     struct csv *csv = parser->state;
@@ -354,7 +356,8 @@ static void name_unused_columns(const struct columns *columns, struct trace_trai
     }
 }
 
-/* Drops the TTL column unless it was asked for, and records warnings about unused columns. */
+/* Applies the rules of the plain mode: ignores the TTL column unless `plain_ttls` is set, and
+ * records warnings about unused columns. */
 static void limit_to_plain(struct parser *parser, struct columns *columns)
 {
     name_unused_columns(columns, &parser->traits);

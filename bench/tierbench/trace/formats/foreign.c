@@ -6,7 +6,9 @@
 #include "tierbench/trace/formats/codec.h"
 #include "tierbench/trace/formats/times.h"
 
-#define EXPORT_LINES_MIN 8 /* A file with fewer lines is probably written by hand */
+/* A file with fewer lines than this is probably written by hand, and gets fewer warnings about its
+ * first column. */
+#define EXPORT_LINES_MIN 8
 
 #define PIPE_ADVICE  "the file is %s; give - as the trace, and pipe it in: %s | tierbench ..."
 #define PLAIN_ADVICE "if it is a plain trace, add --trace-format plain"
@@ -168,7 +170,7 @@ static bool is_separated_by(const struct sample *sample, char separator, size_t 
     }
     struct text last = sample->lines[sample->n - 1];
     if (separator == '|' && sample->n < 8 && !begins_with_digit(last)) {
-        return false; /* Bars are usual in keys, and a few lines prove nothing */
+        return false; /* Keys often contain |, and a few lines are too little evidence */
     }
     (void)fields_split(last, separator, &fields);
     for (size_t i = 0; i < fields.n && fields.n > 1; i++) {

@@ -1,4 +1,6 @@
-/* What a format of traces implements, and what it gets from the reader. */
+/* The interface between the trace reader and the file formats. Each format implements struct
+ * trace_format, and works on a struct parser. The window is the input that is buffered but not yet
+ * consumed. */
 #ifndef TIERKV_BENCH_TIERBENCH_TRACE_FORMATS_FORMAT_H
 #define TIERKV_BENCH_TIERBENCH_TRACE_FORMATS_FORMAT_H
 
@@ -25,8 +27,9 @@ struct expansion {
 struct parser {
     struct input input;
     struct trace_traits traits;
-    void *state;         /* The format's private state; initially zeroed */
-    bool named;          /* The user has named the format, so that it need not look plausible */
+    void *state; /* The format's private state; initially zeroed */
+    /* The user gave --trace-format, so checks that the file resembles the format are skipped. */
+    bool named;
     const char *columns; /* Value of --columns, or NULL; valid only during start() */
     bool plain_ttls;     /* Use the column `ttl` of a plain trace */
 
@@ -34,8 +37,12 @@ struct parser {
     uint64_t line_number;
     bool line_is_open; /* The file ends in this line, without a newline */
     struct expansion expansion;
-    char separator;       /* Field separator from a sep= line or from the CSV; or 0 */
-    uint64_t joined_line; /* Number of the last line known to begin a concatenated file */
+    /* Field separator from a first line such as "sep=;", or as the CSV format has detected it; 0 if
+     * unknown. */
+    char separator;
+    /* If several files were concatenated: the number of the line at which the latest one is known
+     * to begin. */
+    uint64_t joined_line;
     /* Is the current line a request, though it begins with #? Optional; start() may set it. */
     bool (*comment_is_row)(struct parser *parser);
 
@@ -47,7 +54,8 @@ struct parser {
 struct trace_format {
     const char *name;
     size_t state_bytes;
-    /* Initial traits. Only the flags are used, and start() may change them. */
+    /* What traces of this format contain (sizes, times, …). Set only the bool fields; start() may
+     * change the parser's copy. */
     struct trace_traits traits;
     /* Does the file look like this format? `head` is its beginning: 128 KiB, if it has so much.
      * Optional. */

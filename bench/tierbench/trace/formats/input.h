@@ -7,7 +7,7 @@
 
 /* The size of one read. It is small enough to stay in the CPU cache between reading and parsing. */
 #define INPUT_PIECE_BYTES ((size_t)1 << 17)
-/* The most that a caller may leave in the window when it asks for more. */
+/* The most unconsumed bytes that the window may hold when input_fill() is called. */
 #define INPUT_KEPT_BYTES_MAX ((size_t)1 << 20)
 /* Parsers may read this many bytes past the window's end. The values of these bytes are arbitrary.
  */

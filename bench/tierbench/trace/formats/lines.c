@@ -112,7 +112,8 @@ bool line_skip_special(struct parser *parser)
     if (marked) {
         parser->joined_line = parser->line_number;
     }
-    /* Skip the sep= line of a concatenated file. But in a plain list of keys, sep=; is a key. */
+    /* Skip a line such as sep=; which a spreadsheet wrote at the start of a concatenated file. But
+     * in a plain list of keys, such a line is a key. */
     if (separator_named_by(line) != 0 &&
         (marked || parser->separator != 0 || !parser->traits.plain)) {
         parser->joined_line = parser->line_number + 1;

@@ -104,7 +104,8 @@ ALWAYS_INLINE int line_next(struct parser *parser)
  * move. Returns 0 or -1. */
 int line_need_more(struct parser *parser, size_t bytes);
 
-/* Stores up to `n` pending requests of a line that stands for many. Returns their number. */
+/* One line may stand for many requests, as with a repeat count. Moves up to `n` of the remaining
+ * requests to `ret_records`, and returns their number. */
 size_t expansion_take(struct expansion *expansion, struct trace_record *ret_records, size_t n);
 
 /* Skips a first line such as sep=; with which spreadsheets name the separator. Sets
@@ -122,9 +123,9 @@ ALWAYS_INLINE bool line_is_special(struct text line)
  * mark, if any. */
 bool line_skip_special(struct parser *parser);
 
-/* Implements read() for a format of lines. `parse` gets each line but empty ones, comments and
- * sep= lines. It returns 1 with a record, 0 without, or -1. It may leave more in
- * parser->expansion. */
+/* Implements trace_format.read for a line-based format. `parse` is called for each line except
+ * empty ones, comments and sep= lines. It returns 1 if it made a record, 0 if not, or -1 on error.
+ * If the line stands for further requests, it puts them into parser->expansion. */
 ALWAYS_INLINE long lines_read(struct parser *parser, struct trace_record *ret_records, size_t n,
                               int (*parse)(struct parser *, struct trace_record *))
 {
@@ -167,8 +168,9 @@ static inline bool line_seems_cut(size_t n_fields, size_t n_fields_min, uint64_t
 
 #define LINE_CUT_DOUBT "it may be cut: its last line has no end, and fewer fields than all others"
 
-/* The first lines of a file, for a look ahead; without blank lines, comments and sep= lines.
- * A line that the window cuts is left out, unless it is the first. */
+/* A sample is the first lines of a file, from which its format is guessed. It omits blank lines,
+ * comments and sep= lines. It also omits a line that is only partly buffered, unless that is the
+ * first. */
 #define SAMPLE_LINES_MAX 64
 struct sample {
     size_t n;

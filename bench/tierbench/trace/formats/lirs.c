@@ -1,6 +1,6 @@
 /* The traces of the papers on LIRS and CLOCK-Pro (.trc): the number of a block on each line. A line
- * with * marks a point in time and is no request. Without such a line it is a plain trace, and so
- * the keys have the same hashes. */
+ * with * marks a point in time and is no request. A file without such lines is read as a plain
+ * trace. So this format hashes the numbers as text, like the plain format. */
 #include "tierbench/trace/formats/values.h"
 
 static bool is_mark(struct text line)

@@ -67,7 +67,8 @@ static const struct family storage = {
     .op_of = storage_op,
 };
 
-/* If the line is a header of the family, stores its columns and returns true. */
+/* If the line is a header of meta->family (key-value, CDN or storage), stores the positions of its
+ * columns and returns true. */
 static bool take_header(struct meta *meta, struct text line)
 {
     size_t columns[N_COLUMNS];
@@ -197,7 +198,8 @@ static bool has_operation_of_meta(const struct meta *meta)
     return text_begins(op, "GET") || text_begins(op, "SET") || text_begins(op, "DELETE");
 }
 
-/* Finds the columns of a key-value trace without a header, by their number. */
+/* Finds the columns of a key-value trace without a header: tries each known layout on its first
+ * line. */
 static bool guess_header(struct meta *meta, struct text line)
 {
     static const char headers[][128] = {

@@ -65,7 +65,8 @@ static bool oracle_general_recognises(struct text head)
     return n_sized > 0 && n_steps_back <= 1 + n / 4;
 }
 
-/* Parses the complete records of the window, until `n` are stored. */
+/* Parses up to `n` complete records of the buffered input. Returns how many it has stored, or -1.
+ */
 static long read_window(struct parser *parser, struct trace_record *records, size_t n)
 {
     struct oracle_general *state = parser->state;

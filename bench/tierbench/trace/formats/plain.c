@@ -16,8 +16,8 @@
 #define OPEN_LINE_BYTES_MAX 4096
 
 struct plain {
-    /* All lines so far are single numbers. So this may be a LIRS trace, whose * lines must be
-     * skipped. */
+    /* All lines so far are single numbers. So this may be a trace in the LIRS format (lirs.c), in
+     * which a line "*" is no request. */
     bool only_numbers;
     const char *no_table; /* A hint such as "it looks like JSON", or NULL */
     uint64_t n_requests;  /* Requests read so far */
@@ -51,7 +51,8 @@ static int plain_check_unusual(struct parser *parser)
 {
     const struct plain *plain = parser->state;
 
-    /* After a size and one of r, w and d, further fields are no sign of another format. */
+    /* Extra fields suggest another format, and cause a warning. But not if the line has a size and
+     * a one-letter operation. */
     bool complete = plain->fields.n > 2 && text_trim(plain->fields.at[1]).length > 0 &&
                     text_trim(plain->fields.at[2]).length == 1;
     for (size_t i = 3; i < plain->fields.n && !complete; i++) {

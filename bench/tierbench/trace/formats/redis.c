@@ -3,11 +3,16 @@
  *   OK
  *   1798236000.123456 [0 127.0.0.1:40312] "SET" "name" "two\nlines" "EX" "60"
  *
- * Each key of a command is a request. The keys of different databases differ. A write has the size
- * of its values; a read names none, because the monitor shows no answers.
+ * Each key of a command is a request. The same name in two databases gives two keys. A write has
+ * the size of its values; a read has no size, because the monitor shows no responses.
+ *
+ * Each argument has a role: a letter that says whether it is a key, a value, a TTL or something
+ * else (redis_commands.h).
  *
  * A line may have values of gigabytes or millions of keys. So it is read argument by argument, and
- * may be left in the middle. A message quotes it only up to the command: values may be secrets. */
+ * redis_read() may return in the middle of it. An error message quotes a line only up to the
+ * command: values may be secrets.
+ */
 #include "tierbench/trace/formats/redis_commands.h"
 #include "tierbench/trace/formats/times.h"
 
@@ -272,8 +277,8 @@ static char role_after_option(struct text option)
     return 0;
 }
 
-/* Applies an argument according to its role (redis_commands.h). Returns the role r, w, u, d or x if
- * the argument is a key, or else 0. */
+/* Applies an argument according to its role. For a key, returns its operation: r (read), w (write),
+ * u (write that keeps the TTL), d (delete) or x (read, then delete). Otherwise returns 0. */
 ALWAYS_INLINE char take_argument(struct redis *redis, const struct argument *argument)
 {
     struct text text = argument->text;

@@ -4,19 +4,20 @@
 
 #include "tierbench/trace/formats/format.h"
 
-/* A letter gives the role of each argument:
+/* The argument layout of a group of commands. A letter gives the role of each argument:
  *
  *   r w d  a key that is read, written, deleted
  *   u      a key that is written and keeps its time to live
  *   x      a key that is read and then deleted
- *   b      like u, unless it is the last argument
+ *   b      like u, but ignored if it is the last argument (a timeout)
  *   v      a value, which adds to the size of the key before it
- *   s m    its time to live, in seconds or milliseconds
- *   S M    its time to die, likewise
- *   o      an option; EX, PX, EXAT and PXAT make the next argument one of these times; KEEPTTL
- *   n      how many keys follow; nothing behind them counts
+ *   s m    the preceding key's time to live, in seconds or milliseconds
+ *   S M    the preceding key's expiry as Unix time, in seconds or milliseconds
+ *   o      an option: KEEPTTL, or EX, PX, EXAT or PXAT, which make the next role s, m, S or M
+ *   n      how many keys follow; arguments after these keys are ignored
  *   t      an option, or a key that is read if it stands between STREAMS and the first ID
- *   -      anything else */
+ *   -      anything else
+ */
 struct redis_shape {
     const char *first;    /* Roles of the first arguments */
     const char *repeated; /* Roles of the remaining arguments, repeated in a cycle */

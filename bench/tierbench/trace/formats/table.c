@@ -104,7 +104,8 @@ char table_guess_separator(const struct sample *sample, size_t n_fields_min)
     for (const char *separator = "\t;,|"; *separator != '\0'; separator++) {
         size_t n_lines[FIELDS_MAX + 1] = {0};
         size_t n_rows = count_rows(sample, *separator, n_lines);
-        /* Bars are more often a part of keys than a separator. */
+        /* Skip a separator that most rows lack. Use | only if no other separator fits, because it
+         * is more often a part of keys. */
         if (2 * (n_lines[0] + n_lines[1]) > n_rows || (*separator == '|' && best != ' ')) {
             continue;
         }

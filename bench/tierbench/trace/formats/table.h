@@ -15,14 +15,16 @@
  * the row, which is a newline or the end of the text; or NULL if a quote is not closed. */
 const char *table_split(struct text text, char separator, struct fields *ret_fields);
 
-/* Guesses the separator of a sample that is not empty. Its rows have at least `n_fields_min` fields. */
+/* Guesses the field separator from `sample`, the first lines of a file (at least one). The
+ * separator must give rows of at least `n_fields_min` fields. Returns a blank if no other fits. */
 char table_guess_separator(const struct sample *sample, size_t n_fields_min);
 
 /* table_split() for the current line, which grows if a quoted field has line breaks. Returns 1, 0
  * if a quote is not closed, or -1. */
 int table_split_line(struct parser *parser, char separator, struct fields *ret_fields);
 
-/* What the rows of a table have in common. It tells a row that begins with # from a comment. */
+/* The layout of a typical row. It is used to decide whether a line that begins with # is a row or a
+ * comment. */
 struct row_shape {
     size_t n_fields;
     bool numbers[FIELDS_MAX]; /* The field begins with a digit, and is not the key */

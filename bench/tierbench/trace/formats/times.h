@@ -20,7 +20,7 @@ bool duration_parse(struct text text, enum time_unit unit, uint64_t *ret_us);
  * for the T. Parts at the end may be left out; without a zone it is UTC. */
 bool date_parse(struct text text, uint64_t *ret_us);
 
-/* Reads a duration or a date. */
+/* Parses a timestamp: a number in `unit`, or an ISO 8601 date. */
 ALWAYS_INLINE bool time_parse(struct text text, enum time_unit unit, uint64_t *ret_us)
 {
     uint64_t number;

@@ -59,7 +59,8 @@ bool text_is_among(struct text text, const char *list)
 
 char op_of_word(struct text text)
 {
-    /* The numbers are SCSI's READ and WRITE of 10, 12 and 16 bytes, in hexadecimal. */
+    /* Block traces may give SCSI opcodes in hexadecimal: 28, a8 and 88 are READ(10), READ(12) and
+     * READ(16). 2a, aa and 8a are the matching WRITE commands. */
     if (text_is_among(text, "r read get gets gat gats get_lease mget head lookup load fetch select "
                             "hit miss ra rs rm rd 28 a8 88 0x28 0xa8 0x88 ")) {
         return 'r';
