@@ -19,10 +19,10 @@
  * An eviction may take the mover's mutex (mover/passing.h). So no lock from 3 on is held around a
  * call that changes the hot tier, except for that tier's switch_mutex, which comes before 3.
  *
- * The mutex `turn` (mover/standby_flusher.h), which decides which thread may flush, comes before all of
- * these. No other lock is held while a disk is read or written, with one exception: a look-up of
- * the applier holds apply_mutex, and may have to load a page of the LMDB file unless it was
- * preloaded.
+ * The mutex `turn` (mover/standby_flusher.h), which decides which thread may flush, comes before
+ * all of these. No other lock is held while a disk is read or written, with one exception: a
+ * look-up of the applier holds apply_mutex, and may have to load a page of the LMDB file unless it
+ * was preloaded.
  */
 #ifndef TIERS_ENGINE_H
 #define TIERS_ENGINE_H

@@ -22,9 +22,9 @@ static uint64_t records_estimated_bytes(const struct warm_usage *warm)
            warm->keys * RECORD_OVERHEAD_BYTES;
 }
 
-/* The size of the hot tier at which its first shard is expected to be full. Keys spread at random, so
- * with a mean of m records in S shards, the fullest one has about m + sqrt(2 m ln S). This function
- * solves that for m. The larger the records are, the earlier a shard is full. */
+/* The size of the hot tier at which its first shard is expected to be full. Keys spread at random,
+ * so with a mean of m records in S shards, the fullest one has about m + sqrt(2 m ln S). This
+ * function solves that for m. The larger the records are, the earlier a shard is full. */
 static uint64_t memory_limit_bytes(const struct tiers *tiers, const struct warm_usage *warm)
 {
     const uint64_t budget_bytes = tiers->budgets.hot_bytes;

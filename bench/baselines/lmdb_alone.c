@@ -4,8 +4,8 @@
  * Happy path: `fill` writes all keys in order. Each transaction has as many keys as a flush of the
  * engine, and is synced. `read` looks up uniformly random keys on several threads for a while. Each
  * look-up has its own snapshot, and copies the value. LMDB reads on the caller's thread, so that
- * each thread can wait for the disk. `list` walks over all keys again and again, in pages that have a
- * snapshot each, and copies keys and values. The program exits with 1 after any error.
+ * each thread can wait for the disk. `list` walks over all keys again and again, in pages that have
+ * a snapshot each, and copies keys and values. The program exits with 1 after any error.
  */
 #include "tierbench/base/clock.h"
 #include "tierbench/load/workload.h"

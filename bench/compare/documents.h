@@ -1,6 +1,6 @@
-/* Keys and JSON values for the benchmark of space, the same for TierKV and its baselines. The values
- * resemble the objects of Kubernetes: fixed field names, words of which some are frequent, numbers,
- * and random identifiers. No I/O; any thread. */
+/* Keys and JSON values for the benchmark of space, the same for TierKV and its baselines. The
+ * values resemble the objects of Kubernetes: fixed field names, words of which some are frequent,
+ * numbers, and random identifiers. No I/O; any thread. */
 #ifndef TIERKV_BENCH_COMPARE_DOCUMENTS_H
 #define TIERKV_BENCH_COMPARE_DOCUMENTS_H
 

@@ -38,7 +38,8 @@ bool folder_has_document(const char *from, const char *end, size_t key, uint64_t
 const char *folder_find(const char *from, const char *end, const char *text);
 uint64_t folder_stamp(const char *from, const char *end, bool consul);
 
-/* Writes the gRPC message that reads or watches a folder, and returns its size: below FOLDER_RANGE_BYTES. */
+/* Writes the gRPC message that reads or watches a folder, and returns its size: below
+ * FOLDER_RANGE_BYTES. */
 size_t folder_range(size_t folder, bool watch, char *message);
 
 #endif

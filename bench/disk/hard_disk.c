@@ -1,9 +1,11 @@
-/* `hard_disk IMAGE FOLDER [COUNTERS]` is `mount -o loop` for an ext4 image, with the speed of a hard disk.
- * `umount FOLDER` ends it, and so does the end of the mount namespace. Needs root, FUSE and loop devices.
+/* `hard_disk IMAGE FOLDER [COUNTERS]` is `mount -o loop` for an ext4 image, with the speed of a
+ * hard disk. `umount FOLDER` ends it, and so does the end of the mount namespace. Needs root, FUSE
+ * and loop devices.
  *
- * A background process serves the image to the loop device, by FUSE. So it sees what a disk sees: all reads and
- * writes below the page cache, with their places, whatever system call has caused them. It serves one at a time,
- * in the order of arrival. docs/internals/benchmarks.md says what the model leaves out.
+ * A background process serves the image to the loop device, by FUSE. So it sees what a disk sees:
+ * all reads and writes below the page cache, with their places, whatever system call has caused
+ * them. It serves one at a time, in the order of arrival. docs/internals/benchmarks.md says what
+ * the model leaves out.
  *
  * The file COUNTERS gets a `struct counters`, which is always up to date.
  * With `--faults FILE` before IMAGE, a test controls the disk through that file: see faults.h.

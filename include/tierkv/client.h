@@ -476,7 +476,8 @@ int tierkv_backup_history(struct tierkv_client *client, uint64_t revision,
 int tierkv_status(struct tierkv_client *client, char **ret_json);
 int tierkv_members(struct tierkv_client *client, char **ret_json);
 
-/* A node, for tierkv_join() and tierkv_member_replace(). Its addresses have the form "host:port". */
+/* A node, for tierkv_join() and tierkv_member_replace(). Its addresses have the form "host:port".
+ */
 struct tierkv_node {
     const char *name;
     const char *http_address;
@@ -494,19 +495,20 @@ int tierkv_observe(struct tierkv_client *client, const struct tierkv_node *node)
  * there is no such member. The server refuses if the other nodes would lose their majority, unless
  * `force` is 1. */
 int tierkv_member_remove(struct tierkv_client *client, const char *name, int force);
-/* POST /members/NAME/replace: puts `node` in the place of a member. Returns when the node is a voter
- * and the member is out. The server refuses while the member is alive, unless `force` is 1. */
+/* POST /members/NAME/replace: puts `node` in the place of a member. Returns when the node is a
+ * voter and the member is out. The server refuses while the member is alive, unless `force` is 1.
+ */
 int tierkv_member_replace(struct tierkv_client *client, const char *name,
                           const struct tierkv_node *node, int force);
 /* POST /members/NAME/promote: gives an observer a vote, once it is up to date. */
 int tierkv_member_promote(struct tierkv_client *client, const char *name);
-/* POST /members/NAME/demote: makes a voter an observer. The server refuses if the other voters would
- * have no majority, unless `force` is 1. */
+/* POST /members/NAME/demote: makes a voter an observer. The server refuses if the other voters
+ * would have no majority, unless `force` is 1. */
 int tierkv_member_demote(struct tierkv_client *client, const char *name, int force);
 /* POST /transfer: makes the voter `name` the leader, or any other voter if `name` is NULL. */
 int tierkv_transfer(struct tierkv_client *client, const char *name);
-/* The server's JSON answer to the last of the calls above that change members, or "" if that call failed. Never
- * NULL. Valid until the next of these calls. */
+/* The server's JSON answer to the last of the calls above that change members, or "" if that call
+ * failed. Never NULL. Valid until the next of these calls. */
 const char *tierkv_client_change(const struct tierkv_client *client);
 
 #ifdef __cplusplus

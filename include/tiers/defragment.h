@@ -13,16 +13,16 @@
 extern "C" {
 #endif
 
-/* Asks for a round of defragmentation, and returns its ticket, which is never 0. The round covers all
- * changes applied before the call. Callers share a round that has not begun yet.
+/* Asks for a round of defragmentation, and returns its ticket, which is never 0. The round covers
+ * all changes applied before the call. Callers share a round that has not begun yet.
  *
- * A round flushes, and brings scattered cold values into key order as far as the disk has room. It rewrites each
- * cold segment of which a tenth or more is dead, and then packs the warm tier.
- * It keeps the limits on bandwidth of tiers_options. Later writes do not prolong it. */
+ * A round flushes, and brings scattered cold values into key order as far as the disk has room. It
+ * rewrites each cold segment of which a tenth or more is dead, and then packs the warm tier. It
+ * keeps the limits on bandwidth of tiers_options. Later writes do not prolong it. */
 uint64_t tiers_defragment(struct tiers *tiers);
 
-/* The result of the ticket's round, or of a later one that has ended. After a failure the data is intact,
- * and the space that was freed stays free.
+/* The result of the ticket's round, or of a later one that has ended. After a failure the data is
+ * intact, and the space that was freed stays free.
  *
  *   0                 the round has ended
  *   TIERS_PENDING     ask again later

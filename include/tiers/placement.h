@@ -1,9 +1,10 @@
 /* Placement policies (`tiers_rule`): they decide which values deserve a place on the SSD.
  *
- * The engine keeps a short history of each key in use, also while its value is on the hard disk. A policy
- * turns that history into a rank. When the SSD is full, the values of the lowest ranks leave. A cold
- * value returns when it is read, if its rank is high enough. The engine lowers the rank of a very large
- * value, and keeps on the SSD what is in memory. If writes fill the SSD, unread values leave first under any policy.
+ * The engine keeps a short history of each key in use, also while its value is on the hard disk. A
+ * policy turns that history into a rank. When the SSD is full, the values of the lowest ranks
+ * leave. A cold value returns when it is read, if its rank is high enough. The engine lowers the
+ * rank of a very large value, and keeps on the SSD what is in memory. If writes fill the SSD,
+ * unread values leave first under any policy.
  *
  * A policy promises:
  * - Its rank depends on the history alone. Any thread may ask for it, several at once.
@@ -72,8 +73,8 @@ struct tiers_rule_export {
     const struct tiers_rule *rule;
 };
 
-/* Exports a policy from a shared library, for `tierbench tiers --placement ./mine.so`. Write it once in
- * the library, outside of functions and namespaces: TIERS_RULE_EXPORT(my_rule); */
+/* Exports a policy from a shared library, for `tierbench tiers --placement ./mine.so`. Write it
+ * once in the library, outside of functions and namespaces: TIERS_RULE_EXPORT(my_rule); */
 #define TIERS_RULE_EXPORT(rule)                                                                    \
     TIERS_RULE_EXTERN __attribute__((visibility("default")))                                       \
     const struct tiers_rule_export tiers_rule_exported;                                            \

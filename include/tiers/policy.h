@@ -122,8 +122,8 @@ const struct policy_type *tiers_policy_at(size_t i);
 const struct policy_type *tiers_policy_extra_at(size_t i);
 
 /* An ensemble: runs the policies of tiers_policy_at side by side as simulated caches, and keeps the
- * entries that the best one would keep. It takes about 500 bytes per entry. So tiers_policy_find and
- * tiers_policy_at do not offer it: it serves as a yardstick in simulations. The engine's option
+ * entries that the best one would keep. It takes about 500 bytes per entry. So tiers_policy_find
+ * and tiers_policy_at do not offer it: it serves as a yardstick in simulations. The engine's option
  * "auto" is another algorithm. */
 extern const struct policy_type tiers_policy_auto;
 

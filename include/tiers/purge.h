@@ -14,17 +14,19 @@
 extern "C" {
 #endif
 
-/* Asks for a purge of the user keys from `from` up to, but without, `to`. `from_len` 0: from the first key.
- * `to_len` 0: no end. For one key, `to` is the key and a zero byte. The bounds are copied.
+/* Asks for a purge of the user keys from `from` up to, but without, `to`. `from_len` 0: from the
+ * first key. `to_len` 0: no end. For one key, `to` is the key and a zero byte. The bounds are
+ * copied.
  *
- * When the purge is done, no file in warm_dir or cold_dir has a value of these keys that was replaced or
- * deleted before the call. Current values stay, and so may the names of deleted keys. The engine overwrites and
- * deletes files; it cannot tell what a file system or a disk keeps of them.
+ * When the purge is done, no file in warm_dir or cold_dir has a value of these keys that was
+ * replaced or deleted before the call. Current values stay, and so may the names of deleted keys.
+ * The engine overwrites and deletes files; it cannot tell what a file system or a disk keeps of
+ * them.
  *
- * Call it on the applier's thread, within a group or between two. It never waits for a disk. A serial that was
- * asked for before, or is done, is ignored. If serials were skipped, the purge covers all keys. Requests that
- * wait share one pass. A pass waits for open checkpoints and for tiers_flush_limit, and tries again after a
- * failure of a disk.
+ * Call it on the applier's thread, within a group or between two. It never waits for a disk. A
+ * serial that was asked for before, or is done, is ignored. If serials were skipped, the purge
+ * covers all keys. Requests that wait share one pass. A pass waits for open checkpoints and for
+ * tiers_flush_limit, and tries again after a failure of a disk.
  *
  * 0, TIERS_INVALID (serial 0, or NULL with a length), TIERS_STOPPED. */
 int tiers_purge(struct tiers *tiers, uint64_t serial, const void *from, size_t from_len,

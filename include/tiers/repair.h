@@ -1,21 +1,25 @@
 /* Repair of damaged values, for a program that has other copies of the state.
  *
- * A value is *damaged* if the index knows its key, revision and digest, but its bytes do not fit that digest or
- * cannot be read. The engine lists such values, whoever finds them: a read, the scrubber, a move or a checkpoint.
- * The program takes them from the list one by one, and makes an *attempt* to get their bytes. The engine checks
- * these against the digest, and writes them to the warm tier. Position and state hash stay as they are.
+ * A value is *damaged* if the index knows its key, revision and digest, but its bytes do not fit
+ * that digest or cannot be read. The engine lists such values, whoever finds them: a read, the
+ * scrubber, a move or a checkpoint. The program takes them from the list one by one, and makes an
+ * *attempt* to get their bytes. The engine checks these against the digest, and writes them to the
+ * warm tier. Position and state hash stay as they are.
  *
- * After an attempt that fails, the value is *lost*: reads of its key fail at once. It is offered again after a
- * second, then after twice as long, up to a minute. It leaves the list when its key is overwritten or deleted.
+ * After an attempt that fails, the value is *lost*: reads of its key fail at once. It is offered
+ * again after a second, then after twice as long, up to a minute. It leaves the list when its key
+ * is overwritten or deleted.
  *
- * After an attempt that is postponed, the value *waits*: a holder of a copy has not answered. Its reads fail in the
- * same way, but it does not count as lost, and is offered again within a few seconds.
+ * After an attempt that is postponed, the value *waits*: a holder of a copy has not answered. Its
+ * reads fail in the same way, but it does not count as lost, and is offered again within a few
+ * seconds.
  *
- * With tiers_options.repairs, a cold segment that is missing or short counts as damage of its values. tiers_open
- * still refuses a cold directory that has none of its segments.
+ * With tiers_options.repairs, a cold segment that is missing or short counts as damage of its
+ * values. tiers_open still refuses a cold directory that has none of its segments.
  *
- * The list lies in memory, and has up to TIERS_DAMAGED_MAX values. The engine finds further ones again once
- * there is room. Any thread may call these functions, and none waits for a disk, unless a comment says otherwise. */
+ * The list lies in memory, and has up to TIERS_DAMAGED_MAX values. The engine finds further ones
+ * again once there is room. Any thread may call these functions, and none waits for a disk, unless
+ * a comment says otherwise. */
 #ifndef TIERS_REPAIR_H
 #define TIERS_REPAIR_H
 
@@ -81,7 +85,8 @@ void tiers_repair_postpone(struct tiers *tiers, const struct tiers_damaged *dama
 /* Returns the number of values whose repair is postponed. `ret_awaited`, unless NULL, gets the
  * `awaited` text of the first such value, or "". */
 size_t tiers_repair_waiting(const struct tiers *tiers, char ret_awaited[TIERS_AWAITED_BYTES]);
-/* Copies the first lost values, at most `n_max`, and returns their number. tiers_stats counts all of them. */
+/* Copies the first lost values, at most `n_max`, and returns their number. tiers_stats counts all
+ * of them. */
 size_t tiers_repair_lost(struct tiers *tiers, struct tiers_damaged *ret_lost, size_t n_max);
 
 /* Returns true if the index itself is damaged. The only remedies are a new copy of the state, or a
@@ -142,8 +147,8 @@ struct tiers_hidden {
 /* Copies the first hidden keys and ranges that the scrubber has found, and returns their number.
  * The scrubber speeds up once the index is known to be damaged. */
 size_t tiers_index_hidden(struct tiers *tiers, struct tiers_hidden ret_hidden[TIERS_HIDDEN_MAX]);
-/* Whether damage in the index hides the user key `from`, or one of the next `keys_max` keys before `to`. An empty `to`
- * is no bound. It waits for the SSD, so ask only if the index is damaged. */
+/* Whether damage in the index hides the user key `from`, or one of the next `keys_max` keys before
+ * `to`. An empty `to` is no bound. It waits for the SSD, so ask only if the index is damaged. */
 bool tiers_index_hides(struct tiers *tiers, const void *from, size_t from_len, const void *to,
                        size_t to_len, size_t keys_max);
 

@@ -22,9 +22,9 @@ extern "C" {
  * The hot tier keeps the number of shards that it was opened with. Each needs 16 KiB, and caches no
  * value that is larger than its part of hot_bytes.
  *
- * Returns 0, TIERS_INVALID or TIERS_NO_MEMORY. After a failure nothing has changed, and `error_text`
- * (may be NULL) has one sentence. Any thread, but one call at a time, and not from a callback of the
- * engine. Waits for no disk. */
+ * Returns 0, TIERS_INVALID or TIERS_NO_MEMORY. After a failure nothing has changed, and
+ * `error_text` (may be NULL) has one sentence. Any thread, but one call at a time, and not from a
+ * callback of the engine. Waits for no disk. */
 int tiers_resize(struct tiers *tiers, const struct tiers_options *options, char *error_text,
                  size_t error_text_size);
 

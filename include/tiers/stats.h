@@ -168,9 +168,9 @@ struct tiers_curve {
 void tiers_curve(struct tiers *tiers, struct tiers_curve *ret_curve);
 
 /* Where the data lies, which tiers answer the reads, and what the engine last decided about it.
- * "Heat" is an estimate of how often a key was used recently, from 0 to 15. Between the warm and the
- * cold tier it is the key's rank under the placement policy. There, large values count as less hot,
- * because moving them costs more. */
+ * "Heat" is an estimate of how often a key was used recently, from 0 to 15. Between the warm and
+ * the cold tier it is the key's rank under the placement policy. There, large values count as less
+ * hot, because moving them costs more. */
 
 #define TIERS_PLACEMENT_WINDOWS 3
 
@@ -218,14 +218,15 @@ struct tiers_placement_control {
  * end. Any thread may call this. */
 const char *tiers_placement_rule_at(size_t i);
 
-/* The placement policy, which decides what values stay in the warm tier. The strings are constants. */
+/* The placement policy, which decides what values stay in the warm tier. The strings are constants.
+ */
 struct tiers_placement_rule {
     const char *name;
     bool automatic;
     const char *reason; /* Why this policy is in use */
     uint64_t switches;
-    /* For each policy, the predicted share of cold reads among the recent reads that the hot tier did not
-     * answer. `n_predicted` is 0 without a prediction. */
+    /* For each policy, the predicted share of cold reads among the recent reads that the hot tier
+     * did not answer. `n_predicted` is 0 without a prediction. */
     size_t n_predicted;
     double cold_shares[TIERS_PLACEMENT_RULES_MAX];
 };

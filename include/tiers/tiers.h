@@ -168,9 +168,9 @@ static inline const struct tiers_claims *tiers_record_claims(const struct tiers_
 void tiers_record_retain(const struct tiers_record *record);
 void tiers_record_release(const struct tiers_record *record);
 
-/* Makes a record of a user key that is in no engine, for example of an earlier version. `claims` may
- * be NULL. The caller releases the record. Returns NULL if memory is short, or if a size is out of its
- * range. The key may be a long one. Any thread. */
+/* Makes a record of a user key that is in no engine, for example of an earlier version. `claims`
+ * may be NULL. The caller releases the record. Returns NULL if memory is short, or if a size is out
+ * of its range. The key may be a long one. Any thread. */
 const struct tiers_record *tiers_record_make(const void *key, size_t key_len, const void *value,
                                              size_t value_len, const struct tiers_meta *meta,
                                              const struct tiers_claims *claims);
@@ -201,7 +201,8 @@ struct tiers_options {
      * limited */
     uint64_t warm_map_bytes;
     uint64_t cold_segment_bytes; /* Size at which the engine begins a new segment. 0: 256 MiB */
-    /* A flush begins once this many bytes have gathered. 0: a sixteenth of hot_bytes, 256 KiB to 16 MiB. */
+    /* A flush begins once this many bytes have gathered. 0: a sixteenth of hot_bytes, 256 KiB to 16
+     * MiB. */
     uint64_t flush_bytes;
     /* Unflushed bytes above which tiers_apply_ready is false. 0: half of hot_bytes */
     uint64_t dirty_bytes_max;
@@ -259,8 +260,9 @@ struct tiers_options {
      * callbacks, it may be called on any thread. */
     uint64_t (*now_ms)(void *context);
 
-    /* The warm tier compresses no value before tiers_compression_begin. Until then, releases 0.1 and
-     * 0.2 can read its file and its checkpoints. No effect on a state whose compression has begun. */
+    /* The warm tier compresses no value before tiers_compression_begin. Until then, releases 0.1
+     * and 0.2 can read its file and its checkpoints. No effect on a state whose compression has
+     * begun. */
     bool compression_deferred;
 
     /* Prefixes of user keys whose values never go to the cold tier, even if the warm tier then
@@ -290,8 +292,8 @@ struct tiers_options {
      * header is damaged, and the scrubber checks the warm values at once. */
     bool repairs;
 
-    /* A placement policy of your own (tiers/placement.h), instead of `placement`. It must stay valid and unchanged
-     * until tiers_close. */
+    /* A placement policy of your own (tiers/placement.h), instead of `placement`. It must stay
+     * valid and unchanged until tiers_close. */
     const struct tiers_rule *placement_rule;
 };
 
@@ -398,8 +400,9 @@ bool tiers_no_space(const struct tiers *tiers);
 #define TIERS_PREFETCH_MAX 16
 
 /* Announces keys that are about to be put, deleted or read. The processor then fetches their
- * entries of the hot tier from memory at the same time, not one after the other. Inside a group it may also read
- * the index, for user keys that the hot tier lacks. It changes no key. `n` is at most TIERS_PREFETCH_MAX. Any thread. */
+ * entries of the hot tier from memory at the same time, not one after the other. Inside a group it
+ * may also read the index, for user keys that the hot tier lacks. It changes no key. `n` is at most
+ * TIERS_PREFETCH_MAX. Any thread. */
 void tiers_prefetch(struct tiers *tiers, enum tiers_space space, const struct tiers_key *keys,
                     size_t n);
 
@@ -480,9 +483,9 @@ struct tiers_read {
  *   TIERS_BUSY        try again after another read has completed, or at once if none is in progress
  *
  * TIERS_BUSY has one of these causes: read_depth_max reads of the same disk are in progress; the
- * cold values of all readers take an eighth of hot_bytes, or 8 MiB if that is more; or the record was
- * moved again and again during the look-up. `done` may get this status too. Other errors have the
- * meaning of their message. */
+ * cold values of all readers take an eighth of hot_bytes, or 8 MiB if that is more; or the record
+ * was moved again and again during the look-up. `done` may get this status too. Other errors have
+ * the meaning of their message. */
 int tiers_reader_get(struct tiers_reader *reader, enum tiers_space space, const void *key,
                      size_t key_len, struct tiers_read *read,
                      const struct tiers_record **ret_record);

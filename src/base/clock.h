@@ -1,4 +1,5 @@
-/* Clocks. All but clock_wall_ms() are monotonic: no change of the wall clock moves them. Any thread. */
+/* Clocks. All but clock_wall_ms() are monotonic: no change of the wall clock moves them. Any
+ * thread. */
 #ifndef TIERKV_BASE_CLOCK_H
 #define TIERKV_BASE_CLOCK_H
 

@@ -1,8 +1,8 @@
 /* Remembers which check has found damage in stored data, so that a log line can name that check.
  *
- * Many checks return the same error code. Each wraps its code in DAMAGE_FOUND, which notes the place in
- * the source. The function that reports the error takes the note. Each thread has one note, and a later
- * finding replaces an earlier one.
+ * Many checks return the same error code. Each wraps its code in DAMAGE_FOUND, which notes the
+ * place in the source. The function that reports the error takes the note. Each thread has one
+ * note, and a later finding replaces an earlier one.
  */
 #ifndef TIERKV_BASE_DAMAGE_SITE_H
 #define TIERKV_BASE_DAMAGE_SITE_H

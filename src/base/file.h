@@ -42,7 +42,8 @@ int file_folder_remove(const char *path);
 /* Returns 1 if `path` exists, and 0 if it does not. If stat(2) fails for another reason, returns -1
  * and writes the path and the cause to `error_text`. */
 int file_exists(const char *path, char *error_text, size_t error_text_size);
-/* Whether `path` no longer names the open file: it was renamed or removed, for example by logrotate. */
+/* Whether `path` no longer names the open file: it was renamed or removed, for example by
+ * logrotate. */
 bool file_was_rotated(const char *path, int fd);
 /* Writes "cannot ACTION PATH: CAUSE" to `error_text`, with the cause from errno. For EACCES, adds
  * the user ID of the process. Returns -1. */

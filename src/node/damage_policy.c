@@ -24,7 +24,8 @@
 #define REJOIN  ACTION_REJOIN
 
 static const enum damage_action table[FINDINGS_N][SOURCES_N][CHOICES_MAX] = {
-    /* sources:                  some             none                       unknown          removed */
+    /* sources:                  some             none                       unknown          removed
+     */
     [FINDING_NOTHING]        = {{SERVE},         {PREVIEW, SALVAGE, SERVE}, {PREVIEW, SERVE}, {SERVE}},
     [FINDING_NOTE]           = {{CHECK},         {PREVIEW, CHECK},          {PREVIEW, CHECK}, {CHECK}},
     [FINDING_READ_ERROR]     = {{CHECK},         {CHECK},                   {CHECK},          {CHECK}},

@@ -46,7 +46,8 @@ int own_states_count(const struct own_files *own, const char *parent, uint64_t *
 /* Returns the number of the history's data files in the folder `history`, or -1 on error. */
 int own_history_count(const struct own_files *own, const char *history);
 int own_history_remove(const struct own_files *own, const char *history);
-/* Durably moves the states that have data, of any owner, and then the history into the new folder `to`. */
+/* Durably moves the states that have data, of any owner, and then the history into the new folder
+ * `to`. */
 int own_cold_move(const struct own_files *own, const char *cold_directory, const char *to);
 /* Removes the Raft log, and then the node's identity file, from the data directory. */
 int own_identity_remove(const struct own_files *own, const char *directory);

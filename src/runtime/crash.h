@@ -1,7 +1,9 @@
-/* Reports a crash in one log line: signal, version, thread and backtrace. The process then ends by that signal, with
- * a core dump where the system makes them. If the signal cannot end it, it exits with 128 plus the signal's number.
+/* Reports a crash in one log line: signal, version, thread and backtrace. The process then ends by
+ * that signal, with a core dump where the system makes them. If the signal cannot end it, it exits
+ * with 128 plus the signal's number.
  *
- * A frame is FILE+OFFSET, which addr2line takes. If the report cannot be written, the process still ends. */
+ * A frame is FILE+OFFSET, which addr2line takes. If the report cannot be written, the process still
+ * ends. */
 #ifndef TIERKV_RUNTIME_CRASH_H
 #define TIERKV_RUNTIME_CRASH_H
 

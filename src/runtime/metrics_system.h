@@ -1,4 +1,5 @@
-/* Metrics that come from the operating system: the process, and the space of the disks. Any thread. */
+/* Metrics that come from the operating system: the process, and the space of the disks. Any thread.
+ */
 #ifndef TIERKV_RUNTIME_METRICS_SYSTEM_H
 #define TIERKV_RUNTIME_METRICS_SYSTEM_H
 

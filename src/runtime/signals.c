@@ -1,7 +1,7 @@
-/* Turns signals into requests for the main thread. All signals that would end the process are
- * blocked in every thread, and the main thread takes them one by one. There are two exceptions:
- * signals that report a defect (SIGSEGV, SIGABRT …), and SIGQUIT, which asks for a core dump. See
- * crash.h for those. */
+/* Turns signals into requests for the main thread. The signals of signals_taken() are blocked in
+ * every thread, and the main thread takes them one by one. SIGPIPE and SIGXFSZ are ignored. Once a
+ * stop has begun, SIGTERM or SIGINT ends the process at once. crash.h handles SIGQUIT and the
+ * signals that report a defect, such as SIGSEGV. */
 #include "runtime/signals.h"
 
 #include "runtime/log.h"

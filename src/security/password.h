@@ -1,4 +1,5 @@
-/* Hashes of passwords, by Argon2id. Each takes 19 MiB and some 30 ms: never call this on an event loop. */
+/* Hashes of passwords, by Argon2id. Each takes 19 MiB and some 30 ms: never call this on an event
+ * loop. */
 #ifndef TIERKV_SECURITY_PASSWORD_H
 #define TIERKV_SECURITY_PASSWORD_H
 

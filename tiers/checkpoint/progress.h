@@ -1,6 +1,8 @@
-/* The file that says how much of a stream an unfinished installation has made durable. It lies beside the new index.
+/* The file that says how much of a stream an unfinished installation has made durable. It lies
+ * beside the new index.
  *
- * It has a magic number with the version, the members of the struct as little-endian u64, and the XXH3-64 of all that. */
+ * It has a magic number with the version, the members of the struct as little-endian u64, and the
+ * XXH3-64 of all that. */
 #ifndef TIERS_CHECKPOINT_PROGRESS_H
 #define TIERS_CHECKPOINT_PROGRESS_H
 

@@ -1,9 +1,9 @@
 /* Checks the stream of a checkpoint without storing it. Runs on the caller's thread and blocks.
  *
  * Rows arrive in key order, but cold records in the order of segment and offset. So the rows whose
- * values cannot be checked yet wait in a sorter (checkpoint/row_sorter.h). It returns the rows of warm
- * values first, and then the others as their records arrive. If the stream passes a row's offset
- * without an intact record, that value is damaged.
+ * values cannot be checked yet wait in a sorter (checkpoint/row_sorter.h). It returns the rows of
+ * warm values first, and then the others as their records arrive. If the stream passes a row's
+ * offset without an intact record, that value is damaged.
  */
 #include "checkpoint/receive.h"
 #include "checkpoint/row_sorter.h"

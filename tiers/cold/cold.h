@@ -76,7 +76,8 @@ void cold_read_bytes_set(struct cold *cold, uint64_t bytes);
  *   returns the error of a failed write again.
  * - TIERS_BUSY: too many segments wait for a sync; call cold_sync first.
  * - TIERS_INVALID: a size is out of range; nothing was done.
- * - TIERS_STOPPED: an fsync has failed, now or earlier; this is final.
+ * - TIERS_STOPPED: io_uring has failed, or an fsync has failed on a disk that is not watched (see
+ *   cold_sync). This is final.
  */
 int cold_append(struct cold *cold, enum tiers_space space, const void *key, size_t key_len,
                 const struct tiers_meta *meta, const void *value, size_t value_len,
@@ -151,7 +152,7 @@ void cold_rest(struct cold *cold);
 
 /* Drops all records since the last cold_sync. Seals the active segment at its last synced size, and
  * deletes segments that were never synced. Synced records stay readable. Appending may continue,
- * unless an fsync has failed. */
+ * unless the tier has stopped. */
 void cold_abandon(struct cold *cold);
 
 /* Seals the active segment, if there is one. All its records must be synced. */

@@ -21,8 +21,8 @@
 /* Longer values are compressed without a dictionary: they have enough repetition of their own. */
 #define COLD_DICTIONARY_VALUE_MAX (8u << 10)
 
-/* A *sample key* records which key a sample came from: a length byte, followed by the key. Longer keys
- * are truncated to this many bytes. */
+/* A *sample key* records which key a sample came from: a length byte, followed by the key. Longer
+ * keys are truncated to this many bytes. */
 #define COLD_SAMPLE_KEY_BYTES_MAX 127
 
 struct cold_dictionary {

@@ -15,9 +15,9 @@
  *       56         zeros
  *
  * The dictionary, if there is one, follows in its own blocks; zeros fill up the last one. Then
- * records follow back to back (cold/record.h), each at a multiple of COLD_RECORD_ALIGN. If a sync ends within a block, zeros fill the rest of that block, and the
- * next record begins with the next block. So the size of a segment is a multiple of
- * COLD_BLOCK_BYTES.
+ * records follow back to back (cold/record.h), each at a multiple of COLD_RECORD_ALIGN. If a sync
+ * ends within a block, zeros fill the rest of that block, and the next record begins with the next
+ * block. So the size of a segment is a multiple of COLD_BLOCK_BYTES.
  */
 #ifndef TIERS_COLD_HEADER_H
 #define TIERS_COLD_HEADER_H

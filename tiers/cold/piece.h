@@ -11,11 +11,11 @@
 
 struct cold_piece;
 
-/* Reads about a megabyte from `offset` on, and waits for the disk. The piece has at least the record that
- * begins there. Offset 0 stands for the first record.
+/* Reads about a megabyte from `offset` on, and waits for the disk. The piece has at least the
+ * record that begins there. Offset 0 stands for the first record.
  *
- * TIERS_NOT_FOUND: the segment ends there. TIERS_STALE: no such segment. TIERS_CORRUPT, TIERS_VERSION,
- * TIERS_IO, TIERS_ACCESS, TIERS_NO_MEMORY. */
+ * TIERS_NOT_FOUND: the segment ends there. TIERS_STALE: no such segment. TIERS_CORRUPT,
+ * TIERS_VERSION, TIERS_IO, TIERS_ACCESS, TIERS_NO_MEMORY. */
 int cold_piece_read(struct cold *cold, uint64_t segment, uint64_t offset,
                     struct cold_piece **ret_piece);
 /* Like cold_piece_read, but reads up to `end`, which must be the end of a record. */

@@ -33,8 +33,8 @@ void fetched_queue_close(struct fetched_queue *queue);
 bool fetched_queue_have_room(struct fetched_queue *queue, size_t n);
 /* Whether the queue is empty: the mover has finished with all records. Fetcher thread only. */
 bool fetched_queue_are_done(struct fetched_queue *queue);
-/* Appends a record, and retains it. The mover sees the record only after the next fetched_queue_hand_over.
- * Fetcher thread only. */
+/* Appends a record, and retains it. The mover sees the record only after the next
+ * fetched_queue_hand_over. Fetcher thread only. */
 void fetched_queue_add(struct fetched_queue *queue, const struct tiers_record *record);
 void fetched_queue_hand_over(struct fetched_queue *queue);
 

@@ -91,7 +91,8 @@ size_t hint_decode(const unsigned char *bytes, size_t n_bytes, struct hint *ret_
     return HINT_HEAD_BYTES + key_len;
 }
 
-/* Returns the size of the valid hints at the beginning of the bytes, and adds their number to *n. */
+/* Returns the size of the valid hints at the beginning of the bytes, and adds their number to *n.
+ */
 static size_t hints_span(const unsigned char *bytes, size_t n_bytes, uint64_t *n)
 {
     struct hint hint;

@@ -7,7 +7,8 @@
  * Entries never move in memory. The table grows by one bucket at a time (linear hashing; Litwin,
  * VLDB 1980), so that an insertion takes microseconds at any size. Buckets never move either. They
  * lie in segments, which are allocated as the table grows and freed when it is closed. After the
- * first ones, each segment adds at most a quarter. A table that shrinks gives back only their pages.
+ * first ones, each segment adds at most a quarter. A table that shrinks gives back only their
+ * pages.
  *
  * The owner's lock guards everything here except prefetching. Prefetching may read buckets while
  * others change them, and reads nothing else.

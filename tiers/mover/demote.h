@@ -21,7 +21,8 @@ struct mover_demotion {
     unsigned rank_taken;
     uint64_t round_keys; /* Values demoted in this round */
     uint64_t round_room; /* Bytes of the warm tier freed in this round */
-    /* Values that this round has skipped, but that a higher threshold would demote. */
+    /* Movable values that this round has left, because their rank was too high or their size too
+     * small. */
     uint64_t round_can_leave;
     unsigned rounds_in_vain; /* Number of recent rounds that freed little */
     /* mover_warm_load() when a round found nothing left to demote; otherwise 0. */

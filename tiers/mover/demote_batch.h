@@ -59,7 +59,7 @@ struct demote_batch {
     uint64_t chosen_keys;
     uint64_t chosen_bytes;
     uint64_t chosen_room;
-    uint64_t can_leave; /* Skipped values that a higher threshold would demote */
+    uint64_t can_leave; /* Movable values that stay because of their rank or small size */
     bool last;          /* The hand has reached the last key */
     struct controller_decision decision;
     struct copies copies;

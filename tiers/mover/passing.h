@@ -63,8 +63,8 @@ static inline unsigned passing_mark(const struct tiers_record *record)
     return atomic_load_explicit(&hot_entry_of(record)->passing, memory_order_relaxed);
 }
 
-/* Whether the record is passing and was not hit. Its presence in memory is then no sign that its key
- * is in use. Any thread. */
+/* Whether the record is passing and was not hit. Its presence in memory is then no sign that its
+ * key is in use. Any thread. */
 static inline bool passing_is_unproven(const struct tiers_record *record)
 {
     const unsigned mark = passing_mark(record);

@@ -15,7 +15,7 @@ struct mover;
 struct mover_requests {
     bool woken;
     bool ready_wanted;
-    bool flush_soon; /* Set by tiers_flush_soon; cleared by a successful flush */
+    bool flush_soon; /* Set by mover_flush_soon; cleared by a successful flush */
     /* Each call of mover_flush takes a numbered ticket. flush_wanted is the last ticket taken, and
      * flush_done the last ticket answered. */
     uint64_t flush_wanted;

@@ -1,13 +1,13 @@
 /* LIRS (Jiang, Zhang, "LIRS: An Efficient Low Inter-reference Recency Set Replacement Policy",
  * SIGMETRICS 2002). Entries that were used twice within a short time (LIR) have nearly all of the
- * capacity. The others (HIR) pass through a small queue, and only they are evicted.
+ * capacity. The others (HIR) pass through a small queue, and are evicted first.
  *
- * The stack has all keys that were used since the oldest LIR entry, also evicted ones. A HIR key that
- * is used again while it is in the stack becomes LIR, and the oldest LIR entry becomes HIR. The evicted
- * keys in the stack are limited; the first evicted is forgotten first.
+ * The stack has all keys that were used since the oldest LIR entry, also evicted ones. A HIR key
+ * that is used again while it is in the stack becomes LIR, and the oldest LIR entry becomes HIR.
+ * The evicted keys in the stack are limited; the first evicted is forgotten first.
  *
- * An access takes constant time on average. But a single one may prune the whole stack, under the lock
- * of the hot tier. So the option "auto" does not choose this policy.
+ * An access takes constant time on average. But a single one may prune the whole stack, under the
+ * lock of the hot tier. So the option "auto" does not choose this policy.
  */
 #include "ghost.h"
 #include "list.h"

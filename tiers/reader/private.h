@@ -33,7 +33,8 @@ struct query {
     const struct tiers_access *access;
 };
 
-/* What an operation waits for: a look-up in the warm tier, cold_segment_prepare, the cold disk, or a repair. */
+/* What an operation waits for: a look-up in the warm tier, cold_segment_prepare, the cold disk, or
+ * a repair. */
 enum stage { STAGE_WARM, STAGE_PREPARE, STAGE_COLD, STAGE_REPAIR };
 
 /* A read in progress. The reader owns the memory. `read` is NULL after a cancel. While a thread of

@@ -73,7 +73,8 @@ static bool may_reach(struct warm_raw_reader *reader, uint64_t page)
     return use_of(reader, page) == USE_NONE;
 }
 
-/* Reads one page. If that fails, fills the buffer with zeros, and records an I/O error in `failed_reads`.
+/* Reads one page. If that fails, fills the buffer with zeros, and records an I/O error in
+ * `failed_reads`.
  */
 static void load_page(struct warm_raw_reader *reader, uint64_t number, unsigned char *ret_bytes)
 {
@@ -459,7 +460,8 @@ static int choose_meta_page(struct warm_raw_reader *reader, unsigned age)
     return warm_pages_length_check(&reader->pages);
 }
 
-/* Allocates the buffers, and reads the meta page, the free list and the roots of the named trees. */
+/* Allocates the buffers, and reads the meta page, the free list and the roots of the named trees.
+ */
 static int load_roots(struct warm_raw_reader *reader, unsigned age)
 {
     const struct warm_raw_visitor free_list = {mark_free_pages, on_damaged_free_list, reader};

@@ -130,8 +130,8 @@ static int add_hole(struct warm_readable *readable, struct hole *hole,
     return 0;
 }
 
-/* Reads the run with the index `run_index`, and records its holes. Returns TIERS_CORRUPT if the run has
- * no hole, but a wrong number of entries. */
+/* Reads the run with the index `run_index`, and records its holes. Returns TIERS_CORRUPT if the run
+ * has no hole, but a wrong number of entries. */
 static int find_holes(struct warm_readable *readable, size_t run_index)
 {
     assert(run_index < readable->view->runs->n);

@@ -403,7 +403,8 @@ static int find_segment_size(const struct attempt *attempt, struct segment *segm
     return 0;
 }
 
-/* Writes the row of one segment: the recomputed row if all keys are readable, or else the old row. */
+/* Writes the row of one segment: the recomputed row if all keys are readable, or else the old row.
+ */
 static int put_segment(struct attempt *attempt, struct segment *segment)
 {
     assert(attempt->reindex.write != NULL);

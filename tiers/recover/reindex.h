@@ -75,8 +75,8 @@ int warm_reindex_cover_gap(struct warm_reindex *reindex, const struct warm_name 
 /* Changes `name` to the highest possible name below it. */
 void warm_reindex_previous_name(struct warm_name *name);
 
-/* Initializes an empty list, and notes the roots of the trie. With `is_old_format`, the trie has the long
- * keys of an earlier format, which get the names that they would have in the base. */
+/* Initializes an empty list, and notes the roots of the trie. With `is_old_format`, the trie has
+ * the long keys of an earlier format, which get the names that they would have in the base. */
 int warm_spans_begin(struct warm_spans *spans, struct warm_reindex *reindex, bool is_old_format);
 int warm_spans_add(struct warm_spans *spans, const MDB_val *low, const MDB_val *high);
 /* Remembers a link of the old trie. Returns TIERS_NOT_FOUND if the link fails its check. */

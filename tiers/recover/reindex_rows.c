@@ -44,8 +44,8 @@ struct rows {
     uint64_t n_copied;
     struct warm_name base_end; /* The last key of the base */
     struct warm_name last;     /* The highest key so far; starts as `base_end` */
-    /* `is_in_loss`: the last loss has no end yet. `overlaps_base`: some row is not above all keys of the
-     * base. */
+    /* `is_in_loss`: the last loss has no end yet. `overlaps_base`: some row is not above all keys
+     * of the base. */
     bool is_in_loss, overlaps_base;
     struct loss *losses;
     size_t n_losses, losses_capacity;
@@ -298,8 +298,8 @@ static int check_losses(struct rows *rows)
 
 /* ---- Merging ---- */
 
-/* Moves the rows from `from` up to `last` (NULL: to the end) into the run with the index `run_index`,
- * and finishes its last block. */
+/* Moves the rows from `from` up to `last` (NULL: to the end) into the run with the index
+ * `run_index`, and finishes its last block. */
 static int move_rows_to_run(struct warm_reindex *reindex, size_t run_index, struct warm_name from,
                             const struct warm_name *last)
 {

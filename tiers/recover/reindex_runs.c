@@ -287,8 +287,8 @@ static int cover_gap(struct copy *copy, const struct warm_name *after,
     return warm_reindex_cover_gap(reindex, after, before);
 }
 
-/* Visits the gaps before, between and after the blocks of the run, and calls cover_gap for each that
- * overlaps a span. Sets `*ret_has_any` if there is such a gap. */
+/* Visits the gaps before, between and after the blocks of the run, and calls cover_gap for each
+ * that overlaps a span. Sets `*ret_has_any` if there is such a gap. */
 static int cover_gaps(struct copy *copy, uint8_t run, bool *ret_has_any)
 {
     struct warm_name after = {.bytes = {run}}, before = after, next;
@@ -321,8 +321,8 @@ static int cover_gaps(struct copy *copy, uint8_t run, bool *ret_has_any)
     return 0;
 }
 
-/* Runs steps 3 and 4 for the run with the index `run_index`, and resets its count in `entries`. If the
- * missing entries need no stopgap, the list of runs gets the lower count. */
+/* Runs steps 3 and 4 for the run with the index `run_index`, and resets its count in `entries`. If
+ * the missing entries need no stopgap, the list of runs gets the lower count. */
 static int complete_run(struct copy *copy, size_t run_index)
 {
     assert(run_index < copy->reindex->warm->runs->n);

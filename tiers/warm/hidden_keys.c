@@ -39,8 +39,8 @@ static void report_keys(const struct warm_hidden_keys *finder, const MDB_val *af
     finder->report(finder->context, &hidden);
 }
 
-/* Whether a look-up of `key`, which has its space byte, meets damage. It does not if a newer run or
- * a duplicate of the block answers. */
+/* Whether a look-up of `key`, whose first byte is its enum tiers_space, meets damage. It does not
+ * if a newer run or a duplicate of the block answers. */
 static bool lookup_fails(const struct warm_hidden_keys *finder, const MDB_val *key)
 {
     const MDB_val plain = warm_key_plain(key);

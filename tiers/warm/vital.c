@@ -198,8 +198,8 @@ static void overflow_want(struct vital *vital, const struct warm_node *node)
     }
 }
 
-/* Collects the pages of `part` below the page `number`. Goes from the last key down, so that a run's
- * records of the cluster are copied before its leases if the slots run out.
+/* Collects the pages of `part` below the page `number`. Goes from the last key down. So if
+ * the slots run out, the keys that describe the cluster are copied, and those of leases are not.
  * NOLINTNEXTLINE(misc-no-recursion): bounded by WARM_PAGES_DEPTH_MAX */
 static void tree_want(struct vital *vital, const struct part *part, uint64_t number, unsigned level)
 {

@@ -1,4 +1,5 @@
-/* Measures reads of single keys. Each thread has its own reader and keeps several reads in flight. */
+/* Measures reads of single keys. Each thread has its own reader and keeps several reads in flight.
+ */
 #include "compare/tiers_load/load.h"
 
 #include "tierbench/base/clock.h"

@@ -1,5 +1,6 @@
-/* Turns words of the command line into eviction policies and placement rules, built-in ones or those of
- * the user's shared libraries. Call these functions before any thread starts. Libraries stay loaded.
+/* Turns words of the command line into eviction policies and placement rules, built-in ones or
+ * those of the user's shared libraries. Call these functions before any thread starts. Libraries
+ * stay loaded.
  *
  * Each call into a library is checked against the contract of its header. If the library breaks it,
  * crashes or hangs, one line on stderr names the file, the function and the fault. Then the process
@@ -31,8 +32,9 @@ const char *plugin_policy_file(const struct policy_type *type);
 /* Returns an error text if the word names neither a policy nor a file, and NULL otherwise. */
 const char *plugin_unknown(const char *word);
 
-/* Tells whether a word is for plugin_policy() rather than plugin_rule(). Loads its library, if it names
- * one. A library that exports both counts as a rule. Returns 0, or -1 after one line on stderr. */
+/* Tells whether a word is for plugin_policy() rather than plugin_rule(). Loads its library, if it
+ * names one. A library that exports both counts as a rule. Returns 0, or -1 after one line on
+ * stderr. */
 int plugin_is_policy(const char *word, bool *ret_is_policy);
 
 /* Lists the built-in policies and their parameters, for --help. The text `other` is appended to the

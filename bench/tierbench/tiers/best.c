@@ -22,7 +22,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The most that tierkvd takes for a tier without further settings: the default of warm-map-bytes. */
+/* The most that tierkvd takes for a tier without further settings: the default of warm-map-bytes.
+ */
 #define SERVER_BYTES_MAX (UINT64_C(1) << 40)
 
 struct candidate {

@@ -1,8 +1,9 @@
 /* The streams of gRPC: Watch, with any number of watches (watches.h), LeaseKeepAlive (renewals.h),
  * and the Watch of grpc.health.v1.
  *
- * Failure: a node that has long been without a leader ends its watch streams, since changes may be missing. Clients
- * open another stream by themselves, and go on after the last revision that they saw. */
+ * Failure: a node that has long been without a leader ends its watch streams, since changes may be
+ * missing. Clients open another stream by themselves, and go on after the last revision that they
+ * saw. */
 #include "api/etcd/cluster.h"
 #include "api/etcd/methods.h"
 #include "api/etcd/proto_read.h"

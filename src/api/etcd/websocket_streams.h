@@ -1,5 +1,5 @@
-/* etcd's streams over WebSocket: watch and lease/keepalive. Each message is one object of JSON, in both
- * directions. Runs on the loop's thread. */
+/* etcd's streams over WebSocket: watch and lease/keepalive. Each message is one object of JSON, in
+ * both directions. Runs on the loop's thread. */
 #ifndef TIERKV_API_ETCD_WEBSOCKET_STREAMS_H
 #define TIERKV_API_ETCD_WEBSOCKET_STREAMS_H
 

@@ -6,8 +6,8 @@
 #include "base/text.h"
 #include "core/kv/rows.h"
 
-/* Writes "key":"…","value":"…","revision":1 and so on, without braces. A number that is 0 is left out. Bytes
- * that are not UTF-8 get the names key_base64 and value_base64. */
+/* Writes "key":"…","value":"…","revision":1 and so on, without braces. A number that is 0 is left
+ * out. Bytes that are not UTF-8 get the names key_base64 and value_base64. */
 void row_write(struct text *text, const struct kv_row *row, bool with_value);
 
 /* Writes the fields of ?details: "size", and also "tier" and "heat" (recent reads) if the key still

@@ -1,4 +1,5 @@
-/* Serves the files of the web console, to anybody. The page then calls the API with its user's rights. */
+/* Serves the files of the web console, to anybody. The page then calls the API with its user's
+ * rights. */
 #ifndef TIERKV_API_OPS_CONSOLE_H
 #define TIERKV_API_OPS_CONSOLE_H
 

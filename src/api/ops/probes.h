@@ -1,5 +1,5 @@
-/* The endpoints for load balancers and orchestrators: /livez, /readyz and /leader. With `verbose`, the first two
- * list their checks in the form of Kubernetes and etcd. */
+/* The endpoints for load balancers and orchestrators: /livez, /readyz and /leader. With `verbose`,
+ * the first two list their checks in the form of Kubernetes and etcd. */
 #ifndef TIERKV_API_OPS_PROBES_H
 #define TIERKV_API_OPS_PROBES_H
 

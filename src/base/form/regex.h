@@ -1,4 +1,5 @@
-/* Regular expressions that match as Go's do, with a limit on their work. No I/O; one thread at a time. */
+/* Regular expressions that match as Go's do, with a limit on their work. No I/O; one thread at a
+ * time. */
 #ifndef TIERKV_BASE_FORM_REGEX_H
 #define TIERKV_BASE_FORM_REGEX_H
 

@@ -6,7 +6,8 @@
 #include "base/json/body_value.h"
 
 bool json_pointer_is_valid(struct body_range pointer);
-/* Finds the bytes that a valid pointer names. Errors: 404 no_such_pointer, 409 not_json, 503 out_of_memory. */
+/* Finds the bytes that a valid pointer names. Errors: 404 no_such_pointer, 409 not_json, 503
+ * out_of_memory. */
 bool json_pointer_find(struct body_range document, struct body_range pointer,
                        struct body_range *ret_part, struct body_error *ret_error);
 

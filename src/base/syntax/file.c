@@ -4,8 +4,8 @@
 
 #include <stdlib.h>
 
-/* Makes every line end with \n. Drops the byte-order marks that concatenated files have at the start of a line,
- * and the Ctrl-Z that Windows' `copy` appends. */
+/* Makes every line end with \n. Drops the byte-order marks that concatenated files have at the
+ * start of a line, and the Ctrl-Z that Windows' `copy` appends. */
 static bool lines_normalize(struct text *text, struct format_error *error)
 {
     const char *in = text->bytes, *end = in + text->n;

@@ -99,7 +99,8 @@ void cursor_advance(struct cursor *cursor, size_t n);
 void cursor_skip(struct cursor *cursor, const char *characters);
 /* Skips `word` if it comes next. */
 bool cursor_take(struct cursor *cursor, const char *word);
-/* Moves to the first of `stops`, or to the end. Appends the bytes before it to `out`, unless that is NULL. */
+/* Moves to the first of `stops`, or to the end. Appends the bytes before it to `out`, unless that
+ * is NULL. */
 void cursor_until(struct cursor *cursor, const char *stops, struct text *out);
 /* Fails if the text at the cursor is a leftover of pasting or merging: a no-break space, a Markdown
  * code fence or a conflict marker. Call it where a name or an unquoted value begins. */

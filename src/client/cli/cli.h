@@ -39,7 +39,8 @@ struct cli_item {
     const char *text;   /* The option's argument; "" if it takes none */
 };
 
-/* The connection, and the options that unrelated verbs share. Numbers are 0 unless they are given. */
+/* The connection, and the options that unrelated verbs share. Numbers are 0 unless they are given.
+ */
 struct cli {
     const char *endpoints, *format, *to;
     uint64_t timeout_ms, before, limit, revision, ttl_ms;
@@ -196,8 +197,8 @@ int cli_print_finish(void);
  * key_base64 or value_base64. */
 int cli_print_record(const void *key, size_t key_len, const void *value, size_t value_len,
                      uint64_t mod_revision);
-/* Prints the bytes unchanged. On a terminal, control characters are escaped (see output_filter.h), and the
- * output ends with a newline. */
+/* Prints the bytes unchanged. On a terminal, control characters are escaped (see output_filter.h),
+ * and the output ends with a newline. */
 int cli_print_bytes(const void *bytes, size_t length);
 /* Returns the width of the terminal in columns. Returns SIZE_MAX if standard output is not a
  * terminal, so that nothing is truncated. */

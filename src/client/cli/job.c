@@ -189,8 +189,8 @@ static void guard_watch(struct guard *guard)
             guard_signal(guard, SIGKILL);
             descendants_signal(SIGKILL, 0);
         }
-        /* Wait for a signal or the next deadline. descendants_signal() may have missed a newly forked
-         * process. The SIGCHLD for its parent then causes another round, which finds it. */
+        /* Wait for a signal or the next deadline. descendants_signal() may have missed a newly
+         * forked process. The SIGCHLD for its parent then causes another round, which finds it. */
         guard_pass(guard, job_signal_wait(&all, next_ms > now_ms ? next_ms : UINT64_MAX));
     }
 }

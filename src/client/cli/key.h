@@ -1,4 +1,5 @@
-/* Requests on one key that libtierkv does not offer. They return an exit code; failures are reported. */
+/* Requests on one key that libtierkv does not offer. They return an exit code; failures are
+ * reported. */
 #ifndef TIERKV_CLIENT_CLI_KEY_H
 #define TIERKV_CLIENT_CLI_KEY_H
 

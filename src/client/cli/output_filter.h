@@ -1,8 +1,9 @@
 /* Keeps control characters in users' text away from the terminal, where they could run as commands.
  *
- * Everything that tierkv prints passes a filter, also on its way to a pipe or a file. Newlines, tabs, CR LF and
- * printable UTF-8 pass. Other control characters become \uXXXX, so that JSON keeps its meaning. Bytes that are not
- * UTF-8 become \xXX. Code that must write exact bytes uses the descriptor. */
+ * Everything that tierkv prints passes a filter, also on its way to a pipe or a file. Newlines,
+ * tabs, CR LF and printable UTF-8 pass. Other control characters become \uXXXX, so that JSON keeps
+ * its meaning. Bytes that are not UTF-8 become \xXX. Code that must write exact bytes uses the
+ * descriptor. */
 #ifndef TIERKV_CLIENT_CLI_OUTPUT_FILTER_H
 #define TIERKV_CLIENT_CLI_OUTPUT_FILTER_H
 

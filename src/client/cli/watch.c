@@ -1,7 +1,7 @@
 /* tierkv watch: prints changes as they happen, or runs a command for each.
  *
- * The command is run by the shell as it was given. Key, event and revision are in its environment, and
- * the value is its standard input. So no byte of them is ever part of a command line. */
+ * The command is run by the shell as it was given. Key, event and revision are in its environment,
+ * and the value is its standard input. So no byte of them is ever part of a command line. */
 #include "base/file.h"
 #include "client/cli/descriptors.h"
 #include "client/cli/options.h"

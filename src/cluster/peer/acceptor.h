@@ -1,9 +1,9 @@
 /* Accepts connections from peers, on every address that the configured host name resolves to.
  *
  * The first byte tells whether a connection uses TLS. If so, both sides check each other's
- * certificates (tls_greeting.h). If not, the acceptor reads exactly the preamble (preamble.h), because
- * messages follow it. Then it passes the connection to a callback. It closes connections that begin
- * with other bytes, that the TLS mode forbids, or that take too long.
+ * certificates (tls_greeting.h). If not, the acceptor reads exactly the preamble (preamble.h),
+ * because messages follow it. Then it passes the connection to a callback. It closes connections
+ * that begin with other bytes, that the TLS mode forbids, or that take too long.
  *
  * A flood from one address cannot lock out other addresses. If too many connections are pending,
  * the address with the most loses its oldest connection. TLS handshakes are rate-limited for each

@@ -1,4 +1,5 @@
-/* Computes and verifies the checksums of Raft's messages. checksums.h says where they are stored. */
+/* Computes and verifies the checksums of Raft's messages. checksums.h says where they are stored.
+ */
 #include "cluster/peer/checksums.h"
 
 #include "base/bytes.h"

@@ -1,4 +1,5 @@
-/* Builds the buffer lists of outgoing messages, and cuts large messages into slices. See send_item.h.
+/* Builds the buffer lists of outgoing messages, and cuts large messages into slices. See
+ * send_item.h.
  */
 #include "cluster/peer/send_item.h"
 

@@ -1,4 +1,5 @@
-/* Mutual authentication at the start of a TLS connection between peers. tls_greeting.h lists the steps.
+/* Mutual authentication at the start of a TLS connection between peers. tls_greeting.h lists the
+ * steps.
  */
 #include "cluster/peer/tls_greeting.h"
 

@@ -191,8 +191,8 @@ int gaps_decide(struct backend *backend)
         return remainder_load(backend);
     }
     backend->is_cut_alone = is_only_voter;
-    /* A sole voter can open the log even without a loaded entry, since backend_configure can
-     * restart the log at the state's index. */
+    /* A sole voter may give up the missing entries even if the log cannot continue from the loaded
+     * ones, since backend_configure can restart the log after the last applied entry. */
     const bool can_give_up = is_only_voter && backend->remainder.newest_index != 0 &&
                              damage->settled <= backend->applied &&
                              (damage->error == -EBADMSG || damage->error == -ENOENT);

@@ -227,8 +227,8 @@ struct replica_change {
     /* REMOVE, REPLACE: the member to remove. TRANSFER: the next leader; empty: any voter. PROMOTE,
      * DEMOTE: the member */
     char name[65];
-    /* REMOVE, REPLACE, DEMOTE: go on even if the remaining voters have no quorum. REPLACE: go on even if
-     * the member to remove is alive. */
+    /* REMOVE, REPLACE, DEMOTE: go on even if the remaining voters have no quorum. REPLACE: go on
+     * even if the member to remove is alive. */
     bool force;
     /* REMOVE: the node described in `join` asks for its own removal. If it gives no incarnation, it
      * has lost its data, and the member must be dead. */

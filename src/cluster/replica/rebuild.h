@@ -1,9 +1,9 @@
 /* Rebuild: a node whose state is damaged gets a new one from any other member, while no replica
  * runs.
  *
- * The node keeps its identity, and goes on voting and storing entries (stateless_voter.h). It accepts
- * only a state that its log continues, or that lies beyond its log. So it loses no entry that it
- * has acknowledged. The damaged state stays until the new one is complete.
+ * The node keeps its identity, and goes on voting and storing entries (stateless_voter.h). It
+ * accepts only a state that its log continues, or that lies beyond its log. So it loses no entry
+ * that it has acknowledged. The damaged state stays until the new one is complete.
  *
  * A rebuild uses only the options' callbacks for the state transfer, and on_failed if the data
  * directory is an old copy. Call these functions on the main thread.

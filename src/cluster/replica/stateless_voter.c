@@ -1,5 +1,6 @@
-/* Runs Raft for a node that has no usable state, with an event loop of its own: see stateless_voter.h.
- * Between stateless_voter_start and stateless_voter_stop, all code runs on the voter's thread. */
+/* Runs Raft for a node that has no usable state, with an event loop of its own: see
+ * stateless_voter.h. Between stateless_voter_start and stateless_voter_stop, all code runs on the
+ * voter's thread. */
 #include "cluster/replica/stateless_voter.h"
 
 #include "base/disk.h"

@@ -405,8 +405,8 @@ static void age_fill(const struct replica *replica, uint64_t settled_ms,
 void replica_status(const struct replica *replica, struct replica_status *ret_status)
 {
     const struct status *status = &replica->status;
-    /* Read the version first. If the status is newer than its version, the caller only copies it once
-     * more. */
+    /* Read the version first. If the status is newer than its version, the caller only copies it
+     * once more. */
     uint64_t now_ms = leader_lease_clock_ms();
     uint64_t version = version_at(replica, now_ms);
     pthread_mutex_t *mutex = (pthread_mutex_t *)(uintptr_t)&status->mutex;

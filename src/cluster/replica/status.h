@@ -81,8 +81,8 @@ struct replica_status {
     /* Like state_age_ms, but at most the time since the node started, lost its leader, or was first
      * heard by a new leader. */
     uint64_t adrift_ms;
-    /* This node's messages have not reached its leader for three election timeouts, or ever. It may still hear
-     * the leader */
+    /* This node's messages have not reached its leader for three election timeouts, or ever. It may
+     * still hear the leader */
     bool unheard;
     bool lags; /* This follower's adrift_ms is above ten election timeouts */
     /* A lower bound of how far this node's wall clock is ahead of the clocks of most members. */

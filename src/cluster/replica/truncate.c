@@ -44,7 +44,8 @@ static size_t entry_bytes(const struct log_cache *log, raft_index index)
 
 size_t truncate_unflushed_bytes(const struct replica *replica)
 {
-    /* The first entry does not count: a large one that no truncation frees would stop all writes for ever. */
+    /* The first entry does not count: a large one that no truncation frees would stop all writes
+     * for ever. */
     const struct log_cache *log = &replica->driver.log;
     const size_t bytes =
         log_cache_has(log, log->first) ? log->bytes - entry_bytes(log, log->first) : 0;

@@ -32,8 +32,8 @@ bool check_rule_allows(const struct check_rule *rule, const char *address);
 /* Returns the addresses that count as the client's: `own` for a client on localhost, otherwise
  * `client`. `own` lists the addresses of the machine that received the request. */
 const char *check_rule_from(const char *client, const char *own);
-/* Whether two members run on one machine, by the hosts of their peer addresses. `own` has the addresses of
- * the first member's machine. */
+/* Whether two members run on one machine, by the hosts of their peer addresses. `own` has the
+ * addresses of the first member's machine. */
 bool check_rule_is_same_machine(const char *host, const char *own, const char *other_host);
 
 #endif

@@ -67,7 +67,8 @@ struct check_streak {
 /* Returns the initial counts for a check that has never had a result. As in Consul, the first
  * result sets the status at once. */
 struct check_streak check_streak_first(const struct check_definition *definition);
-/* Counts a result, and returns the status that the check then has. As in Consul, a warning is a success. */
+/* Counts a result, and returns the status that the check then has. As in Consul, a warning is a
+ * success. */
 enum naming_status check_streak_add(struct check_streak *streak,
                                     const struct check_definition *definition,
                                     enum naming_status status, enum naming_status result);

@@ -1,9 +1,9 @@
 /* A probe: one run of an HTTP, TCP or gRPC health check, as a libcurl transfer.
  *
- * Each run has its own connections and uses no proxy. The allowed addresses (allowed_addresses.h) are checked
- * whenever a socket is opened, so the check also covers resolved names and redirects. The owner
- * drives the transfer, and ends it at the timeout. HTTP behaves as in Consul, which uses Go's
- * client: only the status code counts, even if reading the body fails.
+ * Each run has its own connections and uses no proxy. The allowed addresses (allowed_addresses.h)
+ * are checked whenever a socket is opened, so the check also covers resolved names and redirects.
+ * The owner drives the transfer, and ends it at the timeout. HTTP behaves as in Consul, which uses
+ * Go's client: only the status code counts, even if reading the body fails.
  *
  * Only the checker's thread may use a probe.
  */

@@ -86,7 +86,8 @@ struct kv_page {
     bool is_exact;
     bool may_hide;   /* The caller's rights do not cover the whole range */
     bool has_folded; /* With kv_list.folds_last, at least one subfolder row was encoded */
-    /* The page's keys, for counting accesses by the calls that share it (list_accesses.h); may be NULL. */
+    /* The page's keys, for counting accesses by the calls that share it (list_accesses.h); may be
+     * NULL. */
     struct blob *keys;
     size_t n_keys;
 };

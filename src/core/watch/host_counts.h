@@ -2,8 +2,8 @@
  * that they report. Any thread may call it.
  *
  * A host is counted on the node where its poll waits, or where it received the change that it is
- * applying. A host that has exited with a failure is counted as long as watcher_registry.h lists it.
- * Changes of keys that a host does not watch never make it count as behind.
+ * applying. A host that has exited with a failure is counted as long as watcher_registry.h lists
+ * it. Changes of keys that a host does not watch never make it count as behind.
  */
 #ifndef TIERKV_CORE_WATCH_HOST_COUNTS_H
 #define TIERKV_CORE_WATCH_HOST_COUNTS_H

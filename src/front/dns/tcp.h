@@ -1,6 +1,6 @@
 /* Serves DNS queries over TCP (RFC 7766). Runs on the DNS server's thread.
  *
- * A connection has one query in progress at a time, and reads the next query only after the
+ * A connection has one query in progress at a time, and answers the next query only after the
  * response is sent. So each connection buffers at most one response.
  */
 #ifndef TIERKV_FRONT_DNS_TCP_H

@@ -224,7 +224,8 @@ void http_configure(struct http_server *server)
      * limit are not buffered. Such a request is refused by libh2o over HTTP/1, and by the endpoint
      * over HTTP/2 (guard_body.h). */
     config->max_request_entity_size = 2 * intake_body_bytes_max(server) + 65536;
-    /* This timeout can be long, because server/connection_monitor.c closes idle and stalled connections. */
+    /* This timeout can be long, because server/connection_monitor.c closes idle and stalled
+     * connections. */
     config->http1.req_timeout = REQUEST_MS_MAX;
     config->http2.idle_timeout = http_server_keepalive_ms(server);
     /* Turn off libh2o's limit on concurrent requests, because the checks around libh2o

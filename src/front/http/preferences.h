@@ -10,7 +10,8 @@
  * least the weight of JSON, or allows the type by a wildcard and excludes JSON. `type` must be in
  * lower case. */
 bool preferences_choose(const h2o_req_t *req, const char *type);
-/* Whether Accept-Encoding allows gzip or its alias x-gzip, and does not give "identity" more weight. */
+/* Whether Accept-Encoding allows gzip or its alias x-gzip, and does not give "identity" more
+ * weight. */
 bool preferences_accept_gzip(const h2o_req_t *req);
 
 struct etag {

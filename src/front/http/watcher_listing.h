@@ -1,5 +1,5 @@
-/* Registers HTTP requests in this node's list of watchers: see watch/watcher_registry.h. Runs on the event
- * loop's thread. */
+/* Registers HTTP requests in this node's list of watchers: see watch/watcher_registry.h. Runs on
+ * the event loop's thread. */
 #ifndef TIERKV_FRONT_HTTP_WATCHER_LISTING_H
 #define TIERKV_FRONT_HTTP_WATCHER_LISTING_H
 

@@ -44,8 +44,8 @@ void websocket_send_parts(struct websocket *socket, const h2o_iovec_t *parts, si
 /* Closes the connection after all queued messages are sent. */
 void websocket_end(struct websocket *socket);
 
-/* The periodic check of a WebSocket, called by server/connection_monitor.c. Records in `connection` how much
- * memory it holds, and pings an idle client. */
+/* The periodic check of a WebSocket, called by server/connection_monitor.c. Records in `connection`
+ * how much memory it holds, and pings an idle client. */
 void websocket_look(struct connection *connection, uint64_t now_ms);
 
 #endif

@@ -1,4 +1,5 @@
-/* Reads the value of Authorization, which is a header in HTTP and metadata in gRPC. No I/O; any thread. */
+/* Reads the value of Authorization, which is a header in HTTP and metadata in gRPC. No I/O; any
+ * thread. */
 #ifndef TIERKV_FRONT_LOOP_CREDENTIALS_H
 #define TIERKV_FRONT_LOOP_CREDENTIALS_H
 

@@ -22,8 +22,8 @@
 
 struct request {
     bool waits; /* The request is not answered yet, and its client is still connected */
-    /* libh2o's request, from which write_gate.c reads one header. NULL for other protocols, and once the
-     * request has stopped waiting. */
+    /* libh2o's request, from which write_gate.c reads one header. NULL for other protocols, and
+     * once the request has stopped waiting. */
     h2o_req_t *req;
     /* Callback that sends an error response when the server gives the request up. `status` is a
      * REPLICA_ code. `waits` is already false. */
@@ -91,8 +91,8 @@ struct request {
     void (*vanished)(struct request *request);
 };
 
-/* Reads a key as tiers_reader_get() does, without a struct request: only a read from a disk needs one.
- * After TIERS_PENDING call request_get_wait() at once. */
+/* Reads a key as tiers_reader_get() does, without a struct request: only a read from a disk needs
+ * one. After TIERS_PENDING call request_get_wait() at once. */
 int request_get(struct loop *loop, const char *key, size_t key_len, bool peeks,
                 const struct tiers_record **ret_record);
 /* Creates the waiting request for a request_get() that has returned TIERS_PENDING. Ownership is as
@@ -102,8 +102,8 @@ struct request *request_get_wait(struct loop *loop, void (*refused)(struct reque
 
 /* Submits an operation to the replica, and takes ownership of it. `replied` is called later with
  * the result. If the replica refuses the operation at once, this function answers the request. A
- * write is tagged with the request's id and caller, and checked against the rules (write_gate.h); its
- * latency is recorded. */
+ * write is tagged with the request's id and caller, and checked against the rules (write_gate.h);
+ * its latency is recorded. */
 void request_submit(struct request *request, struct replica_operation *operation,
                     void (*replied)(struct request *, const struct replica_operation *));
 /* Like request_submit(), but returns an immediate refusal as a REPLICA_ code, and leaves the

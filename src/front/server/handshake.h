@@ -18,8 +18,8 @@ void handshakes_close(struct http_server *server);
 /* Starts the handshake of a new connection. The connection is later closed, or passed to
  * connection_serve(). */
 void handshake_begin(struct connection *connection);
-/* The periodic check, called by server/connection_monitor.c. Sets connection->held_bytes, resumes a delayed
- * handshake that is due, and aborts one that has timed out. */
+/* The periodic check, called by server/connection_monitor.c. Sets connection->held_bytes, resumes a
+ * delayed handshake that is due, and aborts one that has timed out. */
 void handshake_look(struct connection *connection, uint64_t now_ms);
 
 #endif

@@ -1,6 +1,6 @@
 /* Request ids of encoded commands. A command with an id is executed only once, even if the log
- * contains it several times: see state/machine/deduplication.h. The id is the key of the command's first
- * operation. From cluster version 3 on, that operation also carries two numbers:
+ * contains it several times: see state/machine/deduplication.h. The id is the key of the command's
+ * first operation. From cluster version 3 on, that operation also carries two numbers:
  *
  *   flags        0 if a client chose the id. If a forwarding node chose it: a log index that
  *                was committed before the first attempt

@@ -1,5 +1,5 @@
-/* A table of the results of recent requests, by request id. deduplication.h decides how long results are
- * kept.
+/* A table of the results of recent requests, by request id. deduplication.h decides how long
+ * results are kept.
  *
  * The results are in memory and in TIERS_SPACE_SYSTEM, with one row for each log entry. The row's
  * key is the table's letter and the entry's index, big-endian. Functions that return an int return

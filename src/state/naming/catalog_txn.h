@@ -29,7 +29,8 @@ enum naming_verb {
     NAMING_DEFINE = 3, /* Like NAMING_SET, but an existing check keeps its status and output */
     NAMING_REPORT = 4, /* A heartbeat: gives a check this status and output */
     /* A condition: refuses the command unless the item exists. With the flag NAMING_LIMIT it
-     * instead requires that `tags` lists all services that the earlier steps affect (affected_services.h). */
+     * instead requires that `tags` lists all services that the earlier steps affect
+     * (affected_services.h). */
     NAMING_EXPECT = 5,
     NAMING_REMOVE = 6, /* Removes the item, and all items that depend on it */
     /* Removes the service's TTL checks and probed checks, except those whose ids are listed in

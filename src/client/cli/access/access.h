@@ -1,4 +1,5 @@
-/* What the commands for users, roles and rules share. Functions return an exit code, and report their failures. */
+/* What the commands for users, roles and rules share. Functions return an exit code, and report
+ * their failures. */
 #ifndef TIERKV_CLIENT_CLI_ACCESS_ACCESS_H
 #define TIERKV_CLIENT_CLI_ACCESS_ACCESS_H
 

@@ -1,4 +1,5 @@
-/* Keeps an authority's revocation list (CRL) in the file of its certificate, where nodes look for it. */
+/* Keeps an authority's revocation list (CRL) in the file of its certificate, where nodes look for
+ * it. */
 #ifndef TIERKV_CLIENT_CLI_CERTIFICATES_REVOKE_H
 #define TIERKV_CLIENT_CLI_CERTIFICATES_REVOKE_H
 

@@ -1,5 +1,5 @@
-/* tierkv health: collects the state of all members (survey.h), evaluates it (health_report.h), and prints
- * the report. */
+/* tierkv health: collects the state of all members (survey.h), evaluates it (health_report.h), and
+ * prints the report. */
 #include "client/cli/cluster/health_report.h"
 
 #include "client/library/row.h"

@@ -35,7 +35,8 @@ struct sync {
 
 /* ---- Trees ---- */
 
-/* Visits files, and each folder after its contents. `visit` may be NULL. Returns the number of files, or -1. */
+/* Visits files, and each folder after its contents. `visit` may be NULL. Returns the number of
+ * files, or -1. */
 static ssize_t walk(char *path, bool (*visit)(const FTSENT *entry, const void *context),
                     const void *context)
 {

@@ -2,8 +2,9 @@
  * record a key's type and quoting (its "shape"), and its position in the file (its "place"). Flags
  * that can hold both are called a "note".
  *
- * There are three bit layouts, which different releases can read: see base/syntax/format_flags.h. The flags
- * already stored show which releases may render these keys, and so decide the layout of new flags.
+ * There are three bit layouts, which different releases can read: see base/syntax/format_flags.h.
+ * The flags already stored show which releases may render these keys, and so decide the layout of
+ * new flags.
  */
 #include "client/cli/files/import_flags.h"
 

@@ -1,5 +1,5 @@
-/* Settings as a directory tree: each file is one value, byte for byte. Functions return an exit code, and report
- * failures. */
+/* Settings as a directory tree: each file is one value, byte for byte. Functions return an exit
+ * code, and report failures. */
 #ifndef TIERKV_CLIENT_CLI_FILES_TREE_H
 #define TIERKV_CLIENT_CLI_FILES_TREE_H
 

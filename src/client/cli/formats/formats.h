@@ -15,8 +15,8 @@ struct format;
 const struct format *format_named(const char *name);
 const struct format *format_of_path(const char *path);
 
-/* Turns the bytes of a text file into UTF-8 without a byte-order mark. *ret_text comes from malloc, and a NUL
- * follows it. */
+/* Turns the bytes of a text file into UTF-8 without a byte-order mark. *ret_text comes from malloc,
+ * and a NUL follows it. */
 bool format_decode(const char *bytes, size_t n, char **ret_text, size_t *ret_n,
                    struct format_error *ret_error);
 /* Decodes and parses the bytes of a file. The resulting settings are sorted, and have unique names.

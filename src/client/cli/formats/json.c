@@ -1,5 +1,5 @@
-/* Reads JSON files. Unlike the strict reader of request bodies, it knows the line of every nested name, and takes
- * the comments and trailing commas that editors allow in settings. */
+/* Reads JSON files. Unlike the strict reader of request bodies, it knows the line of every nested
+ * name, and takes the comments and trailing commas that editors allow in settings. */
 #include "base/syntax/unicode.h"
 #include "client/cli/formats/outline.h"
 

@@ -85,7 +85,8 @@ struct outline_node *outline_node_new(struct outline *outline, enum outline_kind
  * value must be completely parsed. */
 bool outline_add(struct outline *outline, struct outline_node *parent,
                  struct outline_member member);
-/* Completes an array or object: refuses duplicate names, and drops inherited members that are overridden. */
+/* Completes an array or object: refuses duplicate names, and drops inherited members that are
+ * overridden. */
 bool outline_close(struct outline *outline, struct outline_node *node);
 bool outline_check_depth(const struct outline *outline, size_t depth);
 

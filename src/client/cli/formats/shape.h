@@ -1,6 +1,6 @@
 /* Encodes a setting's *shape* (quoting and nesting) and *place* (position in its file) into a key's
- * flags. base/syntax/format_flags.h describes the three bit layouts (wide, former and common), and decodes
- * them. */
+ * flags. base/syntax/format_flags.h describes the three bit layouts (wide, former and common), and
+ * decodes them. */
 #ifndef TIERKV_CLIENT_CLI_FORMATS_SHAPE_H
 #define TIERKV_CLIENT_CLI_FORMATS_SHAPE_H
 

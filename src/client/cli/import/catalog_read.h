@@ -1,4 +1,5 @@
-/* Reads a whole catalog through Consul's API, from Consul or from the cluster. The result is a JSON object:
+/* Reads a whole catalog through Consul's API, from Consul or from the cluster. The result is a JSON
+ * object:
  *
  *   {NAME: {"Node": node, "Services": {ID: service}, "Checks": {ID: check}}} */
 #ifndef TIERKV_CLIENT_CLI_IMPORT_CATALOG_READ_H

@@ -25,7 +25,8 @@ struct crew *crew_open(const struct cli *cli, struct source *etcd, struct source
 /* Closes the workers' own connections, and frees the pool. `crew` may be NULL. */
 void crew_close(struct crew *crew);
 
-/* Calls `job` for each i below n, in any order and on any thread. After a failure no further job begins. */
+/* Calls `job` for each i below n, in any order and on any thread. After a failure no further job
+ * begins. */
 enum source_status crew_run(struct crew *crew, size_t n, crew_job job, void *context);
 
 /* Sends a job's POST request for /v3/`path` to the given store. On success, *ret_root is the

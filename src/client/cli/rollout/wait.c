@@ -100,7 +100,8 @@ static int verdict_print(struct fleet *fleet, uint64_t revision)
     return n_others == 0 && n_done > 0 ? CLI_OK : CLI_NO;
 }
 
-/* Marks the hosts that still have an aborted candidate. An abort changes no real key, so their revisions do not show it. */
+/* Marks the hosts that still have an aborted candidate. An abort changes no real key, so their
+ * revisions do not show it. */
 static void returning_mark(struct fleet *fleet, const struct rivals *rivals)
 {
     for (struct fleet_host *host = fleet->hosts; host < fleet->hosts + fleet->n; host++) {

@@ -465,8 +465,8 @@ void driver_flight_answered(struct driver *driver, const struct raft_message *me
 void driver_flight_forget(struct driver *driver);
 /* Sends libraft's AppendEntries, now or batched with later entries. */
 void driver_gather(struct driver *driver, const struct raft_message *message);
-/* These three tell batching.c that the leader's commit index has advanced, that an AppendEntries was
- * sent, and that this node's role has changed. */
+/* These three tell batching.c that the leader's commit index has advanced, that an AppendEntries
+ * was sent, and that this node's role has changed. */
 void driver_gather_committed(struct driver *driver);
 void driver_gather_sent(struct driver_peer *peer, const struct raft_append_entries *append);
 void driver_gather_forget(struct driver *driver);

@@ -16,7 +16,8 @@
 
 struct driver;
 
-/* Only leader_conflict.c changes this struct. It is all zeros if the node has no state to compare with. */
+/* Only leader_conflict.c changes this struct. It is all zeros if the node has no state to compare
+ * with. */
 struct driver_leader_conflict {
     bool is_open;
     /* The state stores no terms, so the next two fields are derived from the log at the start. */

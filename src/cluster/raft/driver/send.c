@@ -311,8 +311,8 @@ static bool is_paced(struct driver *driver, const struct driver_peer *peer, raft
            lags(driver, *ret_match, LAG_BYTES_MAX);
 }
 
-/* Decides what a rate-limited server (catch_up_rate.h) is sent now, whatever libraft wants to send. The
- * server gets the entries after `match`, once the previous entries are acknowledged or lost.
+/* Decides what a rate-limited server (catch_up_rate.h) is sent now, whatever libraft wants to send.
+ * The server gets the entries after `match`, once the previous entries are acknowledged or lost.
  * Returns false if nothing is to be sent now. Otherwise it sets the range of entries in *append,
  * and their size limit in *ret_bytes_max. */
 static bool pace(struct driver *driver, struct driver_peer *peer, raft_index match,

@@ -1,5 +1,5 @@
-/* Answers a REPLICA_CHANGES operation from the latest changes in memory (recent_changes.h). If memory
- * cannot answer, the operation goes on to the history. Runs on the Raft loop. */
+/* Answers a REPLICA_CHANGES operation from the latest changes in memory (recent_changes.h). If
+ * memory cannot answer, the operation goes on to the history. Runs on the Raft loop. */
 #ifndef TIERKV_CLUSTER_REPLICA_HISTORY_MEMORY_H
 #define TIERKV_CLUSTER_REPLICA_HISTORY_MEMORY_H
 

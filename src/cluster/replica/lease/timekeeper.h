@@ -66,8 +66,8 @@ void timekeeper_tell(struct replica *replica, raft_id member);
 /* Handles a FORWARD_CLOCK frame: either the leader's time, which it answers, or a member's answer.
  */
 void timekeeper_receive(struct replica *replica, const struct forward_frame *frame);
-/* Answers a FORWARD_CLOCK frame on a node that has no state (stateless_voter.h). Such a node does not
- * keep the cluster's time, and reports only its wall clock. */
+/* Answers a FORWARD_CLOCK frame on a node that has no state (stateless_voter.h). Such a node does
+ * not keep the cluster's time, and reports only its wall clock. */
 void timekeeper_answer_bare(struct forward_batch *batch, struct driver *driver,
                             const struct forward_frame *frame);
 

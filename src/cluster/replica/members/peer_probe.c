@@ -18,8 +18,8 @@ static const char greeting[] = "GET / HTTP/1.0\r\n\r\n";
 /* A TLS record with an empty ClientHello. A TLS server answers it with an alert. */
 static const unsigned char empty_hello[] = {22, 3, 1, 0, 4, 1, 0, 0, 0};
 
-/* Sends the bytes, if there are any. Returns whether the other side answers (PEER_PROBE_NO_NODE), closes
- * the connection, or stays silent for wait_ms. */
+/* Sends the bytes, if there are any. Returns whether the other side answers (PEER_PROBE_NO_NODE),
+ * closes the connection, or stays silent for wait_ms. */
 static enum peer_probe_result reaction_await(int fd, const void *bytes, size_t n, int wait_ms)
 {
     struct pollfd readable = {.fd = fd, .events = POLLIN};

@@ -24,7 +24,8 @@ static void page_done(struct tiers_range *page, int status)
     counter->due_ms = counter->now_ms + (pause_ms < PAUSE_MS_MAX ? pause_ms : PAUSE_MS_MAX);
 }
 
-/* Asks the engine for counter->page, opening the reader on first use. Returns 0 or a TIERS_ code. */
+/* Asks the engine for counter->page, opening the reader on first use. Returns 0 or a TIERS_ code.
+ */
 static int request_page(struct quota_counter *counter, struct tiers *tiers)
 {
     if (counter->reader == NULL) {

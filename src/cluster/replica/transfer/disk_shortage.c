@@ -1,4 +1,5 @@
-/* Delays the next state transfer after one has failed for lack of disk space. See disk_shortage.h. */
+/* Delays the next state transfer after one has failed for lack of disk space. See disk_shortage.h.
+ */
 #include "cluster/replica/transfer/disk_shortage.h"
 
 #include "base/disk.h"
