@@ -91,14 +91,17 @@ struct progress {
     size_t n_failures;       /* Endpoints that have failed since the last pause */
     unsigned n_redirects;    /* Redirects since the last pause */
     unsigned n_broken;       /* Broken connections during this call */
-    size_t n_gone;           /* Responses from nodes that lack the data, or an undamaged copy */
-    uint64_t tls_failed;     /* One bit for each endpoint with which TLS has failed */
-    bool at_leader;          /* This attempt goes to the leader, not to a configured endpoint */
-    bool redirected;         /* A node has named the leader during this call */
-    bool met;                /* A server has answered or accepted a connection */
-    bool has_id;             /* The attempts carry the idempotency key in client->once */
-    bool unknown;            /* An attempt of a write may have been applied */
-    /* libcurl or a proxy may have made a hidden attempt that was applied: see doubt_update(). */
+    /* Responses from nodes that lack the requested data or the list of users, or whose copy is
+     * damaged. */
+    size_t n_gone;
+    uint64_t tls_failed; /* One bit for each endpoint with which TLS has failed */
+    bool at_leader;      /* This attempt goes to the leader, not to a configured endpoint */
+    bool redirected;     /* A node has named the leader during this call */
+    bool met;            /* A server has answered or accepted a connection */
+    bool has_id;         /* The attempts carry the idempotency key in client->once */
+    bool unknown;        /* An attempt of a write may have been applied */
+    /* A write may have been applied although the response does not say so: libcurl or a proxy may
+     * have sent it twice, or a node had begun it before redirecting. */
     bool doubted;
     int error; /* TIERKV_ code of the last attempt */
 };
@@ -248,8 +251,9 @@ static enum verdict judge_status(struct tierkv_client *client, const struct call
         return VERDICT_FOLLOW;
     }
     bool unknown = read_error(client, endpoint, answer);
-    /* 401 with Retry-After means that the node has not yet received the users, so try another node.
-     * Not so if the caller is itself a node (no `may_forward`): it needs this specific address. */
+    /* 401 with Retry-After means that the node has not yet received the cluster's list of users, so
+     * try another node. The exception is a client without `may_forward`: it belongs to a node,
+     * which needs this specific address. */
     if (status == 401 && answer->retry_after_ms > 0 && client->may_forward) {
         progress->error = TIERKV_REFUSED;
         return ++progress->n_gone < SEARCHES_MAX ? VERDICT_ELSEWHERE : VERDICT_STOP;
@@ -493,7 +497,8 @@ static bool pause_between_rounds(struct tierkv_client *client, struct progress *
 }
 
 /* Whether a retry is unsafe, because the request could be applied twice with different results. The
- * idempotency key protects only calls with `once`; some releases ignore it for the others. */
+ * idempotency key protects only calls with `once` set; some server releases ignore the key for
+ * other calls. */
 static bool is_unguarded(const struct call *call, const struct progress *progress)
 {
     return call->fragile && !(call->once && progress->has_id);
@@ -672,8 +677,8 @@ static int tries_run(struct tierkv_client *client, const struct call *call,
             return 0;
         }
         exchange_answer_free(&answer);
-        /* Stop if a retry is useless or unsafe. Also stop if a proxy has cut off a queued request:
-         * the caller then sends a new one for the rest of its wait. */
+        /* Stop if a retry is useless or unsafe. Also stop if a proxy has cut off a request that
+         * waits in a lock's queue: the caller then sends a new request for the rest of its wait. */
         if (verdict == VERDICT_STOP || (is_unguarded(call, &progress) && progress.unknown) ||
             (call->fragile && !progress.has_id && progress.doubted &&
              verdict == VERDICT_ELSEWHERE) ||

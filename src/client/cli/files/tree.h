@@ -1,5 +1,6 @@
-/* Settings as a directory tree: each file is one value, byte for byte. Functions return an exit
- * code, and report failures. */
+/* Reads and writes settings (pairs of a name and a value) as a directory tree. A file's path is the
+ * name, and its bytes are the value. Functions of type int return an exit code, and print their
+ * errors. */
 #ifndef TIERKV_CLIENT_CLI_FILES_TREE_H
 #define TIERKV_CLIENT_CLI_FILES_TREE_H
 

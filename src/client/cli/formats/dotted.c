@@ -21,8 +21,9 @@ struct dotter {
     struct format_error *error;
 };
 
-/* Whether byte `at` of the name is a slash that becomes a dot. The slash after a document folder
- * such as ---2/ stays, because the file writer needs it to separate the documents. */
+/* Whether byte `at` of the name is a slash that becomes a dot. Names from a file's second YAML
+ * document begin with ---2/, and so on. That slash stays, because the file writer needs it to
+ * separate the documents. */
 static bool joins_levels(const struct setting *setting, size_t at)
 {
     return outline_opens_level(setting, at) &&

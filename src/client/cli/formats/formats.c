@@ -13,7 +13,8 @@
 #include <strings.h>
 
 struct format {
-    const char *name, *alias; /* Both are also recognized as file extensions */
+    /* The format's two names, which are also recognized as file extensions. */
+    const char *name, *alias;
     syntax_reader *read;
     syntax_writer *write;
     bool may_be_latin1;
@@ -98,8 +99,8 @@ bool format_write(const struct format *format, const struct settings *settings, 
     return true;
 }
 
-/* Whether the value is a number followed by letters, such as 2x or 3d. To be safe, such a value
- * stays unquoted in YAML, but no parser reads it as a number or a time. */
+/* Whether the value is a number followed by letters, such as 2x or 3d. YAML parsers read such a
+ * value as a string even without quotes, so writing it as a JSON string loses nothing. */
 static bool is_number_with_unit(const char *value)
 {
     const char *rest = value + strspn(value, SYNTAX_DIGITS ".");

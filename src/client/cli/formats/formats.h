@@ -23,10 +23,11 @@ bool format_decode(const char *bytes, size_t n, char **ret_text, size_t *ret_n,
  * The caller frees them after success. */
 bool format_read(const struct format *format, const char *bytes, size_t n,
                  struct settings *ret_settings, struct format_error *ret_error);
-/* Writes sorted settings as the text of a file, in the order of their `place` fields. format_read()
- * returns the same settings from that text, except that JSON output respells values that only YAML
- * can leave unquoted. Fails if the format cannot express a setting; the error then names it. The
- * caller frees *ret_text. */
+/* Writes settings, which must be sorted by name, as the text of a file. Each setting's `place`
+ * field gives its position in the text. format_read() returns the same settings from that text,
+ * except that JSON output respells values that only YAML can leave unquoted (~ becomes null). Fails
+ * if the format cannot express a setting; the error then names the setting. The caller frees
+ * *ret_text. */
 bool format_write(const struct format *format, const struct settings *settings, char **ret_text,
                   size_t *ret_n, struct format_error *ret_error);
 /* Whether writing the settings in this format keeps the meaning that they had in the imported file.

@@ -27,10 +27,13 @@
 enum pairing { PAIRING_NUMBER, PAIRING_CONDITION, PAIRING_OBJECT };
 
 struct document {
-    struct settings settings; /* Sorted; the names lack the document's folder */
-    size_t number;            /* The document's position in the file, from 1 */
-    bool is_imported;         /* Came from a file: a setting has a stored position */
-    bool is_taken;            /* The current layer has added or changed this document */
+    /* Sorted by name; the names lack the document's folder, such as ---2/. */
+    struct settings settings;
+    size_t number; /* The document's position in the file, from 1 */
+    /* The document was imported from a file: at least one setting records its position in that
+     * file. */
+    bool is_imported;
+    bool is_taken; /* The current layer has added or changed this document */
 };
 
 struct documents {
@@ -476,7 +479,8 @@ bool layers_merge(const struct settings *layers, size_t n, const struct format *
     return ok;
 }
 
-/* Whether `upper` spells a property of `lower` differently, and so does not replace it. */
+/* Whether the later layer `upper` spells a property of the earlier layer `lower` differently, and
+ * so does not replace that property. */
 static bool respelling_find(const struct settings *lower, const struct settings *upper,
                             struct format_error *ret_warning)
 {

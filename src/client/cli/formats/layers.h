@@ -6,7 +6,8 @@
 #include "client/cli/formats/formats.h"
 
 /* Merges `n` sorted layers into the empty list `joined`, which ends up sorted. Later layers win.
- * `format` is NULL for a template. Fails if dotted names collide, or if it is unclear which
+ * `format` is the output file's format, or NULL if the settings will fill a template. `is_dotted`
+ * turns names like a/b into a.b. Fails if two such names collide, or if it is unclear which
  * Kubernetes object a document changes. Free `joined` even after a failure. */
 bool layers_merge(const struct settings *layers, size_t n, const struct format *format,
                   bool is_dotted, struct settings *joined, struct format_error *ret_error);

@@ -22,7 +22,7 @@
 #include <string.h>
 #include <strings.h>
 
-/* The nesting limit for a name. Its value may be nested equally deep. */
+/* The most levels that one name may open. An array value may be nested as many levels again. */
 #define LEVELS_MAX (OUTLINE_DEPTH_MAX / 2)
 /* A longer name is written as an explicit key ("? name"). Once escaped, it could exceed YAML's
  * limit of 1,024 characters for an implicit key. */

@@ -1,6 +1,7 @@
 /* Builds the parse tree ("outline") of a JSON or YAML text, converts nodes to JSON text, and
- * flattens a tree into settings: {"a": {"b": 1}} becomes the setting a/b with the value 1.
- * outline.h explains the terms. */
+ * flattens a tree into settings: {"a": {"b": 1}} becomes the setting a/b with the value 1. A
+ * setting's *shape* bits record how its name and value were quoted and nested, so that an export
+ * can restore that. */
 #include "client/cli/formats/outline.h"
 
 #include "base/array.h"
@@ -222,9 +223,9 @@ static uint64_t bit_append(uint64_t bits, bool bit)
     return bits << 1 | (bits & UINT64_C(1) << 63) | bit;
 }
 
-/* Appends the bits that describe one name, as defined at SHAPE_NAME. Each slash inside the name
- * adds a 1. Each part that looks like a number or boolean adds a bit that says whether it was
- * unquoted. */
+/* Appends the shape bits for one member name to `bits`. Each slash inside the name adds a 1. Each
+ * part between slashes that looks like a number or boolean adds a bit that says whether the part
+ * was unquoted. */
 static uint64_t name_bits_append(uint64_t bits, const struct outline_node *name)
 {
     const char *end = name->text + name->text_len;
@@ -243,9 +244,10 @@ static uint64_t name_bits_append(uint64_t bits, const struct outline_node *name)
     }
 }
 
-/* Returns the shape bits for an array that is stored as JSON text. The text can normally be written
- * to YAML unchanged. SHAPE_BARE makes the writer convert it. This is needed if the array may
- * contain strings that were unquoted, characters that YAML must escape, or very long names. */
+/* Returns the shape bits for an array that is stored as JSON text. With 0, an export copies that
+ * text into YAML unchanged. With SHAPE_BARE, the export parses the text and writes it anew. This is
+ * needed if the array may contain strings that were unquoted, characters that YAML must escape, or
+ * very long names. */
 static uint32_t array_shape(const struct setting *array)
 {
     return array->value_len > YAML_NAME_BYTES_MAX || strstr(array->value, "\" ") != NULL ||

@@ -33,7 +33,7 @@ enum outline_kind {
 };
 
 struct outline_member {
-    const struct outline_node *name; /* NULL in an array */
+    const struct outline_node *name; /* The member's name in an object; NULL in an array */
     const struct outline_node *value;
     /* The member comes from a YAML merge key (<<). The object's own members override it, and so do
      * members that were inherited earlier. */
@@ -102,8 +102,8 @@ void outline_to_json(const struct outline_node *node, bool marks, struct text *o
 /* Returns whether a stored array contains marks. Spaces count as marks only if the whole text is
  * exactly what outline_to_json() writes with `marks` set. */
 bool outline_has_marks(const char *text, size_t n);
-/* Returns the shape bit that an export needs to restore this value's quoting: SHAPE_QUOTED,
- * SHAPE_BARE, or 0 if the default is right. */
+/* Returns the bit for a setting's `shape` field that makes an export restore this value's quoting:
+ * SHAPE_QUOTED (write quotes), SHAPE_BARE (write none), or 0 if the default is right. */
 uint32_t outline_shape(const struct outline_node *value);
 /* Returns the setting's SHAPE_QUOTED or SHAPE_BARE bit if release 0.3 would also set that bit for
  * this value, and 0 otherwise. */

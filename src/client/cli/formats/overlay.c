@@ -18,7 +18,7 @@
 
 /* A stem is stored as a struct setting, with these flags in its `shape` field. */
 #define STEM_MAP    1u
-#define STEM_SHARED 2u /* The map also contains a lower setting */
+#define STEM_SHARED 2u /* The stem is a map that also contains a setting of the lower list */
 
 /* Returns the length of the setting's shortest stem that is longer than `after` bytes, or 0 if
  * there is none. */
@@ -105,8 +105,9 @@ static bool upper_add(struct settings *all, const struct setting *one, const str
     if (copy != NULL) {
         copy->place = place;
         copy->line = syntax_rank(one);
-        /* A key that was written by hand has no recorded place or shape. It inherits the lower
-         * setting's type and nesting, as if it had overwritten that key. */
+        /* A key that was written by hand, not imported from a file, has no recorded place or shape
+         * (quoting and nesting). It inherits the lower setting's shape, as if it had overwritten
+         * that key. */
         if (kind == OVERLAY_NESTED && old != NULL && one->place == 0 && one->shape == 0) {
             copy->shape = old->shape & ~SHAPE_REFERENCES;
         }

@@ -1,5 +1,7 @@
 /* Encodes a setting's *shape* (quoting and nesting) and *place* (position in its file) into a key's
- * flags. base/syntax/format_flags.h describes the three layouts: wide, former and common.
+ * flags. There are three bit layouts (see base/syntax/format_flags.h). The *wide* layout holds
+ * everything. The *former* layout is that of release 0.3, and holds only a part of the shape. The
+ * *common* layout extends the former one, so release 0.3 can read it too.
  *
  * This file also removes *marks*. A mark is a space in a stored JSON array, after a string that was
  * unquoted in YAML.
@@ -66,8 +68,9 @@ uint64_t shape_to_common_flags(const struct setting *setting)
     const uint64_t common = former | low;
     const bool has_all = shape_of_key(common, setting->name, setting->name_len) == setting->shape &&
                          shape_place_of_flags(common) == setting->place;
-    /* A name with many slashes needs the wide layout if releases 0.3 and 0.4 would misread bits of
-     * the place as slash bits. */
+    /* Releases 0.3 and 0.4 read one flag bit for each slash of the name. With many slashes, they
+     * would reach the bits that the common layout adds, and misread them. Such a name needs the
+     * wide layout. */
     return has_all && hint_bits_spread(low >> HINT_SLASHES_AT, bits.slashes) == 0 ? common : wide;
 }
 

@@ -1,6 +1,7 @@
 /* Encodes a setting's *shape* (quoting and nesting) and *place* (position in its file) into a key's
- * flags. base/syntax/format_flags.h describes the three bit layouts (wide, former and common), and
- * decodes them. */
+ * flags. There are three bit layouts, which base/syntax/format_flags.h decodes. The *wide* layout
+ * holds everything. The *former* layout is that of release 0.3, and holds only a part of the shape.
+ * The *common* layout extends the former one, so release 0.3 can read it too. */
 #ifndef TIERKV_CLIENT_CLI_FORMATS_SHAPE_H
 #define TIERKV_CLIENT_CLI_FORMATS_SHAPE_H
 

@@ -18,7 +18,8 @@ struct anchor {
 
 struct reader {
     struct outline *outline;
-    /* Points to the start of the text. Only its line number follows the current event. */
+    /* The cursor stays at the start of the text, but its `line` is updated to that of the current
+     * event. */
     struct cursor *cursor;
     yaml_parser_t parser;
     yaml_event_t event;

@@ -1,5 +1,5 @@
-/* Buffers the source's changes during --follow, and decides when they fill a transaction for the
- * target. */
+/* The *backlog* of an import or export with --follow: buffers the changes that arrive from the
+ * source store, and decides when they fill a transaction for the target store. */
 #include "client/cli/import/backlog.h"
 
 #include "client/cli/rows.h"

@@ -1,6 +1,7 @@
-/* A buffer for the source's changes that wait to be written to the target during --follow. One
- * request reads the target's current versions of all buffered keys. So each write can be checked
- * for conflicts, and made conditional on the key's revision, as during a full comparison. */
+/* The *backlog* of an import or export with --follow: a buffer for the source store's changes that
+ * wait to be written to the target store. One request reads the target's current versions of all
+ * buffered keys. So each write can be checked against changes by the target's own clients, and made
+ * conditional on the key's revision. */
 #ifndef TIERKV_CLIENT_CLI_IMPORT_BACKLOG_H
 #define TIERKV_CLIENT_CLI_IMPORT_BACKLOG_H
 

@@ -40,8 +40,8 @@ static size_t name_begin(const struct source *other, char ret_name[static NAME_B
 
 /* ---- Reading and writing the cluster's records of copies ---- */
 
-/* Parses one record from the cluster's status, and adds it to the list if it concerns the same
- * other store. */
+/* Parses one record from the cluster's status, and adds it to the list if it names the etcd or
+ * Consul store of the current copy. */
 static void baseline_add(struct baselines *baselines, const struct target *target,
                          const json_t *copy)
 {
@@ -222,7 +222,8 @@ static int was_deleted(struct target *target, const struct baseline *baseline,
         there->created > baseline->source_revision ? PRESENCE_NO : PRESENCE_YES;
     int code = CLI_OK;
     if (presence == PRESENCE_YES && (baseline->is_partial || baseline->is_reverse)) {
-        /* The target may never have had the key. */
+        /* The earlier copy skipped keys or ran the other way, so ask whether the target had the key
+         * at the baseline. */
         code = target->type->presence_find(target, there, baseline->target_revision, &presence);
     }
     *ret_was = presence == PRESENCE_YES ||

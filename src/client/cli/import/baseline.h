@@ -42,8 +42,8 @@ int baselines_read(struct baselines *baselines, struct target *target);
 int baselines_judge(const struct baselines *baselines, struct target *target,
                     const struct tierkv_row *there, const struct tierkv_row *here, bool is_equal);
 /* Records in the cluster that the target has caught up with the source. `is_open` says that clients
- * may write to the target from now on. If the cluster is too old for this, or the user is not an
- * administrator, it only prints a warning. */
+ * may write to the target from now on. Only prints a warning if the cluster's release cannot store
+ * such records, or if the user is not an administrator. */
 int baselines_note(struct baselines *baselines, struct target *target, bool is_open);
 /* Restores the `id` and `revision` of an unreachable source from the newest recorded import of the
  * same prefix. Sets *ret_has to whether there is such a record. */

@@ -1,7 +1,8 @@
-/* Reads a whole catalog through Consul's API, from Consul or from the cluster. The result is a JSON
- * object:
+/* Reads a whole service catalog (nodes, services and health checks) through Consul's API, from
+ * Consul or from the TierKV cluster. The result is a JSON object with one member for each node:
  *
- *   {NAME: {"Node": node, "Services": {ID: service}, "Checks": {ID: check}}} */
+ *   {NAME: {"Node": node, "Services": {ID: service}, "Checks": {ID: check}}}
+ */
 #ifndef TIERKV_CLIENT_CLI_IMPORT_CATALOG_READ_H
 #define TIERKV_CLIENT_CLI_IMPORT_CATALOG_READ_H
 

@@ -1,5 +1,6 @@
-/* Implements struct source for the TierKV cluster, for an export to etcd. Attributes that etcd
- * cannot store are removed from the rows, and the export's final summary names them. */
+/* Reads the TierKV cluster's keys and changes for an export to etcd, by implementing struct source.
+ * A *row* is a key with its value and attributes. Attributes that etcd cannot store are removed
+ * from the rows, and the export's final summary names them. */
 #include "client/cli/import/retry.h"
 #include "client/cli/import/source.h"
 #include "client/cli/import/summary.h"

@@ -58,8 +58,8 @@ static int cluster_next(struct target *target, const struct tierkv_row **ret_row
     }
 }
 
-/* Finds out who wrote the key. The history has no author for a key that was imported with its
- * original revision, so such a key gets the origin of that import. */
+/* Finds out whether an import or a client wrote the key. The history has no author for a key that
+ * was imported with its original revision, so such a key is attributed to that import. */
 static int cluster_origin_find(struct target *target, const struct tierkv_row *row,
                                enum origin *ret_origin)
 {
@@ -111,8 +111,8 @@ static int operations_send(struct target *target, const struct tierkv_operation 
     }
     struct tierkv_client *client = target->cli->client;
     const unsigned options = target->cli->dry_run ? CALL_DRY : 0;
-    /* A single put is sent as a plain PUT, unless its lease id is negative in etcd. Only a
-     * transaction accepts such an id. */
+    /* A single put is sent as a plain PUT, unless its lease id exceeds INT64_MAX (a negative id in
+     * etcd). Only a transaction accepts such an id. */
     bool alone =
         n == 1 && operations->change == TIERKV_CHANGE_PUT && operations->lease <= INT64_MAX;
     const struct tierkv_condition *conditions =
@@ -139,7 +139,7 @@ static int operations_send(struct target *target, const struct tierkv_operation 
 }
 
 /* Sends the operations, updates the counters, and handles a rejection. Returns an exit code, or
- * TARGET_ANEW if all keys must be compared again. */
+ * TARGET_ANEW if the import must compare all keys of the source and the cluster again. */
 static int operations_write(struct target *target, const struct tierkv_operation *operations,
                             size_t n)
 {
@@ -172,8 +172,8 @@ static int operations_write(struct target *target, const struct tierkv_operation
     struct revisions *revisions = &((struct cluster *)target)->revisions;
     if (n == 1 && target->keeps_revisions && revisions->was_unasked &&
         strcmp(target->cli->client->code, "body_too_large") == 0) {
-        /* The value may fit into a plain PUT, which needs no JSON encoding, but cannot keep the
-         * source's revision. */
+        /* Stop preserving the source's revisions, and start again. The value may then fit, because
+         * a plain PUT needs no JSON encoding. */
         const int code = revisions_give_up(revisions, target);
         return code == CLI_OK ? TARGET_ANEW : code;
     }

@@ -143,8 +143,8 @@ static enum source_status check_response_headers(struct consul *consul, uint64_t
 
 /* ---- Sessions ---- */
 
-/* Lists Consul's sessions into consul->behaviors. If Consul hides a session, its behavior stays
- * unknown, and its keys are skipped. Returns SOURCE_ANEW if Consul does not respond. */
+/* Lists Consul's sessions into consul->behaviors. If the list lacks a session, the import skips the
+ * keys that this session has locked. Returns SOURCE_ANEW if Consul does not respond. */
 static enum source_status behaviors_read(struct consul *consul)
 {
     const struct fetch_request request = {
@@ -304,7 +304,8 @@ static enum source_status consul_next(struct source *source, const struct tierkv
             *ret_row = NULL;
             return SOURCE_OK;
         }
-        /* A broken response needs a new scan: another request would return another snapshot. */
+        /* If the response breaks off, the scan must start again: another request would return
+         * another snapshot. */
         if (fetch_wait(consul->fetch, 200) == FETCH_FAILED) {
             source_unreachable(source, consul->fetch);
             return SOURCE_ANEW;
@@ -330,8 +331,8 @@ static enum source_status consul_follow(struct source *source, uint64_t wait_ms,
         return SOURCE_OK;
     }
     enum source_status status = SOURCE_OK;
-    /* After a failure, Consul may have other data at the same index. The last index is then
-     * ignored, and all keys are read again. */
+    /* After a failure, Consul may have other data at the same X-Consul-Index (its revision number).
+     * The last index is then ignored, and all keys are read again. */
     bool known = source->attached;
     if (!fetch_runs(consul->fetch)) {
         status = list_begin(consul, known ? source->revision : 0);

@@ -1,8 +1,10 @@
 /* The shared state of a *copy*: an import from etcd or Consul, or an export to etcd. import.c has
  * the main loop, key_sync.c decides what to write for each key, and finish.c has the final steps.
  *
- * A *comparison* scans all keys of the source and the target, and writes the differences. With
- * --follow, the source's later changes are then buffered in the *backlog*, and written in batches.
+ * An initial read-only pass looks for *conflicts*: changes by the target's clients that the copy
+ * would undo. A *comparison* scans all keys of the source and the target, and writes the
+ * differences. With --follow, the source's later changes are then buffered in the *backlog*, and
+ * written in batches.
  *
  * Functions print their errors. They return an exit code, or TARGET_ANEW if a new comparison is
  * needed.
@@ -31,9 +33,10 @@ struct copy {
     struct baselines baselines;
     bool is_surveyed; /* The initial read-only pass has found no conflict, or was not needed */
     bool deletes;     /* A comparison also deletes keys that the source lacks */
-    /* At this revision, each key of the target was a copy, or also existed in the source. So keys
-     * that are not newer may be deleted without checking their author, unless they were skipped. 0
-     * means that the initial read-only pass must still check the target's keys. */
+    /* A revision of the target at which each of its keys had been copied from the source, or also
+     * existed there. So a key that has not changed since may be deleted without checking who wrote
+     * it, unless the copy has skipped that key. 0 means that the initial read-only pass must still
+     * check the target's keys. */
     uint64_t cleared;
     bool has_begun;
     bool compared; /* At least one comparison has completed */

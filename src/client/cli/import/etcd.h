@@ -1,5 +1,7 @@
-/* The implementation of struct source for etcd. etcd.c sends requests, etcd_scan.c reads all keys,
- * and etcd_watch.c follows changes. */
+/* A client that reads etcd's keys and changes for an import or export, by implementing struct
+ * source. etcd.c sends requests, etcd_scan.c reads all keys page by page (a *scan*), and
+ * etcd_watch.c follows changes. "The prefix" is the value of --prefix, which selects the keys to
+ * copy. */
 #ifndef TIERKV_CLIENT_CLI_IMPORT_ETCD_H
 #define TIERKV_CLIENT_CLI_IMPORT_ETCD_H
 
@@ -23,7 +25,9 @@ struct etcd {
     char *next;      /* The start key of the next page, in base64; NULL on the last page */
     char *range_end; /* The exclusive end of the prefix's key range, in base64 */
     unsigned limit;  /* Number of keys to request for the next page */
-    uint64_t n_left; /* Keys still expected, by the total count in the first page */
+    /* Number of keys that the scan has yet to receive, counted down from the total in the first
+     * page. */
+    uint64_t n_left;
     struct tierkv_row row;
 
     struct fetch *watch;

@@ -65,7 +65,9 @@ static int ticks_write(struct etcd_target *own, size_t n)
     const int deleted = etcd_target_report(own, etcd_target_ask(own, "kv/deleterange", body, NULL));
     free(body);
     for (size_t i = 1; i <= n + 1 && n > 0 && own->revision == before + n + 1; i++) {
-        target_written_note(target, before + i); /* No other client has written in between */
+        /* The revision rose by exactly n + 1, so record all these revisions as the export's own
+         * writes. */
+        target_written_note(target, before + i);
     }
     return code != CLI_OK ? code : deleted;
 }
@@ -109,7 +111,7 @@ static int compact_etcd(struct etcd_target *own, uint64_t revision)
     }
     if (status == SOURCE_REFUSED) {
         summary_note("before watchers return, run etcdctl compact %" PRIu64, revision);
-    } else { /* This includes SOURCE_ANEW, which means that etcd was already compacted */
+    } else { /* Compaction succeeded, or etcd was already compacted that far (SOURCE_ANEW) */
         summary_note("etcd %s compacted at revision %" PRIu64 ", so earlier watches are cancelled",
                      target->cli->dry_run ? "would be" : "is", revision);
     }

@@ -283,7 +283,8 @@ static json_t *request_make(const struct etcd_change *changes, size_t n, bool is
 }
 
 /* Writes the changes as one transaction, which is halved as long as etcd rejects its size. Returns
- * an exit code, or TARGET_ANEW if all keys must be compared again. */
+ * an exit code, or TARGET_ANEW if the export must compare all keys of the cluster and etcd again.
+ */
 static int changes_write(struct etcd_target *own, const struct etcd_change *changes, size_t n)
 {
     struct target *target = &own->target;

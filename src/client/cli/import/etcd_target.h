@@ -1,5 +1,6 @@
-/* The implementation of struct target for etcd, for an export. etcd_target.c reads and writes the
- * keys, and etcd_raise_revision.c raises etcd's revision above the cluster's. */
+/* Writes the TierKV cluster's keys to etcd for an export, by implementing struct target.
+ * etcd_target.c reads and writes the keys, and etcd_raise_revision.c raises etcd's revision above
+ * the cluster's. "The prefix" is the value of --prefix, which selects the keys to export. */
 #ifndef TIERKV_CLIENT_CLI_IMPORT_ETCD_TARGET_H
 #define TIERKV_CLIENT_CLI_IMPORT_ETCD_TARGET_H
 
@@ -20,10 +21,12 @@ struct etcd_change {
 struct etcd_target {
     struct target target;  /* Must be the first field, for pointer casts */
     struct etcd *etcd;     /* The client for etcd, which the target does not own */
-    struct tierkv_row row; /* The scan's current row */
+    struct tierkv_row row; /* The key and value that the scan of etcd's keys returned last */
     struct etcd_change changes[ETCD_OPERATIONS_MAX];
     size_t n, bytes;
-    uint64_t timed;    /* The last lease that was granted for keys with a TTL */
+    /* etcd has no TTL for a single key, so such a key gets a lease. This is the id of the last
+     * lease granted for that purpose. */
+    uint64_t timed;
     char *tick;        /* The dummy key: the prefix followed by ETCD_TICK_KEY */
     uint64_t revision; /* The highest revision seen in etcd's responses */
 };
@@ -33,8 +36,8 @@ struct etcd_target {
  * *ret_root with json_decref(). */
 enum source_status etcd_target_ask(struct etcd_target *own, const char *path, const char *body,
                                    json_t **ret_root);
-/* Converts a request's status into an exit code or TARGET_ANEW. Prints etcd's error if the failure
- * ends the export. */
+/* Converts a request's status into an exit code, or into TARGET_ANEW if the keys of both stores
+ * must be compared again. Prints etcd's error if the failure ends the export. */
 int etcd_target_report(struct etcd_target *own, enum source_status status);
 
 /* The `idle` and `end` callbacks of struct target_type. Both raise etcd's revision towards the

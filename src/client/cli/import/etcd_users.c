@@ -274,9 +274,9 @@ static json_t *obstacle_of(const struct users *users, const char *name, const js
             return users->orphans;
         }
     }
-    /* Do not create the cluster's first administrator. Until there is one, also skip any user named
-     * root: it would take away the rights of the certificate for root, with which RBAC is first set
-     * up. */
+    /* Do not create the cluster's first administrator. Until there is one, a client certificate for
+     * the name root has the rights to set up RBAC. A user named root would take those rights away,
+     * so skip that user too. */
     return !users->has_admin && (list_has(roles, ROOT) || strcmp(name, ROOT) == 0) ? users->admins
                                                                                    : NULL;
 }

@@ -1,8 +1,8 @@
 /* Follows the changes of etcd's keys through a single watch. If the watch breaks, a new watch
  * resumes after the last delivered change, at another endpoint.
  *
- * The watch always uses the same server as the other requests. Only those have a timeout, so only
- * they can detect a server that hangs.
+ * The watch always uses the same server as the import's ordinary requests. The watch has no
+ * timeout, so only an ordinary request can detect that this server hangs.
  */
 #include "client/cli/import/etcd.h"
 

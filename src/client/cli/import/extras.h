@@ -11,11 +11,12 @@
 
 #include <jansson.h>
 
-/* Copies the extras. Call it after the keys are copied. With --follow, there is an earlier call
- * with `is_last` false. That call copies the users, so that their passwords can be set before
- * clients move.
+/* Copies the extras. Call it with `is_last` set after the keys are copied. With --follow, there is
+ * also an earlier call with `is_last` false. That call copies the users, so that their passwords
+ * can be set before clients switch to the cluster.
  *
- * It is defined in finish.c, so that extras.c does not depend on the files that use its helpers.
+ * This function is defined in finish.c, so that extras.c does not depend on the files that use its
+ * helpers.
  */
 void extras_copy(struct cli *cli, struct source *source, bool is_last);
 

@@ -23,7 +23,7 @@
 
 struct fetch {
     struct fetch_options options;
-    /* Each has the form "http://host:port" or "https://host:port". */
+    /* The servers' URLs, as "http://host:port" or "https://host:port". */
     char *endpoints[ENDPOINTS_MAX];
     size_t n_endpoints, at_endpoint;
     CURL *curl;
@@ -354,7 +354,8 @@ static void room_make(struct fetch *fetch)
 }
 
 /* Connects to one of the addresses that libcurl has resolved, and restarts the transfer on that
- * socket. client/library/connector.h explains why libcurl does not connect by itself. */
+ * socket. libcurl does not connect by itself, because version 7.88 leaves no time for the other
+ * addresses if one does not respond. */
 static CURLcode fetch_dial(struct fetch *fetch)
 {
     static const atomic_bool never_cancelled = false;

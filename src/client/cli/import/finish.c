@@ -2,13 +2,16 @@
  * everything that the source has. When the user stops --follow, the steps are:
  *
  * - Read the source's latest revision (its *head*), and copy the changes up to it.
- * - Compare all keys again. Values are left out if the target keeps the source's revisions, and the
- *   watch has not broken since the last comparison. After a break, the source may have been
+ * - Compare all keys again. Values are not compared if the target preserves the source's revisions,
+ *   and the watch has not broken since the last comparison. After a break, the source may have been
  *   restored, and have other values at the same revisions.
  * - Check whether clients still write to the source.
- * - Let the target finish, copy the users or the catalog, and print the summary.
+ * - Let the target finish, copy etcd's users or Consul's catalog, and print the summary.
  *
  * A copy without --follow needs only the last two steps.
+ *
+ * The cluster *records* the revisions of each copy, so that a repeated copy can recognize later
+ * writes by clients. The result TARGET_ANEW means that all keys must be compared again.
  *
  * If the source does not respond, the copy fails, unless the user passes --source-gone. In both
  * cases it prints the revision up to which the target is complete.
@@ -178,8 +181,8 @@ int finish_earlier(struct copy *copy)
         return CLI_UNAVAILABLE;
     }
     if (code == CLI_OK && !copy->retry.met) {
-        /* A mistyped address cannot be detected, because the cluster does not record the source's
-         * address. */
+        /* Warn that the source's address may be mistyped. That cannot be checked, because the
+         * cluster has not recorded the address that the earlier run used. */
         fprintf(stderr,
                 "tierkv: warning: no endpoint of %s was reached in this run. It has tried %s. If "
                 "that is mistyped, %s may be alive and have later changes\n",
@@ -286,8 +289,9 @@ static int revisions_compare(struct copy *copy)
     return target_leases_tend(target, true);
 }
 
-/* Sets copy->spared if other clients may have written to the target since its last scan. The final
- * comparison then keeps their writes, so that clients that have moved early lose nothing. */
+/* Sets copy->spared to the first revision after the target's last scan, or to 0 if only this copy
+ * has written since. The final comparison keeps what other clients wrote from that revision on, so
+ * clients that switched to the target early lose nothing. */
 static int protect_client_writes(struct copy *copy)
 {
     struct target *target = copy->target;
@@ -336,8 +340,8 @@ static int keys_compare(struct copy *copy)
 static int change_find(struct copy *copy, uint64_t after, const struct tierkv_row **ret_row)
 {
     struct source *source = copy->source;
-    /* The source's revision has advanced. Without a prefix, a matching change must therefore exist,
-     * so wait longer for it. */
+    /* The caller has seen the source's revision advance. Without --prefix, every key is copied, so
+     * a change must arrive: wait longer for it. */
     const uint64_t wait_ms = source->prefix_len > 0 ? COPY_QUIET_MS : copy->cli->timeout_ms;
     uint64_t began_ms = cli_now_ms(CLOCK_MONOTONIC);
     enum source_status status;

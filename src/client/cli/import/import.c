@@ -555,8 +555,9 @@ static int options_check(const struct cli *cli)
 static int copy_run(struct copy *copy, bool follows)
 {
     struct cli *cli = copy->cli;
-    /* An import that keeps revisions closes the cluster to writers, perhaps without the user
-     * knowing. So it also catches signals, to reopen the cluster before it exits. */
+    /* An import that preserves the source's revisions closes the cluster to writers, perhaps
+     * without the user knowing. So such an import catches signals even without --follow, to reopen
+     * the cluster before it exits. */
     if (follows || (revisions_may_be_kept(cli) && !cli->dry_run)) {
         import_end_on_signals();
     }

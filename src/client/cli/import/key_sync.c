@@ -1,8 +1,10 @@
-/* Decides whether an import or export writes, deletes or skips a key in the target. This covers the
- * keys of a full comparison, and the source's later changes under --follow.
+/* Decides whether an import or export writes, deletes or skips a key in the target store. This
+ * covers a *comparison* (a scan of all keys of both stores), and the source's later changes under
+ * --follow. These changes wait in a buffer, the *backlog*.
  *
- * `there` is a key's row in the source, and `here` is its row in the target. A row is NULL if that
- * store lacks the key. A *transient* key has a lease, a lock or a TTL.
+ * `there` is a key's row (its value and attributes) in the source, and `here` is its row in the
+ * target. A row is NULL if that store lacks the key. A *transient* key has a lease, a lock or a
+ * TTL.
  */
 #include "client/cli/import/copy.h"
 
@@ -268,9 +270,10 @@ int mend_backlog(struct copy *copy)
     return target_flush(copy->target);
 }
 
-/* Returns whether the backlog must be written before the revision that begins at `rows` is added. A
- * new key with a lease must be created after its own deletion, and after earlier keys that may wait
- * for the same lock. Otherwise the lock's queue would change (see leased_keys.h). */
+/* Returns whether the backlog must be written before the revision that begins at `rows` is added.
+ * etcd's clients queue for a lock by the creation revisions of their keys, which have leases. So a
+ * new key with a lease needs a later transaction than any buffered change of the same key, and than
+ * any buffered key with a lease. */
 static bool needs_own_revision(const struct backlog *backlog, const struct tierkv_row *rows,
                                size_t n)
 {

@@ -32,11 +32,12 @@
  * bytes of the body. */
 #define RENEW_N    16
 #define BODY_BYTES 32
-/* A target raises a short TTL to its own minimum, which only a real grant reveals. A dry run
- * assumes that this minimum is at most this many seconds. */
+/* The target raises a short TTL to its own minimum, which can only be learned by granting a lease.
+ * A dry run grants none, and assumes that this minimum is at most this many seconds. */
 #define RAISED_SECONDS_USUAL 10
 
-/* The leases that one crew_run() processes in parallel. No two jobs access the same lease. */
+/* The leases that one crew_run() processes, as parallel jobs on worker threads. No two jobs access
+ * the same lease. */
 struct batch {
     const struct leases *leases;
     struct lease *list;

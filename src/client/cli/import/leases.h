@@ -14,7 +14,8 @@ struct lease {
     uint64_t id;
     uint64_t seconds; /* The TTL; 0 if the lease has ended */
     uint64_t due_ms;  /* The time of the next renewal */
-    /* The `round` in which this run granted the lease; 0 if the target already had it. */
+    /* The value of `round` in struct leases when this process granted the lease in the target; 0 if
+     * the target already had the lease. */
     uint64_t granted;
 };
 
@@ -28,7 +29,8 @@ struct leases {
     bool is_dry; /* In a dry run, nothing is granted or renewed */
     /* While this is true, leases do not expire in the target, and are not renewed. */
     const bool *never_expire;
-    uint64_t round;     /* Counts the scans of the target */
+    /* Number of the current scan, which compares all keys of the source and the target. */
+    uint64_t round;
     struct lease *list; /* The copied leases, sorted by id */
     size_t n, capacity;
     uint64_t due_ms;  /* The time of the earliest renewal */
@@ -39,9 +41,10 @@ struct leases {
 };
 
 enum lease_finding {
-    LEASE_OVER, /* The lease has ended in the source, which has deleted its keys */
-    /* The lease was granted after the target's last scan began. So the target has lost any keys
-     * that the scan shows for it. */
+    LEASE_OVER, /* The lease has ended in the source, and the source has deleted the lease's keys */
+    /* The lease had to be granted in the target after the current scan began. If the scan shows
+     * keys with this lease id, they belonged to an earlier copy of the lease, and were deleted with
+     * it. */
     LEASE_NEW,
     LEASE_KEPT,
 };
@@ -51,9 +54,9 @@ enum lease_finding {
 enum source_status leases_take(struct leases *leases, uint64_t *ids, size_t n);
 /* Returns the state of a lease that was passed to leases_take(). */
 enum lease_finding leases_find(const struct leases *leases, uint64_t id);
-/* Does the periodic work: renews the leases that are due. Without a prefix, it also copies the
- * source's new leases, including those without keys. `is_last` forces a new listing of the source's
- * leases, even if none is due. */
+/* Does the periodic work: renews the leases that are due. Unless --prefix limits the keys, it also
+ * copies the source's new leases, including those without keys. `is_last` forces a new listing of
+ * the source's leases, even if no listing is due. */
 enum source_status leases_tend(struct leases *leases, bool is_last);
 /* Asks the source whether the lease still exists, and stores the result in *ret_lives. */
 enum source_status leases_ask(struct leases *leases, uint64_t id, bool *ret_lives);

@@ -1,5 +1,6 @@
-/* Reads the cluster's current rows for a batch of keys, with one transaction of gets. If the
- * cluster refuses the transaction, the batch is halved. */
+/* Reads the cluster's current rows (values and attributes) for a batch of keys that an import is
+ * about to change, with one transaction of gets. If the cluster refuses the transaction, the batch
+ * is halved. */
 #include "client/cli/import/lookup.h"
 
 #include "client/library/call.h"
@@ -27,8 +28,9 @@ static char *body_make(const struct tierkv_row *changes, size_t n)
     return body;
 }
 
-/* Parses the transaction's results into `stored`. A value whose length differs from the change's
- * cannot be equal to it, and is not kept. Returns 0 or a TIERKV_ code. */
+/* Parses the transaction's results into `stored`. The value of stored[i] is only needed for a
+ * comparison with changes[i], so it is freed if the two lengths differ. Returns 0 or a TIERKV_
+ * code. */
 static int results_read(const json_t *results, const struct tierkv_row *changes,
                         struct tierkv_row *stored, size_t n)
 {

@@ -4,8 +4,9 @@
 
 #include "client/cli/import/target.h"
 
-/* Reads the cluster's current row for each key of `changes` into `stored`. This is the `look_up`
- * callback of struct target_type, which has the full contract. Returns an exit code. */
+/* Reads the cluster's current value and attributes for the key of changes[i] into stored[i]. The
+ * entry of a missing key is left as it is. This is the `look_up` callback of struct target_type.
+ * Returns an exit code. */
 int lookup_run(struct target *target, const struct tierkv_row *changes, struct tierkv_row *stored,
                size_t n_all);
 

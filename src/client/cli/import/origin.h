@@ -13,8 +13,8 @@
 /* The end of the message about a skipped key of unknown origin. */
 #define ORIGIN_STAYS "is not known to be a copy, so it is not deleted"
 
-/* The functions below return an exit code, and print their errors. The source's `id` must already
- * be known. */
+/* The functions of type int below return an exit code, and print their errors. target->source->id,
+ * which identifies the source store, must already be set. */
 
 /* Names the source as the author of all later writes. */
 void origin_sign(const struct target *target);
@@ -38,9 +38,13 @@ struct strangers {
 /* The result of the read-only pass over the target's keys, before --follow writes anything.
  * Initialize it to zeros. */
 struct census {
-    uint64_t n_common;          /* Number of keys that both stores have */
-    struct strangers extra;     /* Keys that the source lacks. They are reported, and not deleted */
-    struct strangers different; /* Keys that have a different value in the source */
+    uint64_t n_common; /* Number of keys that both stores have */
+    /* Keys of the target that are not known to be copies, and that the source lacks. They are
+     * reported, and not deleted. */
+    struct strangers extra;
+    /* Keys of the target that are not known to be copies, and have another value in the source.
+     * Only the first is counted. */
+    struct strangers different;
 };
 
 /* Counts the target's row `here`, which has no lease, lock or TTL. `there` is the source's row, or

@@ -1,5 +1,6 @@
-/* Predicts whether an import would exceed a quota, by adding up the changes of a dry run for each
- * of the cluster's rules. */
+/* Predicts whether an import would exceed a quota. Each of the cluster's *rules* may limit the
+ * number and total size of the keys that it matches. The changes of a dry run are added up for each
+ * rule. */
 #include "client/cli/import/quota_forecast.h"
 
 #include "client/cli/rules/rulebook.h"

@@ -7,7 +7,8 @@
 
 /* The total effect of a dry run on the quotas. Initialize it to zeros. */
 struct forecast {
-    struct growth *growths; /* The net change in bytes and keys, for each of the cluster's rules */
+    /* The net change in bytes and keys for each of the cluster's rules, which define the quotas. */
+    struct growth *growths;
 };
 
 /* The next two functions return an exit code, and print their errors. */

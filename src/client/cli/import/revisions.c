@@ -23,8 +23,8 @@
 #include <string.h>
 #include <sys/random.h>
 
-/* Added to the last known revision of a source that is gone. Its clients may have seen later
- * revisions than the import has. */
+/* With --source-gone, the cluster's final revision exceeds the source's last known revision by this
+ * much. The source's clients may have seen later revisions than the import has. */
 #define MARGIN 1000000
 /* The interval between two checks for leases that have ended in the source. */
 #define SWEEP_MS 2000
@@ -155,8 +155,9 @@ static bool is_empty(struct target *target)
            list_is_empty(target, "/lease?limit=1", "leases");
 }
 
-/* Returns whether the cluster has no keys, leases, history or rules. Only then are revisions kept
- * by default, because keeping them discards the history of deleted keys, and bypasses the rules. */
+/* Returns whether the cluster has no keys, leases, history or rules (such as quotas and schemas).
+ * Only then are the source's revisions kept by default, because such an import discards the history
+ * of deleted keys, and bypasses the rules. */
 static bool is_unused(struct target *target)
 {
     return is_empty(target) && list_is_empty(target, "/history?prefix=&limit=1", "revisions") &&

@@ -20,13 +20,15 @@
 /* The state of one import's handling of revisions. Initialize it to zeros. */
 struct revisions {
     bool are_lost, has_ended;
-    /* An earlier import of this source is unfinished, or was aborted with no write since then. */
+    /* An earlier import of this source is unfinished (`was_running`), or was aborted with no write
+     * since then (`was_aborted`). */
     bool was_running, was_aborted;
     bool is_in_doubt; /* It is unknown whether the cluster has applied the last request */
     bool was_unasked; /* This run has closed the cluster by default, without --revisions keep */
     char source[REVISIONS_SOURCE_BYTES];
     uint64_t run, number;
-    uint64_t sweep_ms; /* When revisions_idle() has work again */
+    /* When revisions_idle() next looks for leases that have ended in the source. */
+    uint64_t sweep_ms;
     /* The cluster's keys up to this revision come from an import that kept revisions */
     uint64_t kept_until;
     enum origin kept_origin;
@@ -58,8 +60,8 @@ void revisions_idle(struct revisions *revisions, struct target *target);
 /* Opens the cluster, so that the import goes on without keeping revisions. */
 int revisions_give_up(struct revisions *revisions, struct target *target);
 int revisions_end(struct revisions *revisions, struct target *target);
-/* Cleans up after an import that has left the cluster closed. Opens the cluster if it was closed
- * only by default. Otherwise tells the user that it stays closed. */
+/* Cleans up after an import that has left the cluster closed. Opens the cluster if this run closed
+ * it without being asked to (`was_unasked`). Otherwise tells the user that it stays closed. */
 void revisions_close(struct revisions *revisions, struct target *target);
 
 /* Sends a GET request to the cluster, even if the target is etcd. If the cluster refuses,

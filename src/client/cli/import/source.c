@@ -1,4 +1,5 @@
-/* Helpers that all sources of an import or export share, mainly for storing and printing errors. */
+/* Helpers shared by the readers of etcd, Consul and the cluster (the possible *sources* of an
+ * import or export), mainly for storing and printing errors. */
 #include "client/cli/import/source.h"
 
 #include "base/progress.h"

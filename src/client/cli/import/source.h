@@ -45,7 +45,7 @@ struct source {
     uint64_t revision; /* The keys and changes delivered so far form the state at this revision */
     uint64_t head;     /* The latest revision that the source is known to have */
     bool omits_values; /* Scans of the source and of the target may leave out the values */
-    bool attached;     /* The watch is established, so changes arrive as they happen */
+    bool attached; /* source_follow() is connected to the store, so changes arrive as they happen */
     /* The source is unreachable, and the user has passed --source-gone. No more requests are sent,
      * and later changes may be missing. */
     bool is_gone;
@@ -97,8 +97,9 @@ const char *source_variable(const char *name);
 /* Formats an error message into source->error. Returns `status`. */
 __attribute__((format(printf, 3, 4))) enum source_status
 source_fail(struct source *source, enum source_status status, const char *format, ...);
-/* Converts `status` into an exit code, or SOURCE_ANEW into TARGET_ANEW. For other failures it
- * prints source->error, unless a signal has stopped the run. */
+/* Converts `status` into an exit code. SOURCE_ANEW becomes TARGET_ANEW, which tells the caller to
+ * compare all keys again. For other failures it prints source->error, unless a signal has stopped
+ * the import or export. */
 int source_report(const struct source *source, enum source_status status);
 /* Handles a failed request: stores fetch_error() as the source's error, switches to the next
  * endpoint, and returns SOURCE_AGAIN. */

@@ -89,8 +89,8 @@ void target_written_note(struct target *target, uint64_t revision)
     }
     size_t n = target->n_written;
     if (n > 0 && revision <= target->written[n - 1].last) {
-        /* The revision has not advanced, as after a restore of the target, so forget the earlier
-         * revisions. */
+        /* The target's revision is not above the last recorded one, as after a restore from a
+         * backup. The recorded revisions are then invalid, so forget them. */
         n = 0;
     }
     if (n > 0 && revision == target->written[n - 1].last + 1) {

@@ -2,6 +2,9 @@
  * export. A target buffers changes, and writes them as transactions. While the store is
  * unavailable, the same transaction is retried.
  *
+ * The *source* is the store that the keys come from. A *row* is a key with its value and
+ * attributes. A *run* is one execution of the import or export command.
+ *
  * Functions return an exit code or TARGET_ANEW, and print their errors.
  */
 #ifndef TIERKV_CLIENT_CLI_IMPORT_TARGET_H
@@ -78,13 +81,16 @@ struct target {
      * renewed. */
     bool keeps_revisions;
     uint64_t scanned; /* The revision of the last scan */
-    uint64_t ended;   /* The revision at which end() has restarted the target's history, or 0 */
+    /* The target's revision after end() has reopened the cluster or raised etcd's revision;
+     * otherwise 0. */
+    uint64_t ended;
     /* The revisions that this run has written, in ascending order. Once the array is full, further
      * ranges are not recorded. */
     struct span *written;
     size_t n_written;
     uint64_t n_set, n_deleted, n_equal;
-    /* Number of permanent keys that the source lacks, and that were not deleted. */
+    /* Number of keys without a lease, lock or TTL that only the target has, and that were not
+     * deleted. */
     uint64_t n_extra;
     uint64_t *skipped; /* Hashes of the skipped keys */
     size_t n_skipped;

@@ -128,8 +128,8 @@ static void hand_work(void *context)
     }
 }
 
-/* Gives a worker its own connections, with the first worker's credentials and author name. Returns
- * false if out of memory. */
+/* Gives a worker its own connections. They use the first worker's credentials, and the same author
+ * name for writes in the history. Returns false if out of memory. */
 static bool hand_prepare(struct crew *crew, struct hand *hand)
 {
     const struct cli *cli = crew->cli;

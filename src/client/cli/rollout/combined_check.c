@@ -1,7 +1,11 @@
 /* Checks whether planned changes break a schema that spans several keys, each of which holds one
- * field of a file. For each rule with a schema, this reads the stored fields, applies the changes
- * in memory, builds the file, and validates it. If the file is invalid, a second check without the
- * changes tells whether they are the cause. */
+ * field of a file. A *plan* is a list of puts and deletes that are not written yet. A *rule* of the
+ * cluster may attach a schema to a key prefix.
+ *
+ * For each such rule, this reads the stored fields, applies the changes in memory, builds the file,
+ * and validates it. If the file is invalid, a second check without the changes tells whether they
+ * are the cause.
+ */
 #include "client/cli/rollout/combined_check.h"
 
 #include "base/number.h"

@@ -11,9 +11,9 @@ bool whole_is_shared(struct cli *cli, const struct plan *changes, const char *pr
 
 enum whole_verdict { WHOLE_FITS, WHOLE_STAYS_BROKEN, WHOLE_BREAKS };
 
-/* Determines whether the stored keys fit their schemas after `changes`. Unless `earlier` is NULL,
- * it is assumed to be written first. Each call reads the rules and keys from the server. Returns 0
- * or a TIERKV_ code. Missing rights to read them are no error. */
+/* Determines whether the stored keys would fit their schemas after `changes`. `earlier` holds
+ * further changes that are assumed to be written first, or is NULL. Each call reads the schemas and
+ * keys from the server; missing rights to read them are no error. Returns 0 or a TIERKV_ code. */
 int whole_judge(struct cli *cli, const struct plan *earlier, const struct plan *changes,
                 enum whole_verdict *ret_verdict);
 

@@ -1,5 +1,8 @@
 /* Implements `tierkv rollout status`, `promote` and `abort`.
  *
+ * A rollout tries new values (the *candidate*) on some *hosts*, which are processes of `tierkv
+ * sync`, `render` or `exec`. *Promotion* writes these values to the real keys.
+ *
  * A rollout's *plan* is a JSON record in the cluster that lists the changed keys and selects the
  * hosts. The *driver* is the `tierkv import` or `tierkv put` process that runs the rollout. These
  * commands work on the stored plan, so they need no running driver. A running driver notices their
@@ -381,8 +384,8 @@ static void report_last_rollout(struct cli *cli, const char *prefix)
 }
 
 /* Reads the plan's key directly, and returns TIERKV_REFUSED if the user may not read it, or else 0.
- * A list cannot tell this: if the user may read some of the candidate keys, it silently omits the
- * plan. */
+ * The earlier request that listed the rollout's keys cannot reveal a missing right: if the user may
+ * read some of them, the server silently omits the others. */
 static int plan_right_check(struct cli *cli, const char *prefix)
 {
     char *key = stage_key(prefix);

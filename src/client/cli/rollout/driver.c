@@ -1,6 +1,9 @@
-/* Runs the steps of a staged rollout, and then promotes or aborts it. The rollout's *plan* is a
- * JSON record in the cluster, which tells the hosts whether to use the candidate values. Each round
- * does the following:
+/* The *driver* runs a staged rollout. Each *step* gives the new values (the *candidate*) to more
+ * hosts, which must stay healthy for the *bake time*. The other hosts use the real keys' values
+ * (the *base*). At the end the driver *promotes* the candidate, by writing it to the real keys.
+ *
+ * The rollout's *plan* is a JSON record in the cluster, which tells the hosts whether to use the
+ * candidate. Each round of the driver's loop does the following:
  *
  * - Renew the plan's lease, and check that the plan exists and that nobody has changed the real
  *   keys.
@@ -9,8 +12,8 @@
  * - After a passed step, begin the next step, or promote the candidate.
  *
  * A failed check or a signal aborts the rollout. The driver then waits for the hosts to return to
- * the base values. While the cluster is unavailable, the bake time and the step timeout are paused,
- * but the lease's TTL keeps running.
+ * the base. While the cluster is unavailable, the bake time and the step timeout are paused, but
+ * the lease's TTL keeps running.
  */
 #include "client/cli/rollout/driver.h"
 
@@ -185,7 +188,7 @@ static int abort_for(struct driver *driver, const char *cause)
     }
     if (cause != NULL) {
         driver_say(driver, "step %zu: ", driver->step + 1);
-        /* The cause is escaped, because it may contain another user's note. */
+        /* Escape control characters, because the cause may contain another user's --note text. */
         cli_write_line(driver->out, copy, strlen(copy), SIZE_MAX);
         driver_say(driver, "\n");
     }

@@ -1,11 +1,13 @@
 /* The *driver* is the part of `tierkv import` or `tierkv put` that runs a staged rollout, on the
- * main thread. start.c validates and starts the rollout, step.c evaluates the hosts' reports, and
- * driver.c runs the steps and then promotes or aborts.
+ * main thread. Each *step* gives the new values (the *candidate*) to more hosts, which must stay
+ * healthy for the *bake time*. start.c validates and starts the rollout, step.c evaluates the
+ * hosts' reports, and driver.c runs the steps and then promotes or aborts.
  *
  * The rollout's *plan* is a JSON record in the cluster that selects the hosts. A host uses the
- * candidate values if its rank is at most the plan's *threshold*, or if the plan names it.
+ * candidate if its *rank* (a number derived from its name) is at most the plan's *threshold*, or if
+ * the plan names it.
  *
- * Only the promotion writes the real keys. The plan and the candidate values are attached to a
+ * Only the final *promotion* writes the real keys. The plan and the candidate are attached to a
  * lease, so the rollout is aborted if the driver dies.
  */
 #ifndef TIERKV_CLIENT_CLI_ROLLOUT_DRIVER_H
@@ -24,7 +26,8 @@ struct driver {
     const struct plan *changes;
     char *prefix;
     char *subfolder; /* The deepest folder below `prefix` that contains all changed keys, or NULL */
-    /* This rollout must wait, because the rollout of another subfolder occupies the plan's key. */
+    /* This rollout must wait: a prefix has only one plan at a time, and a rollout for another
+     * subfolder is running. */
     bool is_queued;
     struct stage stage;
     struct fleet fleet;

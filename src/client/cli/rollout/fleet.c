@@ -1,4 +1,5 @@
-/* Builds the list of hosts that follow a key or prefix:
+/* Builds the list of hosts that follow a key or prefix. A *host* is a process of `tierkv sync`,
+ * `render` or `exec`, which sends a status *report* with its watch requests.
  *
  * 1. Ask any node for the names of the cluster's members.
  * 2. Ask each member for its watchers, in several parts if the list is long. A member that does not
@@ -21,8 +22,8 @@
  * others. */
 #define MEMBER_MS 1500
 #define PARTS_MAX 1024
-/* How long a host must be healthy again after a failed health check, if the plan has no bake time.
- */
+/* How long a host must be healthy again after a failed health check, if the rollout does not
+ * specify this time (--bake). */
 #define STEADY_MS 60000
 
 static int hosts_compare(const void *a, const void *b)
@@ -205,7 +206,9 @@ int fleet_look(struct fleet *fleet, const char *key, bool is_prefix)
     json_decref(root);
     for (size_t i = 0; i < fleet->n && status == 0; i++) {
         struct fleet_host gone = fleet->hosts[i];
-        /* reports_merge() takes the minimum of these fields, so any new report overrides them. */
+        /* Add a followed host's old report, in case no member lists the host any more.
+         * reports_merge() takes the minimum of these two fields, so any new report overrides them.
+         */
         gone.idle_ms = gone.read = UINT64_MAX;
         if (gone.notes.is_followed && !host_add(&fresh, &gone)) {
             status = TIERKV_NO_MEMORY;

@@ -32,7 +32,7 @@ struct fleet_host {
 /* The list of hosts. Initialise `client`, and zero the other fields. */
 struct fleet {
     struct tierkv_client *client;
-    struct fleet_host *hosts; /* Sorted by `name`, then by `run` */
+    struct fleet_host *hosts; /* Sorted by `name`, then by `run`, which identifies the process */
     size_t n, capacity;
     size_t n_others; /* Number of watchers that are not hosts */
     char silent[80]; /* Name of a member that did not respond; empty if all did */
@@ -61,8 +61,8 @@ static inline bool fleet_host_is_silent(const struct fleet_host *host)
 
 /* Returns the entry of `fleet` for the same process as `host`, or NULL if there is none. */
 const struct fleet_host *fleet_find(const struct fleet *fleet, const struct fleet_host *host);
-/* Whether the host is evidence that the plan's candidate works: the host runs the candidate, has
- * polled just now, and passes its --health check steadily. */
+/* Whether the host is evidence that the new values of the rollout `plan` work: the host uses these
+ * values, has polled just now, and passes its --health check steadily if it has one. */
 bool fleet_host_vouches(const struct fleet_host *host, const json_t *plan);
 /* Whether a changed key is still untested: the key would affect the output of some host, but
  * affects no host for which fleet_host_vouches() is true. */

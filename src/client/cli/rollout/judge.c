@@ -1,10 +1,12 @@
-/* Decides whether a step of a rollout has passed. Each call of judge_look(), a "look", does this:
+/* Decides whether a step of a rollout has passed. A step gives the new values (the "candidate") to
+ * a share of the hosts. Hosts are ordered by a "rank" derived from their names, and those up to the
+ * "threshold" rank take the candidate. Each call of judge_look(), a "look", does this:
  *
  * 1. Update the state of each host from its latest report, and detect faults.
  * 2. Compute the step's number of "places": how many hosts should run the candidate.
  * 3. Fill free places with further hosts, in the order of their ranks.
- * 4. Count the "witnesses": hosts whose output the candidate has changed, and that stayed healthy
- *    for the whole bake time.
+ * 4. Count the "witnesses": hosts whose output (files or environment) the candidate has changed,
+ *    and that stayed healthy for the whole "bake time" (--bake).
  * 5. With enough witnesses, check that each changed key is "proven": it affects the output of a
  *    witness. Pick further hosts for the keys that are not.
  *
@@ -83,7 +85,8 @@ static enum judge_effect effect_of(const struct look *look, const struct judge_h
 
 /* Whether a host that exited while unhealthy may simply have been shut down. A shutdown looks the
  * same as a candidate that stops its host. So the exit is not a fault, and another host takes over.
- * A step allows this once for each place, and once more. */
+ * A step excuses at most N + 1 such exits, where N is the most places that were occupied at once.
+ */
 static bool may_have_shut_down(const struct look *look, const struct judge_host *host)
 {
     const struct judge *judge = look->judge;
@@ -179,8 +182,8 @@ static enum judge_fault host_judge(const struct look *look, struct judge_host *h
                           : report->has_previewed || host->keys == 0 ? ~report->hidden
                                                                      : host->keys;
     if ((keys & ~host->keys) != 0) {
-        /* Restart the bake if further changed keys now affect the host, because a key that overrode
-         * them has gone. */
+        /* Restart the bake time if more of the changed keys affect the host now. This happens when
+         * a key that overrode them on this host is deleted. */
         host->is_witness = false;
         host->baked_ms = 0;
     }

@@ -1,10 +1,11 @@
-/* Chooses the hosts of a rollout's steps, and decides whether a step has passed. The functions use
- * no clock, no I/O and no allocation.
+/* Chooses the hosts of a rollout's steps, and decides whether a step has passed. Each step gives
+ * the new values (the "candidate") to more hosts. The functions use no clock, no I/O and no
+ * allocation.
  *
- * A "witness" is a host whose output the candidate has changed, and that then stayed healthy for
- * the whole bake time without a break. A step passes when it has enough witnesses. Each changed key
- * that affects any host must also affect a witness. A step never passes on missing reports, and
- * every wait has a timeout.
+ * A "witness" is a host whose output (files or environment) the candidate has changed, and that
+ * then stayed healthy for the whole "bake time" (--bake) without a break. A step passes when it has
+ * enough witnesses. Each changed key that affects any host must also affect a witness. A step never
+ * passes on missing reports, and every wait has a timeout.
  *
  * A "preview" is a host's advance report of how the candidate would change its output.
  */
@@ -68,7 +69,9 @@ struct judge_host {
     /* The host failed a health check and has not completed a bake time since, or it exited without
      * a last check. */
     bool is_suspect;
-    bool is_awaited; /* The host was chosen before the step had enough witnesses */
+    /* The host was chosen before the step had enough witnesses, so the step waits for it to become
+     * healthy. */
+    bool is_awaited;
     /* The host was chosen by name, to test a key that affects no other chosen host. */
     bool is_picked;
     uint64_t keys; /* Bit mask of the changed keys that affect the host's output */

@@ -89,8 +89,9 @@ static int rival_add(struct rivals *rivals, const char *prefix)
     return stage_read(rivals->cli->client, prefix, &rival->stage);
 }
 
-/* Lists STAGE_FOLDER, and reads each rollout plan in it. The key of a plan has a lease and, like a
- * folder, ends with a punctuation character. */
+/* Lists STAGE_FOLDER, and reads each running rollout's JSON description (its "plan") from there.
+ * The key of such a description has a lease, and ends with a punctuation character such as a slash.
+ */
 int rivals_read(struct rivals *rivals)
 {
     const size_t skip = strlen(STAGE_FOLDER);
@@ -187,9 +188,9 @@ int rivals_judge(const struct rivals *rivals, const struct rival *rival, const s
     if (status == 0) {
         status = whole_judge(rivals->cli, plan, &candidate, &verdict);
     }
-    /* Check that the rival still runs: the verdict is valid only if the stored keys did not yet
-     * contain its change. A rival that still has its plan but has lost candidate values is
-     * harmless. */
+    /* Check that the rival still runs. If it has written its change meanwhile, the schema check has
+     * read keys that already contain that change, and is invalid. A running rival whose new values
+     * were deleted (TIERKV_CHANGED above) is harmless. */
     if (status == 0 || status == TIERKV_CHANGED) {
         status = stage_read(rivals->cli->client, rival->prefix, &present);
         if (status == 0 && present.lease != rival->stage.lease) {
@@ -274,8 +275,8 @@ static void abort_remaining_rivals(struct rivals *rivals, const struct plan *pla
     }
 }
 
-/* Takes the exit code of a write or dry run. Returns RIVALS_AGAIN if the promotion of a rival may
- * have made it fail, and otherwise `code`. */
+/* Takes the exit code of a write or dry run. Returns RIVALS_AGAIN if it may have failed because a
+ * rival has finished and written one of the same keys. Otherwise returns `code`. */
 static int conflict_check(const struct rivals *rivals, const struct plan *plan, int code)
 {
     if (code != CLI_NO && code != CLI_REFUSED) {

@@ -1,10 +1,10 @@
-/* Aborts the running rollouts that conflict with an import or rollback, so that the last import
- * wins. A "rival" is a rollout that would undo the command's change, or break a schema together
- * with it.
+/* Aborts the running rollouts that conflict with an import or rollback (the "command"), so that the
+ * last import wins. A "rival" is a rollout that would undo the command's change, or break a schema
+ * together with it. A parameter `plan` holds the puts and deletes that the command wants to write.
  *
  * The command reads the rollouts before it compares the keys. It then aborts a rival on the
- * condition that the rival's plan still exists. A promotion has the same condition. So either the
- * rival is never promoted, or the command learns that it must compare again.
+ * condition that the rival still runs. The rival's final write of its keys has the same condition.
+ * So either that write never happens, or the command learns that it must compare again.
  *
  * A rollout that exists at a command's first rivals_read() counts as earlier than the command.
  * Clocks decide the order only if two imports start together, so that neither sees the other.
@@ -27,7 +27,9 @@ struct scope {
     const struct tierkv_row *rows; /* The keys of the scope, sorted */
     size_t n;
     const char *prefix; /* If not NULL, all keys with this prefix are in the scope too */
-    const char *into;   /* An import's target prefix, with or without --delete; may be NULL */
+    /* The prefix that an import writes to (--into), or NULL. Unlike `prefix`, it adds no keys to
+     * the scope. */
+    const char *into;
 };
 
 struct rival {

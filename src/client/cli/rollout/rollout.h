@@ -1,5 +1,7 @@
-/* Publishes a change to hosts: either in stages, or at once followed by a wait until the hosts have
- * applied it. Functions return an exit code, and print their errors. */
+/* Publishes a change of keys to the *hosts*, which are processes of `tierkv sync`, `render` or
+ * `exec`: either in stages (a *rollout*), or at once followed by a wait until the hosts have
+ * applied it. A `plan` holds the change's puts and deletes. Functions return an exit code, and
+ * print their errors. */
 #ifndef TIERKV_CLIENT_CLI_ROLLOUT_ROLLOUT_H
 #define TIERKV_CLIENT_CLI_ROLLOUT_ROLLOUT_H
 
@@ -13,12 +15,14 @@ struct rollout_share {
     bool is_percent;
 };
 
-/* The state of the cluster that a command read before it compared the keys. It serves to detect
- * concurrent changes. */
+/* The state of the cluster that a command read before it compared its input with the stored keys.
+ * It serves to detect concurrent changes. */
 struct rollout_outset {
     struct rivals rivals;
-    uint64_t digest; /* scope_digest() of `rivals.scope`; set only for a staged rollout */
-    bool is_import;  /* False for `tierkv put`, which aborts no other rollout */
+    /* A hash of the revisions of the keys that the command covers (`rivals.scope`); set only for a
+     * staged rollout. */
+    uint64_t digest;
+    bool is_import; /* False for `tierkv put`, which aborts no other rollout */
 };
 
 struct rollout_options {
@@ -47,8 +51,9 @@ int rollout_write(const struct plan *plan, struct rollout_outset *outset, const 
 /* Runs rollout_write() for the one key of `tierkv put`, and prints the result. Unless `present` is
  * NULL, the key must have that revision. */
 int rollout_put(struct cli *cli, struct tierkv_operation operation, const uint64_t *present);
-/* Prints the result as changes_report() does. If the change is only held on the hosts of --hosts,
- * prints {"held":true} with --json, and otherwise nothing. */
+/* Prints the command's result with changes_report(). With --hosts, only the named hosts get the
+ * change, and the real keys are not written yet. The output is then {"held":true} with --json, and
+ * otherwise nothing. */
 int rollout_report(const struct changes *changes);
 
 /* Parts of rollout_write(): rollout_drive() runs a staged rollout, and rollout_wait() implements

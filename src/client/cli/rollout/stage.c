@@ -1,6 +1,10 @@
-/* Reads and writes the keys that store a rollout below STAGE_FOLDER: its plan and its candidate
- * values. Start, update, abort and promotion each use one conditional transaction. stage.h
- * describes the format. */
+/* Reads and writes the keys that store a rollout below STAGE_FOLDER. One key holds the *plan*, a
+ * JSON record that lists the changes and selects the hosts (see stage.h). The other keys hold the
+ * new values, the *candidates*. *Promotion* writes these values to the real keys. Start, update,
+ * abort and promotion each use one conditional transaction.
+ *
+ * The type struct plan is unrelated to the JSON plan: it is a list of conditional puts and deletes.
+ */
 #include "client/cli/rollout/stage.h"
 
 #include "client/cli/identity.h"
@@ -279,9 +283,9 @@ int stage_abort(struct tierkv_client *client, const char *prefix, const struct s
 /* Refuses a promotion if the change breaks a schema together with the keys written since the
  * rollout began.
  *
- * A put may start a rollout although the fields together violate their schema. So the check is
- * skipped if the plan has "fits":false. Plans of release 0.5 lack "fits", and are refused only if
- * the schema holds without the change.
+ * `tierkv put` may start a rollout although the keys together already violate their schema. The
+ * plan then has "fits":false, and the check is skipped. Plans of release 0.5 lack "fits", and are
+ * refused only if the schema holds without the change.
  */
 static int recheck_schema(struct cli *cli, const struct stage *stage, const struct plan *changes)
 {

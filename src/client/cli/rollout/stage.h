@@ -55,16 +55,18 @@ bool stage_is_denied(const struct tierkv_client *client);
 void stage_rank(const char *id, const char *host, char ret_rank[static STAGE_RANK_BYTES]);
 bool stage_selects(const json_t *plan, const char *host);
 
-/* Reads the candidates, and adds the operations on the real keys to `changes`, each conditional on
- * its base revision. `changes` must be empty and have `copies_values` set. Returns TIERKV_CHANGED
- * if a candidate is missing because the rollout has ended. */
+/* Reads the candidates (the rollout's new values), and fills `changes` with the puts and deletes of
+ * the real keys. Each is conditional on the key's "base" revision in the plan. `changes` must be
+ * empty and have `copies_values` set. Returns TIERKV_CHANGED if a candidate is missing because the
+ * rollout has ended. */
 int stage_changes(struct cli *cli, const char *prefix, const struct stage *stage,
                   struct plan *changes);
 /* Writes the plan and the candidates, on the condition that none of their keys exists and all real
  * keys have their base revisions. `options` is passed to call_txn(). */
 int stage_begin(struct tierkv_client *client, const char *prefix, struct stage *stage,
                 const struct plan *changes, unsigned options);
-/* Writes stage->plan, unless its key has changed. */
+/* Writes stage->plan to the cluster. Returns TIERKV_CHANGED if the plan's key no longer has
+ * stage->revision. */
 int stage_update(struct tierkv_client *client, const char *prefix, struct stage *stage);
 /* Aborts a rollout: deletes the plan, and then revokes its lease. Returns TIERKV_CHANGED if the
  * plan was already gone, so the rollout may have been promoted.

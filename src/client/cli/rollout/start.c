@@ -1,4 +1,6 @@
-/* Starts a rollout:
+/* Starts a rollout, which tries new values (the "candidates") on more and more hosts before it
+ * writes the real keys. Its "plan" is a JSON record in the cluster that lists the changes and
+ * selects the hosts.
  *
  * 1. Abort the "rivals": earlier rollouts that conflict with this change.
  * 2. Find the prefix that the hosts follow, check the change, and build the plan.
@@ -6,13 +8,13 @@
  *    another rollout.
  * 4. Check the hosts and --gate, and check again for concurrent changes. A failure here deletes the
  *    plan.
- * 5. Run the steps (driver.c).
+ * 5. Run the rollout's steps, each of which selects more hosts (driver.c).
  *
  * The plan is stored before the slow checks, because a later import can abort only a rollout that
  * has a plan. Until the checks pass, the plan is at step 0, which selects no host.
  *
  * With --hosts there are no steps. The hosts are then checked before the plan is stored, and the
- * command returns while they keep the candidate.
+ * command exits while they keep the candidates.
  */
 #include "base/number.h"
 #include "base/text.h"
@@ -469,7 +471,8 @@ static int precedence_check(struct driver *driver, uint64_t revision)
     if (code != CLI_OK) {
         return code;
     }
-    /* Check the revisions of the changed keys too, because the digest of a put covers no keys. */
+    /* The digest is a hash of the revisions of an import's keys. For `tierkv put` it covers no key,
+     * so also check the changed keys' revisions with a dry run. */
     if (digest != outset->digest ||
         call_txn(driver->cli->client, driver->changes->conditions, driver->changes->n, NULL, 0,
                  CALL_DRY, NULL) == TIERKV_CHANGED) {
@@ -492,9 +495,9 @@ static int hosts_prepare(struct driver *driver)
     return hosts_print(driver);
 }
 
-/* Records in the plan whether the changed fields fit their schema, and whether the values are whole
- * files. stage_promote() needs both. An import has already checked the fields together, but a put
- * has not. */
+/* Records two facts in the plan, which stage_promote() needs: whether the keys together fit their
+ * schema after the change, and whether the values are whole files. The schema may be violated here,
+ * because `tierkv put`, unlike an import, checks only its one key. */
 static int record_schema_fit(struct driver *driver)
 {
     enum whole_verdict verdict;

@@ -1,6 +1,7 @@
-/* Connects a running rollout (driver.h) with the decision logic in judge.c. Passes on the hosts'
- * reports, writes the chosen hosts into the plan in memory, and prints the hosts' faults. Sends no
- * requests. */
+/* Connects a running rollout (driver.h) with the *judge* (judge.c), which chooses the hosts that
+ * get the new values and decides whether a step has passed. Passes the hosts' status reports to the
+ * judge, and prints the hosts' faults. Writes the chosen hosts into the *plan*, the rollout's JSON
+ * record, but only in memory. Sends no requests. */
 #include "base/number.h"
 #include "client/cli/rollout/driver.h"
 #include "client/library/row.h"
@@ -126,9 +127,10 @@ static int ranks_compare(const void *a, const void *b)
            ((*first)->report.rank < (*second)->report.rank);
 }
 
-/* Adds the hosts that the judge has picked by name to the plan, and updates the plan's flag
- * "untested". If the flag changes, the verdict becomes JUDGE_WAIT for one round, so that the plan
- * is stored before the step ends. Returns false if out of memory. */
+/* Adds the hosts that the judge has picked by name to the plan. When a step passes, also updates
+ * the plan's flag "untested", which says that no host has tested the change. If the flag changes,
+ * the verdict becomes JUDGE_WAIT for one round, so that the plan is stored before the step ends.
+ * Returns false if out of memory. */
 static bool plan_annotate(struct driver *driver)
 {
     json_t *plan = driver->stage.plan;

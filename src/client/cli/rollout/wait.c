@@ -1,6 +1,7 @@
-/* Implements --wait: lists the hosts that follow the changed keys, writes the change at once, and
- * polls until these hosts have applied it. Nothing is written if no host follows the keys. If a
- * host fails or the timeout passes, the change stays written, and the result is CLI_NO. */
+/* Implements --wait: lists the *hosts* (processes of `tierkv sync`, `render` or `exec`) that follow
+ * the changed keys, writes the change at once, and polls until these hosts have applied it. Nothing
+ * is written if no host follows the keys. If a host fails or the timeout passes, the change stays
+ * written, and the result is CLI_NO. */
 #include "base/progress.h"
 #include "client/cli/rollout/fleet.h"
 #include "client/cli/rollout/rollout.h"
@@ -100,8 +101,9 @@ static int verdict_print(struct fleet *fleet, uint64_t revision)
     return n_others == 0 && n_done > 0 ? CLI_OK : CLI_NO;
 }
 
-/* Marks the hosts that still have an aborted candidate. An abort changes no real key, so their
- * revisions do not show it. */
+/* Sets `is_returning` for the hosts that still use the trial values of a rollout that this command
+ * has aborted. An abort changes none of the followed keys, so a host's revision does not show
+ * whether it has switched back. */
 static void returning_mark(struct fleet *fleet, const struct rivals *rivals)
 {
     for (struct fleet_host *host = fleet->hosts; host < fleet->hosts + fleet->n; host++) {

@@ -1,13 +1,15 @@
-/* Checks an import against the rules' schemas before anything is written. An import splits a file
- * into one key for each field, and the server checks only one key at a time. So for each rule that
- * applies, this code:
+/* Checks an import against the cluster's *rules* before anything is written. A rule may demand a
+ * format and a schema for the keys with a given prefix and suffix. An import splits a file into one
+ * key for each field, and the server checks only one key at a time. So for each rule that applies,
+ * this code:
  *
  * 1. Collects the imported fields, and the stored fields that the import leaves in place.
  * 2. Builds from them the file that `tierkv render` would write.
  * 3. Validates that file against the schema.
  *
- * A violation or a lost value stops the import. If the user may not read the stored fields, or they
- * cannot be combined into a file, there is only a warning.
+ * A violation stops the import, and so does a stored field whose value the cluster has lost. If the
+ * user may not read the stored fields, or they cannot be combined into a file, there is only a
+ * warning.
  */
 #include "client/cli/rules/document.h"
 

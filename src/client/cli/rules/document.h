@@ -1,6 +1,7 @@
-/* Checks an imported file as a whole against the rules. An import splits a JSON, YAML, .properties
- * or .env file into keys, and the server checks each key alone. So the server cannot detect errors
- * such as a missing required field. */
+/* Checks an imported file (a *document*) as a whole against the cluster's *rules*, which may demand
+ * a format and a schema for the keys under a prefix. An import splits a JSON, YAML, .properties or
+ * .env file into one key for each *field*, and the server checks each key alone. So the server
+ * cannot detect errors such as a missing required field. */
 #ifndef TIERKV_CLIENT_CLI_RULES_DOCUMENT_H
 #define TIERKV_CLIENT_CLI_RULES_DOCUMENT_H
 

@@ -1,5 +1,6 @@
-/* Checks that a plan which is written in several transactions, its "steps", stays within the
- * quotas. For each rule with a quota:
+/* Checks that a "plan" (a list of puts and deletes) stays within the quotas when it is written in
+ * several transactions, its "steps". The cluster's rules define the quotas, each for a key prefix.
+ * For each rule with a quota:
  *
  * 1. List the stored keys, and compute how much each change adds to or takes from the usage.
  * 2. Add these amounts to the current usage, step by step, and check the limits after each step.
@@ -75,8 +76,9 @@ static bool exceeds(const struct tally *tally, const char *limit, int64_t before
     return true;
 }
 
-/* Groups the operations for which plan_round() returns `round` into transactions, and adds their
- * `growths` to the usage. Returns false if a transaction exceeds the quota. */
+/* The plan is written in two passes, and plan_round() assigns each operation to one of them. This
+ * groups the operations of pass `round` into transactions, and adds their `growths` to the usage.
+ * Returns false if a transaction exceeds the quota. */
 static bool round_fits(const struct plan *plan, int round, const struct amount *growths,
                        struct tally *tally)
 {

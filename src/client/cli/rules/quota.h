@@ -1,5 +1,6 @@
-/* Checks a plan that is written in several transactions ("steps") against the rules' quotas. The
- * server checks the dry run of each step alone, so the client must add them up. */
+/* Checks a list of puts and deletes (a "plan") that is written in several transactions ("steps")
+ * against the cluster's quotas. The server checks the dry run of each step alone, so the client
+ * must add up the steps' sizes. */
 #ifndef TIERKV_CLIENT_CLI_RULES_QUOTA_H
 #define TIERKV_CLIENT_CLI_RULES_QUOTA_H
 

@@ -1,5 +1,7 @@
 /* Fetches and caches the cluster's rules, matches keys against them, and converts them for the
- * format checks of base/form/rule.h. */
+ * format checks of base/form/rule.h. A *rule* sets a format, schema, quota or secrecy for the keys
+ * with a given prefix and suffix. A key's *kind* says whether its value is a whole *file*, or one
+ * *field* of a file that was split into keys. */
 #include "client/cli/rules/rulebook.h"
 
 #include "base/text.h"

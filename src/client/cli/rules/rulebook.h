@@ -1,6 +1,11 @@
-/* Gives commands access to the cluster's rules, as far as the user may see them. A rule is a JSON
- * object as in the response of GET /rules. A command fetches the rules once, when it first needs
- * them. A node older than release 0.4 has no rules. */
+/* Gives commands access to the cluster's rules, as far as the user may see them. A *rule* sets a
+ * format, schema, quota or secrecy for the keys with a given prefix and suffix. Here it is a JSON
+ * object as in the response of GET /rules. A key may hold a whole file, or one *field* of a file
+ * that was split into keys.
+ *
+ * A command fetches the rules once, when it first needs them. A node older than release 0.4 has no
+ * rules.
+ */
 #ifndef TIERKV_CLIENT_CLI_RULES_RULEBOOK_H
 #define TIERKV_CLIENT_CLI_RULES_RULEBOOK_H
 

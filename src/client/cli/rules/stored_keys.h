@@ -1,4 +1,5 @@
-/* Checks the keys that are already stored against a rule that is about to be set. */
+/* Checks the keys that are already stored against a rule that is about to be set. A rule may demand
+ * a format, a schema and a quota for the keys under a prefix. */
 #ifndef TIERKV_CLIENT_CLI_RULES_STORED_KEYS_H
 #define TIERKV_CLIENT_CLI_RULES_STORED_KEYS_H
 
