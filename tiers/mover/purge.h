@@ -17,7 +17,9 @@ struct mover;
  * purged keys. */
 enum purge_phase {
     PURGE_IDLE,
-    PURGE_FLUSH,       /* Flush, so that the warm tier knows which versions are dead */
+    /* Make all earlier changes durable in the warm tier, so that it knows which versions were
+     * replaced or deleted. */
+    PURGE_FLUSH,
     PURGE_KEPT,        /* Wait for the removal of the erased versions kept for the history */
     PURGE_SAMPLE_KEYS, /* Identify the tainted dictionaries, and stop compressing with them */
     PURGE_SWEEP,       /* Rewrite the current warm values that need a tainted dictionary */

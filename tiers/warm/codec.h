@@ -36,7 +36,8 @@ struct warm_encoder {
     struct ZSTD_CCtx_s *context;
     struct warm_buffer frame;
     struct cold_samples *samples; /* NULL: no samples are being gathered */
-    /* Bytes of values offered as samples since the opening or the last training. */
+    /* Bytes of values offered as samples, taken or not, since the encoder's first use or its last
+     * training. */
     uint64_t passed_bytes;
     unsigned failed_trainings;
 };

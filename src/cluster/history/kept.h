@@ -24,7 +24,8 @@ struct kept_fetch {
     uint64_t due_ms;  /* When the next step is due */
     uint64_t fetched; /* The files have all versions that were replaced up to this revision */
     uint64_t hurry_upto, hurry_until_ms;
-    /* Since when every round has met a missing segment; 0: the last round has not. */
+    /* Since this time, every round has listed a version whose file in the cold tier is missing. 0
+     * if the last round listed no such version. */
     uint64_t missing_since_ms;
     /* Clients' cold reads so far, and when that count last grew. */
     uint64_t cold_reads, cold_read_ms;

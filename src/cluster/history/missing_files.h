@@ -29,9 +29,9 @@
 
 /* Marks the volumes that the inventory's row lists but that are missing. */
 int missing_files_mark(const char *directory, const struct inventory_row *row);
-/* Takes back or deletes returned files, marks gaps, and moves the volumes before a gap into closed
- * periods. Call it before each opening. The caller cannot repeat the erasures up to the serial
- * `forgotten`. */
+/* Takes back or deletes missing files that have reappeared, marks gaps, and moves the volumes
+ * before a gap into closed periods. Call it before opening the history. Erasures with serials up to
+ * `forgotten` are no longer known, so a file that has missed one is deleted. */
 int missing_files_reconcile(const char *directory, uint8_t command_type, uint64_t forgotten);
 /* Invalidates the marks, so that no file that is missing now is ever taken back. For a history that
  * starts over; its files may be open. */

@@ -54,7 +54,7 @@ struct period {
     uint64_t page_ms; /* PERIOD_PAGE_MS: a page that has taken this long is cut short */
     size_t page_keys; /* The most keys in a page, once a page was too slow; 0: no limit */
 
-    /* The owner sets the next two fields in the present period. */
+    /* upkeep.c sets the next two fields, only in the period that receives new entries. */
     struct tiers *tiers;   /* The engine, which may keep replaced versions; or NULL */
     uint64_t engine_bytes; /* The size of the versions that the engine keeps */
 

@@ -18,8 +18,8 @@ struct prefixes {
     uint64_t halved_ms;
 };
 
-/* Adds `bytes` to each prefix of the key, and returns prefixes_quiet_level for `bytes_max`. All
- * counters are halved after each `half_life_ms`. */
+/* Adds `bytes` to each prefix of the key, and returns prefixes_quiet_level for `bytes_max`. First
+ * halves all counters once, if the last halving is more than `half_life_ms` ago. */
 unsigned prefixes_add(struct prefixes *prefixes, const void *key, size_t key_len, uint64_t bytes,
                       uint64_t now_ms, uint64_t half_life_ms, uint64_t bytes_max);
 /* Returns the level of the key's shortest prefix whose counter is at most `bytes_max`, or

@@ -18,8 +18,8 @@
 #include "core/kv/step.h"
 
 /* Masks of rights; the caller needs only one right of a mask. A caller with LEASE_RIGHTS on some
- * key may create leases. A caller with LEASE_RIGHTS_TO_LOOK on some key may read a lease by its id.
- */
+ * key may create leases. To read a lease by its id, a caller needs LEASE_RIGHTS_TO_LOOK on some key
+ * in etcd's and Consul's APIs, and LEASE_RIGHTS in the native API. */
 #define LEASE_RIGHTS         (RIGHT_WRITE | RIGHT_LOCK)
 #define LEASE_RIGHTS_TO_LOOK (RIGHT_READ | LEASE_RIGHTS)
 #define LEASE_ALL_KEYS       scope_keys("", 0, "", 0)

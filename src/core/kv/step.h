@@ -40,8 +40,9 @@ enum kv_error {
     KV_TIERS,          /* A read from the storage engine has failed; call->cause is a TIERS_ code */
     KV_OTHER,          /* An API's own step has failed; call->cause is that API's code */
     KV_UNKNOWN_CALLER, /* The caller's credentials are missing or no longer valid */
-    KV_DENIED,         /* The caller lacks the rights in call->rights_lacked */
-    KV_LEASE_DENIED,   /* The caller may not use the lease; see lease_rule.h */
+    /* Access is denied. If a check of rights has failed, call->rights_lacked names them. */
+    KV_DENIED,
+    KV_LEASE_DENIED, /* The caller may not use the lease; see lease_rule.h */
     /* The history no longer has the revision. If call->oldest is not 0, it is the oldest revision
      * available. call->cause may give a reason. */
     KV_COMPACTED,

@@ -81,8 +81,9 @@ struct kv_txn {
     /* Fields that the plan's `decide` callback sets. */
     bool is_undecided;
     bool writes; /* The transaction changes keys, and so needs a command */
-    /* If a guard fails, end with KV_REFUSED instead of retrying. A refused change always ends the
-     * call that way. */
+    /* If the state machine refuses the command, end with KV_REFUSED instead of retrying. Without
+     * this flag, a failed guard is retried, and so is a refused change if the request has an id. A
+     * missing lease is never retried. */
     bool is_final;
     /* The command has only puts and deletes without options, so release 0.1 can apply it. */
     bool is_plain;

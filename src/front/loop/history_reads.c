@@ -27,7 +27,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The result of one query is limited to 1/256 of the memory budget, clamped to this range. */
+/* The target size of one query's result is 1/256 of the memory budget, clamped to this range. The
+ * result may be larger: it includes the whole revision that reaches this size. */
 #define READ_BYTES_MIN (64u << 10)
 #define READ_BYTES_MAX (1u << 20)
 /* The most concurrent queries for previous versions. Further queries wait. */

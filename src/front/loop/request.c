@@ -14,7 +14,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* A read-index operation, and the reads that wait for it. */
+/* The consistent reads that wait for one REPLICA_READ_INDEX operation, which completes once a local
+ * read is linearizable. */
 struct read_batch {
     struct request *requests;
 };

@@ -221,7 +221,7 @@ void room_leave(struct room *room)
     room->is_granted = room->has_share = false;
 }
 
-/* ---- The loop ---- */
+/* ---- Serving the queues; setup and shutdown ---- */
 
 static void room_refuse(struct room *room)
 {

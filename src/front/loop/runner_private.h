@@ -50,7 +50,8 @@ static inline struct range_keys span_keys(struct kv_bytes from, struct kv_bytes 
 /* Moves the runner to the end of `queue`. */
 void runner_queue(struct runner *runner, h2o_linklist_t *queue);
 
-/* Cancels the page read of an abandoned call, and releases its turn at the cold disk. */
+/* Cancels the call's page read, if any, and releases its turn at the cold disk. Called when the
+ * runner closes, or when its request is already answered or has lost its client. */
 void runner_reading_end(struct runner *runner);
 
 /* Requests a turn at the cold disk, after a page read has returned TIERS_PENDING. When the turn

@@ -58,7 +58,8 @@ ALWAYS_INLINE bool tierkv_convert(struct fields *fields, struct text line,
         !hex_parse(at[KEY].bytes + 8, &low) || at[OP].length != 1) {
         return false;
     }
-    /* Hash the key again. The server samples by its hash, so some bits may be equal in all keys. */
+    /* The key column holds the server's 64-bit hash of the key. Hash that number to get
+     * key_hash. */
     *record = (struct trace_record){.key_hash = hash_of_number(high << 32 | low),
                                     .size = 1,
                                     .op = at[OP].bytes[0],

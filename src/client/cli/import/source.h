@@ -44,7 +44,9 @@ struct source {
     uint64_t id;       /* Identifies the store. Known after the first source_next() */
     uint64_t revision; /* The keys and changes delivered so far form the state at this revision */
     uint64_t head;     /* The latest revision that the source is known to have */
-    bool omits_values; /* Scans of the source and of the target may leave out the values */
+    /* Only keys are needed: scans of this source, and of the store that it is copied into, may omit
+     * the values. */
+    bool omits_values;
     bool attached; /* source_follow() is connected to the store, so changes arrive as they happen */
     /* The source is unreachable, and the user has passed --source-gone. No more requests are sent,
      * and later changes may be missing. */

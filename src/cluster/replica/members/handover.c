@@ -104,8 +104,8 @@ raft_id handover_to_healthy(struct replica *replica)
 int handover_step(struct replica *replica, struct change *change, const char *name)
 {
     const struct driver *driver = &replica->driver;
-    /* The handover is done once another node is known to lead. If it was part of a change that
-     * needs the leader, change.c ends that change. */
+    /* The handover is done once another node is known to lead. If this node handed over in order to
+     * be removed, change.c sends the requester to the new leader. */
     if (!driver_is_leader(driver) && replica_not_leader_status(replica) == REPLICA_NOT_LEADER) {
         return 0;
     }

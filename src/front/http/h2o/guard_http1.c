@@ -15,7 +15,8 @@
 #include <string.h>
 #include <sys/types.h>
 
-/* Limit for the bytes of one chunked body that are neither data nor chunk lengths. */
+/* Limit for the chunk extensions and trailer lines of one body, in total. The first byte and the
+ * line end of each do not count. */
 #define EXTRA_BYTES_MAX 16384
 #define DIGITS_MAX      16
 
