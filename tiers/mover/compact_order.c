@@ -383,6 +383,7 @@ bool mover_order_step(struct mover *mover)
             return true;
         }
     }
+    assert(order->pass != NULL);
     steps[order->pass->stage](mover, order->pass);
     const uint64_t now_ms = engine_now_ms(tiers);
     const uint64_t factor = order->is_asked ? cold_is_in_demand(tiers->cold) : REST_FACTOR;

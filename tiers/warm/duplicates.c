@@ -132,7 +132,9 @@ static int row_copy(struct warm_write *write, enum warm_tree tree, const MDB_val
     if (bytes == NULL) {
         return TIERS_NO_MEMORY;
     }
-    *ret_copy = warm_val(memcpy(bytes, row.mv_data, row.mv_size), row.mv_size);
+    memcpy(bytes, row.mv_data, row.mv_size);
+    ret_copy->mv_data = bytes;
+    ret_copy->mv_size = row.mv_size;
     return 0;
 }
 
