@@ -23,6 +23,7 @@
 #include "mover/private.h"
 #include "tiers/repair.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
