@@ -96,7 +96,7 @@ struct path {
 
 static int path_find(const struct warm_long_keys *keys, const MDB_val *key, struct path *ret_path)
 {
-    /* cppcheck-suppress ctuuninitvar ; only its address is taken */
+    ret_path->n = 0;
     struct warm_long_row *row = ret_path->rows;
     int rc = 0;
     warm_long_row_first(keys->space, key, row);

@@ -189,7 +189,7 @@ void line_advance_to(struct parser *parser, const char *at);
 ALWAYS_INLINE bool fields_split(struct text line, char separator, struct fields *ret_fields)
 {
     const char *start = line.bytes;
-    /* cppcheck-suppress ctuuninitvar ; only its address is taken */
+    ret_fields->n = 0;
     struct text *field = ret_fields->at;
     unsigned odd = 0;
 
