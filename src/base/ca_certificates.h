@@ -1,5 +1,5 @@
-/* Finds this system's CA certificates. A bundled libcurl cannot: it knows only the path on the
- * system where it was built. */
+/* Finds this system's CA certificates at run time. A libcurl that is shipped with the program
+ * cannot find them itself, because it knows only their path on the system where it was built. */
 #ifndef TIERKV_BASE_CA_CERTIFICATES_H
 #define TIERKV_BASE_CA_CERTIFICATES_H
 

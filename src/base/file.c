@@ -167,8 +167,9 @@ int file_explain(const char *action, const char *path, char *error_text, size_t 
 
 /* ---- Reading, writing and resizing ---- */
 
-/* Returns whether a failed read or write should be retried because of EINTR. For a stream the
- * retries are unlimited, because any number of signals may arrive while a pipe blocks. */
+/* Returns whether a failed read or write should be retried because of EINTR. If `offset` is
+ * FILE_STREAM, the file may be a pipe. The retries are then unlimited, because any number of
+ * signals may arrive while a pipe blocks. */
 static bool transfer_interrupted(uint64_t offset, unsigned *tries)
 {
     if (offset == FILE_STREAM) {

@@ -155,7 +155,9 @@ void thread_stop_or_leave(struct thread *thread, uint64_t ms)
     }
     const bool is_left = thread->left = !thread->ended;
     thread_unlock(thread);
-    if (is_left) { /* The thread may already have freed the struct, so use the saved `id`. */
+    if (is_left) {
+        /* The thread did not end in time, and will call `release` itself. That may already have
+         * freed *thread, so use the local copy `id`. */
         pthread_detach(id);
         return;
     }

@@ -58,7 +58,7 @@ static void etag_add(h2o_req_t *req, uint64_t version)
     respond_header(req, &H2O_TOKEN_ETAG->buf, text, (size_t)n);
 }
 
-/* ---- Reading ---- */
+/* ---- Listing the rules, and reading one rule ---- */
 
 static bool may_use(h2o_req_t *req, struct loop *loop, const char *prefix, size_t n)
 {
@@ -68,9 +68,10 @@ static bool may_use(h2o_req_t *req, struct loop *loop, const char *prefix, size_
                           &scope);
 }
 
-/* Whether the caller may see the rule: the caller must be allowed to read or write some key with
- * the rule's prefix. A rule that marks keys as secret also covers .rollout/PREFIX, where a gradual
- * rollout stores their new values. So a right on those keys is enough too. */
+/* Whether the client may see the rule: the client must be allowed to read or write some key with
+ * the rule's prefix. A rule that marks keys as secret also covers the keys below .rollout/PREFIX.
+ * These hold new values while the values are being rolled out gradually. For such a rule, a right
+ * on some key below .rollout/PREFIX is enough too. */
 static bool is_visible(h2o_req_t *req, struct loop *loop, const struct rule *rule)
 {
     char staged[FORM_STAGE_BYTES + RULE_PREFIX_BYTES_MAX];
@@ -191,7 +192,7 @@ void rule_get_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size
     }
 }
 
-/* ---- Changing ---- */
+/* ---- Setting and deleting a rule ---- */
 
 /* The state of a request that changes a rule. Allocated in the request's pool. */
 struct changing {

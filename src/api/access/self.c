@@ -127,7 +127,8 @@ void whoami_endpoint(h2o_req_t *req, struct loop *loop)
         json_array_append_new(roles, json_string(user->roles[i]));
     }
     struct held_rights held;
-    /* The result is ignored, because the route has already checked the identity. */
+    /* The return value is ignored, because the client's credentials were already checked before
+     * this handler was called. */
     (void)identity_rights(grants, identity, &held);
     const bool has_name = grants_name_valid(identity->name, strlen(identity->name));
     respond_object(req, loop,

@@ -8,8 +8,9 @@
 /* A change to submit. All its pointers must stay valid until the request ends. */
 struct submission {
     struct grants_change change;
-    /* The rights that are checked again after the password is hashed, or before the token is looked
-     * up. */
+    /* The RIGHT_* bits that the client needs for this change. They are checked a second time after
+     * `password` is hashed, or before `token_id` is looked up, because they may have been revoked
+     * meanwhile. */
     unsigned rights;
     h2o_iovec_t password; /* A new password, whose hash goes into the change; or empty */
     const char *secret;   /* The secret of a new token, for the response; or NULL */

@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-/* ---- Reading ---- */
+/* ---- Listing the users, and reading one user ---- */
 
 static json_t *user_write(const struct grants_user *user)
 {
@@ -53,7 +53,7 @@ void user_get_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size
     }
 }
 
-/* ---- Users ---- */
+/* ---- Creating, changing and deleting a user ---- */
 
 static bool roles_read(h2o_req_t *req, struct loop *loop, const json_t *list,
                        struct grants_change *change)
@@ -74,8 +74,9 @@ static bool roles_read(h2o_req_t *req, struct loop *loop, const json_t *list,
     return true;
 }
 
-/* Initializes a submission from the path after /users/, such as NAME, NAME/roles/ROLE or
- * NAME/tokens/ID. Returns false if it has sent an error response. */
+/* Initializes *ret_submission, the description of a change for access_submit(), from the URL path
+ * after /users/, such as NAME, NAME/roles/ROLE or NAME/tokens/ID. Returns false if it has sent an
+ * error response. */
 static bool submission_begin(const struct write_request *write, enum grants_verb verb,
                              struct submission *ret_submission)
 {
@@ -146,7 +147,7 @@ void user_revoke_endpoint(const struct write_request *write)
     path_submit(write, GRANTS_USER_REVOKE);
 }
 
-/* ---- Tokens ---- */
+/* ---- Adding and removing a user's tokens ---- */
 
 /* Whether a secret that the client has chosen can serve as a token. It must be valid in an HTTP
  * header, and must not look like a session token from /login. */

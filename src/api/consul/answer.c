@@ -69,9 +69,10 @@ void answer_tiers_error(h2o_req_t *req, struct loop *loop, int error)
     answer_text(req, loop, 500, cause != NULL ? cause : tiers_strerror(error));
 }
 
-/* Reports "not the leader" as "no leader" instead of redirecting, because Consul's clients follow
- * no redirects. The error occurs only while a member runs an old release, so that requests cannot
- * be forwarded to the leader. */
+/* Sends the response for a REPLICA_* error of the Raft layer. "Not the leader" is reported as "no
+ * leader" instead of as a redirect, because Consul's clients follow no redirects. "Not the leader"
+ * occurs only while some cluster member runs an old release, so that requests cannot be forwarded
+ * to the leader. */
 void answer_replica_error(struct request *request, int error)
 {
     respond_replica_error(request, error == REPLICA_NOT_LEADER ? REPLICA_NO_LEADER : error, true);

@@ -14,7 +14,8 @@
 /* Sends an error; the text is copied. "" sends no body. */
 void answer_text(h2o_req_t *req, struct loop *loop, int status, const char *text);
 void answer_not_allowed(h2o_req_t *req, struct loop *loop, const char *allow);
-/* These two send the response for an error code of the storage engine, or of the replica. */
+/* These two functions send an error response. The first takes a TIERS_* code of the storage engine,
+ * and the second a REPLICA_* code of the Raft layer. */
 void answer_tiers_error(h2o_req_t *req, struct loop *loop, int error);
 void answer_replica_error(struct request *request, int error);
 /* Sends 200 with the JSON body true or false. */

@@ -41,11 +41,12 @@ void *consul_call_new(h2o_req_t *req, struct loop *loop, const struct query_read
 
 /* Runs the call, as a blocking query if the client has sent an index.
  *
- * `widens` lets a change in the parent folder end a query on a prefix that has no keys. Spring's
- * client needs that: it polls its folders in turn, and never updates the index of an empty folder.
- * Consul ends such a query as soon as any key is newer than the index. Here only keys in the parent
- * folder do so, and at most once a second. That limits the wake-ups of clients that do update their
- * index.
+ * The option `widens` concerns a query on a prefix that has no keys, such as config/app/. With it,
+ * a change in the parent folder (config/) also ends the wait. The Consul client of the Spring
+ * framework needs that: it polls its prefixes in turn, and never updates the index of an empty
+ * prefix. Consul ends such a query as soon as any key is newer than the index. Here only keys in
+ * the parent folder end it, and at most once a second. That limits the wake-ups of clients that do
+ * update their index.
  */
 void consul_call_run(struct runner *runner, const struct query_read *options, h2o_iovec_t key,
                      bool is_prefix)

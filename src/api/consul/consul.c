@@ -69,7 +69,8 @@ static const struct route rows[] = {
     {ROUTE_AT("/v1/session/list"),        .methods = "GET", .rights = LEASE_RIGHTS_TO_LOOK, .handler = session_list_endpoint},
     {ROUTE_BELOW("/v1/session/node/"),    .methods = "GET", .rights = LEASE_RIGHTS_TO_LOOK, .rest_handler = session_node_endpoint},
 
-    /* Older clients send heartbeats and deregistrations by GET. */
+    /* These routes change the service catalog. Some accept GET besides PUT, because older clients
+     * use GET to report the status of a health check and to deregister. */
     {ROUTE_BELOW("/v1/agent/check/pass/"),          WRITES("GET,PUT", "check ID", naming_check_report, NAMING_PASSING)},
     {ROUTE_BELOW("/v1/agent/check/warn/"),          WRITES("GET,PUT", "check ID", naming_check_report, NAMING_WARNING)},
     {ROUTE_BELOW("/v1/agent/check/fail/"),          WRITES("GET,PUT", "check ID", naming_check_report, NAMING_CRITICAL)},
@@ -98,7 +99,8 @@ static const struct route rows[] = {
     {ROUTE_BELOW("/v1/agent/health/service/id/"),   READS("service ID", naming_verdict_get, 0, RENDER_VERDICT)},
     {ROUTE_BELOW("/v1/agent/health/service/name/"), READS("service name", naming_verdict_get, 0, RENDER_VERDICTS)},
 
-    /* Programs that discover services ask for the data centre first, also without a token. */
+    /* The right to read services is enough for this route. Programs that discover services first
+     * call it to learn the name of the data centre, even if they have no token. */
     {ROUTE_AT("/v1/agent/self"),          .methods = "GET", .rights = RIGHT_SELF | RIGHT_READ | RIGHT_MONITOR,
                                           .space = GRANT_SERVICES,                   .handler = agent_self_endpoint},
     {ROUTE_AT("/v1/agent/host"),          .methods = "GET", .rights = RIGHT_MONITOR, .handler = agent_host_endpoint},

@@ -92,7 +92,7 @@ void consul_kv_get(h2o_req_t *req, struct loop *loop, h2o_iovec_t key)
     }
 }
 
-/* ---- All methods ---- */
+/* ---- Validating a request, and dispatching it by its HTTP method ---- */
 
 static bool method_is(const h2o_req_t *req, const char *name)
 {

@@ -35,8 +35,9 @@ static void caught_up(struct runner *runner)
         poll->is_over = false;
     }
     if (poll->options.index > poll->applied && poll->is_over) {
-        /* A stale read has timed out on a lagging node. Fail it: the client would mistake the older
-         * state for the state at its index, and go on waiting from there. */
+        /* The client allowed stale data, and its wait has timed out while this node is still behind
+         * the client's index. Send an error: otherwise the client would mistake this node's older
+         * data for the data at its index, and go on waiting from there. */
         answer_text(request_take(runner->request), runner->loop, 500,
                     "This node has not reached the index");
     } else {

@@ -63,7 +63,8 @@ struct session {
     const char *id; /* The session id or node name from the path */
     /* A list shows only sessions whose JSON contains this text. If empty, it shows all. */
     struct text node;
-    /* The revision at which any session last began or ended, noted before the read. */
+    /* The latest revision at which any session was created or ended. stamp_note() records it before
+     * the sessions are read. */
     uint64_t stamp;
     unsigned n_waits;
 };
@@ -102,12 +103,13 @@ static void sessions_send(struct runner *runner, const struct kv_lease *leases, 
                                                       : session->stamp);
     struct blob *blob = kv_call_blob(&runner->call, &json);
     if (blob != NULL) {
-        blob->has_secrets = true; /* Clients treat session ids as secrets */
+        /* Mark the response body as confidential, because clients treat session ids as secrets. */
+        blob->has_secrets = true;
     }
     consul_call_answer(runner, "[", blob, "]");
 }
 
-/* ---- Waiting ---- */
+/* ---- Blocking queries: waiting until a session is created or ends ---- */
 
 static void stamp_note(struct session *session)
 {
@@ -153,7 +155,7 @@ static bool wait_if_unchanged(struct runner *runner, uint64_t changed)
     return true;
 }
 
-/* ---- One session ---- */
+/* ---- Responding to the lookup or renewal of one session ---- */
 
 static void not_found(struct runner *runner)
 {
@@ -169,8 +171,9 @@ static void found(struct runner *runner)
     const struct session *session = runner->call.context;
     const struct kv_lease *lease = &runner->call.lease;
     const uint64_t changed = lease->exists ? lease->revision : session->stamp;
-    /* Restoring a backup can bring back a session that the client has seen end. So every session
-     * counts as changed at `first`, the revision at which this node's record of changes begins. */
+    /* Restoring a backup can bring back a session whose end the client has already seen. This node
+     * tracks changes of sessions only from revision `first` on. So treat every session as if it had
+     * changed at `first`: a query with an older index then returns at once. */
     const uint64_t first = naming_registry_first(runner->loop->server->options.naming);
 
     if (!consul_call_failed(runner) &&
@@ -217,7 +220,7 @@ static void renewed(struct runner *runner)
     }
 }
 
-/* ---- All sessions ---- */
+/* ---- Listing sessions ---- */
 
 static void listed(struct runner *runner)
 {
@@ -241,7 +244,7 @@ static void list_read(struct runner *runner)
     run(runner, listed);
 }
 
-/* ---- The end of a session ---- */
+/* ---- Completing a request that destroys a session ---- */
 
 /* Continues a destroy request after the lease was revoked.
  *
@@ -263,7 +266,7 @@ static void ended(struct runner *runner)
     }
 }
 
-/* ---- New sessions ---- */
+/* ---- Creating a session ---- */
 
 static void bound(struct runner *runner)
 {
@@ -311,7 +314,7 @@ static void session_create(struct runner *runner)
     run(runner, created);
 }
 
-/* ---- Requests ---- */
+/* ---- Starting to renew or destroy a session ---- */
 
 static void session_renew(struct runner *runner)
 {

@@ -16,7 +16,7 @@
 /* The version of Consul that this API imitates. Some clients check it. */
 #define CONSUL_VERSION  "1.21.0"
 #define CONSUL_REVISION "tierkv"
-#define SESSION_TTL_MIN 1000000000 /* Nanoseconds */
+#define SESSION_TTL_MIN 1000000000 /* The shortest TTL that a session may have, in nanoseconds */
 #define MEMBER_FAILED   4          /* "failed" in Serf, Consul's membership protocol */
 
 void status_leader_endpoint(h2o_req_t *req, struct loop *loop)

@@ -45,7 +45,9 @@ struct txn_op {
     uint64_t lease; /* The session's lease id; 0: the session id is absent or invalid */
     /* The remaining fields are set by txn_plan.c. */
     struct kv_span span;
-    size_t at;            /* The key's index in txn_state.keys */
+    /* The index of `key` in the transaction's sorted array of distinct keys (txn_state.keys in
+     * txn_plan.h). */
+    size_t at;
     struct kv_read *tree; /* The keys that a get-tree operation has read */
     bool writes;
 };

@@ -19,8 +19,9 @@
 #include <stdlib.h>
 
 #define NO_SESSION "invalid session for key \"%.*s\""
-/* If the node keeps no history, a key that is only written stays guarded for this many attempts.
- * Later attempts drop the guard, so the metadata returned for that key may be inexact. */
+/* Applies to a key that the transaction only sets or deletes, on a node that keeps no old versions
+ * of keys. Such a key gets a guard in this many attempts of the transaction. Later attempts omit
+ * the guard, so the metadata returned for that key may be inexact. */
 #define ATTEMPTS_GUARDED 2
 
 /* How much the transaction depends on a key: not at all, only for a result, on whether the key
@@ -33,9 +34,11 @@ struct txn_key {
     /* The caller may not read the key. So it appears in no result, and is written even if that
      * changes nothing. */
     bool is_hidden;
-    bool is_written, is_asked; /* Whether any operation writes the key, or gets it */
-    struct kv_read *read;      /* The key as read from the store; NULL if the key is not read */
-    struct kv_row now;         /* The key's state after the operations so far */
+    /* is_written: some operation writes the key. is_asked: a get or get-or-empty operation returns
+     * the key. */
+    bool is_written, is_asked;
+    struct kv_read *read; /* The key as read from the store; NULL if the key is not read */
+    struct kv_row now;    /* The key's state after the operations so far */
 };
 
 static const struct {
@@ -130,8 +133,9 @@ static bool is_unguarded(const struct kv_call *call, const struct txn_key *key)
                : key->need < NEEDS_REVISION && call->txn.is_contended;
 }
 
-/* Whether the operation needs a change in the command. A write that would change nothing is
- * skipped, but only if the key is guarded and the caller may read it. */
+/* Whether the operation must be included in the write that command() builds. An operation that
+ * would change nothing is left out, but only if its key has a guard and the caller may read the
+ * key. */
 static bool writes(const struct kv_call *call, const struct txn_op *op, const struct txn_key *key)
 {
     const struct kv_row *now = &key->now;
@@ -276,8 +280,8 @@ static enum kv_error ops_run(struct kv_call *call, uint64_t revision)
 
 /* ---- The callbacks of the plan ---- */
 
-/* Asks the core for a read, and marks the transaction as undecided if the rows have not arrived
- * yet. Returns false if out of memory. */
+/* Requests the read `wanted` from the key-value core. If the result is not available yet, sets
+ * txn.is_undecided, so that decide() is called again later. Returns false if out of memory. */
 static bool ask_for_key(struct kv_call *call, struct kv_read wanted, struct kv_read **ret_read)
 {
     wanted.keep = SIZE_MAX;
@@ -294,10 +298,10 @@ static bool request_reads(struct kv_call *call)
     struct txn_state *state = call->context;
 
     for (struct txn_key *key = state->keys; key < state->keys + state->n_keys; key++) {
-        /* `is_shown` asks the core to return the key exactly as it was when the transaction
-         * committed. Under contention (`is_contended`) the core uses the history for that;
-         * otherwise it adds a guard. So a key that must stay unguarded gets the flag only under
-         * contention. */
+        /* `is_shown` asks the key-value core to return the key exactly as it was when the
+         * transaction committed. Normally the core ensures that by adding a guard. After conflicts
+         * with other writers (`is_contended`) it looks up the key's stored old versions instead. So
+         * a key that must have no guard gets `is_shown` only in the second case. */
         const bool is_shown = call->txn.is_contended ? !key->is_hidden : !is_unguarded(call, key);
         key->read = NULL;
         if (key->is_hidden && key->need == NEEDS_NOTHING) {

@@ -25,9 +25,10 @@ struct txn_state {
     /* A key that the caller tries to lock, although the key holds data that the caller may not
      * overwrite; or NULL. */
     const struct kv_span *refused;
-    /* Set during the second pass over the operations, which collects their results. The keys that
-     * were read may have been updated since the first pass. So each operation writes or not as the
-     * first pass decided, without checking its condition again. */
+    /* The operations are simulated twice: first to decide what to write, and then to collect their
+     * results. This flag is set during the second pass. The keys that were read may have been
+     * updated between the passes. So the second pass reuses the decisions of the first, and does
+     * not check the operations' conditions again. */
     bool is_answering;
 };
 

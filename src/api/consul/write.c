@@ -41,9 +41,10 @@ struct put {
     h2o_iovec_t session;
 
     /* decide() sets these fields again in each attempt. */
-    struct kv_read *read; /* NULL: the key is not read */
-    bool is_equal;        /* The PUT would change nothing */
-    bool only_locks;      /* The caller may lock the key, but not write it */
+    /* The read of the key's current value; NULL if this attempt does not read the key. */
+    struct kv_read *read;
+    bool is_equal;   /* The PUT would change nothing */
+    bool only_locks; /* The caller may lock the key, but not write it */
 };
 
 static void finish(struct request *request, bool result)
@@ -116,8 +117,8 @@ static enum kv_error decide(struct kv_call *call)
      * command has only guards, so it wakes no blocking query. */
     txn->writes = !lock_overwrites_data(put) && (locks || !put->is_equal);
     txn->is_final = put->has_cas;
-    /* While a member runs release 0.1, fall back to a plain put. It would drop the key's lease, but
-     * such a cluster has no leases. */
+    /* While some cluster member runs release 0.1, fall back to a simple put without guards. Such a
+     * put would detach the key from its lease, but such a cluster has no leases. */
     txn->is_plain = txn->is_too_early && change->type == KV_CHANGE_PUT && !put->has_cas;
     return KV_OK;
 }
@@ -192,8 +193,9 @@ static void put_done(struct runner *runner)
     } else if (call->cause == REPLICA_NO_LEASE) {
         session_refuse(runner);
     } else {
-        /* Check whether the session still exists. A local read is enough, because this node has
-         * applied the refused command. */
+        /* The state machine has refused the lock. Check whether the session still exists. A local
+         * read is current enough, because this node has already applied the log entry that asked
+         * for the lock. */
         call->error = KV_OK;
         call->freshness = (struct kv_freshness){.level = KV_STALE};
         runner->done = session_found;
@@ -202,7 +204,7 @@ static void put_done(struct runner *runner)
     }
 }
 
-/* ---- Requests ---- */
+/* ---- Validating and starting PUT and DELETE requests ---- */
 
 /* Checks that the query has at most one of the parameters in `names`. Otherwise sends 400, and
  * returns false. The message quotes only these parameters, because the rest of the query may

@@ -286,8 +286,8 @@ static enum etcd_error refusal_error(struct kv_call *call, uint64_t refusal)
     if (refusal != GRANTS_NO_ADMIN || auth_of(call)->verb != AUTH_ENABLE) {
         return ETCD_INVALID_AUTH_CHANGE;
     }
-    /* The two errors must differ: after ETCD_NO_ROOT_ROLE, etcdctl gives the user root its role,
-     * and retries. */
+    /* Report a missing user "root" and a missing role "root" as different errors. After the second
+     * error, etcdctl grants the role to the user, and retries. */
     return grants_user(call->host->grants(call), GRANTS_ROOT) == NULL ? ETCD_NO_ROOT_USER
                                                                       : ETCD_NO_ROOT_ROLE;
 }
@@ -342,8 +342,9 @@ static enum kv_step change_send(struct kv_call *call)
     if (auth->verb == AUTH_USER_GRANT || auth->verb == AUTH_USER_REVOKE) {
         change.roles = roles;
     } else if (auth->verb == AUTH_USER_ADD && change.adds_root && strcmp(name, GRANTS_ROOT) == 0) {
-        /* The caller has all rights by its certificate only until the user root exists. Give that
-         * user the role root at once, or the caller would lose its rights. */
+        /* The caller is creating the user "root". Its TLS certificate gives it all rights only as
+         * long as that user does not exist. So give the new user the role "root" in the same
+         * change, or the caller would lose its rights. */
         roles[0] = GRANTS_ROOT;
         change.roles = roles;
     } else if (auth->verb == AUTH_ROLE_GRANT || auth->verb == AUTH_ROLE_REVOKE) {

@@ -10,9 +10,10 @@
 #define TTL_MIN 2
 #define TTL_MAX INT64_C(9000000000)
 
-/* The revision of the last etcd compaction. A compaction frees nothing, because TierKV trims its
- * history by itself. It only hides older revisions from etcd's clients. The replica sets this
- * variable, which can be global because a process runs one node. */
+/* The revision given in the last etcd Compact request. That request frees nothing, because TierKV
+ * deletes old versions by itself. It only hides older revisions from etcd's clients. The Raft layer
+ * sets this variable through etcd_call_compacted(). It can be global because a process runs only
+ * one node. */
 static _Atomic uint64_t compacted;
 
 uint64_t etcd_call_floor(void)
@@ -192,7 +193,7 @@ struct etcd_header etcd_header_of(struct loop *loop, uint64_t revision)
     return header;
 }
 
-/* ---- Keys ---- */
+/* ---- Reading and writing keys: Range and Txn ---- */
 
 /* Prepares the call for etcd's Range. Only the memory budget limits the size of a response, here
  * and in etcd_call_txn(). The server must not stop before the request's `limit` of keys, because

@@ -12,7 +12,8 @@
 #include "front/loop/refusal.h"
 #include "front/loop/runner.h"
 
-/* Sets the options that all etcd calls share. Call it after runner_open(). */
+/* Sets the options that all etcd calls share. Call it after runner_open() has initialized the call,
+ * and before one of the functions below prepares an operation. */
 void etcd_call_open(struct kv_call *call);
 
 /* Each of these functions prepares the call, which the caller then runs. `request` must live as
@@ -29,7 +30,8 @@ void etcd_call_lease_time_to_live(struct kv_call *call, int64_t id, bool keys);
 enum kv_step etcd_call_fail(struct kv_call *call, enum etcd_error error);
 /* Returns the etcd error of a finished call, or ETCD_OK. */
 enum etcd_error etcd_call_error(const struct kv_call *call);
-/* If a rule for a key prefix has refused the write, etcd_call_refusal() puts a detailed message
+/* An administrator can set rules for key prefixes, such as a value format or a quota. If the call
+ * has failed because its write violates such a rule, etcd_call_refusal() puts a detailed message
  * into `ret_text`, and returns true. */
 #define ETCD_REFUSAL_BYTES (REFUSAL_TEXT_BYTES + sizeof("etcdserver: "))
 bool etcd_call_refusal(const struct kv_call *call, char ret_text[static ETCD_REFUSAL_BYTES]);

@@ -1,9 +1,10 @@
 /* The node's status, the list of members, and membership changes, for etcd's Cluster and
  * Maintenance services.
  *
- * A membership change may take long, so the replica's own timeout applies instead of the request's.
- * The replica borrows the struct replica_change. That struct is kept in request->lent, so it stays
- * valid if the client disconnects.
+ * A membership change may take long, so the timeout of the Raft layer (struct replica) applies
+ * instead of the request's. The Raft layer keeps a pointer to the struct replica_change that
+ * describes the change. That struct is stored in request->lent, whose memory stays valid even if
+ * the client disconnects.
  */
 #include "api/etcd/cluster.h"
 
@@ -129,7 +130,7 @@ void cluster_list(struct kv_call *call, bool linearizable)
     call->resume = list;
 }
 
-/* ---- Changes ---- */
+/* ---- Removing or promoting a member, and transferring the leadership ---- */
 
 static enum kv_step changed(struct kv_call *call)
 {

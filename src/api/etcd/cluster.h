@@ -47,8 +47,9 @@ void cluster_state(struct loop *loop, struct cluster_state *ret_state);
 enum cluster_health cluster_health(struct loop *loop);
 /* Lists the members for the response to a finished cluster_list() or cluster_change(). */
 void cluster_members(const struct kv_call *call, struct cluster_members *ret_members);
-/* Checks the revision of a HashKV request, where 0 means the current one. Returns NULL if it has a
- * hash, and otherwise the message for gRPC's status OUT_OF_RANGE. */
+/* Checks whether this node can answer etcd's HashKV request, which asks for a hash of the data at
+ * `revision` (0 means the current revision). Returns NULL if it can. Otherwise returns the error
+ * message to send with gRPC's status OUT_OF_RANGE. */
 const char *cluster_hash_refusal(const struct cluster_state *state, int64_t revision);
 
 /* Prepares a call for MemberList. Here and in cluster_change(), the call must be part of a struct

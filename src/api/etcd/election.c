@@ -95,7 +95,7 @@ static bool candidates_permit(struct kv_call *call)
             kv_permit_span(call, rights_to_wait(election), &election->candidates));
 }
 
-/* ---- The caller's key ---- */
+/* ---- Writing and deleting the caller's candidate key ---- */
 
 /* Puts or deletes election->key, and continues with `then`. Except for an unlock, the write happens
  * only if the key's create revision equals election->revision. */
@@ -112,7 +112,8 @@ static enum kv_step key_write(struct kv_call *call, enum kv_op_type type,
         election->compares[n++] = (struct kv_compare){
             .target = KV_COMPARE_CREATE, .key = election->key, .number = election->revision};
     }
-    /* Without RIGHT_WRITE, an existing key must be attached to the lease in its name. */
+    /* A caller without RIGHT_WRITE may change an existing key NAME/LEASE only if the key is
+     * attached to that very lease. Add this condition to the transaction. */
     if ((type != KV_PUT || election->revision != 0) &&
         !kv_has(call, RIGHT_WRITE, scope_key(election->key.at, election->key.n))) {
         election->compares[n++] = (struct kv_compare){
@@ -141,7 +142,7 @@ static enum kv_step proclaimed(struct kv_call *call)
     return KV_STEP_DONE;
 }
 
-/* ---- The candidates ---- */
+/* ---- Reading the keys of all candidates, and waiting for them to change ---- */
 
 static enum kv_step candidates_fetched(struct kv_call *call);
 

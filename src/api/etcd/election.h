@@ -19,18 +19,22 @@ struct election {
 
     /* The remaining fields are set by election.c. */
     enum election_verb {
-        ELECTION_LOCK,     /* name, lease -> key */
-        ELECTION_UNLOCK,   /* key -> nothing */
-        ELECTION_CAMPAIGN, /* name, lease, value -> key, revision, lease */
-        ELECTION_PROCLAIM, /* key, revision, lease, value -> nothing */
-        ELECTION_RESIGN,   /* key, revision -> nothing */
-        ELECTION_LEADER,   /* name -> leader */
-        ELECTION_OBSERVE,  /* name -> leader. Run the call again to get the next change */
+        ELECTION_LOCK,     /* Acquires a lock: name, lease -> key */
+        ELECTION_UNLOCK,   /* Releases a lock: key -> nothing */
+        ELECTION_CAMPAIGN, /* Waits to be elected: name, lease, value -> key, revision, lease */
+        ELECTION_PROCLAIM, /* Changes the leader's value: key, revision, lease, value -> nothing */
+        ELECTION_RESIGN,   /* Gives up the leadership: key, revision -> nothing */
+        ELECTION_LEADER,   /* Finds the current leader: name -> leader */
+        /* Reports changes of the leader: name -> leader. Run the call again to get the next change.
+         */
+        ELECTION_OBSERVE,
     } verb;
     bool entered; /* The candidate's key was put or found */
     struct kv_span candidates, watched;
-    struct kv_view view; /* Wraps `watched` for call->watch */
-    char *bounds;        /* Holds the start and end key of `watched`; in the call's arena */
+    /* The key range `watched`, for whose change the call waits, in the form that the core's watch
+     * (call->watch) takes. */
+    struct kv_view view;
+    char *bounds; /* Holds the start and end key of `watched`; in the call's arena */
     size_t bounds_bytes;
     struct kv_compare compares[2];
     struct kv_op op;

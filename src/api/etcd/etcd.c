@@ -112,7 +112,7 @@ void etcd_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t l
     etcd_unknown(req, loop);
 }
 
-/* ---- Errors of the server itself ---- */
+/* ---- Translating the HTTP server's general errors into etcd's format ---- */
 
 bool etcd_answer_error(h2o_req_t *req, struct loop *loop, int status, const char *code,
                        const char *message)

@@ -21,13 +21,13 @@
 
 /* The state of one request. It is allocated in the request's memory pool. */
 struct run {
-    struct runner runner; /* Must be the first field */
+    struct runner runner; /* Must be first: callbacks cast the runner to this struct */
     const struct etcd_method *method;
     size_t body_at; /* Offset of the next JSON object in the request body */
     struct text *out;
 };
 
-/* ---- The response ---- */
+/* ---- Encoding and sending the response ---- */
 
 static void text_free(void *pointer)
 {
@@ -166,7 +166,7 @@ static void done(struct runner *runner)
     }
 }
 
-/* ---- The request ---- */
+/* ---- Parsing the request, and starting its call ---- */
 
 /* Parses the next JSON object of the request body, and starts its call. Sends an error response if
  * the object is invalid. */

@@ -30,7 +30,7 @@ void json_fault(struct json_reader *reader, const char *format, ...)
     va_end(arguments);
 }
 
-/* ---- Bodies ---- */
+/* ---- Parsing a request body into a JSON tree ---- */
 
 static size_t blanks(const char *text, size_t n)
 {

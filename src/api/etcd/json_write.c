@@ -42,7 +42,7 @@ void json_write_header(struct text *text, const char *name, const struct etcd_he
     json_object_end(text);
 }
 
-/* ---- Keys ---- */
+/* ---- Encoding a key with its value and metadata ---- */
 
 void json_write_kv(struct text *text, const char *name, const struct kv_row *kv)
 {

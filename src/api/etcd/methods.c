@@ -141,7 +141,7 @@ static void auth_begin(struct kv_call *call, const struct etcd_asked *asked)
     }
 }
 
-/* ---- The cluster ---- */
+/* ---- Cluster membership, status, alarms and health ---- */
 
 static void members_begin(struct kv_call *call, const struct etcd_asked *asked)
 {
@@ -243,7 +243,7 @@ static void health_answer(struct loop *loop, const union etcd_request *request,
     answer->state.health = cluster_health(loop);
 }
 
-/* ---- The table ---- */
+/* ---- The table of all methods, with their paths and handlers ---- */
 
 /* clang-format off */
 #define SERVER   "/etcdserverpb."

@@ -26,7 +26,8 @@ struct etcd_answer {
     bool has_header;
     bool is_empty_in_json;
     const struct etcd_message *type; /* Describes the response's fields; NULL: it has none */
-    struct cluster_state state;      /* The values of the header and the fields */
+    /* The node's status, from which the response's header and fields are encoded. */
+    struct cluster_state state;
 };
 
 /* A decoded request, as passed to etcd_method.begin. */

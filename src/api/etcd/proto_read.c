@@ -182,7 +182,8 @@ static void fields_read(struct proto_reader *reader, const struct etcd_message *
     if (chosen != NULL && chosen->number == etcd_chosen(type, object)) {
         value_read(reader, chosen, &choice, object);
     } else if (type->choice.rule == CHOICE_REQUIRED) {
-        /* A transaction's operation has no request. etcd reports that as "key not found", too. */
+        /* An operation in a transaction is empty: it is neither a range, a put, a delete nor a
+         * nested transaction. Report "key not found", as etcd does. */
         fail(reader, ETCD_KEY_NOT_FOUND);
     }
 }

@@ -18,7 +18,7 @@ void proto_write_header(struct text *text, const struct etcd_header *header)
     text->n += (size_t)(to - begin);
 }
 
-/* ---- Keys ---- */
+/* ---- Encoding a key with its value and metadata ---- */
 
 /* Returns the encoded size of a KeyValue message, without its own tag and length prefix. */
 static size_t kv_size(const struct kv_row *kv)

@@ -16,7 +16,7 @@
 
 #include <string.h>
 
-/* ---- Methods ---- */
+/* ---- Looking up a method, and checking that the caller may use it ---- */
 
 const char *etcd_rpc_path(size_t number)
 {

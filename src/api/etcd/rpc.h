@@ -12,7 +12,7 @@ extern const struct grpc_api etcd_rpc;
  * last method. */
 const char *etcd_rpc_path(size_t number);
 
-/* ---- For the table in methods.c ---- */
+/* ---- The gRPC handlers to which the method table in methods.c refers ---- */
 
 /* The state of a gRPC call that runs through the key-value core (kv/kv.h). */
 struct rpc {

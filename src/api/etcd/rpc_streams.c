@@ -34,7 +34,7 @@ static void stream_close(struct grpc_call *call)
     }
 }
 
-/* ---- Responses ---- */
+/* ---- Sending the responses of a watch stream ---- */
 
 static void event_write(struct text *text, const struct etcd_event *event)
 {
@@ -115,7 +115,7 @@ static void stream_sent(struct grpc_call *call)
     watches_go_on(call->own);
 }
 
-/* ---- Waiting ---- */
+/* ---- Periodic checks of a watch stream, and its end at shutdown or without a leader ---- */
 
 static void client_look(struct waiting_client *client, uint64_t now_ms)
 {
@@ -158,7 +158,7 @@ static void stream_open(struct stream *stream, struct grpc_call *call)
     waiting_client_begin(call->loop, &stream->client, &type, UINT64_MAX);
 }
 
-/* ---- Requests ---- */
+/* ---- Receiving the requests of a watch stream ---- */
 
 static void stream_message(struct grpc_call *call, const void *bytes, size_t n)
 {
@@ -276,7 +276,7 @@ const struct grpc_method rpc_keep_alive = {.path = RPC_KEEP_ALIVE_PATH,
                                            .sent = keep_alive_sent,
                                            .closed = keep_alive_closed};
 
-/* ---- Health ---- */
+/* ---- The stream that reports changes of this node's health ---- */
 
 struct health {
     struct waiting_client client; /* Must be the first field */

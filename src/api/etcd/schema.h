@@ -30,18 +30,21 @@ enum etcd_kind {
 /* How many values a field has. */
 enum etcd_form {
     FORM_ONE,
-    FORM_MARKED, /* One value. A decoder sets the bool at offset `second` if the field is present */
-    FORM_CHOICE, /* One alternative of a protobuf oneof: see etcd_message.choice */
+    /* One value, whose presence is recorded: if the message contains the field, the decoder sets
+     * the bool at offset etcd_field.second in the C struct. */
+    FORM_MARKED,
+    FORM_CHOICE,   /* One alternative of a protobuf oneof: see etcd_message.choice */
     FORM_BRACKETS, /* One value, which JSON wraps in an array */
-    /* A pointer to an array, whose length is the size_t at offset `second`. Among requests, only
-     * transactions have lists. */
+    /* A repeated field. The C struct holds a pointer to an array, and the array's length as a
+     * size_t at offset etcd_field.second. Among requests, only transactions have such fields. */
     FORM_LIST,
     FORM_OPTIONAL, /* Like FORM_LIST with at most one value, which JSON shows without an array */
 };
 
 struct etcd_enum {
     const char *names[6]; /* Indexed by the enum's value, and terminated by NULL */
-    /* The error for an unknown number in protobuf. With ETCD_OK, such a number is read as 0. */
+    /* The error to report if a protobuf request contains a number that is not a value of this enum.
+     * If this is ETCD_OK, such a number is accepted, and read as 0. */
     enum etcd_error error;
 };
 
@@ -72,8 +75,8 @@ struct etcd_message {
             CHOICE_OPTIONAL, /* A decoder sets the enum from the alternative that it finds */
             /* Like CHOICE_OPTIONAL, but a message without an alternative is refused. */
             CHOICE_REQUIRED,
-            /* The message carries the enum as a separate field. A decoder ignores alternatives that
-             * do not match it. */
+            /* A separate field of the message says which alternative is meant, as `target` does in
+             * etcd's Compare. A decoder ignores the other alternatives. */
             CHOICE_GIVEN,
         } rule;
         unsigned offset, first;

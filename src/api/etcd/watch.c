@@ -40,7 +40,7 @@ static void events_release(struct stream *stream)
     stream->events = NULL;
 }
 
-/* ---- JSON ---- */
+/* ---- Decoding watch requests from JSON, and encoding responses ---- */
 
 void watch_json_request(struct watches *watches, struct json_reader *reader, const json_t *object)
 {
@@ -82,7 +82,7 @@ const char *watch_json_answer(struct text *text, struct loop *loop,
     return "]}}";
 }
 
-/* ---- Messages ---- */
+/* ---- Sending messages to the client ---- */
 
 static bool has_room(struct watches *watches)
 {
@@ -171,7 +171,7 @@ static void message_sent(h2o_generator_t *generator, h2o_req_t *req)
     }
 }
 
-/* ---- The stream ---- */
+/* ---- Continuing and ending the streamed response ---- */
 
 static void stream_end(struct waiter *waiter, enum waiter_end end)
 {
@@ -198,7 +198,7 @@ static void stream_disposed(struct waiter *waiter)
     free(stream->message.bytes);
 }
 
-/* ---- The request ---- */
+/* ---- Parsing the request body, and starting the response ---- */
 
 static void requests_read(struct stream *stream, struct json_reader *reader,
                           const h2o_iovec_t *entity)

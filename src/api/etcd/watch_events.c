@@ -4,8 +4,9 @@
 
 #include <stdlib.h>
 
-/* The encoded events of a page are split into one message per revision only up to this size. Each
- * watch has to copy such messages, whereas an unsplit text can be shared. */
+/* The events of a page can be sent as one message per revision, but only if their encoded size is
+ * at most this. The reason is memory: each watch needs its own copy of such messages, whereas all
+ * watches can share the text of a single message. */
 #define CUT_BYTES_MAX (256u << 10)
 
 static struct kv_row kv_of(const struct watch_event *event)

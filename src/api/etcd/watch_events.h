@@ -20,8 +20,9 @@ struct watch_events_form {
     /* For small pages, record in page_text.cuts where each revision's events end, so that each
      * revision can be sent as its own message. */
     bool cuts;
-    /* Only the addresses of these bytes are used, as keys under which a page caches its encoded
-     * texts. There is one byte for each combination of the three flags of struct watch_filter. */
+    /* A page caches the encoded text of its events, and uses a pointer as the cache key. The
+     * addresses of these bytes serve as such keys; their content is unused. There is one byte for
+     * each combination of the three flags of struct watch_filter. */
     char keys[8];
 };
 

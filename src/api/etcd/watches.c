@@ -22,8 +22,8 @@
 /* The approximate size of the events in one response, if the client accepts fragments. */
 #define FRAGMENT_BYTES_MAX (1u << 20)
 #define REREADING_MAX      4
-/* The most refused watches whose responses may wait to be sent. A further create request ends the
- * stream. */
+/* When a request to create a watch is rejected, its error response is queued. This is the maximum
+ * number of such queued responses. One more create request ends the stream. */
 #define REFUSED_MAX 1000
 
 #define REASON_DENIED      "rpc error: code = PermissionDenied desc = etcdserver: permission denied"
@@ -181,7 +181,7 @@ static bool watches_identity_has_ended(const struct watches *watches)
            (!identity_holds(grants, identity) || now_ms >= login_term_use(watches->login, now_ms));
 }
 
-/* ---- Progress ---- */
+/* ---- Progress responses: telling the client up to which revision it has all events ---- */
 
 /* Returns the revision up to which the watch has seen all changes. The result is capped at this
  * node's applied revision, so that a client is never told a revision that the node lacks. */
@@ -238,9 +238,10 @@ static bool has_caught_up(struct watches *watches, uint64_t *revision)
 
 static void watches_progress(struct watches *watches);
 
-/* Answers a progress request once all watches have sent their changes up to `revision`. This is the
- * callback of catch_up_new(), and returns false to be called again. Revision 0 means that the
- * replica was too busy to tell its revision. */
+/* Answers the client's progress request once all watches have sent their changes up to `revision`.
+ * This callback is registered with catch_up_new(), which obtains `revision` from the Raft layer.
+ * Returns false if it must be called again later. `revision` is 0 if the Raft layer was too busy to
+ * supply it. */
 static bool progress_look(void *owner, uint64_t revision)
 {
     struct watches *watches = owner;
@@ -248,7 +249,8 @@ static bool progress_look(void *owner, uint64_t revision)
 
     if (revision == 0) {
         watches->catch_up = NULL;
-        watches->asks_again = true; /* watches_look() will retry */
+        /* The periodic watches_look() will repeat the progress request. */
+        watches->asks_again = true;
         return true;
     }
     if (!watches->form->has_room(watches) || watches->fragments != NULL ||
@@ -677,7 +679,9 @@ static void watches_create(struct watches *watches, const struct etcd_watch_crea
         return;
     }
     if (replica_is_importing(watches->loop->server->options.replica)) {
-        /* End the whole stream: a client retries a failed stream, but not a canceled watch. */
+        /* An import is still loading data into the cluster. End the whole stream instead of
+         * canceling the watch, because a client retries a failed stream, but not a canceled watch.
+         */
         watches->form->fail(watches, ETCD_IMPORTING);
         return;
     }
@@ -707,7 +711,7 @@ static void watches_cancel(struct watches *watches, int64_t id)
     }
 }
 
-/* ---- The stream ---- */
+/* ---- Operations on the whole stream ---- */
 
 void watches_look(struct watches *watches, uint64_t now)
 {

@@ -30,7 +30,9 @@ struct etcd_watch_create {
 
 struct etcd_watch_request {
     enum { WATCH_NOTHING, WATCH_CREATE, WATCH_CANCEL, WATCH_PROGRESS } type;
-    struct etcd_watch_create create; /* WATCH_CANCEL has only the watch_id */
+    /* The parameters of a WATCH_CREATE request. A WATCH_CANCEL request uses only create.watch_id.
+     */
+    struct etcd_watch_create create;
 };
 
 struct etcd_watch_answer {
@@ -76,9 +78,12 @@ struct watches {
     struct page_text *fragments; /* The unsent fragments of a large response */
     int64_t fragments_id;
     uint64_t fragments_before, fragments_revision;
-    struct catch_up *catch_up; /* The pending progress request, or NULL */
+    /* The state of the client's unanswered WATCH_PROGRESS request, which asks up to which revision
+     * all events have been sent. NULL if there is no such request. */
+    struct catch_up *catch_up;
     bool asks_again;
-    /* The watch that last delayed a progress response; checked first. */
+    /* The response to WATCH_PROGRESS waits until all watches have sent their events. This is the
+     * watch that was last found to be behind. The next check looks at it first. */
     const struct watch *lagging;
 };
 

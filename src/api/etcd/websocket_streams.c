@@ -148,7 +148,7 @@ static void renewal_message(void *own, const char *bytes, size_t n)
     requests_read(own, bytes, n, true);
 }
 
-/* ---- The stream ---- */
+/* ---- Opening, periodically checking and ending a WebSocket stream ---- */
 
 static void client_look(struct waiting_client *client, uint64_t now_ms)
 {

@@ -33,8 +33,9 @@ bool native_call_failed(struct runner *runner, bool is_write);
  * to the blob. If the blob is NULL, sends an out-of-memory error instead. */
 void native_call_answer(struct runner *runner, h2o_iovec_t before, struct blob *blob,
                         h2o_iovec_t after);
-/* Sends call->record as the response to GET /key/K. If the query has a revision, first reserve
- * memory for the response with runner_room_find(). */
+/* Sends the key and value that the call has read (call->record) as the response to GET /key/K. If
+ * the query asks for an earlier revision, the caller must first reserve memory for the response
+ * with runner_room_find(). */
 void native_call_answer_key(struct runner *runner, const struct uri_query *query,
                             struct kv_bytes key);
 

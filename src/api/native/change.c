@@ -41,8 +41,9 @@ static void condition_add(struct change *change, const struct write_condition *c
 }
 
 /* Checks the caller's rights for the write. If one is missing, sends an error response and returns
- * false. The right `write` may reveal the key's revision, but no value and nothing about other
- * keys. So ?from= and ?locked= need further rights. */
+ * false. A caller that has only the right `write` may learn the key's revision, but no value and
+ * nothing about other keys. So a rollback (?from=) also needs `read` on the key. A write that
+ * requires a lock to be held (?locked=) also needs `read` or `lock` on the lock's key. */
 static bool change_is_permitted(h2o_req_t *req, struct loop *loop, struct scope key,
                                 const struct write_query *query)
 {
@@ -136,7 +137,10 @@ static void op_complete(const struct write_query *query, struct kv_change *op)
     op->lease = query->lease;
     op->expires_ms = change_expires_ms(query->ttl_ms);
     if (query->keep) {
-        op->flags = query->flags; /* With ?keep, a rollback does not restore the old flags */
+        /* The query parameter ?keep preserves those of the key's current flags, lease and expiry
+         * that the request does not set. So discard any flags that a rollback has taken from the
+         * earlier version. */
+        op->flags = query->flags;
         op->keeps_flags = (query->given & CHANGE_GIVEN_FLAGS) == 0;
         op->keeps_lease = op->lease == 0;
         op->keeps_expiry = op->expires_ms == 0;
@@ -182,9 +186,10 @@ static void put_done(struct runner *runner)
             change_answer(request_take(runner->request), loop, call->revision);
         }
     } else if (call->written.guard >= put->change.write.n_guards && put->change.query.from != 0) {
-        /* The failed guard is not one of this request's. So this is a retry with the same
-         * Idempotency-Key, and the cluster has repeated its refusal of the dummy write that
-         * earlier_result_fetch() sent in the first attempt. */
+        /* The index of the failed guard lies beyond this request's guards, so the result belongs to
+         * an earlier request with the same Idempotency-Key. That request did not find the version
+         * to restore, and submitted a write that always fails (see earlier_result_fetch()). The
+         * cluster has stored that failure, and now returns it again. */
         respond_error(request_take(runner->request), loop, 410, "compacted",
                       "the first request with this Idempotency-Key did not find the version: try "
                       "again with a new one",
@@ -259,13 +264,14 @@ static void earlier_result_fetched(struct runner *runner)
     put_done(runner);
 }
 
-/* Finds out whether an earlier request with the same Idempotency-Key has done this rollback, whose
- * version is now compacted.
+/* Handles a rollback with an Idempotency-Key when the version to restore is no longer in the
+ * history. The request may be a retry of a rollback that has already succeeded. This function asks
+ * the cluster for that earlier result.
  *
- * It submits a write without changes, whose last guard can never hold. If the earlier request
- * succeeded, the cluster repeats that result. Otherwise the write is refused, and the cluster
- * stores the refusal for later retries. put_done() recognizes a stored refusal by the index of the
- * failed guard.
+ * To do so, it submits a write without changes, whose last guard can never hold. If the earlier
+ * request succeeded, the cluster returns that result again. Otherwise the write fails, and the
+ * cluster stores the failure for later retries. put_done() recognizes such a stored failure by the
+ * index of the failed guard.
  */
 static void earlier_result_fetch(struct put *put)
 {
@@ -323,9 +329,10 @@ static void put_continue(struct runner *runner)
         return;
     }
     if (change_failed(runner, runner->request->id_is_added)) {
-        /* The PUT itself has not been submitted yet. The error is reported as that of a write only
-         * if a command with the Idempotency-Key was submitted to fetch an earlier attempt's result
-         * (`id_is_added`). */
+        /* A step before the write has failed, and the response has been sent. The second argument
+         * above says whether to report the error as a failed write or as a failed read. It is true
+         * only if a command with the request's Idempotency-Key was already submitted, to fetch the
+         * result of an earlier attempt. */
         return;
     }
     if (put->change.query.from != 0 && put->asked != ASKED_PAST) {

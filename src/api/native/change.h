@@ -7,7 +7,8 @@
 
 struct runner;
 
-/* The bit in write_query.given for ?flags=, the first parameter in the route of a PUT. */
+/* write_query.given has one bit for each query parameter that the request contains. This is the bit
+ * for ?flags=, which is first in the list of parameters that a PUT accepts. */
 #define CHANGE_GIVEN_FLAGS 1
 
 /* A parsed request to write one key. Its pointers point into the request's memory pool. */

@@ -45,7 +45,7 @@ static void answer_disposed(void *pointer)
     history_versions_free(&answer->versions.found);
 }
 
-/* ---- JSON ---- */
+/* ---- Encoding the response as JSON ---- */
 
 /* Opens the JSON object of a version, and writes its metadata. The caller adds the value. */
 static void version_write(struct text *text, const struct history_version *version)
@@ -146,7 +146,9 @@ static h2o_send_state_t answer_pull(h2o_generator_t *generator, h2o_req_t *req, 
     return answer->left > 0 ? H2O_SEND_STATE_IN_PROGRESS : H2O_SEND_STATE_FINAL;
 }
 
-/* Frees the versions while the call waits for memory, and prepares the call to read them again. */
+/* Used when the memory budget has no room for the response. Frees the versions that were read, so
+ * that the request does not hold them while it waits for memory. Prepares the request to read them
+ * again afterwards. */
 static void answer_rewind(struct runner *runner, struct answer *answer)
 {
     struct kv_versions *versions = &answer->versions;
@@ -190,7 +192,7 @@ static void answer_send(struct runner *runner, struct answer *answer)
     req->_ostr_top->start_pull(req->_ostr_top, answer_pull);
 }
 
-/* ---- The request ---- */
+/* ---- Starting the read of the versions, and handling its result ---- */
 
 /* Sends the versions that were found, or 404 if the first page has none. A later page may be empty,
  * because the history may have dropped its versions since the previous page. */

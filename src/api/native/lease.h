@@ -12,7 +12,7 @@ void lease_revoke_endpoint(const struct write_request *write);
 /* Serves GET /lease/ID. `path` is the part after "/lease/". */
 void lease_look_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t path_len);
 
-/* ---- For other endpoints ---- */
+/* ---- Limits and helpers for lease ids and durations, which other endpoints use too ---- */
 
 #define LEASE_TTL_MS_MIN 1000
 #define LEASE_TTL_MS_MAX (366 * UINT64_C(86400000))

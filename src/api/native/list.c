@@ -26,7 +26,7 @@
  */
 #define BYTES_MAX (4u << 20)
 
-/* ---- The query ---- */
+/* ---- Parsing the query parameters and the cursor ---- */
 
 enum { GIVEN_MAX_STALE = 2, GIVEN_PREFIX = 4, GIVEN_NEXT = 8, GIVEN_LIMIT = 16, GIVEN_VALUES = 32 };
 
@@ -99,7 +99,7 @@ static bool cursor_of(h2o_req_t *req, struct loop *loop, const struct list_query
     return true;
 }
 
-/* ---- The list ---- */
+/* ---- Reading and sending one page of a list ---- */
 
 /* The state of one list request. It is allocated in the request's memory pool. */
 struct list {
@@ -118,8 +118,8 @@ static void member_write(struct text *text, const struct kv_row *row, bool is_fi
     if (is_first && is_folded) {
         text_add_string(text, "],\"prefixes\":[");
     } else if (!is_first && text->n == 0) {
-        /* The list continues in a new buffer. The JSON writer adds commas only within one buffer.
-         */
+        /* This entry is not the first of the list, but it is the first in a new output buffer. Add
+         * the comma here, because the JSON writer adds none at the start of a buffer. */
         text_add_string(text, ",");
     }
     if (is_folded && utf8_prefix(row->key.at, row->key.n) == row->key.n) {
@@ -194,8 +194,9 @@ static void list_answer(struct runner *runner)
     char *end =
         stpcpy(after, cursor->delimiter_len > 0 && !page->has_folded ? "],\"prefixes\":[]" : "]");
     if (page->more) {
-        /* Pin the following pages to this revision. That is impossible during an import, which
-         * keeps no earlier versions: each page then shows the current state. */
+        /* Make the following pages read the same revision as this page. That is impossible while
+         * data is being imported from another store, because no earlier versions are kept then. In
+         * that case each page shows the current state. */
         if (!replica_is_importing(call->replica)) {
             cursor->revision = page->revision;
         }

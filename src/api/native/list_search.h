@@ -4,8 +4,9 @@
 
 #include "api/native/list_query.h"
 
-/* Runs the search, and sends the response. query->values must be true only if the client has
- * explicitly asked for values, which a search refuses. */
+/* Runs the search, and sends the response. A search cannot return values, so it responds with an
+ * error if query->values is true. The caller must therefore set that field only if the client has
+ * explicitly asked for values. */
 void list_search(h2o_req_t *req, struct loop *loop, const struct list_query *query);
 
 #endif

@@ -6,8 +6,8 @@
 #include "api/native/row.h"
 #include "base/json/writer.h"
 
-/* The state of one request. It is allocated in report->pool. The struct report stands for the
- * request, and receives the response. */
+/* The state of one request, allocated in report->pool. `report` holds the request's query, and is
+ * used to send the response. */
 struct usage {
     struct runner runner; /* Must be the first field */
     struct report *report;

@@ -18,7 +18,8 @@ struct patching {
     struct key_turn *turn;
     struct kv_update update;
     struct body_range patch;
-    struct body_error error; /* Why the last failed attempt to merge has failed */
+    /* The error of the most recent failed attempt to apply the patch to the key's value. */
+    struct body_error error;
 };
 
 static enum kv_update_outcome patch_edit(struct kv_call *call, struct kv_bytes *value)

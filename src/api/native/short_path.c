@@ -119,8 +119,8 @@ void short_path_get_again(void *own, h2o_req_t *req, struct loop *loop, struct r
     } else if ((request = request_new(req, loop)) != NULL) {
         asked->room = room;
         read_await(request, asked);
-        /* Do not raise the key's read count again: the read before the wait for memory has done so.
-         */
+        /* The key was already read once, before the request had to wait for memory. Do not count
+         * this second read in the key's access statistics. */
         request->peeks = true;
         request_read(request);
     }
@@ -145,9 +145,9 @@ static void written(struct request *request, const struct replica_operation *ope
     }
 }
 
-/* Submits the write. It fails as corrupt if its conditions need a key that damage in the index
- * makes unreadable. With an Idempotency-Key such a write is still submitted, but only to fetch the
- * result of an earlier attempt. */
+/* Submits the write to Raft. If the write has a condition on a key that cannot be read because the
+ * on-disk key index is damaged, the request fails with a corruption error. If such a request has an
+ * Idempotency-Key, it is still submitted, but only to fetch the result of an earlier attempt. */
 void short_path_write(h2o_req_t *req, struct loop *loop, struct replica_operation *operation,
                       size_t fence)
 {

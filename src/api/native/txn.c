@@ -28,7 +28,7 @@ struct run {
     enum mode mode;
 };
 
-/* ---- The response ---- */
+/* ---- Encoding and sending the transaction's results ---- */
 
 static void result_write(struct text *text, const struct kv_op *op, const struct kv_result *result)
 {
@@ -96,7 +96,7 @@ static void done(struct runner *runner)
     }
 }
 
-/* ---- The request ---- */
+/* ---- Parsing the request, and starting the transaction ---- */
 
 /* Estimates the size of a row's key and value in JSON. Escaping matters, because a control
  * character takes six bytes. */

@@ -134,9 +134,9 @@ static void send_raw(h2o_req_t *req, struct loop *loop, const struct value_asked
     }
 }
 
-/* ---- JSON ---- */
+/* ---- Sending a value as JSON ---- */
 
-/* The parts of {"K":"value"}. */
+/* The key, and the record with its value, from which the response {"KEY":"VALUE"} is built. */
 struct pair {
     const char *key;
     size_t key_len;
@@ -299,7 +299,7 @@ static void send_row(h2o_req_t *req, struct loop *loop, const struct value_asked
     respond_body(req, text->bytes, text->n, asked->head);
 }
 
-/* ---- Results ---- */
+/* ---- Choosing the response for the result of a read ---- */
 
 void value_answer_compacted(h2o_req_t *req, struct loop *loop, uint64_t oldest, const char *format,
                             ...)

@@ -39,7 +39,7 @@
 #define STATE_KEYS_MAX  10000
 #define STATE_BYTES_MAX (4u << 20)
 
-/* ---- The query ---- */
+/* ---- Parsing the query parameters ---- */
 
 struct watch_query {
     struct parameter_text key, prefix;
@@ -270,7 +270,8 @@ static void state_read(struct runner *runner)
     const struct kv_page *page = &runner->call.page;
     char head[64];
 
-    /* Index 0 omits the response headers that tell how old this node's state is. */
+    /* native_call_failed() normally adds response headers that tell how old this node's data is.
+     * Setting stale.index to 0 suppresses these headers. */
     runner->call.stale.index = 0;
     if (native_call_failed(runner, false)) {
         return;
@@ -312,7 +313,7 @@ static void poll_state(h2o_req_t *req, struct loop *loop, const struct range_key
     runner_run(runner);
 }
 
-/* ---- The endpoint ---- */
+/* ---- Validating a request, and starting a long poll or a stream ---- */
 
 void watch_endpoint(h2o_req_t *req, struct loop *loop)
 {

@@ -11,8 +11,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Records the revision of a page that was read. The page covered the keys from `from` up to the
- * next part's `from`. */
+/* Describes one page of keys that has been read: the revision at which it was read, and its start
+ * key `from`. The page covers all keys up to the start key of the following page. */
 struct part {
     struct part *before;
     uint64_t revision;
@@ -32,7 +32,8 @@ struct watch_state {
     void *owner;
     bool values, more;
     size_t from_len; /* Length of `from` */
-    /* The key at which the next page begins. Points into `bytes` or into the newest part. */
+    /* The key at which the next page begins. It is stored in `bytes` for the first page, and
+     * afterwards in the first element of the list `parts`. */
     const char *from;
     unsigned char bytes[]; /* Storage for the two bounds of `keys` */
 };

@@ -38,8 +38,9 @@ struct stream {
     char message[300]; /* Buffer for a progress, compacted or error event */
     uint64_t sent_ms;
     uint64_t wait_ms;
-    /* Reads the initial state, and remembers which key versions it contained. NULL without
-     * ?initial, and once the stream has reached the revision of the state's last page. */
+    /* The reader of the initial state (the existing keys). It also remembers at which revision each
+     * page was read, so that changes which a page already included are not sent again. NULL without
+     * ?initial, and once the changes up to the last page's revision have been handled. */
     struct watch_state *state;
     bool state_sent;
     bool values; /* Events include their values */
@@ -99,9 +100,10 @@ static void stream_page(struct stream *stream, struct watch_page *page, enum wat
 
 /* ---- The initial state ---- */
 
-/* Sends those events of the page that the initial state did not contain. No event id is sent until
- * the stream has reached the revision of the state's last page, because a client that reconnects
- * earlier must start over. */
+/* Sends a batch (`page`) of changes, except those that the initial state already included. The
+ * events get no SSE id until the changes have reached the revision at which the last page of the
+ * initial state was read. A client that reconnects before that point cannot resume, and must start
+ * over. */
 static void deliver_unseen_events(struct stream *stream, const struct watch_page *page)
 {
     struct watch_event *events = calloc(page->n, sizeof(*events));

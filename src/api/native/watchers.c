@@ -31,8 +31,9 @@ struct watcher_list {
     /* ?part=I/N splits the list into N parts, and asks for part I. I counts from 1. */
     unsigned long part, n_parts;
     bool is_parted; /* ?part= was given, so also list the hosts that have stopped */
-    /* The requested key is a rollout's plan, which the caller may read but not write. List only the
-     * hosts that take part in rollouts, without users and addresses. */
+    /* True if the request is about a key .rollout/PREFIX, which describes a rollout, and the caller
+     * may read that key but not write it. Such a caller sees only the hosts that take part in
+     * rollouts, without their user names and addresses. */
     bool is_for_reader;
 };
 
@@ -133,8 +134,8 @@ static void watcher_write(void *context, const struct spectator *spectator, uint
     json_object_end(text);
 }
 
-/* Writes the names of the cluster's members, which the caller needs to ask each of them for its
- * watchers. Spares are omitted: they have only asked to join. */
+/* Writes the names of the cluster's members, so that the client can ask each member for its
+ * watchers. Nodes that have only asked to join (REPLICA_MEMBER_SPARE) are omitted. */
 static void members_write(struct text *text, const struct replica *replica)
 {
     struct replica_status status;

@@ -19,7 +19,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-/* ---- The query ---- */
+/* ---- Parsing the query parameters ---- */
 
 struct backup_query {
     enum uri_level level;
@@ -60,7 +60,7 @@ static bool backup_query_read(h2o_req_t *req, struct loop *loop, struct backup_q
     return false;
 }
 
-/* ---- The response ---- */
+/* ---- Streaming the backup to the client ---- */
 
 /* The state of one backup download. It is allocated in the request's memory pool. */
 struct download {
@@ -161,7 +161,7 @@ static void on_proceed(h2o_generator_t *generator, h2o_req_t *req)
     piece_send(download);
 }
 
-/* ---- The endpoint ---- */
+/* ---- Starting or resuming a backup ---- */
 
 static void respond_refusal(h2o_req_t *req, struct loop *loop, int error)
 {
@@ -230,10 +230,13 @@ static void caught_up(struct runner *runner)
     }
 }
 
-/* Redirects the client to the leader, or confirms with a quorum that this node's state is current
- * and then calls caught_up(). A request for a new backup is never forwarded: where another request
- * would be, the follower catches up and makes the backup itself. Even the leader asks a quorum
- * first, because it may have been replaced before its leader lease expires. */
+/* Either redirects the client to the leader, or confirms with a quorum that this node's state is
+ * current and then calls caught_up().
+ *
+ * A follower never forwards a request for a new backup to the leader. If the client wants
+ * forwarding instead of a redirect, the follower catches up and makes the backup itself. Even the
+ * leader asks a quorum first, because another node may have become leader without its knowledge.
+ */
 static void leader_ask(h2o_req_t *req, struct loop *loop, const struct backup_query *query)
 {
     struct request *request;

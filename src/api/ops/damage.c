@@ -65,8 +65,9 @@ static json_t *hidden_json(const struct report *report)
     return places;
 }
 
-/* Adds "lost_keys", with the lost keys that the caller may read, and "lost_records", with the lost
- * internal records. An internal record is shown only by its kind, so this needs no right. */
+/* Adds two fields about data that was lost through damage. "lost_keys" lists those lost keys that
+ * the caller may read. "lost_records" lists the lost records that the server stores for its own
+ * use. Only the kind of such a record is shown, so the caller needs no right to see it. */
 static void lost_add(json_t *object, const struct report *report, bool has_any)
 {
     struct tiers *tiers = report->loop->server->options.tiers;

@@ -40,8 +40,9 @@ static void failure_answer(struct request *request, const struct replica_operati
         respond_unavailable(request_take(request), loop, "unavailable", reason, OUTCOME_UNKNOWN);
         break;
     case REPLICA_NOT_LEADER:
-        /* A leadership transfer that had begun would report a new leader as success. So this
-         * transfer has not begun, and the client can safely repeat it at the leader. */
+        /* For a leadership transfer, this error means that the transfer never began: once it has
+         * begun, a change of leader is reported as success. So the client can safely repeat the
+         * request at the leader. */
         if (operation->type == REPLICA_TRANSFER) {
             respond_redirect(request_take(request), loop);
         } else {

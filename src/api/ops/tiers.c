@@ -175,9 +175,10 @@ static json_t *keep_warm_json(const struct tiers_stats *stats)
     return object;
 }
 
-/* Returns the warning that the index fills over three quarters of the warm tier. It advises setting
- * warm-bytes to twice the index's size: that leaves half of the tier to the values, and lets the
- * index grow by half before the next warning. */
+/* Returns the warning that the on-disk index of all keys fills over three quarters of the warm tier
+ * (the SSD). The warning advises setting warm-bytes, the tier's size limit, to twice the index's
+ * size. That leaves half of the tier to the values, and lets the index grow by half before the next
+ * warning. */
 static json_t *index_warning_json(const struct tiers_stats *stats)
 {
     return json_sprintf(
@@ -290,7 +291,8 @@ static json_t *split_json(const struct tiers_cost_input *input,
 
     json_object_set_new(object, "meets_target", json_boolean(split->feasible));
     json_object_set_new(object, "hot_bytes", json_integer((uint64_t)split->hot_bytes));
-    /* Include the index, because the setting warm-bytes covers both values and index. */
+    /* Add the size of the on-disk key index, because the setting warm-bytes limits the SSD space
+     * for the values and that index together. */
     json_object_set_new(object, "warm_bytes",
                         json_integer((uint64_t)(split->warm_bytes + input->index_bytes)));
     json_object_set_new(object, "cold_bytes", json_integer((uint64_t)split->cold_bytes));

@@ -345,9 +345,10 @@ static bool pointer_follow(struct compiler *compiler, const struct spot *ref, ch
     return *target != NULL;
 }
 
-/* Stores the target of a $ref in clause->schemas[0]. Looks up the whole URI first. Otherwise looks
- * it up without its fragment, and follows the fragment as a JSON pointer. The target stays NULL for
- * the meta-schema of draft-07. */
+/* Finds the schema to which a $ref refers, and stores it in clause->schemas[0]. First looks up the
+ * whole URI. If that finds nothing, looks up the URI without its #fragment, and follows the
+ * fragment as a JSON pointer. The result stays NULL for a reference to the meta-schema of draft-07,
+ * which is the standard's schema that describes valid schemas. */
 static bool ref_resolve(struct compiler *compiler, const struct schema *schema,
                         struct clause *clause)
 {

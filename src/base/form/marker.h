@@ -23,11 +23,15 @@ struct form_key {
     uint64_t flags;
 };
 
-/* `tierkv import` splits a file into one key for each field, and records the field's position and
- * type in the key's flags. Such flags are called a "hint". A hint has either the current ("wide")
- * or an older ("former") bit layout; the following high bits tell which. In both layouts the lowest
- * bits say whether the value was quoted (SHAPE_QUOTED, SHAPE_BARE). Only the wide layout has the
- * bit SHAPE_REFERENCES. See base/syntax/format_flags.h. */
+/* `tierkv import` splits a configuration file into one key for each field. It records how the field
+ * was written in the key's 64-bit flags, which are then called a "hint". A hint is recognized by a
+ * constant in its high bits: FORM_HINT_WIDE for the current bit layout, or FORM_HINT_FORMER for an
+ * older layout.
+ *
+ * In both layouts the lowest bits say whether the value was quoted. Only the current layout also
+ * records whether the value refers to other variables, as in ${NAME}. base/syntax/format_flags.h
+ * describes the layouts.
+ */
 #define FORM_HINT_WIDE   (UINT64_C(0x6b) << 46)
 #define FORM_HINT_FORMER (UINT64_C(0x544b) << 32)
 

@@ -25,8 +25,9 @@
 struct pattern {
     struct pattern *older;
     pcre2_code *code;
-    /* An extra cost for each matched item, counted like this many bytes of text read: at any item
-     * PCRE2 may copy all capture groups, or step back for a lookbehind. */
+    /* A fixed cost that is charged to the work budget for each pattern item that PCRE2 tries. Its
+     * unit is the work of reading one byte of text. It accounts for work that the callback cannot
+     * see: at any item PCRE2 may copy all capture groups, or step back for a lookbehind. */
     size_t overhead;
     struct text text; /* The source of the pattern, terminated by a NUL */
 };
@@ -146,8 +147,9 @@ static size_t item_reach(const char *item, size_t n, size_t left)
     return brace != NULL ? number_least(strtoul(brace + 1, NULL, 10), left) : 0;
 }
 
-/* PCRE2's callout before each item of the pattern. Charges the walk for the bytes that the previous
- * item has read, and for the next item. Aborts the match if the step budget is used up. */
+/* The callback that PCRE2 invokes before each item of the pattern. Charges the work budget for the
+ * bytes that the previous item has read, and for trying the next item. Aborts the match if the
+ * budget is used up. */
 static int charge_item(pcre2_callout_block *block, void *context)
 {
     struct walk *walk = context;

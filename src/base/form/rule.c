@@ -29,8 +29,8 @@
 
 #include <stdio.h>
 
-/* The longest value that can count as an unquoted YAML scalar. A longer value is quoted when it is
- * written to a file. */
+/* The maximum length of a field's value that may be parsed as an unquoted YAML scalar, such as TRUE
+ * or 0x10. A longer value is quoted when the fields are exported to a file. */
 #define BARE_BYTES_MAX 1000
 /* Only this many bytes of a value are searched for the schema's property names. */
 #define HEAD_BYTES_MAX 4096
@@ -64,8 +64,9 @@ size_t form_rule_folder(const struct form_rule *rule, const char *key, size_t ke
     const size_t n = strlen(rule->prefix);
 
     if (n == 0) {
-        /* A rule with only a suffix, such as .yaml, names no folder into which a file could be
-         * split. So it has no fields. */
+        /* The rule has no key prefix. If it selects keys by a suffix such as .yaml, there is no
+         * prefix under which a document could be split into fields. So no key is a field of such a
+         * rule. */
         return *rule->suffix == '\0' ? 0 : SIZE_MAX;
     }
     if (!text_begins(key, key_len, rule->prefix)) {
@@ -95,8 +96,9 @@ static bool has_suffix(const struct form_rule *rule, const struct form_key *key)
     return n <= key->key_len && memcmp(key->key + key->key_len - n, rule->suffix, n) == 0;
 }
 
-/* Stores the key's path as the name of *ret_path. Skips the extra folder that holds the second or a
- * later document of a file. Returns false if the key has no path, or the path is not UTF-8. */
+/* Stores the key's path in ret_path->name. If a file had several documents, the keys of document N
+ * (from 2 on) have an extra path segment "---N/", which is skipped. Returns false if the key has no
+ * path, or the path is not UTF-8. */
 static bool path_find(const struct form_rule *rule, const struct form_key *key,
                       struct tree_node *ret_path)
 {
@@ -192,11 +194,12 @@ static bool takes_name(struct walk *walk, const struct clause *clause, size_t i,
     return pattern_names(walk, clause->patterns[i], path->name, n);
 }
 
-/* A test for shorthand_describes(): returns whether the whole path leads to a single value that the
- * schema declares by name. Two fields of `path` widen the test:
- * - If `kind` is TREE_OBJECT, the path may also lead to a section.
- * - If `is_part` is set, it may also lead to any entry of a map of single values, as
- *   additionalProperties declares one. */
+/* Returns whether `clause` declares a single value at exactly this path. shorthand_describes()
+ * calls this function for each clause of a schema. The caller can set two fields of `path` to
+ * accept more:
+ * - If path->kind is TREE_OBJECT, the path may also lead to a section.
+ * - If path->is_part is set, the path's last name need not be listed in the schema. It is enough
+ *   that the schema allows arbitrary names with single values there, as by additionalProperties. */
 static bool declares_path(struct walk *walk, const struct clause *clause,
                           const struct tree_node *path)
 {
@@ -632,8 +635,9 @@ enum form_kind form_rule_shown_kind(const struct form_rule *rule, const struct f
     return claim == CLAIM_VALUE && !resembles_document(rule, key) ? FORM_SETTING : FORM_UNKNOWN;
 }
 
-/* Classifies a stored key. Its format flags may be missing, because most APIs drop them. But if the
- * value is valid only as a field, or only as a file, then it was stored as that kind. */
+/* Decides whether a key that is already stored is a field or a file. Its format flags may be
+ * missing, because a write through most APIs drops them. But if the value is valid only as a field,
+ * or only as a file, then it is taken to be of that kind. */
 enum form_kind form_rule_own_kind(const struct form_rule *rule, const struct form_key *key)
 {
     const enum form_kind shown = form_rule_shown_kind(rule, key);
@@ -678,11 +682,14 @@ static enum form_kind store_ask(const struct form_rule *rule, const struct form_
     return rule->store_ask(rule, key, of_neighbours);
 }
 
-/* Decides between field and file for a value that is valid as the field that the schema declares,
- * but not as a document. The value could still be a broken file whose key has the name of that
- * field. So look at the stored version of the key: if that is a field, so is the new value. A
- * stored field may happen to look like a file, so the neighbouring keys decide if only one of the
- * stored and the new value looks like a file. */
+/* Decides whether a new value is a field or a file in this situation: the schema declares a field
+ * at the key's path, and the value is valid as that field, but not as a whole document. The value
+ * could still be a malformed file whose key happens to have the field's name.
+ *
+ * The key's currently stored value is examined first. If that is a field, the new value is a field
+ * too. If exactly one of the two values looks like a file, the neighbouring keys decide, because a
+ * field may look like a file by chance.
+ */
 static enum form_kind declared_kind_decide(const struct form_rule *rule, const struct form_key *key)
 {
     const enum form_kind own = store_ask(rule, key, false);
@@ -732,9 +739,10 @@ static enum form_kind kind_decide(const struct form_rule *rule, const struct for
     if (claim == CLAIM_VALUE || (whole == WHOLE_NOT && resembles_field(rule, key))) {
         return FORM_SETTING;
     }
-    /* A value that is valid neither as a document with an object at its root nor as a field counts
-     * as a field, so that it is rejected. As a file it could pass, because a schema without `type`
-     * accepts any value that is not an object. */
+    /* Suppose that the value is neither a valid field nor a valid document with an object at its
+     * root. Then classify it as a field, so that the check rejects it. If it were classified as a
+     * file, it could pass, because a schema without `type` accepts any value that is not an object.
+     */
     return whole == WHOLE_NOT && !fits && *rule->suffix == '\0' ? FORM_SETTING : FORM_FILE;
 }
 
@@ -758,7 +766,7 @@ bool form_rule_finds_field(const struct form_rule *rule, const struct form_key *
            store_ask(rule, key, true) == FORM_SETTING;
 }
 
-/* ---- The final checks ---- */
+/* ---- Checking a key against a rule, and reporting how a valid field was interpreted ---- */
 
 struct form_reading form_rule_reading(const struct form_rule *rule, const struct form_key *key)
 {

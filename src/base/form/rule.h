@@ -28,10 +28,14 @@ struct form_rule {
     /* Check as release 0.4 does, because a member of the cluster may still run that release. */
     bool is_former;
     bool takes_files; /* The client has declared that each value without format flags is a file */
-    /* A callback that looks at stored keys. It is called only if the result of the check depends on
-     * the key's kind. It returns form_rule_own_kind() of the stored version of `key`, or with
-     * `of_neighbours` the highest form_rule_shown_kind() of nearby keys. If the callback is NULL,
-     * the store counts as empty. */
+    /* A callback that examines keys that are already stored, to help decide whether `key` is a file
+     * or a field. It is called only if the result of the check depends on that.
+     * - Without `of_neighbours`, it returns form_rule_own_kind() of the stored version of `key`.
+     * - With `of_neighbours`, it applies form_rule_shown_kind() to nearby keys, and returns the
+     *   greatest enum value.
+     *
+     * If the callback is NULL, the check assumes that no keys are stored.
+     */
     enum form_kind (*store_ask)(const struct form_rule *rule, const struct form_key *key,
                                 bool of_neighbours);
     void *store;
@@ -47,11 +51,13 @@ bool form_rule_may_name(const char *schema, const char *path, size_t n);
  * Ignores the key's value and flags. */
 bool form_rule_names(const struct form_rule *rule, const struct form_key *key);
 
-/* Returns the kind of a stored key only if the evidence is strong enough to classify its neighbours
- * too, and otherwise FORM_UNKNOWN. key->value may be NULL if the value was not read. */
+/* Returns whether a stored key is a file or a field, but only if the evidence is so strong that
+ * nearby keys can be assumed to be of the same kind. Otherwise returns FORM_UNKNOWN. key->value may
+ * be NULL if the value was not read. */
 enum form_kind form_rule_shown_kind(const struct form_rule *rule, const struct form_key *key);
-/* Like form_rule_shown_kind(), but also accepts weaker evidence, which counts only for the key
- * itself. */
+/* Returns whether a stored key is a file or a field, or FORM_UNKNOWN. Accepts weaker evidence than
+ * form_rule_shown_kind(), such as a value that is valid as only one of the two. So the result must
+ * not be used to classify nearby keys. */
 enum form_kind form_rule_own_kind(const struct form_rule *rule, const struct form_key *key);
 /* Returns true if neither the key's name nor its value suggests a file, whether valid or broken. */
 bool form_rule_is_plain(const struct form_rule *rule, const struct form_key *key);

@@ -13,8 +13,10 @@ struct clause {
     enum keyword keyword;
     const struct tree_node *value;
     struct clause *next;
-    /* The subschemas: a single one, or one for each member of `value`. An entry is NULL for an
-     * array of names in `dependencies`, and for a $ref to the meta-schema. */
+    /* The compiled schemas that are nested in this keyword: a single one, or one for each member of
+     * `value`. An entry is NULL in two cases: for a member of `dependencies` that is an array of
+     * property names, and for a $ref to the meta-schema (the standard's schema that describes valid
+     * schemas). */
     struct schema **schemas;
     uint32_t n_schemas;
     union {

@@ -107,9 +107,10 @@ char *form_source_write(json_t *schema)
 {
     char *text = json_exact_dump(schema);
 
-    /* If the text is too large, drop the annotations. Drop `format` only in a second round: our
-     * validator never checks it, but lets a string match several branches of oneOf if they have a
-     * `format`. */
+    /* If the text is too large, remove the keywords that check nothing, such as `description`.
+     * Remove `format` only in a second pass, if the text is still too large. Our validator does not
+     * check formats, but the keyword has one effect: a string may match several branches of oneOf
+     * if these branches have a `format`. */
     for (int round = 0; round < 2 && text != NULL && strlen(text) > FORM_SOURCE_BYTES_MAX;
          round++) {
         struct dropping dropping = {json_object(), .keeps_format = round == 0};

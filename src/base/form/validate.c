@@ -57,9 +57,12 @@ static bool holds_strictly(struct walk *walk, const struct schema *schema, const
     return result;
 }
 
-/* Returns whether the value may have further members elsewhere. That holds for a node built from
- * one level of a key's path or a dotted name, and for an object in an overlay. It does not hold
- * within an overlay's array, because an overlay merges objects but replaces whole arrays. */
+/* Returns whether the object or array at `spot` may be incomplete, so that missing members are no
+ * error. There are two cases:
+ * - The node was built from one part of a name such as db/port or db.port, so its other members are
+ *   unknown.
+ * - The node is an object in an overlay, and is not inside an array. Spring merges an overlay's
+ *   objects, but replaces whole arrays. */
 static bool is_partial(const struct walk *walk, const struct spot *spot)
 {
     if (spot->node->is_part) {
@@ -490,7 +493,9 @@ static bool all_fit(struct walk *walk, const struct clause *clause, const struct
             if (!fits(walk, clause->schemas[i], spot)) {
                 return false;
             }
-        } else if (!keywords_check(walk, spot)) { /* NULL stands for a $ref to the meta-schema */
+        } else if (!keywords_check(walk, spot)) {
+            /* A NULL subschema stands for a $ref to JSON Schema's own meta-schema: the value must
+             * itself be a valid schema. */
             return false;
         }
     }
@@ -687,8 +692,9 @@ __attribute__((noinline)) static bool check_placeholder(struct walk *walk,
         return true;
     }
     if (*value.text == '-') {
-        /* Read the placeholder as a shell does, where ":-" introduces the default: that of ${A:-1}
-         * is 1. Spring's reading, -1, was tried above unless the format is .env. */
+        /* The default begins with '-', so the placeholder has the form ${A:-1}. A shell takes ":-"
+         * as the separator, and 1 as the default. Try that now. Spring takes -1 as the default,
+         * which was tried above unless the format is .env. */
         value.also = tree_other_kind(++value.text, value.n - 1);
         value.n--;
     }

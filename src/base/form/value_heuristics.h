@@ -7,12 +7,13 @@
 
 #include "base/form/rule.h"
 
-/* Returns whether the key's text looks like a single value: a JSON array, a PEM block, or one line
+/* Returns whether the key's value looks like a single value: a JSON array, a PEM block, or one line
  * that does not begin like a document.
  *
- * If the rule selects its files by a suffix, such as .yaml, returns true for a JSON array and for
- * any single line of UTF-8, even if it is empty or ends with a newline. The test is this generous
- * because the key lacks the suffix: counted as a file, it would not be checked at all.
+ * A rule may demand that the keys of files end with a suffix, such as .yaml. For such a rule, this
+ * function sees only keys without the suffix, which would not be checked at all if they counted as
+ * files. So the test is more generous then: it accepts a JSON array, and any single line of UTF-8,
+ * even if that is empty or ends with a newline.
  */
 bool plain_is_value(const struct form_rule *rule, const struct form_key *key);
 /* Returns whether the key looks like a file: its name has the format's extension, or its value is

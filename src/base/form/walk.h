@@ -16,8 +16,8 @@ struct spot {
     const struct spot *parent; /* NULL at the root */
 };
 
-/* Describes the most recent schema violation, even if it was not reported because n_trials was
- * above 0. */
+/* Describes the most recent schema violation. It is recorded even while errors are suppressed, such
+ * as while one branch of anyOf is tried (see walk.n_trials). */
 struct miss {
     size_t depth; /* The depth of the invalid value; 0 at the root */
     enum { MISS_OTHER, MISS_TYPE, MISS_CONSTANT } kind;
@@ -31,8 +31,11 @@ struct walk {
     size_t n_trials; /* While above 0, violations are not reported, as in a branch of anyOf */
     bool is_stopped;
     bool is_overlay; /* The document is merged into another, so it may lack required properties */
-    bool is_strict;  /* Values are taken as written, as within the keywords `if` and `not` */
-    bool is_dotted;  /* The walk is within an object built from dotted names such as server.port */
+    /* Values are validated exactly as written. For example, a placeholder such as ${PORT:8080}
+     * counts as a plain string, and is not replaced by its default. This is set, among other cases,
+     * while the keywords `if` and `not` are evaluated. */
+    bool is_strict;
+    bool is_dotted; /* The walk is within an object built from dotted names such as server.port */
     /* Grows whenever a text is valid only if reinterpreted, such as "80" as a number. */
     uint64_t guesses;
     size_t n_formats; /* Counts the applied schemas that have the keyword `format` */

@@ -175,7 +175,7 @@ static bool read_text(struct reader *reader)
     }
 }
 
-/* ---- Values that are kept as written ---- */
+/* ---- Validating values, and copying them to the output without decoding ---- */
 
 static bool copy_text(struct reader *reader)
 {

@@ -28,7 +28,7 @@ struct edit {
     const struct edit *parent;
     const struct edit *end; /* Points just past this edit's last descendant */
     struct edit *next;      /* The next edit in the same hash bucket */
-    bool was_met;           /* The document has this member */
+    bool was_met; /* The document that is being patched was found to have a member with this name */
 };
 
 struct edits {

@@ -85,9 +85,10 @@ bool hint_is_word(const char *text, size_t n);
 
 #define SHAPE_TYPE (SHAPE_QUOTED | SHAPE_BARE)
 
-/* Two masks over the shape bits from SHAPE_NAME upwards, for one key name. `slashes` selects the
- * bits that describe slashes. `parts` selects the bits that say whether a part of the name was
- * unquoted. */
+/* Apart from its lowest four bits, a shape describes the key's name. It has one bit for each slash,
+ * and one bit for each part between slashes that looks like a number or a boolean. So the meaning
+ * of each bit depends on the name. For one name, the mask `slashes` selects the bits of the first
+ * kind, and the mask `parts` those of the second kind. */
 struct hint_name_bits {
     uint32_t slashes, parts;
 };

@@ -12,8 +12,9 @@
 /* The *shape* of a setting is a set of bits that say how the setting was written in its file. These
  * bits are stored in a key's flags, so they must not change. */
 #define SHAPE_QUOTED 1u /* The value is a string that looks like another type, such as "1.10" */
-/* The value was unquoted in YAML, and quotes would change its meaning: no, ~, 0644. If the value is
- * an array, it is stored as JSON, with a space after each string that was unquoted in this way. */
+/* The value was unquoted in YAML, and quotes would change its meaning, as for `no`, `~` or `0644`.
+ * The bit also applies to an array with such elements. The array is stored as JSON text, in which a
+ * space after a string marks that the string was unquoted. */
 #define SHAPE_BARE       2u
 #define SHAPE_REFERENCES 4u /* In .env, $NAME and ${NAME} in the value refer to other variables */
 #define SHAPE_VARIABLE   8u /* The name is an environment variable that keeps its letter case */
@@ -23,8 +24,9 @@
  * - Each part between slashes that looks like a number or a boolean has a bit, which is set if the
  *   part was unquoted. */
 #define SHAPE_NAME 16u
-/* A $word in the value that names no other setting is literal text, as in pa$word. Only .env uses
- * this bit. It lies among the SHAPE_NAME bits, which names in .env do not need. */
+/* If this bit is set, a $word in the value is literal text unless `word` is the name of another
+ * setting. An example is the password pa$word. Only .env files use this bit. In other formats the
+ * same bit is one of those that describe the name (see SHAPE_NAME), which .env does not need. */
 #define SHAPE_LOOSE_WORDS (1u << 23)
 
 struct setting {
@@ -33,8 +35,9 @@ struct setting {
     size_t line;    /* The line in the file, counted from 1; 0 if unknown */
     uint32_t shape; /* A set of the SHAPE_ bits above */
     uint32_t place; /* The position in the file's order, counted from 1; 0 if unknown */
-    /* A static warning from the parser about meaning that is lost when the setting is stored as a
-     * key, or NULL. */
+    /* A warning for the user if storing the setting as a key loses some of its meaning, for example
+     * because a shell would have expanded the value. The parser sets it to a static string.
+     * Otherwise NULL. */
     const char *loss;
     uint64_t revision; /* The revision of the key that holds the setting, or 0 */
 };

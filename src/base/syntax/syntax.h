@@ -28,9 +28,10 @@ typedef bool syntax_writer(const struct settings *settings, struct text *out,
 
 syntax_reader syntax_read_env, syntax_read_properties;
 syntax_writer syntax_write_env, syntax_write_properties;
-/* Decides which $words in the values of a .env file are references. Sets SHAPE_LOOSE_WORDS on a
- * setting with a $word that the file does not define, and clears SHAPE_REFERENCES if no reference
- * remains. The settings must be sorted. */
+/* Decides whether each $word in the values of a .env file refers to a variable, or is literal text.
+ * It is literal if the file defines no setting named `word`. Records the result in setting->shape:
+ * sets SHAPE_LOOSE_WORDS if the value has such literal text, and clears SHAPE_REFERENCES if the
+ * value has no real reference. The settings must be sorted. */
 void syntax_env_words_judge(struct settings *settings);
 bool syntax_env_has_escapes(const struct setting *setting);
 
@@ -55,8 +56,8 @@ bool syntax_fail_key(struct format_error *error, const struct setting *setting, 
 struct yaml_parser_s;
 bool syntax_fail_yaml(struct format_error *error, const struct yaml_parser_s *parser,
                       const char *text);
-/* Checks an unquoted YAML scalar for leftovers of pasting or merging, such as a no-break space. See
- * cursor_check_debris(). */
+/* Returns false, and fills in `error`, if an unquoted YAML scalar has stray text from copy and
+ * paste or from a merge conflict, such as a no-break space. See cursor_check_debris(). */
 bool syntax_check_yaml_scalar(const char *text, size_t line, struct format_error *error);
 
 /* Returns whether the text begins like HTML or XML. This check is needed because many web pages are
@@ -117,8 +118,9 @@ size_t syntax_document_folder_len(const struct setting *setting);
  * spring.config.activate.*, or the older spring.profiles. If `is_nested` is set, a slash counts as
  * a dot. */
 bool syntax_is_condition(const char *name, size_t n, bool is_nested);
-/* Returns whether syntax_write_properties() separates the documents of these settings by "#---". It
- * does so if any setting is a condition of Spring. */
+/* Returns whether syntax_write_properties() writes these settings as several documents with a line
+ * "#---" between them. It does so if any setting is one with which the Spring framework activates a
+ * document, such as spring.config.activate.on-profile. */
 bool syntax_properties_split(const struct settings *settings);
 
 #endif

@@ -32,8 +32,9 @@
 #define MAGIC_BYTES  8
 #define BUFFER_BYTES (BACKUP_PART_HEAD_BYTES + ZSTD_COMPRESSBOUND(BACKUP_PART_BYTES))
 
-/* Maximum number of attempts at a backup. A new attempt starts when the node has dropped its
- * snapshot. */
+/* Maximum number of attempts at a backup. The server streams a backup from a snapshot of its data.
+ * If it discards that snapshot before the download is complete, a new attempt starts from the
+ * beginning. */
 #define ATTEMPTS_MAX 5
 #define WAIT_MS_MAX  (24u * 60 * 60 * 1000)
 
@@ -41,14 +42,17 @@ struct backup {
     struct cli *cli;
     const char *name;   /* Name of the output, for messages */
     const char *folder; /* Target folder; NULL for a file or standard output */
-    int fd;             /* Parts are written here */
+    int fd; /* The output file, to which the header and the verified parts are written */
     /* The `n` bytes received so far of the file header or of the next part. */
     unsigned char *buffer;
     size_t n;
-    /* `has_head`: the file header is known. `ended`: the empty part that ends the state has
-     * arrived. `fresh`: the current HTTP request has delivered a valid header or part. */
+    /* `has_head`: the backup's header has been read. `ended`: the empty part that marks the end of
+     * the cluster's data has arrived. `fresh`: the current HTTP request has delivered at least one
+     * valid header or part. */
     bool has_head, ended, fresh;
-    uint64_t waits_ms; /* Time at which the node first asked to wait; 0: never */
+    /* Monotonic time at which the server first answered with the error "backup_waits" (try again
+     * later); 0 if it has not. */
+    uint64_t waits_ms;
     /* Thread that verifies a copy of all written bytes; may be NULL. */
     struct backup_check_beside *beside;
     bool history_is_damaged;
@@ -90,7 +94,7 @@ static bool should_keep_waiting(struct backup *backup, int status)
     return now_ms - backup->waits_ms < WAIT_MS_MAX;
 }
 
-/* ---- Parts ---- */
+/* ---- Receiving, verifying and writing the parts of a backup ---- */
 
 static bool bytes_write(struct backup *backup, const unsigned char *bytes, size_t n)
 {
@@ -183,7 +187,7 @@ static int stream_take(void *context, const void *bytes, size_t n)
     return 0;
 }
 
-/* ---- The appendix after the state: earlier versions of keys, or the history ---- */
+/* ---- Writing the appendix: old versions of keys, which may follow the current data ---- */
 
 static int part_write(void *context, unsigned char *bytes, size_t n)
 {
@@ -222,8 +226,9 @@ static int clear_ended_lease(struct cli *cli, uint64_t *lease)
     return CLI_OK;
 }
 
-/* Callback of past_compare(). Appends a changed key to the backup as it was at --revision. `before`
- * is NULL if the key did not exist then. Returns an exit code. */
+/* Appends one key to the backup, in the version that it had at the revision given by --revision.
+ * past_compare() calls this for each key that has changed since that revision. `before` is the old
+ * version, or NULL if the key did not exist then. Returns an exit code. */
 static int former_write(void *context, const struct tierkv_row *before,
                         const struct tierkv_row *after)
 {
@@ -295,9 +300,10 @@ static bool history_is_damaged(const struct cli *cli)
     return is_damaged;
 }
 
-/* Downloads the history and appends it to the backup. Returns an exit code. A node omits versions
- * that it cannot repair, and may find the damage only during this download. So its status is
- * checked afterwards. */
+/* Downloads the history (the old versions of keys), and appends it to the backup. Returns an exit
+ * code. The server omits damaged versions that it cannot repair, and may discover the damage only
+ * during this download. So the server's status is read afterwards, to record whether versions may
+ * be missing. */
 static int history_write(struct backup *backup, struct backup_packer *packer)
 {
     int status;
@@ -355,7 +361,7 @@ done:
     return code;
 }
 
-/* ---- Fetching ---- */
+/* ---- Downloading, and resuming after a broken connection ---- */
 
 /* Downloads the rest of the backup and its appendix, and resumes whenever the connection breaks.
  * Returns an exit code (failures are reported), or -1 if the node has dropped the snapshot. */
@@ -443,7 +449,7 @@ static int backup_to_output(struct backup *backup)
     return code != CLI_OK ? code : checked;
 }
 
-/* ---- The file ---- */
+/* ---- Writing to FILE.partial, and renaming it when the backup is complete ---- */
 
 /* Prepares to resume from the partial file of an interrupted run. Keeps the complete parts and
  * truncates the rest. A file that was made with other options is emptied. Returns false with errno

@@ -53,8 +53,9 @@ static int changes_send(struct changes *changes, bool keeps)
             status = call_txn(client, changes->conditions, changes->n_conditions,
                               changes->operations, changes->n, options, &changes->revision);
         }
-        /* If a quota's write rate refuses this transaction, and an earlier transaction was already
-         * written, pause and retry, so that the command does not stop halfway. */
+        /* A quota may limit the write rate under a key prefix. If the server has rejected this
+         * transaction for that reason, and an earlier transaction was already written, pause and
+         * retry, so that the command does not stop halfway. */
         if (status != TIERKV_UNAVAILABLE || changes->total == 0 ||
             strcmp(client->code, "quota_exceeded") != 0) {
             return status;

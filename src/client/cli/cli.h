@@ -46,8 +46,11 @@ struct cli {
     uint64_t timeout_ms, before, limit, revision, ttl_ms;
     bool json, help, version, force, keys, prefix, wait, follow, delete;
     bool dry_run, allow_empty, show_secrets;
-    /* --keep-ttl: no key's expiry changes. --include-transient: keys with a lease, a lock or a TTL
-     * are not spared (see transient.h). --need-write: a dry run fails if the user may not write. */
+    /* Three command-line flags:
+     * - --keep-ttl: the command changes no key's expiry.
+     * - --include-transient: the command also changes keys that have a lease, a lock or a TTL,
+     *   which it would otherwise skip (see transient.h).
+     * - --need-write: a dry run fails if the user may not write. */
     bool keep_ttl, include_transient, need_write;
     struct cli_item items[CLI_ITEMS_MAX];
     size_t n_items;
@@ -56,7 +59,9 @@ struct cli {
     bool compares_ttls;
     bool was_unchecked; /* The cluster's access control was off before this command */
     enum tierkv_level level;
-    struct tierkv_security security; /* TLS files and credentials; identity_read() completes them */
+    /* The TLS files and credentials from the command line. identity_read() later adds those from
+     * other sources, such as `token_file` and `password_file`. */
+    struct tierkv_security security;
     const char *token_file, *password_file;
     /* Owns the password or token that was read from a file or the terminal. `security` points to
      * it. */
@@ -121,7 +126,9 @@ struct cli_verb {
     const char *details; /* Text that the verb's --help prints after the options; may be NULL */
     /* The arguments include another command line, so option parsing stops at the first argument. */
     bool has_command;
-    bool is_local; /* The verb needs no client, or opens the client itself */
+    /* No connection (cli->client) is opened before `run` is called, because the verb needs none, or
+     * opens its own. */
+    bool is_local;
     /* The possible first arguments, separated by spaces, for shell completion. May be NULL. */
     const char *actions;
 };

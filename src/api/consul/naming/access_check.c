@@ -13,15 +13,16 @@
 #include <string.h>
 #include <strings.h>
 
-/* The limit for the service names in the final step. A change that affects more services needs the
- * right on all services. */
+/* The maximum total size of the service names that the final step lists. For a change whose names
+ * do not fit, the caller needs RIGHT_WRITE on all services. */
 #define NAMES_BYTES_MAX 32768
 #define MEMBER_SERVICE  "consul"
 
 struct trial {
     struct access_check *access;
     struct catalog_txn draft;
-    /* The item of the final step. Its tags list the services checked so far. */
+    /* The data of the final step, which restricts the change to certain services. limit.tags lists
+     * the services for which the caller's right has been checked so far. */
     struct naming_item limit;
     size_t names_bytes;
     char names[NAMES_BYTES_MAX];
@@ -115,7 +116,9 @@ static bool steps_try(struct trial *trial, const struct form *form)
             return true;
         }
         if (refusal != NAMING_ACCEPTED) {
-            break; /* Leave the refusal to the state machine, whose catalog may be newer */
+            /* The step fails on this copy of the catalog. Report no error here: the state machine
+             * decides when it applies the change, and its catalog may be newer. */
+            break;
         }
     }
     return naming_reach_of_txn(&trial->draft, service_permit, trial);
@@ -146,13 +149,15 @@ bool access_check_steps(struct access_check *access, const struct naming_catalog
     return may;
 }
 
-/* ---- Sessions ---- */
+/* ---- Checking that the caller may read the health checks that a session depends on ---- */
 
 static bool is_hidden(const struct naming_catalog *catalog, const struct naming_filter *filter,
                       const struct naming_item *check)
 {
     if (check == NULL || strcmp(check->id, NAMING_MEMBER_CHECK) == 0) {
-        return false; /* serfHealth is never hidden, because sessions use it by default */
+        /* Every caller may see serfHealth, Consul's built-in check that a node is alive, because
+         * sessions depend on that check by default. */
+        return false;
     }
     const struct naming_item *service =
         naming_find(catalog, NAMING_SERVICES, check->node, check->service);

@@ -12,7 +12,8 @@ const char *naming_client_address(h2o_req_t *req);
  * request's pool. That is the client's IP address. For a client on localhost it is normally the
  * host of this member's Raft address. */
 const char *naming_agent(h2o_req_t *req, const struct loop *loop);
-/* Whether naming_agent() can return this name, on any member. `replica` may be NULL. */
+/* Whether `node` is a name that naming_agent() could return on some cluster member: an IP address,
+ * or the host of a member's Raft address. `replica` may be NULL. */
 bool naming_may_be_agent(const struct replica *replica, const char *node);
 
 #endif

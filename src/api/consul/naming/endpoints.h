@@ -21,7 +21,8 @@ struct naming_route {
     enum render_shape shape;
 };
 
-/* Checks the method, decodes the rest of the path, and calls `begin`. */
+/* Handles a request for any endpoint of the catalog: checks the HTTP method, decodes the argument
+ * at the end of the path, and calls the route's naming_route.begin. */
 void naming_endpoint(h2o_req_t *req, struct loop *loop, const struct route *route,
                      h2o_iovec_t path);
 

@@ -115,7 +115,7 @@ static const char *value_take(struct parser *parser)
     return letters_take(parser, BARE_LETTERS, "expected a value");
 }
 
-/* ---- Selectors ---- */
+/* ---- Parsing selectors: paths to a field, such as Service.Tags ---- */
 
 /* Parses the next part of a selector, .name or ["name"]. Returns the name, or NULL at the
  * selector's end. */
@@ -208,8 +208,9 @@ static const struct selector *roots_find(const struct parser *parser, const char
     return parser->selectors;
 }
 
-/* Parses a selector such as Service.Meta.version, and resolves it into comparison->selector, ->key
- * and ->member. */
+/* Parses a selector (a path to a field), such as Service.Meta.version. Sets comparison->selector to
+ * the field's description. If the path continues into a map, also sets comparison->key to the map
+ * key, and comparison->member to the field of the object at that key, if any. */
 static void selector_take(struct parser *parser, struct expression *comparison)
 {
     const char *begin = blanks_skip(parser);

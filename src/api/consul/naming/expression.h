@@ -18,7 +18,9 @@
 enum expression_verb {
     EXPRESSION_ANY, /* "or": at least one of `parts` is true */
     EXPRESSION_ALL,
-    EXPRESSION_SOME, /* A loop: `parts` is true for at least one element of `selector` */
+    /* An `any` loop: its body, `parts`, is true for at least one element of the list or map that
+     * `selector` names. */
+    EXPRESSION_SOME,
     EXPRESSION_EQUALS,
     EXPRESSION_CONTAINS,
     EXPRESSION_IS_EMPTY,
@@ -32,8 +34,9 @@ struct expression {
 
     /* The fields below describe a comparison. EXPRESSION_SOME uses `loop` and `selector` too. */
 
-    /* In a loop: its nesting depth. In a comparison: the depth of the loop whose variable it reads,
-     * or 0. */
+    /* If this expression is an `any` or `all` loop: how deeply the loop is nested in other loops.
+     * If it is a comparison that reads a loop variable: the depth of the loop that declares the
+     * variable. Otherwise 0. */
     size_t loop;
     /* The operator is negated, as in != and `not in`. Unlike `is_negated`, this applies to each of
      * an instance's checks separately. */
@@ -42,8 +45,10 @@ struct expression {
      * matches. */
     bool is_of_checks;
     const struct selector *selector;
-    const char *key;               /* The key to look up, if the selector is a map; or NULL */
-    const struct selector *member; /* The field of the object at `key`; or NULL */
+    const char *key; /* The key to look up, if the selector is a map; or NULL */
+    /* If the map's values are objects: which field of the object stored under `key` is compared.
+     * Otherwise NULL. */
+    const struct selector *member;
     const char *text;
     uint64_t number; /* The value to compare with, if it is an integer or a boolean */
     const struct pattern *pattern;

@@ -17,7 +17,8 @@
 
 /* The current element of an `any` or `all` loop. */
 struct element {
-    /* match->check holds the element, even if that is a tag or a metadata pair. */
+    /* The element is in match->check. A tag or a metadata pair is wrapped in a dummy health check,
+     * so that all kinds of element are read in the same way. */
     const struct naming_match *match;
     uint64_t index;
 };
@@ -177,7 +178,9 @@ static bool comparison_holds(struct filter *filter, const struct expression *com
         return value_fits(filter, comparison, match) != comparison->is_opposite;
     }
     struct search search = {filter, comparison, false};
-    if (spend(filter, 32)) { /* The cost of the two index lookups that find the checks */
+    if (spend(filter, 32)) {
+        /* Charge 32 steps for the two lookups in the catalog that find the entry's health checks.
+         */
         naming_select_checks(catalog, match, check_try, &search);
     }
     return comparison->is_of_checks ? search.found : search.found == comparison->is_opposite;
@@ -263,7 +266,7 @@ static bool filter_holds(struct naming_condition *condition, const struct naming
     return expression_holds(filter, filter->expression, catalog, match) && filter->steps_left > 0;
 }
 
-/* ---- Lifecycle ---- */
+/* ---- Creating and freeing a filter, and refilling its budget ---- */
 
 static void filter_dispose(void *filter)
 {

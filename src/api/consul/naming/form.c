@@ -218,7 +218,7 @@ bool form_has(json_t *object, const char *name)
     return form_is_set(member_find(object, name));
 }
 
-/* ---- Values ---- */
+/* ---- Converting JSON fields to C values ---- */
 
 static const char *text_or(const json_t *value, const char *otherwise)
 {

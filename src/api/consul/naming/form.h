@@ -18,9 +18,10 @@
 #define FORM_OUTPUT_BYTES_MAX 4096
 
 struct form {
-    h2o_mem_pool_t *pool; /* Set by the caller, which zeroes the other fields */
-    const char *client;   /* The client's IP address. Must be set before checks are registered. */
-    int status;           /* The HTTP status of the first error; 0: no error */
+    /* The memory pool for all results. The caller sets this field, and zeroes the others. */
+    h2o_mem_pool_t *pool;
+    const char *client; /* The client's IP address. Must be set before checks are registered. */
+    int status;         /* The HTTP status of the first error; 0: no error */
     char error[512];
     H2O_VECTOR(struct kv_change) steps; /* The encoded steps, for kv_catalog_operation() */
     json_t **root;                      /* The parsed body, which is freed with the pool */

@@ -104,7 +104,7 @@ static void server_name_read(struct form *form, json_t *object, struct check_def
     definition->skips_verify = form_flag(form, object, "TLSSkipVerify");
 }
 
-/* ---- Times and counts ---- */
+/* ---- Parsing the check's durations and its success and failure thresholds ---- */
 
 static uint64_t count_read(struct form *form, json_t *object, const char *name, uint64_t otherwise)
 {
@@ -144,10 +144,13 @@ static void numbers_read(struct form *form, json_t *object, struct check_definit
 
 /* ---- Allowed targets ---- */
 
-/* Records this member's machine as the origin of a check that a client has registered over
- * loopback. Returns the networks that the check must not call: loopback if some member runs on
- * another machine, because that member may become the leader and run the check. Otherwise returns
- * "". */
+/* Handles a health check that a client has registered over a loopback connection. Records this
+ * member's machine in `definition` as the place where the check was registered.
+ *
+ * Returns the networks to which the check must not connect. These are the loopback networks if some
+ * member runs on another machine, because that member may become the leader and run the check
+ * there. Otherwise returns "".
+ */
 static const char *machine_read(struct form *form, const struct replica *replica,
                                 struct check_definition *definition)
 {

@@ -38,13 +38,16 @@ struct reading {
     const struct caller *caller;
     uint64_t fingerprint; /* Hash of the result that the client already has */
     uint64_t rights_hash; /* Hash of the caller's read rights when the wait began */
-    struct room *room;    /* Memory reserved for the response after a wait; or NULL */
-    uint64_t index;       /* The X-Consul-Index of a response that waits for memory */
+    /* The part of the memory budget that was reserved for the response, if the request had to wait
+     * for memory. Otherwise NULL. */
+    struct room *room;
+    uint64_t index; /* The X-Consul-Index of a response that waits for memory */
 };
 
 /* Takes a snapshot of the catalog, and returns its revision. Also sets the filter that hides the
- * services which the caller may not read. Users and roles are read second, so they are at least as
- * new as the catalog. The filter is valid until the next call of loop_grants(). */
+ * services which the caller may not read. The users and roles are fetched after the snapshot, so
+ * they are at least as new as the catalog. The filter is valid only until this thread fetches the
+ * users and roles again with loop_grants(). */
 static uint64_t catalog_take(struct reading *reading, struct naming_catalog *ret_catalog)
 {
     struct response_cache_question *asked = &reading->asked;
@@ -73,9 +76,9 @@ static uint64_t rights_hash_of(const struct reading *reading)
 static void answer_send(struct reading *reading, h2o_req_t *req, struct loop *loop,
                         const struct naming_catalog *catalog, uint64_t revision, uint64_t index);
 
-/* Sends the response after a wait for memory. It uses the current catalog, but the index from
- * before the wait. If the catalog has changed since, that costs the client only one more request.
- */
+/* Sends a response that had to wait for free memory. The body is built from the current catalog,
+ * but X-Consul-Index has its value from before the wait. If the catalog has changed meanwhile, the
+ * only effect is that the client's next blocking query returns at once. */
 static void room_found(void *own, h2o_req_t *req, struct loop *loop, struct room *room)
 {
     struct reading *reading = own;
@@ -161,7 +164,7 @@ static void answer_send(struct reading *reading, h2o_req_t *req, struct loop *lo
     blob_release(json);
 }
 
-/* ---- Waiting ---- */
+/* ---- Blocking queries: waiting until the result changes ---- */
 
 static bool is_news(void *context)
 {

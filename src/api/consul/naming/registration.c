@@ -362,9 +362,10 @@ static const char *node_id_read(struct form *form, json_t *body)
     return id;
 }
 
-/* Adds a step that sets a check from /v1/catalog/register. As in Consul, such a check is never run,
- * and keeps the status of its last registration. HeartbeatTTL is an extension of TierKV: it lets an
- * imported TTL check accept heartbeats from its service. */
+/* Adds a step that stores a health check from /v1/catalog/register. As in Consul, the server never
+ * runs such a check, which keeps the status of its last registration. The field HeartbeatTTL is an
+ * extension of TierKV for TTL checks that are imported from Consul. It lets the service go on
+ * reporting the check's status periodically. */
 static void catalog_check_add(struct form *form, json_t *object, const char *node)
 {
     struct naming_item check = check_read(form, object, node);
@@ -423,7 +424,7 @@ void registration_out_of_catalog(struct form *form, json_t *body)
     form_step(form, NAMING_REMOVE, &item);
 }
 
-/* ---- Sessions ---- */
+/* ---- Making a session depend on a node and its health checks ---- */
 
 void registration_of_session(struct form *form, json_t *body, const char *agent, const char *member,
                              uint64_t lease)

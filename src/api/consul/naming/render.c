@@ -58,7 +58,7 @@ struct page {
     json_t *names; /* For RENDER_NAMES: maps each service name to its set of tags */
 };
 
-/* ---- Values. `before` is JSON that precedes the value ---- */
+/* ---- Appending values. Each function first appends the JSON text `before`, if it has one ---- */
 
 static void put(struct page *page, const char *json)
 {

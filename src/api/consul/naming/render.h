@@ -10,15 +10,16 @@
 
 /* The layout of a response. Each comment sketches the JSON, where [x] is an array of x. */
 enum render_shape {
-    RENDER_NODES,          /* [node] */
+    RENDER_NODES,          /* An array of nodes */
     RENDER_NODE,           /* {"Node":node,"Services":{id:service}}, or null */
     RENDER_NODE_WITH_LIST, /* {"Node":node,"Services":[service]}, or null */
-    RENDER_NAMES,          /* {name:[tag]} */
-    RENDER_INSTANCES,      /* [node and service in one object] */
+    RENDER_NAMES,          /* An object that maps each service name to the array of its tags */
+    /* An array of objects, each with the fields of a service and of the node on which it runs. */
+    RENDER_INSTANCES,
     RENDER_HEALTH,         /* [{"Node":node,"Service":service,"Checks":[check]}] */
-    RENDER_CHECKS,         /* [check] */
-    RENDER_CHECKS_BY_ID,   /* {id:check} */
-    RENDER_SERVICES_BY_ID, /* {id:service} */
+    RENDER_CHECKS,         /* An array of health checks */
+    RENDER_CHECKS_BY_ID,   /* An object that maps check ids to health checks */
+    RENDER_SERVICES_BY_ID, /* An object that maps service ids to services */
     RENDER_SERVICE,        /* One service with its ContentHash; no output if not found */
     RENDER_VERDICT,        /* {"AggregatedStatus":status,"Service":service,"Checks":[check]} */
     RENDER_VERDICTS,       /* An array of RENDER_VERDICT objects */

@@ -35,8 +35,9 @@ struct selector {
     const struct selector *members;
 };
 
-/* The selectors for the variables of an any/all loop over tags or metadata. The loop wraps each
- * element in a dummy check, from which these two read the key and the value. */
+/* A filter can loop over tags or metadata pairs with `any` or `all`. These two selectors read the
+ * key and the value of the loop's current element. Selectors can only read a struct naming_item, so
+ * filter.c stores the element in a dummy item. */
 extern const struct selector selector_key, selector_value;
 
 /* Returns the top-level selectors for responses of this shape, or NULL if Consul does not filter

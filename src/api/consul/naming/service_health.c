@@ -23,7 +23,9 @@ struct health_request {
     bool is_id;
     struct naming_catalog catalog; /* A snapshot, valid only within verdict_send() */
     int status;                    /* The HTTP status for the worst instance so far */
-    const char *text;              /* That instance's status name; NULL: no instance was found */
+    /* The status name, such as "warning", of the least healthy instance so far; NULL if no instance
+     * was found. */
+    const char *text;
 };
 
 static bool instance_judge(void *context, const struct naming_match *match)

@@ -29,12 +29,15 @@
 /* The state of one write, to which call->context points. Allocated in the request's pool. */
 struct writing {
     struct form form;
-    /* The number of steps in the request, without the step that access_check_steps() appends. */
+    /* The number of steps that came from the request. The check of the caller's rights may append
+     * one more step, which lists the services that were checked; that step is not counted. */
     size_t n_steps;
     unsigned attempts;
     bool says_true;
-    uint64_t renewed; /* The lease id of the timer that this heartbeat has renewed; or 0 */
-    uint64_t lease;   /* The session's lease, if the write binds a new session; else 0 */
+    /* A TTL check's timer is implemented as a lease. This is the id of the lease that this
+     * heartbeat has renewed, or 0 if it has renewed none. */
+    uint64_t renewed;
+    uint64_t lease; /* The session's lease, if the write binds a new session; else 0 */
 };
 
 /* Sets the form's error to Consul's status and message for a refused step. */
@@ -83,7 +86,7 @@ static void refusal_explain(struct form *form, size_t step, enum naming_refusal 
     }
 }
 
-/* ---- Commands ---- */
+/* ---- Submitting the steps to Raft, and handling the result ---- */
 
 static enum kv_step ended(struct kv_call *call)
 {
@@ -113,7 +116,8 @@ static enum kv_step steps_applied(struct kv_call *call)
         return kv_fail_with(call, KV_REPLICA, call->status);
     }
     if (call->reply->present == NAMING_BEYOND_LIMIT && ++writing->attempts < ATTEMPTS_MAX) {
-        /* Check the rights again. This node has now applied the conflicting change. */
+        /* The catalog changed after the rights were checked, so the command would have affected
+         * other services too. Start again: this node's catalog now includes that change. */
         return writing_begin(call);
     }
     refusal_explain(&writing->form, call->reply->refused_at,
@@ -195,7 +199,7 @@ static enum kv_step heartbeat_take(struct kv_call *call, const struct naming_cat
     return KV_STEP_DONE;
 }
 
-/* ---- Requests ---- */
+/* ---- Checking the caller's rights, starting a write, and responding ---- */
 
 static struct access_check access_check_of(const struct runner *runner)
 {
