@@ -33,7 +33,7 @@
 /* A segment belongs to the index once this many of its records are where the index expects them. */
 #define MATCHES_ENOUGH 16384
 
-/* ---- Marks ---- */
+/* ---- The marker files that pair a warm and a cold directory ---- */
 
 static int mark_open(const char *directory, int flags, char ret_path[PATH_MAX])
 {

@@ -65,7 +65,9 @@ struct damage {
     bool was_attended;
     struct damaged *list[TIERS_DAMAGED_MAX];
     _Atomic size_t n; /* Length of `list`. May be read without the mutex, to skip an empty list */
-    /* Counts of entries. n_failing includes the lost values and the n_waiting postponed ones. */
+    /* Numbers of entries in `list`. n_failing: the last repair attempt found no copy, so the value
+     * is lost or its repair is postponed. n_waiting: only the postponed ones. n_replaced: the key
+     * has a newer version. */
     size_t n_failing, n_waiting, n_replaced;
     uint64_t supplied_bytes[2]; /* Memory of the good copies, indexed by is_for_reader */
     uint64_t n_found, n_repaired;

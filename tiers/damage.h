@@ -65,8 +65,9 @@ size_t damage_copies(struct damage *damage, const struct tiers_record **ret_reco
 bool damage_at(struct damage *damage, size_t i, struct tiers_damaged *ret_damaged);
 /* Removes the value with this digest from the list. The index of each later entry drops by one. */
 void damage_remove(struct tiers *tiers, uint64_t digest, bool is_repaired);
-/* Records whether the mover's last write of good copies has failed. While that is so, any thread
- * may evict the copies that readers have asked for. */
+/* Records whether the mover's last attempt to write repaired values to disk has failed. While that
+ * is so, any thread may make room in the list by dropping good copies that were fetched for waiting
+ * readers. */
 void damage_stuck_set(struct damage *damage, bool is_stuck);
 /* Returns true if a damaged value is missing from the list for lack of room, and the list is now at
  * most half full. After a true result, returns false until another value finds no room. */

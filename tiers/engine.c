@@ -40,8 +40,8 @@
 #include <stdio.h>
 
 #define EVENT_DETAIL_BYTES 512
-/* Limit on the keys of a generation while the index has the old format, without sorted runs. In
- * that format, each flushed key may cost a page write. */
+/* Limit on the keys of a generation while the on-disk index has its old format, which is updated in
+ * place. In that format, each flushed key may cost a page write. */
 #define ROW_KEYS_MAX 16384
 /* The longest value for which engine_short_record makes a record. */
 #define SHORT_VALUE_BYTES_MAX 4096
@@ -128,15 +128,16 @@ enum tiers_finding tiers_finding(const struct tiers *tiers)
     return tiers_index_is_damaged(tiers) ? TIERS_FOUND_DAMAGED_BLOCKS : TIERS_FOUND_NOTHING;
 }
 
-/* ---- Applying ---- */
+/* ---- Applying puts and deletes ---- */
 
 /* The engine in which this thread has an open group, or NULL. tiers_prefetch uses it to tell the
  * applier from a reader. */
 static _Thread_local const struct tiers *thread_applies;
 
-/* Looks up a key's current version in the warm tier, after a miss in the hot tier. The miss means
- * that the key's last change is durable, so the newest snapshot has it. The look-ups of a group
- * share that snapshot, and neighbouring keys share their path down the tree. */
+/* Looks up a key's current version in the warm tier, after a miss in the hot tier. Unflushed
+ * changes stay in the hot tier, so the miss means that the warm tier's newest snapshot is up to
+ * date for this key. All look-ups for one log entry use the same read transaction, and neighbouring
+ * keys reuse the path through its B-tree. */
 static int current_from_warm(struct tiers *tiers, enum tiers_space space, const void *key,
                              size_t key_len, struct engine_current *ret_current)
 {
@@ -352,8 +353,8 @@ void tiers_amend_begin(struct tiers *tiers)
 }
 
 /* Returns true if the active generation has waited long enough for its flush. While many keys keep
- * coming, it may wait longer: a larger flush writes a larger sorted run, which needs fewer merges.
- */
+ * coming, it may wait longer. Each flush adds a sorted run of keys to the on-disk index, and fewer,
+ * larger runs take less work to merge later. */
 static bool generation_is_old(const struct tiers *tiers, uint64_t now_ms)
 {
     const uint64_t interval_ms = tiers->options.flush_interval_ms;
@@ -730,7 +731,7 @@ bool tiers_no_space(const struct tiers *tiers)
     return atomic_load(&tiers->no_space);
 }
 
-/* ---- Positions and flush ---- */
+/* ---- Flushing, and the log positions that are applied and durable ---- */
 
 int engine_freeze(struct tiers *tiers, bool force)
 {
@@ -858,9 +859,10 @@ uint64_t tiers_reusable_bytes(struct tiers *tiers, enum tiers_tier tier)
 {
     switch (tier) {
     case TIERS_TIER_WARM:
-        /* An open checkpoint keeps free pages from being reused. The pages still count as reusable
-         * if tiers_room_keep has set a reserve of disk space, because the checkpoint is then
-         * aborted before writes run out of space. */
+        /* While a checkpoint (a snapshot for a backup or another node) is being read, the warm tier
+         * cannot reuse its free pages. They still count as reusable if a reserve of free disk space
+         * is configured (kept_free_bytes), because the checkpoint is then aborted before writes run
+         * out of space. */
         return atomic_load(&tiers->exports) > 0 && atomic_load(&tiers->kept_free_bytes) == 0
                    ? 0
                    : warm_free_bytes(tiers->warm);

@@ -127,9 +127,13 @@ struct tiers {
     struct engine_budgets budgets;
     _Atomic uint64_t kept_free_bytes; /* Disk space to leave free; set by tiers_room_keep */
     _Atomic uint64_t overhead_bytes;  /* Hot-tier memory taken by heat and Bloom filters */
-    _Atomic uint64_t lent_bytes;      /* Hot-tier memory lent to compaction */
-    _Atomic uint64_t loan_bytes;      /* Hot-tier memory lent by tiers_hot_loan_set */
-    atomic_bool resized;              /* Set by tiers_resize, and cleared by the mover */
+    /* Part of the hot tier's memory budget that the compaction of cold segments is using. */
+    _Atomic uint64_t lent_bytes;
+    /* Part of the hot tier's memory budget that the program has borrowed with tiers_hot_loan_set.
+     */
+    _Atomic uint64_t loan_bytes;
+    /* The budgets have changed. tiers_resize sets this flag, and the mover clears it. */
+    atomic_bool resized;
     /* True if tiers_compression_begin may also switch the index to its newer format, sorted runs.
      */
     atomic_bool may_have_runs;
@@ -143,7 +147,8 @@ struct tiers {
     struct kept *kept;
     struct mover *mover;
     struct fetcher *fetcher;
-    struct fill *fill; /* Refills a warm tier that has free room. Owned by the fetcher */
+    /* Moves values back from the cold tier while the warm tier has free room. `fetcher` owns it. */
+    struct fill *fill;
     struct hints *hints;
     struct keep_warm *keep_warm;
     struct sampler *sampler;
@@ -153,8 +158,12 @@ struct tiers {
     struct residency residency;
 
     pthread_mutex_t apply_mutex;
-    struct tiers_position applying; /* Position of the open group; else the same as `applied` */
-    uint64_t frozen_revision;       /* Changes after this revision are in the active generation */
+    /* Log index, revision and state hash including the changes of the log entry that is being
+     * applied. Between entries it equals `applied`. */
+    struct tiers_position applying;
+    /* The revision at which the last generation was closed for flushing. Later changes are in the
+     * active generation, which still takes writes. */
+    uint64_t frozen_revision;
     struct warm_read *apply_read;
     struct warm_item apply_item;    /* Result of the last look-up through apply_read */
     struct tiers_preload *preloads; /* List of the open preloads */
@@ -170,11 +179,12 @@ struct tiers {
     /* Called with the new record after each change, or NULL. Set by tiers_apply_observe. */
     void (*changed)(void *context, const struct tiers_record *record);
     void *changed_context;
-    /* Called with the old record of a changed user key, if that record is at hand. Set by
-     * tiers_apply_observe_former, or NULL. */
+    /* Called with the previous version of a changed user key, if that version's record is in
+     * memory. Set by tiers_apply_observe_former; may be NULL. */
     void (*former)(void *context, const struct tiers_record *record);
     void *former_context;
-    /* Also read short old values from the warm tier for the `former` callback. */
+    /* If the previous version of a changed key is not in memory, but is short and in the warm tier,
+     * read it from there for the `former` callback. */
     bool wants_formers;
     /* The version being replaced while `changed` runs; tiers_apply_former returns it. */
     const struct engine_current *replacing;
@@ -198,8 +208,10 @@ struct tiers {
 
     /* Why the engine has failed, if the error code alone does not tell. */
     _Atomic enum tiers_finding cause;
-    _Atomic int stopped;  /* The error that stopped the engine, or 0 */
-    atomic_bool no_space; /* The last flush found the warm tier's disk or map full */
+    _Atomic int stopped; /* The error that stopped the engine, or 0 */
+    /* The last flush failed because the warm tier's disk was full, or its LMDB file had reached the
+     * size limit. */
+    atomic_bool no_space;
     /* The hot tier has room, so readers may add keys to it that were read only once. */
     atomic_bool hot_has_room;
     _Atomic unsigned admit_heat_min; /* Heat that a key needs to enter a full hot tier */
@@ -214,10 +226,11 @@ struct tiers {
     _Atomic unsigned deserving_rank;
     const struct tiers_rule *placement_rule;
 
-    /* Held while a cold segment is removed from the index, and while a checkpoint takes its
-     * snapshot. An open checkpoint still reads all segments that its snapshot names. */
+    /* A checkpoint is a snapshot of the store that is streamed to a backup or another node. It
+     * reads all cold segments that its snapshot lists. This mutex is held while a checkpoint takes
+     * its snapshot, and while a cold segment is removed from the index. */
     pthread_mutex_t export_mutex;
-    atomic_uint exports; /* Open checkpoints */
+    atomic_uint exports; /* The number of open checkpoints. */
 
     pthread_mutex_t registry_mutex;
     struct tiers_reader *readers;
@@ -229,8 +242,9 @@ struct tiers {
     _Atomic uint64_t hinted_reads, hinted_cold_reads;
 };
 
-/* As tiers_open. Without a mover thread, a test calls mover_step to make background work happen,
- * and tiers_flush works on the caller's thread. */
+/* Opens the engine like tiers_open. Tests may pass false for `mover_thread`: then no background
+ * thread starts, the test calls mover_step to do the background work, and tiers_flush works on the
+ * caller's thread. */
 int engine_open(const struct tiers_options *options, bool mover_thread, struct tiers **ret_tiers,
                 char *error_text, size_t error_text_size);
 
@@ -278,7 +292,8 @@ enum tiers_finding engine_finding_of(const struct tiers *tiers, int error);
  * thread. */
 void engine_durable(struct tiers *tiers, const struct tiers_position *position);
 
-/* Closes the active generation if it is old enough; with `force`, at any age. Mover thread. */
+/* Closes the generation that is taking writes, so that it can be flushed. Does so only if the
+ * generation is old enough, or if `force` is set. Runs on the mover's thread. */
 int engine_freeze(struct tiers *tiers, bool force);
 
 /* Tells the profiler of an access to a key. `charge` is the memory size of the key's record. Any
@@ -315,13 +330,16 @@ static inline bool engine_key_valid(const struct tiers *tiers, enum tiers_space 
 /* The present version of a key. If it does not exist, the other fields are zero. */
 struct engine_current {
     bool exists;
-    bool is_hidden; /* tiers_hide has made the key unreadable */
+    /* The key is marked as unreadable (tiers_hide), because its true state is unknown after disk
+     * damage. */
+    bool is_hidden;
     uint32_t value_len;
     uint64_t digest;
     struct tiers_meta meta;
     struct tiers_claims claims; /* The key's lease and lock; zeros if it has neither */
-    /* Facts about the key's index entry that save the flush a look-up. Set only by a look-up in the
-     * warm tier, even if the key is absent. */
+    /* What the look-up learned about the key's existing index entry. The key's next record carries
+     * this, so that the flush need not look the entry up again. Set only by a look-up in the warm
+     * tier, even if the key is absent. */
     struct record_former former;
     /* The version's record if the hot tier or a preload has it, else NULL. Saves a second look-up.
      */

@@ -29,8 +29,8 @@ struct kept_pending {
     bool is_one_of_many;
 };
 
-/* A purge's request to remove the kept versions in a key range. Reads skip these versions until the
- * mover has removed them. */
+/* A request to erase the kept versions in a key range, made by tiers_purge. Reads skip these
+ * versions until the mover has removed them. */
 struct kept_erasure {
     struct kept_erasure *next;
     uint64_t serial, index;
@@ -51,8 +51,9 @@ struct kept {
     pthread_mutex_t mutex;
     struct kept_pending *first, *last;
     uint64_t n_pending, until_max, n_lost;
-    /* The latest revision whose replaced version could not be queued, or 0. The next flush records
-     * this loss in the index. */
+    /* If a replaced version could not be queued as pending, it is lost. This is the revision of the
+     * latest change that replaced such a version, or 0. The next flush records the loss in the
+     * index. */
     uint64_t missed_until;
     /* Hash table of the pending versions by key; each chain has the newest first. */
     struct kept_pending *chains[KEPT_CHAINS];

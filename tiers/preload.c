@@ -39,7 +39,8 @@
 /* While the index seems to be in memory, one announced key out of this many is used to test whether
  * its index pages really are. */
 #define SAMPLE_KEYS 64
-/* Memory limit for the records that a preload keeps for the observers of replaced versions. */
+/* The program can register callbacks that get a key's old value when a write replaces it. This
+ * limits the memory of the old values that one preload holds for these callbacks. */
 #define RECORDS_BYTES_MAX (8u << 20)
 /* Keys are spread over at least this many threads, since each thread reads the pages of large
  * values one by one. */
@@ -84,7 +85,9 @@ struct tiers_preload {
 
     /* The fields below are shared with the pool's threads. While those threads run, the arrays
      * above must not be reallocated. */
-    uint64_t replaced_max; /* Observers want the values of versions up to this revision */
+    /* The program's callbacks want the old value of a replaced key if its revision is at most this.
+     */
+    uint64_t replaced_max;
     size_t taken_at_once;
     _Atomic uint64_t records_bytes;
     atomic_size_t taken;         /* Index of the next item that a thread will take */
@@ -98,7 +101,7 @@ struct tiers_preload {
     struct job jobs[ENGINE_PRELOAD_THREADS];
 };
 
-/* ---- Items ---- */
+/* ---- The table of announced keys and ranges ---- */
 
 /* The slot that has the key, or the free one where it belongs. */
 static uint32_t *slot_find(const struct tiers_preload *preload, uint64_t hash,

@@ -20,11 +20,15 @@
 
 struct audit {
     struct audit_file *file;
-    struct audit_change last; /* The last change that the file had when it was opened */
+    /* The Raft log position of the last command that the audit file had recorded when it was
+     * opened. Commands up to this position are not recorded again. */
+    struct audit_change last;
 
     pthread_mutex_t mutex; /* Guards the following fields */
     uint64_t second, n_refusals;
-    uint64_t n_left_out; /* Refusals beyond the rate limit that no line has counted yet */
+    /* The number of refused requests that got no audit line because of the rate limit, and that no
+     * "refusals_left_out" line has reported yet. */
+    uint64_t n_left_out;
 };
 
 int audit_open(const char *path, struct audit **ret_audit, char *error_text, size_t error_text_size)
@@ -60,7 +64,7 @@ void audit_close(struct audit *audit)
     }
 }
 
-/* ---- Changes ---- */
+/* ---- Recording the commands that are applied from the Raft log ---- */
 
 /* Indexes into audit_event.texts. */
 enum { SUBJECT, DETAIL, USER, AUTHOR, NOTE };

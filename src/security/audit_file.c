@@ -44,7 +44,7 @@ struct audit_file {
     uint64_t unsynced_ms; /* Time of the oldest unsynced write, or 0 */
 };
 
-/* ---- The file ---- */
+/* ---- Opening, syncing and reopening the audit file ---- */
 
 static int path_open(const char *path)
 {
@@ -97,7 +97,7 @@ static void rotation_follow(struct audit_file *file)
     }
 }
 
-/* ---- The thread ---- */
+/* ---- The background thread that writes the queued events ---- */
 
 static void text_write(struct audit_file *file, const char *text, size_t n)
 {
@@ -213,7 +213,7 @@ static void file_run(void *owner)
     }
 }
 
-/* ---- Other threads ---- */
+/* ---- Queuing events, opening and closing: called by other threads ---- */
 
 void audit_file_put(struct audit_file *file, const struct audit_event *event)
 {

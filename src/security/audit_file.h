@@ -8,8 +8,9 @@
 
 struct audit_file;
 
-/* Opens the file and starts its thread. *ret_last gets the last change that is recorded near the
- * end of the file, and stays unchanged if there is none. Returns 0, or -1 with errno. */
+/* Opens the file and starts its thread. Searches the end of the file for the last line that records
+ * an applied command, and sets *ret_last to that command's position in the Raft log. *ret_last
+ * stays unchanged if there is no such line. Returns 0, or -1 with errno. */
 int audit_file_open(const char *path, struct audit_file **ret_file, struct audit_change *ret_last);
 /* Stops the thread, which writes the queued lines first. If it hangs in a write, it is detached
  * after a second. */

@@ -159,7 +159,7 @@ static void failure_count(struct logins *logins, const struct pair *pair)
     }
 }
 
-/* ---- The thread ---- */
+/* ---- The background thread that checks and hashes passwords ---- */
 
 static void login_return(struct login *login, enum login_result result)
 {
@@ -227,7 +227,7 @@ static void logins_run(void *argument)
     thread_unlock(&logins->thread);
 }
 
-/* ---- Other threads ---- */
+/* ---- Queuing logins, starting and stopping: called by other threads ---- */
 
 static bool has_room(const struct queue *queue, const struct source *network)
 {

@@ -21,8 +21,9 @@
 #define RENEWALS_MS     (12 * 3600 * 1000ull)
 #define LOGIN_BYTES_MAX (TIME_BYTES + GRANTS_NAME_BYTES_MAX + 1 + TIME_BYTES + MAC_BYTES)
 _Static_assert(PREFIX_BYTES + (LOGIN_BYTES_MAX + 2) / 3 * 4 < TOKEN_TEXT_BYTES, "a login fits");
-/* A sliding login is one that each use extends. token_identify() lets its caller cache the result
- * for 1/USES_NOTED of the token's remaining lifetime. Uses within that time are not recorded. */
+/* A sliding login is a session token whose lifetime each use extends. token_identify() lets its
+ * caller cache the identity of such a token for 1/USES_NOTED of the remaining lifetime. Uses that
+ * are served from that cache do not extend the token. */
 #define USES_NOTED 256
 
 /* Writes the prefix and the bytes in base64url, which needs no escapes in a URL or a shell. */
@@ -58,7 +59,7 @@ static bool login_sign(const char *key, const unsigned char *bytes, size_t n,
 
 struct lifetime {
     uint64_t until_ms;
-    /* The time beyond which no renewal extends; 0 if the token was never renewed. */
+    /* The latest expiry that renewals can give this session token; 0 if it was never renewed. */
     uint64_t last_ms;
     bool slides;
     /* Set by login_read(): identifies a sliding login in the table of extended expiry times; 0 for

@@ -106,10 +106,13 @@ void tiers_checkpoint_observe_lost(struct tiers_checkpoint *checkpoint,
     checkpoint->lost_context = context;
 }
 
-/* Returns true if the open checkpoint, which keeps pages from being reused, is about to fill the
- * disk. The free space must cover the reserve and a margin, which grows with the space used since
- * the checkpoint was opened. Unflushed records count double, because a flush may take twice their
- * size. */
+/* Returns true if the open checkpoint is about to fill the disk. While its snapshot is open, the
+ * warm tier cannot reuse free pages, and so grows.
+ *
+ * The free space must cover the configured minimum (kept_free_bytes) plus a margin, which grows
+ * with the space used since the checkpoint was opened. Unflushed records count double, because a
+ * flush may take twice their size.
+ */
 bool tiers_checkpoint_is_in_the_way(const struct tiers_checkpoint *checkpoint)
 {
     struct tiers *tiers = checkpoint->tiers;
@@ -223,8 +226,8 @@ static int row_take(struct tiers_checkpoint *checkpoint, enum warm_copy_table ta
         if (row->item.stored != NULL) {
             error = checkpoint_row_repair(checkpoint, (enum tiers_space)table, row);
         } else {
-            /* The salvage of a damaged index has made this item in place of a lost one, so it has
-             * no encoded form yet. */
+            /* The index is damaged, and this item was built in memory to replace an unreadable one.
+             * So it has no encoded form yet. */
             error = checkpoint_row_encode(&checkpoint->repairs, row, &row->item);
         }
         if (error) {
@@ -239,8 +242,8 @@ static int row_take(struct tiers_checkpoint *checkpoint, enum warm_copy_table ta
     return row_write(checkpoint, table, row->key, row->key_len, row->bytes, row->len);
 }
 
-/* Writes one item that survives the salvage of a damaged index. Starts a new frame when the key
- * space changes. */
+/* Callback for each item that could be recovered from a damaged index: writes the item as a row.
+ * Starts a new frame when the key space changes. */
 static int readable_take(void *context, enum tiers_space space, const MDB_val *key,
                          const struct warm_item *item)
 {
@@ -265,7 +268,7 @@ static int readable_take(void *context, enum tiers_space space, const MDB_val *k
     return row_take(checkpoint, (enum warm_copy_table)space, &row);
 }
 
-/* Writes the user and system keys that survive the salvage of a damaged index, both in one pass. */
+/* Writes the user and system keys that can be recovered from a damaged index, both in one pass. */
 static int readable_write(struct tiers_checkpoint *checkpoint)
 {
     uint64_t state_hash;
@@ -297,9 +300,9 @@ static int table_write(struct tiers_checkpoint *checkpoint, enum warm_copy_table
     return rows_flush(checkpoint);
 }
 
-/* Writes all tables of the index, and checks that the digests add up to the state hash. The
- * dictionaries go first if the stream's version allows it, so that the receiver can check each
- * value as it arrives. */
+/* Writes all tables of the index. Checks that the hashes of all keys (their digests) add up to the
+ * store's state hash. The compression dictionaries go first if the format version allows it, so
+ * that the receiver can check each value as it arrives. */
 static int tables_write(struct tiers_checkpoint *checkpoint)
 {
     const unsigned first =

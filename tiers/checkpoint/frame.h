@@ -21,8 +21,9 @@ enum checkpoint_frame_type {
     CHECKPOINT_FRAME_BEGIN = 1, /* Magic, version, position */
     CHECKPOINT_FRAME_ROWS,      /* u32 table, then rows: u32 key bytes, u32 row bytes, key, row */
     CHECKPOINT_FRAME_SEGMENT,   /* u64 segment id, u64 offset, bytes of the file */
-    /* A part of the keys' read counters: u64 total of words, u64 index of this frame's first word,
-     * words */
+    /* A part of the table that counts reads of keys, as 64-bit words. The payload has the table's
+     * total number of words (u64), the index of this frame's first word (u64), and then the words.
+     */
     CHECKPOINT_FRAME_HEAT,
     CHECKPOINT_FRAME_END, /* u64 number of rows in the stream */
 };

@@ -52,7 +52,7 @@ struct install {
     XXH3_state_t *heat_hash;
 };
 
-/* ---- The index ---- */
+/* ---- Storing the received rows in the new index ---- */
 
 static int index_result(const struct checkpoint_receiver *receiver, int error)
 {
@@ -137,7 +137,7 @@ static int item_find(void *context, const struct cold_item *record, struct warm_
         receiver, warm_get(install->read, record->space, record->key, record->key_len, ret_item));
 }
 
-/* ---- Files ---- */
+/* ---- Writing the cold segments and the file of read statistics ---- */
 
 /* Syncs and closes the segment file that is being written, if any. */
 static int installed_segment_end(struct install *install)
@@ -258,7 +258,7 @@ static int heat_store(struct install *install)
     return heat_put(install, sum, sizeof(sum), HEAT_FILE_HEADER_BYTES + total * 8);
 }
 
-/* ---- Resuming ---- */
+/* ---- Recording progress, and resuming an interrupted installation ---- */
 
 static int progress_fail(const struct install *install)
 {

@@ -21,7 +21,8 @@ struct checkpoint_repairs {
      * opened. */
     uint64_t *digests;
     size_t n_digests;
-    /* The rows that writings have replaced so far, in stream order. */
+    /* The rows of damaged values that were sent as a repaired copy or as a marker, in stream order.
+     * A later writing must replace them in the same way. */
     struct checkpoint_patch *patches;
     size_t n_patches, patches_capacity, next_patch;
     uint64_t rows_reached; /* The highest number of rows that any writing has checked */
@@ -41,8 +42,9 @@ struct tiers_checkpoint {
     bool allows_lost;
     tiers_checkpoint_report lost;
     void *lost_context;
-    /* Further writings must fail: one has ended with TIERS_BUSY, or has reconstructed a damaged
-     * segment. */
+    /* The stream cannot be written again from this checkpoint. An earlier attempt has failed with
+     * TIERS_BUSY, or has sent a reconstruction of a damaged cold segment, whose bytes cannot be
+     * repeated. */
     bool is_spoiled;
     uint64_t segment_reached; /* The highest id of a segment that any writing has begun */
     struct checkpoint_repairs repairs;
@@ -64,7 +66,9 @@ struct tiers_checkpoint {
     unsigned char *payload; /* The payload of the frame that is being filled; it has `n` bytes */
     size_t n;
     uint64_t rows;
-    uint64_t digests; /* The sum of the digests of the rows so far */
+    /* The sum of the hashes (digests) of the keys written so far. At the end it must equal
+     * position.state_hash. */
+    uint64_t digests;
 };
 
 /* Returns `error`, the result of reading the index. If it is TIERS_CORRUPT, first tells the engine

@@ -67,7 +67,7 @@ static int begin_read(struct checkpoint_receiver *receiver)
     return receiver->keeper->begin(receiver, needs);
 }
 
-/* ---- Values ---- */
+/* ---- Checking values, and reporting damaged ones ---- */
 
 static int shown_len(size_t key_len)
 {
@@ -118,7 +118,7 @@ static int misfit_note(void *context, const struct cold_item *record, const stru
     return checkpoint_damage_note(context, record->space, record->key, record->key_len, item);
 }
 
-/* ---- Rows ---- */
+/* ---- Reading the rows of the index ---- */
 
 /* Decodes a row, adds it to the sums, checks its value if that is possible yet, and gives it to the
  * `row` callback. */
@@ -198,7 +198,7 @@ static int rows_end(struct checkpoint_receiver *receiver)
     return 0;
 }
 
-/* ---- Segments ---- */
+/* ---- Checking the records of cold segments ---- */
 
 /* Checks the complete records among the buffered bytes of a segment. Keeps the remaining bytes for
  * the next frame, unless the segment ends. */
@@ -253,7 +253,7 @@ static int segment_read(struct checkpoint_receiver *receiver)
     return checkpoint_segment_check(receiver, id, offset, in.at, n);
 }
 
-/* ---- The stream ---- */
+/* ---- Reading the checkpoint frame by frame ---- */
 
 static int end_read(struct checkpoint_receiver *receiver)
 {

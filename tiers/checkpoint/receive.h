@@ -41,8 +41,10 @@ struct checkpoint_sums {
     uint64_t rows, keys, markers, digests;
     /* The sizes of all cold records and of all segments, as the rows announce them. */
     uint64_t cold_bytes, segment_bytes;
-    uint64_t arrived_bytes;      /* The bytes of segments received so far */
-    uint64_t earlier_live_bytes; /* `audit.live_bytes` at the start of the current segment */
+    uint64_t arrived_bytes; /* The bytes of segments received so far */
+    /* The total size of the cold records that the index points to, in the segments before the
+     * current one. */
+    uint64_t earlier_live_bytes;
 };
 
 /* The state of reading one stream. The caller sets the fields up to `error_text_size`, and zeroes

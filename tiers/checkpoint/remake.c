@@ -124,8 +124,9 @@ static bool record_copy(struct checkpoint_remake *remake, const struct cold_stre
                           &item->meta, &item->claims) == item->digest);
 }
 
-/* Encodes the record with its value compressed as the warm tier does it, since a demotion copies
- * such zstd frames unchanged. Returns the record's size, or 0 if compression fails or saves
+/* Encodes the record, and compresses its value with the warm tier's settings. The damaged record
+ * may have had this form, because a compressed value can move from the warm to the cold tier
+ * without being compressed again. Returns the record's size, or 0 if compression fails or saves
  * nothing. */
 static size_t warm_frame_encode(struct cold_item record, const struct cold_dictionary *dictionary,
                                 unsigned char *to)

@@ -66,9 +66,9 @@ static int lost_list(struct tiers *tiers, bool with_waiting, struct tiers_damage
     return 0;
 }
 
-/* Remembers the digests of the values that are lost or await repair. The list of damaged segments
- * does not cover them: a record with a right checksum and a wrong digest stays in its segment while
- * its value is lost. */
+/* Remembers the digests (hashes) of the values that are lost or await repair. The list of damaged
+ * segments is not enough to find these values. A cold record can pass its own checksum and still
+ * differ from the digest in the index, and its segment is then not on that list. */
 static int digests_load(struct tiers *tiers, struct checkpoint_repairs *repairs)
 {
     struct tiers_damaged *lost = NULL;
@@ -222,7 +222,7 @@ int checkpoint_copy_get(struct tiers_checkpoint *checkpoint, enum tiers_space sp
                : TIERS_CORRUPT;
 }
 
-/* ---- Rows ---- */
+/* ---- Replacing the rows of damaged values ---- */
 
 int checkpoint_row_encode(struct checkpoint_repairs *repairs, struct warm_copy_row *row,
                           const struct warm_item *item)

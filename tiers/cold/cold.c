@@ -35,10 +35,10 @@
 /* A larger scratch buffer is freed after the append that needed it. */
 #define SCRATCH_KEPT_MAX ((size_t)2 * COLD_BUFFER_BYTES)
 
-/* A dictionary may take up to 1/32 of a segment. */
+/* A segment's compression dictionary may take up to 1/32 of the segment's size. */
 #define DICTIONARY_SHARE 32
 
-/* cold_open looks for a dictionary in this many of the newest segments. */
+/* cold_open searches this many of the newest segments for a compression dictionary to reuse. */
 #define DICTIONARY_LOOKS_MAX 16
 
 void cold_note(struct cold *cold, const char *format, ...)
@@ -131,7 +131,7 @@ uint64_t cold_appended_bytes(const struct cold *cold)
     return cold->appended_bytes;
 }
 
-/* ------------------------------------------------------------------------------- open and close */
+/* ---- Opening and closing the cold tier ---- */
 
 /* Makes the dictionary of the newest segment that has one the current dictionary. Failures are
  * ignored, since the cold tier also works without a dictionary. */
@@ -227,7 +227,7 @@ void cold_close(struct cold *cold)
     free(cold);
 }
 
-/* --------------------------------------------------------------------------- the active segment */
+/* ---- Creating, syncing and closing the segment that takes appends ---- */
 
 static int fsync_descriptor(struct cold *cold, int fd, const char *what)
 {
@@ -346,7 +346,7 @@ static int active_prepare(struct cold *cold)
     return active_create(cold);
 }
 
-/* ------------------------------------------------------------------------ append, sync, abandon */
+/* ---- Appending records, and syncing or discarding them ---- */
 
 static int scratch_reserve(struct cold *cold, size_t size)
 {
@@ -508,7 +508,7 @@ void cold_abandon(struct cold *cold)
     }
 }
 
-/* ------------------------------------------------------------------------------------- segments */
+/* ---- Closing, listing and deleting segments ---- */
 
 void cold_seal(struct cold *cold)
 {
@@ -573,7 +573,7 @@ void cold_segment_delete(struct cold *cold, uint64_t id)
     }
 }
 
-/* ------------------------------------------------------------------------------- the dictionary */
+/* ---- Training and replacing the compression dictionary ---- */
 
 bool cold_dictionary_due(const struct cold *cold)
 {

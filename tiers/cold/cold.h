@@ -161,12 +161,12 @@ void cold_seal(struct cold *cold);
 /* Returns how many more bytes fit on the disk before it counts as short of space. `kept_bytes` is
  * the space that the program wants to keep free (tiers_room_keep). */
 uint64_t cold_room_spare(const struct cold *cold, uint64_t kept_bytes);
-/* Reserves disk space for compaction, whose copies will free more than they take. Returns how much
- * of `bytes` it could reserve. There is only one such claim at a time, and cold_room_claim_end ends
- * it.
+/* Reserves disk space for compaction, which copies the live records out of segments so that those
+ * segments can be deleted. Returns how much of `bytes` it could reserve. Only one reservation
+ * exists at a time, and cold_room_claim_end ends it.
  *
- * Appends may use the claimed space after cold_room_claim_use(cold, true). Other appends leave it
- * free, in addition to the cold tier's fixed reserve.
+ * Appends may use the reserved space after cold_room_claim_use(cold, true). Other appends leave it
+ * free, in addition to the cold tier's fixed minimum of free space.
  */
 uint64_t cold_room_claim(struct cold *cold, uint64_t bytes);
 void cold_room_claim_use(struct cold *cold, bool uses);
@@ -257,8 +257,9 @@ enum cold_sight cold_scan_sight(const struct cold_scan *scan);
  * TIERS_ACCESS, TIERS_IO. */
 int cold_segment_open(const struct cold *cold, uint64_t id, int *ret_fd);
 
-/* Returns true if a reader can read the segment without opening its file or loading its dictionary.
- * Always returns true unless tiers_cold_watch was called. Any thread may call this. */
+/* Returns true if a reader can read the segment without first opening its file or loading its
+ * compression dictionary, both of which may block. This is only tracked if the program monitors the
+ * disk (tiers_cold_watch); otherwise the result is always true. Any thread may call this. */
 bool cold_segment_is_prepared(struct cold *cold, uint64_t id);
 /* Opens the segment's file and loads its dictionary, so that cold_segment_is_prepared becomes true.
  * May block on the disk; any thread may call this. Returns TIERS_IO if the program has declared the
@@ -266,7 +267,8 @@ bool cold_segment_is_prepared(struct cold *cold, uint64_t id);
  * failures show when the segment is read. */
 int cold_segment_prepare(struct cold *cold, uint64_t id);
 
-/* Bytes of all records ever appended, abandoned ones included. */
+/* Returns the total size of the records appended since cold_open, including those that cold_abandon
+ * has dropped. */
 uint64_t cold_appended_bytes(const struct cold *cold);
 
 /* Returns the durable size of all segments. Any thread may call this. */

@@ -45,7 +45,7 @@ struct cold_samples {
     unsigned failures;    /* Number of consecutive trainings that gave no dictionary */
 };
 
-/* --------------------------------------------------------------------------------- a dictionary */
+/* ---- Creating and releasing a dictionary ---- */
 
 uint32_t cold_dictionary_id(uint64_t checksum)
 {
@@ -99,7 +99,7 @@ void cold_dictionary_release(struct cold_dictionary *dictionary)
     }
 }
 
-/* -------------------------------------------------------------------------------------- samples */
+/* ---- Collecting sample values, and training a dictionary from them ---- */
 
 struct cold_samples *cold_samples_new(void)
 {

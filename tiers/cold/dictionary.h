@@ -27,7 +27,7 @@
 
 struct cold_dictionary {
     _Atomic unsigned references;
-    uint32_t id;       /* Never 0; follows from the checksum */
+    uint32_t id;       /* The low 32 bits of `checksum`, or 1 if they are all 0. */
     uint64_t checksum; /* XXH3-64 of the bytes */
     uint32_t n_bytes;
     unsigned char *bytes;
@@ -48,7 +48,7 @@ int cold_dictionary_new(const void *bytes, size_t n_bytes, struct cold_dictionar
 void cold_dictionary_retain(struct cold_dictionary *dictionary);
 void cold_dictionary_release(struct cold_dictionary *dictionary); /* NULL is ignored */
 
-/* ---- Samples ---- */
+/* ---- Collecting sample values, and training a dictionary from them ---- */
 
 struct cold_samples;
 

@@ -27,7 +27,7 @@
  * other I/O for a few milliseconds. */
 #define CUT_BYTES ((uint64_t)16 << 20)
 
-/* --------------------------------------------------------------------------------- the registry */
+/* ---- The in-memory lists of segment files ---- */
 
 /* The index of the first item whose id is not below `id`. */
 static size_t items_find(const struct cold_files *files, uint64_t id)
@@ -168,7 +168,7 @@ void cold_files_close(struct cold_files *files)
     pthread_mutex_destroy(&files->lock);
 }
 
-/* ------------------------------------------------------------------------- for the mover thread */
+/* ---- Creating, shortening and deleting files, on the mover's thread ---- */
 
 /* Opens a segment file, without O_DIRECT if the file system refuses that flag. Returns the
  * descriptor, or -1 with errno set. */
@@ -293,7 +293,7 @@ bool cold_files_delete(struct cold_files *files, uint64_t id)
     if (file->bytes > CUT_BYTES) {
         file->cut_fd = file_open(files->directory_fd, name, O_WRONLY, 0);
     }
-    /* If unlink fails, the next open deletes the file as a leftover. */
+    /* If unlink fails, the file is deleted as a leftover when the cold tier is next opened. */
     (void)file_unlink(files->directory_fd, name);
     cold_files_sweep(files);
     return true;
@@ -367,7 +367,7 @@ void cold_files_cut(struct cold_files *files, const struct cold_file *file)
     (void)close(fd);
 }
 
-/* ------------------------------------------------------------------------------- for any thread */
+/* ---- Acquiring and reading files, on any thread ---- */
 
 int cold_files_acquire(struct cold_files *files, uint64_t id, struct cold_file **ret_file,
                        uint64_t *ret_bytes)

@@ -27,8 +27,9 @@ struct cold_file {
     /* The segment was truncated, so a reader may still hold a location beyond its end. This field
      * never changes. */
     bool shortened;
-    /* If `deleted`: the number of leading bytes that stay on disk. It is 0 unless
-     * cold_files_shorten has replaced this struct by one for the shorter file. */
+    /* Valid if `deleted`: how many bytes at the start of the file stay on disk. It is 0 if the
+     * whole segment was deleted. Truncating a segment also marks its struct as deleted, and
+     * registers a new struct; this field then has the new size. */
     uint64_t kept_bytes;
     bool dictionary_known;
     uint32_t dictionary; /* Id of the segment's dictionary if dictionary_known; 0: none */

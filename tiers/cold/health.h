@@ -10,7 +10,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* With this many unreadable places, and no good read in between, the disk counts as failing. */
+/* The disk counts as failing once reads have failed at this many different locations, with no
+ * successful read in between. */
 #define COLD_BAD_PLACES_MAX 4
 
 struct cold;
@@ -23,7 +24,9 @@ struct cold_place {
 struct cold_health {
     atomic_bool watched, suspended;
     _Atomic uint64_t reads, writes; /* Numbers of completed operations */
-    atomic_uint n_preparing;        /* Threads in cold_segment_prepare */
+    /* The number of threads that are opening a segment file or loading its compression dictionary
+     * for a read (cold_segment_prepare). */
+    atomic_uint n_preparing;
     /* errno of the last write or sync if it shows a failure of the disk, else 0. */
     _Atomic int write_error;
     _Atomic uint64_t write_failed_ms;

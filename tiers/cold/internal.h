@@ -46,7 +46,9 @@ struct cold_buffer {
     uint32_t length;  /* Bytes filled so far */
     uint32_t written; /* Bytes written to the file; a multiple of COLD_BLOCK_BYTES */
     unsigned tries;   /* Consecutive write attempts without progress */
-    bool is_held;     /* The buffer is complete, but cold_hold has deferred its write */
+    /* The buffer is ready to be written, but waits because writes are being deferred (`holds` in
+     * struct cold). */
+    bool is_held;
 };
 
 /* A segment that grew since the last sync. */
@@ -73,13 +75,15 @@ struct cold {
     uint32_t read_queue;
     _Atomic uint64_t read_bytes_max;
     _Atomic uint64_t read_bytes; /* Size of all reads in progress. Shared between threads */
-    /* Time until which cold_is_in_demand returns true. Shared between threads. */
+    /* Until this time, the disk counts as in use by readers, and compaction gives way to them. Each
+     * submitted read advances it. Shared between threads. */
     _Atomic uint64_t demand_ms;
 
     /* Cache of loaded zstd dictionaries. Shared between threads. */
     struct cold_dictionaries dictionaries;
 
-    /* Threads that do the I/O where io_uring is refused; shared by all rings. */
+    /* Threads that do the I/O if the kernel does not allow io_uring. The writer and all readers
+     * share them. */
     struct uring_threads *threads;
     struct uring *ring;
     unsigned scans_ahead; /* Open scans that read ahead */
@@ -96,11 +100,14 @@ struct cold {
     unsigned char *memory; /* One allocation for the bytes of all buffers */
     struct cold_buffer buffers[COLD_BUFFERS];
     unsigned filling; /* Index of the buffer that takes the next bytes */
-    bool holds;       /* Writes of complete buffers are deferred: see cold_hold */
-    bool in_hurry;    /* More than COLD_BUFFERS_KEPT buffers were used since cold_write_rest */
+    /* Full buffers are written only at a sync, or when no buffer is free. This saves seeks while
+     * the mover alternates between reading and appending. Set by cold_hold. */
+    bool holds;
+    bool in_hurry; /* More than COLD_BUFFERS_KEPT buffers were used since cold_write_rest */
     unsigned char *scratch; /* For one encoded record that does not fit into the filling buffer */
     size_t scratch_size;
-    uint64_t appended_bytes; /* Total size of all records appended since opening */
+    /* Total size of all records appended since the cold tier was opened. */
+    uint64_t appended_bytes;
     struct cold_claim claim;
 
     struct cold_touched touched[COLD_TOUCHED_MAX];
@@ -133,7 +140,7 @@ int cold_write_drain(struct cold *cold);
 /* Frees the memory of the extra buffers, if no bytes are buffered. */
 void cold_write_rest(struct cold *cold);
 
-/* ---- cold/room.c ---- */
+/* ---- cold/room.c: checking for free disk space ---- */
 
 /* Returns true if the current appends may take `bytes` more of the disk. They may use the space
  * reserved for compaction only while cold->claim.is_used is set. *ret_spare_bytes gets the space

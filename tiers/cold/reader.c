@@ -79,7 +79,7 @@ struct cold_reader {
     struct cold_request requests[];
 };
 
-/* ------------------------------------------------------------------------------- open and close */
+/* ---- Opening and closing a reader ---- */
 
 static void cold_reader_free(struct cold_reader *reader)
 {
@@ -176,7 +176,7 @@ void cold_reader_close(struct cold_reader *reader)
     }
 }
 
-/* ----------------------------------------------------------------------------------- completing */
+/* ---- Handling completed disk reads ---- */
 
 /* Verifies and decodes the request's record from the fetch's buffer, and checks that it has the
  * requested key and revision. */
@@ -337,7 +337,7 @@ static void fetch_read_done(struct uring_op *op)
     }
 }
 
-/* ------------------------------------------------------------------------------------- starting */
+/* ---- Starting disk reads for the queued requests ---- */
 
 /* Assigns requests to the fetch, and chooses a buffer for them. If memory is short, the fetch keeps
  * only the first request, and the others return to the queue. */
@@ -421,7 +421,7 @@ unsigned cold_reader_wait(struct cold_reader *reader)
     return reader->finished - before;
 }
 
-/* ----------------------------------------------------------------------------------- submitting */
+/* ---- Accepting new requests ---- */
 
 static bool location_possible(const struct cold_location *location, uint64_t file_bytes)
 {

@@ -36,7 +36,7 @@ static struct cold *cold_of(const struct cold_scan *scan)
     return scan->window.cold;
 }
 
-/* ---- Records ---- */
+/* ---- Finding and decoding records, and skipping damage ---- */
 
 static bool bytes_are_zero(const unsigned char *bytes, size_t n_bytes)
 {
@@ -171,7 +171,7 @@ static int intact_find(struct cold_scan *scan)
     return 0;
 }
 
-/* ---- The interface ---- */
+/* ---- Opening a scan, and stepping from record to record ---- */
 
 /* Checks the segment's header and dictionary. *ret_end gets the offset at which they end, or the
  * end of the first block if the header cannot be used. */

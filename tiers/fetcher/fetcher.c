@@ -71,7 +71,8 @@ struct fetcher {
     uint64_t reader_used_ms;
 
     struct fetch_list hinted, kept;
-    /* Batches alternate between `hinted` and `kept`, the keep-warm list; true if `kept` is next. */
+    /* Batches are taken in turn from two lists: `hinted` (keys in use on other nodes) and `kept`
+     * (keys that the setting keep_warm wants on the SSD). True if `kept` is next. */
     bool kept_turn;
     uint64_t fetch_ms;        /* Earliest time for the next batch */
     uint64_t shared_until_ms; /* The cold disk counts as shared until this time */
@@ -84,7 +85,7 @@ struct fetcher {
     struct thread thread;
 };
 
-/* ---- The reader ---- */
+/* ---- Opening and closing the fetcher's own reader ---- */
 
 /* Returns the fetcher's reader, and opens it if needed. Returns NULL if opening fails. */
 static struct tiers_reader *reader_of(struct fetcher *fetcher)
@@ -104,7 +105,7 @@ static void reader_drop(struct fetcher *fetcher)
     }
 }
 
-/* ---- Hints ---- */
+/* ---- Reading the keys that other nodes report as in use ---- */
 
 /* Reads the key of a received hint as if a client had asked for it. If the value is cold, only adds
  * the key to the list of hinted keys. */
@@ -115,8 +116,9 @@ static void hint_use(struct fetcher *fetcher, struct tiers_reader *reader, const
                           .key = hint->key,
                           .key_len = hint->key_len,
                           .hash = record_key_hash(TIERS_SPACE_USER, hint->key, hint->key_len)};
-    /* Hints report only some of the sender's reads, so raise the key's heat to the sender's level.
-     * The lookup below counts as the last of these reads. */
+    /* The sending node reports only some of its reads. So raise the key's estimated read count (its
+     * heat) to the count that the hint gives. Stop one short, because the lookup below also counts
+     * as a read. */
     for (unsigned heat = heat_estimate(tiers->heat, query.hash); heat + 1 < hint->heat; heat++) {
         heat_touch(tiers->heat, query.hash);
     }
@@ -155,7 +157,7 @@ static bool hints_use(struct fetcher *fetcher)
     return true;
 }
 
-/* ---- Cold values ---- */
+/* ---- Reading cold values in batches, with pauses ---- */
 
 struct batch {
     struct fetcher *fetcher;
@@ -202,7 +204,8 @@ static size_t batch_fetch(struct fetcher *fetcher, bool kept, unsigned seeks_max
     const size_t n = fetch_list_take(kept ? &fetcher->kept : &fetcher->hinted,
                                      depth < FETCH_BATCH_KEYS_MAX ? depth : FETCH_BATCH_KEYS_MAX,
                                      seeks_max, keys);
-    /* No client has asked for the keep-warm values, so reading them must add no heat. */
+    /* Values under the keep_warm prefixes are read only to move them to the SSD. No client has
+     * asked for them, so these reads must not count in the access statistics. */
     reader->quiet = kept;
     cold_reader_hold(reader->cold_reader);
     for (size_t i = 0; i < n; i++) {
@@ -283,8 +286,9 @@ static bool piece_fetch(struct fetcher *fetcher)
     return true;
 }
 
-/* Reads one batch of listed keys from the cold disk, or else does one step of filling. Then sets a
- * pause that is proportional to the time taken. Returns the milliseconds until the next batch. */
+/* Reads one batch of listed keys from the cold disk. If no batch is due, it may read other cold
+ * values, to fill spare room in the warm tier. Then sets a pause that is proportional to the time
+ * taken. Returns the milliseconds until the next batch. */
 static uint64_t fetch_step(struct fetcher *fetcher)
 {
     struct tiers *tiers = fetcher->tiers;
@@ -381,7 +385,7 @@ static void save_heat_if_changed(struct fetcher *fetcher)
     fetcher->heat_saved_ms = engine_now_ms(tiers);
 }
 
-/* ---- The thread ---- */
+/* ---- The fetcher thread's loop, start and stop ---- */
 
 static uint64_t sooner(uint64_t a_ms, uint64_t b_ms)
 {

@@ -47,7 +47,9 @@ struct fill {
     struct fetched_queue fetched;
     /* The segment being emptied, or 0. Other threads read it through fill_segment. */
     _Atomic uint64_t segment;
-    _Atomic uint64_t evacuated; /* The segment requested by fill_evacuate, or 0 */
+    /* The id of the segment whose live values must all move to the warm tier because the cold disk
+     * is full; 0 if none. Set by fill_evacuate. */
+    _Atomic uint64_t evacuated;
     _Atomic uint64_t promoted;
     atomic_bool is_off;
 

@@ -33,8 +33,9 @@
 #define STEP_BUCKETS 512
 #define STEP_BYTES   (24u << 10)
 #define STEP_MS      100
-/* Pauses between rounds. REPEAT applies after tiers_hints_repeat, USED if the hot tier had hits,
- * and IDLE otherwise. */
+/* The pause between two walks through the hot tier. REST_REPEAT_MS applies if the program has asked
+ * to send the hints again (tiers_hints_repeat). REST_USED_MS applies if the hot tier has had hits
+ * since the last walk began, and REST_IDLE_MS otherwise. */
 #define REST_REPEAT_MS 1000
 #define REST_USED_MS   10000
 #define REST_IDLE_MS   300000
@@ -162,8 +163,9 @@ size_t tiers_hints_take(struct tiers *tiers, void *ret_bytes, size_t room)
     uint64_t n = 0;
     atomic_store(&hints->taken_ms, engine_now_ms(tiers));
     pthread_mutex_lock(&hints->mutex);
-    /* Each source first gets an equal share of the batch. The second loop fills the remaining room,
-     * from the most important source down. */
+    /* There is one queue for each cause of a hint: a promoted value, a read from the warm tier, or
+     * a key found in the hot tier. Each queue first gets an equal share of the batch. The second
+     * loop fills the remaining room from the queues in that order. */
     for (size_t i = 0; i < HINT_SOURCES_N; i++) {
         n += queue_move(&hints->out[i], &batch, batch.capacity / HINT_SOURCES_N);
     }
@@ -186,7 +188,7 @@ void tiers_hints_repeat(struct tiers *tiers)
     atomic_store(&tiers->hints->repeat, true);
 }
 
-/* ---- The round through the hot tier ---- */
+/* ---- Walking through the hot tier to gather hints for the keys in use ---- */
 
 struct found {
     const struct heat *heat;

@@ -14,7 +14,8 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-/* What has caused a hint, the most important source first. Each source has its own queue, so that a
+/* What has caused a hint, the most important first: the promotion of a cold value, a read from the
+ * warm tier, or the periodic walk through the hot tier. Each source has its own queue, so that a
  * busy source leaves room for the others. */
 enum hint_source { HINT_PROMOTED, HINT_WARM, HINT_HOT, HINT_SOURCES_N };
 
@@ -34,7 +35,8 @@ struct hints {
     /* For each source, whether to gather its hints. HINT_WARM is switched off while its queue is
      * full. So under heavy load only some of the warm reads spend time on making a hint. */
     atomic_bool wanted[HINT_SOURCES_N];
-    _Atomic uint64_t taken_ms; /* Time of the last call of tiers_hints_take */
+    /* When the program last collected outgoing hints with tiers_hints_take. */
+    _Atomic uint64_t taken_ms;
     atomic_bool repeat;
     atomic_bool lost; /* Received hints were dropped since the last tiers_hints_put */
     _Atomic uint64_t sent, received, dropped;

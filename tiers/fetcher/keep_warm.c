@@ -38,8 +38,8 @@
 struct prefix {
     size_t len;
     unsigned char bytes[TIERS_LONG_KEY_BYTES_MAX];
-    /* A static text that suggests another spelling, if only that spelling matches any key.
-     * Otherwise NULL. */
+    /* Set if no key has this prefix, but some keys match after a small correction, such as removing
+     * a leading slash. It is then a static text for the warning. Otherwise NULL. */
     const char *_Atomic advice;
     bool advice_told; /* The advice was logged. Mover thread only */
 };
@@ -410,7 +410,7 @@ bool keep_warm_promote(struct mover *mover)
     return n > 0;
 }
 
-/* ---- Events ---- */
+/* ---- Logging warnings about prefixes, the budget and disk space ---- */
 
 static void prefix_show(const struct prefix *prefix, char ret_shown[static SHOWN_ROOM_BYTES])
 {

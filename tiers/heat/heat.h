@@ -40,8 +40,8 @@ void heat_free(struct heat *heat);
  * time, but others may count accesses meanwhile. */
 void heat_resize(struct heat *heat, size_t sketch_bytes, size_t tracker_bytes);
 const struct tracker *heat_tracker(const struct heat *heat);
-/* Makes the tracker stop counting a key's reads that follow each other closely, once the key has
- * two reads (joins_bursts in heat/tracker.h). Call it before other threads use `heat`. */
+/* Makes a burst of reads count as one read in the tracker: once a key has two reads, further reads
+ * that follow closely do not raise its count. Call it before other threads use `heat`. */
 void heat_bursts_join(struct heat *heat);
 
 /* Both functions count one read, and return the new estimate, 1 to HEAT_MAX. Use heat_touch_listed
@@ -54,9 +54,9 @@ void heat_touch_written(struct heat *heat, uint64_t key_hash);
  * write. Use it for hits in the hot tier, because only a sample of those reaches heat_touch. */
 void heat_read_confirm(struct heat *heat, uint64_t key_hash);
 
-/* Returns the number of reads, over all keys, that were the first read after an overwrite. Keys
- * that were also read just before the overwrite, and at least twice, are not counted. So this
- * estimates the reads whose value would have been cold without the overwrite. */
+/* Estimates how many reads, over all keys, would have found a cold value if the key had not been
+ * overwritten. It counts each read that is the first after an overwrite. It leaves out keys that
+ * were in use anyway: those with at least two reads, the last of them just before the overwrite. */
 uint64_t heat_writes_read(const struct heat *heat);
 
 /* Returns the key's access history, with the hit density for a value of `stored_bytes`.

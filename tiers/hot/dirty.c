@@ -109,7 +109,7 @@ static void bytes_subtract(struct dirty *dirty, uint64_t bytes)
     (void)before;
 }
 
-/* ---- The active generation ---- */
+/* ---- Adding records to the active generation ---- */
 
 static int active_open(struct dirty *dirty)
 {
@@ -313,7 +313,7 @@ void dirty_done(struct dirty *dirty, struct dirty_generation *generation)
     dirty_release(generation);
 }
 
-/* ---- Access for views (dirty_view.h) ---- */
+/* ---- Giving scans access to the unflushed records (dirty_view.h) ---- */
 
 size_t dirty_frozen(struct dirty *dirty, size_t n_max, struct dirty_generation *generations[])
 {

@@ -45,7 +45,7 @@ struct access_trace {
     struct access_store store;
 };
 
-/* ---- Lanes ---- */
+/* ---- Queuing each thread's accesses in its lane ---- */
 
 struct access_lane *access_lane_open(struct access_trace *trace)
 {
@@ -135,7 +135,7 @@ void access_lane_change(struct access_lane *lane, const struct tiers_record *rec
     lane_put(lane, tiers_record_key(record), record->key_len, event);
 }
 
-/* ---- The thread ---- */
+/* ---- The background thread that writes the queued accesses to the file ---- */
 
 /* Returns the ring with the oldest access that is not later than `until_ns`, or NULL. */
 static struct access_ring *oldest_ring(struct access_lane *lanes, uint64_t until_ns)

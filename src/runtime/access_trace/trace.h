@@ -41,11 +41,12 @@ void access_trace_close(struct access_trace *trace);
 /* Size figures of the whole store, not only of the sampled keys. */
 struct access_store {
     uint64_t keys, index_bytes;
-    uint64_t value_bytes, stored_bytes; /* The warm values' size before and after compression */
+    /* Total size of the values in the warm tier (on the SSD), before and after compression. */
+    uint64_t value_bytes, stored_bytes;
 };
 
-/* Passes the store's current figures, which the file gets as a comment line before its next
- * accesses. Any thread. */
+/* Updates the store's size figures. They are written to the trace file as a comment line, before
+ * the next accesses. Any thread may call this. */
 void access_trace_describe(struct access_trace *trace, struct access_store store);
 
 /* Returns a lane for the calling thread, or NULL if memory runs out. A lane takes 1.5 MiB. */

@@ -205,7 +205,7 @@ static int environment_check(const struct loading *loading)
     return 0;
 }
 
-/* ---- Values ---- */
+/* ---- Finding and parsing the value of each setting ---- */
 
 /* Describes where a setting came from, such as "flag --data-dir", for error messages. */
 static void source_describe(const struct loading *loading, const struct config *config,

@@ -133,7 +133,7 @@ static int mistake_name(const struct reading *reading, const yaml_parser_t *pars
                    "not YAML of the form \"setting: value\": %s", parser->problem);
 }
 
-/* ---- Values ---- */
+/* ---- Converting YAML values to strings ---- */
 
 static bool is_null(const yaml_node_t *node)
 {
@@ -239,7 +239,7 @@ static int setting_read(struct reading *reading, const yaml_node_t *key, const y
     return result;
 }
 
-/* ---- Documents ---- */
+/* ---- Reading the file and its YAML document ---- */
 
 static int settings_read(struct reading *reading)
 {

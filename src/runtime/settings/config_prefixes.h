@@ -1,5 +1,5 @@
 /* Settings that are lists of key prefixes. Commas separate the prefixes, and %XX stands for any
- * byte, as in the path of a request. Pure. */
+ * byte, as in the path of a URL. The functions keep no state. */
 #ifndef TIERKV_RUNTIME_SETTINGS_CONFIG_PREFIXES_H
 #define TIERKV_RUNTIME_SETTINGS_CONFIG_PREFIXES_H
 

@@ -160,7 +160,7 @@ static bool trust_set(SSL_CTX *context, const struct material *material, enum tl
     return true;
 }
 
-/* ---- Clients ---- */
+/* ---- Options of the context that serves clients ---- */
 
 /* Announces the accepted authorities to clients. Browsers and Java choose their certificate by
  * these names. If there are too many for a handshake, none is announced. */
@@ -213,7 +213,7 @@ static bool clients_set(SSL_CTX *context, const struct material *material)
            authorities_name(context, material);
 }
 
-/* ---- Contexts ---- */
+/* ---- Building an OpenSSL context ---- */
 
 static bool profile_set(SSL_CTX *context)
 {

@@ -49,7 +49,7 @@ struct tls {
     uint64_t warn_ms[TLS_SIDES][FILES_OF_SIDE];
 };
 
-/* ---- Reading ---- */
+/* ---- Loading the certificate files and building contexts from them ---- */
 
 static void stamp_take(const struct tls *tls, struct stamp *ret_stamp)
 {
@@ -156,7 +156,7 @@ static int files_load(struct tls *tls, struct tls_problem *problem)
     return 0;
 }
 
-/* ---- The thread ---- */
+/* ---- The background thread that reloads changed files and warns of expiry ---- */
 
 static void revocations_warn(const struct tls *tls)
 {

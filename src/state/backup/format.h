@@ -63,12 +63,14 @@ struct backup_head {
     uint64_t time_ms;         /* Unix time */
     /* The earlier revision that a restore returns to; 0 if no former keys follow the state. */
     uint64_t as_of;
-    bool has_history; /* The history follows the state. Never set together with as_of */
+    /* The history (the earlier versions of keys) follows the state in the file. Never set together
+     * with as_of. */
+    bool has_history;
     /* The backup may lack values that the node could not read. `tierkv backup` clears this flag if
      * no value is missing. */
     bool may_lack_values;
-    /* The node's index was damaged, so the backup lacks some keys or internal records. It is not
-     * known which ones. */
+    /* The node's on-disk index of keys was damaged, so the backup lacks some keys or internal
+     * records. It is not known which ones. */
     bool lacks_hidden;
     bool lacks_versions;     /* The history was damaged, so some earlier versions are missing */
     uint64_t expected_bytes; /* Estimate of the uncompressed bytes that follow */

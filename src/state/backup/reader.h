@@ -11,8 +11,8 @@ struct backup_reader {
     uint32_t parts;       /* Number of parts read so far */
     uint64_t bytes;       /* File offset of the end of the last complete part */
     uint64_t plain_bytes; /* Uncompressed size of all parts read so far */
-    /* An end marker was read: that of the saved state or, after backup_reader_appendix, that of the
-     * appendix. */
+    /* The reader has reached an empty part, which marks the end of a section. The first section is
+     * the node's state. An optional appendix follows: see backup_reader_appendix(). */
     bool ended;
     /* Why the last call failed: "is …" or "cannot …", to print after the name of the file. */
     char error_text[160];
@@ -37,9 +37,9 @@ void backup_reader_appendix(struct backup_reader *reader);
 /* Checks that the file has no bytes after the end of the backup. Returns 0, or -1 with error_text
  * set. */
 int backup_reader_finish(struct backup_reader *reader);
-/* backup_reader_source reads exactly `n` uncompressed bytes. It is a callback for
- * tiers_checkpoint_install, and `context` is the reader. Returns 0, or BACKUP_READER_FAILED with
- * error_text set. */
+/* backup_reader_source() reads exactly `n` uncompressed bytes. It is the callback through which the
+ * storage engine reads the state during a restore; `context` is the reader. Returns 0, or
+ * BACKUP_READER_FAILED with error_text set. */
 #define BACKUP_READER_FAILED -1000
 int backup_reader_source(void *context, void *bytes, size_t n);
 

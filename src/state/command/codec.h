@@ -30,13 +30,14 @@ void command_view_next(struct command_view *view, struct command_op *ret_op);
 /* Replaces the time_ms of a valid encoded command. In a transaction it also shifts the expiry
  * times, so that the TTLs of the keys count from `start_ms`. */
 void command_time_set(void *command, uint64_t time_ms, uint64_t start_ms);
-/* This expires_ms marks a put whose value was erased from the history. It never occurs in the Raft
- * log. */
+/* This expires_ms marks a put whose value was erased on request from the history, the archive of
+ * earlier versions of keys. It never occurs in the Raft log. */
 #define COMMAND_ERASED UINT64_MAX
 /* Overwrites the value of an encoded put, lock or unlock with zeros, and marks the operation with
  * COMMAND_ERASED. `op` points to the operation's first byte, as command_view.next_op does. */
 void command_op_erase(unsigned char *op);
-/* Whether the operation sets a user key, in a WRITE or a TXN. */
+/* Whether this operation of a COMMAND_WRITE or COMMAND_TXN writes a key's value. Puts, locks and
+ * unlocks do. */
 bool command_op_puts(const struct command_op *op);
 /* Whether the operation acquires a lock or campaigns in an election. Clients of etcd do either by a
  * put with a lease. That put has an empty value, or follows a condition in its transaction

@@ -117,11 +117,12 @@
 #define COMMAND_AUTHOR_BYTES_MAX 64
 #define COMMAND_NOTE_BYTES_MAX   200
 #define COMMAND_LEASE_TEXT_MAX   4096
-/* Limit on the keys in one range. From cluster version 2 on, it also limits the total number of
- * keys that one command deletes through ranges and leases. */
+/* The most keys in a range that a transaction checks or deletes. From cluster version 2 on, it also
+ * limits the total number of keys that one command deletes, by deleting ranges or by ending leases.
+ */
 #define COMMAND_RANGE_KEYS_MAX 65536
-/* Limit on the total length of the keys that one command deletes through ranges and leases, from
- * cluster version 2 on. */
+/* Limit on the total length of the keys that one command deletes by deleting ranges or by ending
+ * leases. Applies from cluster version 2 on. */
 #define COMMAND_DELETED_BYTES_MAX (16u << 20)
 /* Limit on the total number of keys in all ranges of a command, from cluster version 2 on. */
 #define COMMAND_SCANNED_KEYS_MAX 262144
@@ -139,14 +140,17 @@ enum command_type {
     COMMAND_LEASE_END = 9,       /* Ends a lease, and deletes or unlocks its keys */
     COMMAND_LEASE_LEFT = 10,     /* Records the remaining time of leases, for the next leader */
     COMMAND_EXPIRE = 11,         /* Deletes expired keys */
-    COMMAND_COMPACT = 12, /* Marks the versions before a revision as compacted: see state_hooks */
-    COMMAND_NAMING = 13,  /* Changes services, their nodes and their checks atomically */
-    COMMAND_GRANT = 14,   /* Changes users and roles */
+    /* Marks the versions of keys before a revision as compacted, as etcd's Compact call does. */
+    COMMAND_COMPACT = 12,
+    COMMAND_NAMING = 13, /* Changes services, their nodes and their checks atomically */
+    COMMAND_GRANT = 14,  /* Changes users and roles */
     /* Records the cluster's clock, by which keys expire. Needs cluster version 3. */
     COMMAND_CLOCK = 16,
     /* Erases earlier versions of keys: see state_erasure. Needs cluster version 3. */
     COMMAND_ERASE = 17,
-    COMMAND_RULE = 18, /* Sets or removes the rule for a prefix. Needs cluster version 3 */
+    /* Sets or removes a rule: the quotas and the value format for the keys under a prefix. Needs
+     * cluster version 3. */
+    COMMAND_RULE = 18,
     /* One step of a migration from another store: see machine/import.h. Needs cluster version 3. */
     COMMAND_IMPORT = 19,
 };
@@ -205,8 +209,9 @@ enum command_option {
     COMMAND_KEEP_FLAGS = 2, /* The key keeps the flags that it has */
     COMMAND_KEEP_LEASE = 4, /* The key keeps its lease */
     COMMAND_LOCK_ENDS = 8,  /* The key is deleted when the lease that holds its lock ends */
-    /* Skips the check of the lock's holder, because earlier operations of the transaction change
-     * the holder. The proposer has made the check instead, and added a guard on the key. */
+    /* For a lock or unlock: do not check which lease holds the lock, because earlier operations of
+     * the same transaction change the holder. The node that built the transaction has made that
+     * check, and has added a guard (a condition) on the key. */
     COMMAND_HOLDER_CHECKED = 16,
     COMMAND_KEEP_EXPIRY = 32, /* The key keeps its expires_ms */
 };
@@ -235,7 +240,8 @@ enum command_field {
     COMMAND_KEY_LEASE,
     COMMAND_HOLDER,
     COMMAND_LOCK_TOKEN,
-    /* 1 if the key exists, unless it is a lock key that is deleted when its holder's lease ends. */
+    /* 1 for an ordinary key. 0 if the key is absent, or is a lock that will be deleted when the
+     * lease holding it ends. */
     COMMAND_IS_DATA,
 };
 enum command_comparison { COMMAND_EQUAL, COMMAND_NOT_EQUAL, COMMAND_LESS, COMMAND_GREATER };
@@ -247,8 +253,8 @@ enum command_comparison { COMMAND_EQUAL, COMMAND_NOT_EQUAL, COMMAND_LESS, COMMAN
 enum command_lease {
     COMMAND_LEASE_RELEASES = 0, /* When the lease ends, the keys that it has locked stay */
     COMMAND_LEASE_DELETES = 1,  /* When the lease ends, the keys that it has locked are deleted */
-    /* The lease is a Consul session, whose creation and end each take a revision. See
-     * state/machine/session.h. */
+    /* The lease is a Consul session. Its creation and its end each increment the store's revision.
+     * See state/machine/session.h. */
     COMMAND_LEASE_SESSION = 2,
 };
 #define COMMAND_LEASE_DELAY_SHIFT  2 /* Bit position of the lock delay, which is in ms */

@@ -27,8 +27,8 @@
 #include "base/bytes.h"
 #include "state/command/codec.h"
 
-/* Flag: each put has the fields of struct outcome_put. Earlier builds wrote outcomes without them.
- */
+/* Flag in an outcome's first u64: each put is stored with the key's metadata (struct outcome_put).
+ * Earlier builds wrote outcomes without this metadata. */
 #define OUTCOME_PUTS    (UINT64_C(1) << 63)
 #define OUTCOME_EXPIRES 0x8000u
 
@@ -63,8 +63,8 @@ bool outcome_is_needed(struct command_entry_view entry);
 
 void outcome_begin(struct outcome *outcome);
 /* Appends a change. `record` is the new version of a user key, or its tombstone. `command` is the
- * index of the command in the entry. `with_expiry` also stores the expiry time, which
- * COMMAND_KEEP_EXPIRY needs, but release 0.2 cannot read. */
+ * index of the command in the entry. `with_expiry` also stores the key's expiry time, which a put
+ * that keeps the old expiry does not show. Release 0.2 cannot read outcomes with expiry times. */
 void outcome_add(struct outcome *outcome, uint32_t command, const struct tiers_record *record,
                  bool with_expiry);
 /* Appends a put to the outcome of an entry that has only plain puts. `claims` (the key's lease and

@@ -1,5 +1,5 @@
-/* Builds the outline of a log entry: a summary of its keys and times, from which the history
- * indexes the entry. */
+/* Builds the outline of a Raft log entry: a summary of its keys and times. The history, which
+ * archives log entries to serve earlier versions of keys, uses the outline to index the entry. */
 #include "state/command/outline.h"
 
 #include "base/array.h"

@@ -15,8 +15,9 @@ struct outline {
     size_t entry_bytes; /* Uncompressed size of the entry's commands */
     size_t n_commands;
     uint64_t first_ms, last_ms; /* First and latest time of the commands; 0 if none has a time */
-    /* The entry has more than puts of COMMAND_WRITE, so the history also needs the record of its
-     * effects on keys (outcome.h). */
+    /* The entry has an operation other than a put in a COMMAND_WRITE, so the entry alone does not
+     * show which keys changed. The history then also needs the separate record of these changes
+     * (outcome.h). */
     bool needs_outcome;
     bool has_names; /* A command says who made the change (author) or why (note) */
 };

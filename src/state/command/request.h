@@ -22,8 +22,9 @@
 bool command_has_request(const void *command);
 /* Whether `command` carries the same request id as `other`, which must have an id. */
 bool command_shares_request(const void *command, const void *other);
-/* Whether command_with_request can add an id. True if the command has no id yet, and changes user
- * keys, the catalog, users and roles, or rules, or erases versions. */
+/* Whether command_with_request can add an id. True if the command has no id yet, and changes one of
+ * these: user keys, the service catalog, users and roles, or the rules for key prefixes. Also true
+ * for an erasure of earlier versions that has no id yet. */
 bool command_takes_request(const void *command);
 /* Like command_takes_request, for an id that a client chose. Commands that create or end a lease
  * accept such an id, too. */

@@ -1,6 +1,9 @@
-/* Detects commands that depend on *hidden* keys: user keys that damage in the index has made
- * unreadable (tiers/repair.h). A replay of the log could not determine the result of such a
- * command. So the command should be proposed only to fetch the saved result of an earlier attempt.
+/* Detects commands that depend on *hidden* keys: user keys that damage in the on-disk index has
+ * made unreadable (tiers/repair.h).
+ *
+ * A replay of the Raft log could not determine the result of such a command, so the command should
+ * not enter the log. The exception is a retry of a request that was already executed, because a
+ * retry only returns the saved result.
  */
 #ifndef TIERKV_STATE_DAMAGE_HIDDEN_KEYS_H
 #define TIERKV_STATE_DAMAGE_HIDDEN_KEYS_H

@@ -21,7 +21,9 @@ struct client_identity {
     /* The client may do everything while access control is disabled: it connects from this machine,
      * or the node is open to all. */
     bool trusted;
-    uint64_t proof; /* The id of the token, or the user's password_id */
+    /* Identifies the credential that the client used: the id of the API token, or the user's
+     * password_id, which changes with each new password. */
+    uint64_t proof;
     char name[GRANTS_NAME_BYTES_MAX + 1];
 };
 
@@ -29,7 +31,7 @@ enum scope_shape {
     SCOPE_CLUSTER,
     SCOPE_ONE,   /* The single key or service name `from` */
     SCOPE_RANGE, /* All names in [from, to). With to_len 0 there is no upper bound */
-    SCOPE_SOME,  /* A right on any one name is enough */
+    SCOPE_SOME,  /* A right on at least one key or service, whichever it is, is enough. */
     SCOPE_NODE,  /* An action on the cluster that concerns the node named `from` */
 };
 

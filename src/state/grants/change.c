@@ -178,7 +178,7 @@ struct grants_change *grants_change_decode(const char *text, size_t bytes)
     return decoded != NULL ? &decoded->change : NULL;
 }
 
-/* ---- Rows ---- */
+/* ---- Editing the stored JSON of a user or role ---- */
 
 #define USER_EMPTY "{\"roles\":[],\"password\":\"\",\"tokens\":[]}"
 #define USER_ROOT  "{\"roles\":[\"" GRANTS_ROOT "\"],\"password\":\"\",\"tokens\":[]}"
@@ -409,7 +409,7 @@ static int role_change(const struct edit *edit)
                     edit->verb == GRANTS_ROLE_REVOKE ? grants_remove : grants_add);
 }
 
-/* ---- The whole change ---- */
+/* ---- Applying a change and validating the result ---- */
 
 bool grants_has_admin(const struct grants *grants)
 {

@@ -14,7 +14,7 @@
 
 static struct grants empty;
 
-/* ---- Reading ---- */
+/* ---- Looking up users, roles and tokens ---- */
 
 const char *right_name(unsigned rights)
 {
@@ -119,7 +119,7 @@ bool grants_is_admin(const struct grants *grants, const struct grants_user *user
     return false;
 }
 
-/* ---- References ---- */
+/* ---- Reference counting of snapshots ---- */
 
 struct grants *grants_empty(void)
 {
@@ -154,7 +154,7 @@ void grants_release(struct grants *grants)
     free(grants);
 }
 
-/* ---- Drafts ---- */
+/* ---- Building a new snapshot from a modifiable copy (a draft) ---- */
 
 static bool items_copy(const struct grants_items *items, struct grants_items *ret_copy)
 {

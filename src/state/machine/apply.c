@@ -53,18 +53,21 @@
 #define RESET_BUMP        1000000
 #define VERSION_OF_LIMITS 2
 #define VERSION_OF_KEEP   2
-/* The cluster version from which the warm tier compresses values. Below it, a member may need
- * uncompressed values for a state transfer or a downgrade. */
+/* The cluster version from which the warm tier compresses values. At lower versions, values stay
+ * uncompressed: a member with an older release may have to receive them, or this node may be
+ * downgraded. */
 #define VERSION_OF_COMPRESSION 2
-/* The cluster version from which the warm tier uses sorted runs, which older members cannot read.
- */
+/* The cluster version from which the warm tier may write sorted runs, an on-disk format that older
+ * releases cannot read. */
 #define VERSION_OF_RUNS 3
 
 struct state {
     struct store store;
     struct command_decompressor *decompressor;
     uint64_t cluster_version;
-    uint64_t compacted; /* Versions before this revision count as compacted */
+    /* The revision of the last compaction in etcd's sense: versions of keys before it count as
+     * discarded. */
+    uint64_t compacted;
     /* Log index at which the last salvage happened. UINT64_MAX means that reconcile_run() must
      * still make the rows consistent after a salvage. */
     uint64_t salvaged;
@@ -78,7 +81,8 @@ struct state {
     /* The current command was skipped: its request id was already known, or could not be accepted.
      */
     bool is_repeated;
-    bool import_changed; /* The current entry has begun or ended an import */
+    /* The current log entry has begun or ended an import of keys from another store. */
+    bool import_changed;
     struct state_import import;
     struct state_copies copies;
     struct cluster cluster;
@@ -366,7 +370,7 @@ uint64_t state_cluster_id_before(const struct state *state)
     return state->cluster.id_before;
 }
 
-/* ---- Single commands ---- */
+/* ---- Applying one command ---- */
 
 /* Prefetches the keys of the command's next operations. `i` is the index of the first of them. */
 static void prefetch_ops(const struct state *state, struct command_view command, size_t i)
@@ -429,8 +433,8 @@ static int apply_write(struct state *state, struct command_view *command)
     return 0;
 }
 
-/* Applies LEASE_SET, LEASE_LEFT or LEASE_END, and reports each changed lease to the hook and to the
- * catalog. */
+/* Applies LEASE_SET, LEASE_LEFT or LEASE_END. Reports each changed lease to the callback
+ * hooks.lease and to the service catalog. */
 static int apply_lease(struct state *state, struct command_view command, int *ret_status)
 {
     struct state_lease lease = {0};
@@ -489,9 +493,10 @@ static int apply_new(struct state *state, const struct command_view *command,
     }
 }
 
-/* Completes a successful result with the details from which a client's retry can get the same
- * response. `refused_at` gets the flags of enum command_mark. For a COMMAND_GRANT, `present` gets
- * the version of the users and roles, and whether access control is enabled. */
+/* Adds details to a successful result before it is saved, so that a client's retry can get the same
+ * response. Two fields are reused for this. `refused_at` gets flags (enum command_mark) that say
+ * whether the command changed anything. For a change of users or roles, `present` gets twice their
+ * version number, plus 1 if access control is enabled. */
 static void marks_add(const struct state *state, enum command_type type,
                       struct state_result *result)
 {
@@ -626,9 +631,12 @@ static int apply_compact(struct state *state, struct command_view *command, int 
     return compacted_set(state, revision);
 }
 
-/* Applies one step of an import from another store, and marks all revisions below import->floor as
- * compacted. Otherwise etcd clients could mistake this cluster's history for that of the other
- * store. Setting changes_lost makes watchers query the history, where they learn of the compaction.
+/* Applies one step of an import from another store. Marks all revisions below import->floor as
+ * compacted, that is, no longer readable. Otherwise etcd clients that know revisions of the other
+ * store could get this cluster's unrelated changes for them.
+ *
+ * Setting changes_lost tells watchers that the list of changes is incomplete. They then query the
+ * history of earlier versions, and learn of the compaction.
  */
 static int apply_import(struct state *state, const struct command_view *command,
                         struct state_result *ret_result)
@@ -655,8 +663,12 @@ static bool writes_keys(enum command_type type)
 }
 
 /* Returns the enum state_status with which a command of this type is refused without being tried,
- * or 0. The history pauses during an import, and can only pause or resume between entries. So after
- * a command that begins or ends an import, the entry's remaining changes of keys are postponed. */
+ * or 0.
+ *
+ * Earlier versions of keys are not recorded during an import from another store. This recording can
+ * pause or resume only between log entries. So after a command that begins or ends an import, the
+ * entry's remaining changes of keys are postponed to a later entry.
+ */
 static int command_refusal(const struct state *state, enum command_type type)
 {
     if ((type > COMMAND_CLUSTER_VERSION && state->cluster_version == 0) ||
@@ -746,7 +758,7 @@ static int apply_command(struct state *state, struct command_view *command,
     return error;
 }
 
-/* ---- Entries ---- */
+/* ---- Decoding, preloading and applying whole log entries ---- */
 
 /* Checks the members' JSON texts, which the codec does not read. */
 static int check_members(struct command_entry_view entry)
@@ -825,8 +837,9 @@ bool state_ranges_preload(struct state *state, enum state_reader reader,
                           void *context)
 {
     struct preload *preload = &state->readers[reader];
-    /* Call `announce`, which names the ranges to preload, up to twice. While the engine believes
-     * that the index is in memory, the first call only tests that belief, and preloads nothing. */
+    /* Call `announce`, which names the key ranges to preload, up to twice. If the engine currently
+     * assumes that the index is in memory, the first call preloads nothing, and only checks whether
+     * these ranges are. If they are not, the second call preloads them. */
     for (int i = 0; i < 2 && !preload->has_ranges; i++) {
         preload->has_ranges = tiers_preload_is_needed(preload->engine);
         announce(context, preload->engine);
@@ -871,7 +884,8 @@ bool state_entry_member(struct state *state, const void *entry, size_t bytes, ui
     return found;
 }
 
-/* Applies the commands of an open group. */
+/* Applies all commands of a log entry. The caller has called tiers_apply_begin(), so their changes
+ * become durable together. */
 static int apply_commands(struct state *state, struct command_entry_view view,
                           struct state_result *results, size_t n_results)
 {
@@ -984,7 +998,7 @@ int state_apply_empty(struct state *state, uint64_t index)
     return 0;
 }
 
-/* ---- Leases ---- */
+/* ---- Looking up leases and expiring keys ---- */
 
 int state_leases(struct state *state, state_lease_visit visit, void *context)
 {

@@ -25,7 +25,7 @@ _Static_assert(3 + NAMING_NODE_BYTES_MAX + NAMING_ID_BYTES_MAX + COMMAND_ID_BYTE
                    TIERS_KEY_BYTES_MAX,
                "the key of a row has room for every item");
 
-/* ---- Rows ---- */
+/* ---- Storing and loading the rows of catalog items ---- */
 
 static unsigned char *lower_put(unsigned char *at, const char *text)
 {
@@ -104,7 +104,7 @@ void names_close(struct names *names)
     naming_catalog_free(&names->members);
 }
 
-/* ---- Leases ---- */
+/* ---- Starting and ending the leases of check timers and sessions ---- */
 
 /* Derives the first timer id of an entry from a hash of its log index, so that different entries
  * use ids far apart. An id must not be reused soon, because a leader may propose the end of a timer
@@ -175,15 +175,16 @@ static int lease_stop(struct names *names, uint64_t id)
     return error;
 }
 
-/* ---- Changes ---- */
+/* ---- Applying changes to the catalog ---- */
 
 static void topic_touch(void *context, uint32_t topic)
 {
     naming_registry_touch(context, topic);
 }
 
-/* Touches the topics of `item`, which may be NULL. If the item overrides a built-in item of a
- * cluster member, also touches the topics of that item, whose name may differ. */
+/* Notes that the results of queries about `item` may have changed. `item` may be NULL. A client's
+ * item can hide the built-in item of a cluster member that has the same id but another name. The
+ * queries about that built-in item are then marked, too. */
 static void item_touch(struct names *names, const struct naming_item *item)
 {
     const struct naming_item *both[] = {item, item != NULL ? naming_find_same(&names->members, item)
@@ -256,9 +257,9 @@ static int step_apply(struct names *names, struct catalog_txn *txn, const struct
     struct naming_item item;
     enum naming_refusal refusal = NAMING_INVALID;
     const enum naming_verb verb = *(const unsigned char *)op->key;
-    /* Refuse the kinds of steps from NAMING_PROBE on, unless the cluster version is at least 2
-     * (has_limits). A member of release 0.2 refuses them, and all members must compute the same
-     * result. */
+    /* NAMING_PROBE and the later values of enum naming_verb need cluster version 2, at which
+     * has_limits is set. Refuse them before that: a member running release 0.2 would refuse them,
+     * and all members must compute the same result. */
     const bool is_known = verb < NAMING_PROBE || names->store->has_limits;
     if (op->value_len <= NAMING_ITEM_BYTES_MAX &&
         naming_item_decode(op->value, op->value_len, &item)) {
@@ -297,8 +298,9 @@ int names_apply(struct names *names, struct command_view command, struct state_r
         ret_result->refused_at = ret_result->status != 0 ? i : 0;
     }
     if (error == 0 && ret_result->status == 0) {
-        /* Turn off the limit on the number of changes. The rest is bounded anyway:
-         * catalog_txn_end() removes at most one catalog node for each change so far. */
+        /* All steps were accepted, so turn off the limit on the number of changes for the final
+         * clean-up. That clean-up, catalog_txn_end(), removes at most one catalog node for each
+         * change so far. */
         txn.changes_max = 0;
         error = catalog_store(names, &txn);
     }
@@ -322,7 +324,7 @@ int names_lease_changed(struct names *names, const struct state_lease *lease)
     return error;
 }
 
-/* ---- Members ---- */
+/* ---- Showing the cluster's members in the catalog ---- */
 
 /* Adds a cluster member to names->members in the form of a Consul server: a node with a check, and
  * an instance of the service "consul". */

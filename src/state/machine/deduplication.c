@@ -19,8 +19,8 @@
 #include <stdlib.h>
 
 #define AGE_STEP_MS_MAX 60000
-/* The least number of ids to evict at once, so that the overhead of each block of fingerprints
- * stays small. */
+/* The least number of request ids to evict at once. Their hashes are stored together in one block,
+ * and larger blocks have less overhead per id. */
 #define BLOCK_IDS_MIN 256
 
 int once_load(struct once *once, struct store *store)
@@ -54,7 +54,7 @@ static struct command_op request_of(struct command_view command)
     return op;
 }
 
-/* ---- Age ---- */
+/* ---- The replicated clock by which saved results expire ---- */
 
 static void age_add(struct once *once, uint64_t step_ms)
 {
@@ -181,8 +181,9 @@ int once_check(struct once *once, const struct store *store, uint64_t index,
     const struct command_op request = request_of(*command);
     *ret_is_new = false;
     if (request.expires_ms != 0) {
-        /* In this field the leader reports the time that has elapsed. Open a row to store the new
-         * age, even if all commands of the entry are refused. */
+        /* In a request operation, expires_ms holds the time that has elapsed on the leader since
+         * its last such report. Advance the replicated clock by that time. Begin a row, so that the
+         * clock is stored even if this log entry saves no result. */
         age_add(once, request.expires_ms);
         const int error = requests_begin(&once->clients, index);
         if (error != 0) {
@@ -220,9 +221,10 @@ int once_save(struct once *once, uint64_t index, const struct command_view *comm
     return requests_add(table, request.key, &saved);
 }
 
-/* ---- The end of an entry ---- */
+/* ---- Storing and evicting results at the end of a log entry ---- */
 
-/* Replaces the oldest results with a block of their fingerprints. */
+/* Evicts the oldest results of clients' requests to meet the size limit. Keeps hashes of their
+ * request ids, so that a repetition is still recognised. */
 static int clients_shrink(struct once *once, struct store *store, uint64_t index)
 {
     struct requests_oldest oldest;

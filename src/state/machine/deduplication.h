@@ -34,11 +34,14 @@ struct once {
     /* Results for ids of clients. `age_ms` is the clock for both tables, and `mark` is the latest
      * wall-clock time seen. */
     struct requests clients;
-    /* Results for ids of forwarding nodes. `mark` is the log index of the last evicted row. */
+    /* Results for the ids that forwarding nodes chose. `forwarded.mark` is the index of the newest
+     * log entry whose results were evicted. */
     struct requests forwarded;
     struct forgotten forgotten;
     uint64_t clients_bytes_max, forwarded_bytes_max, forgotten_max;
-    bool is_strict; /* The rules of cluster version 3 apply. The state machine sets this flag */
+    /* The cluster version is at least 3, so both tables and the fingerprints are in use, as the top
+     * of this file describes. apply.c sets this flag. */
+    bool is_strict;
 };
 
 int once_load(struct once *once, struct store *store);
@@ -50,7 +53,8 @@ void once_free(struct once *once);
 int once_check(struct once *once, const struct store *store, uint64_t index,
                const struct command_view *command, struct state_result *ret_result,
                bool *ret_is_new);
-/* Whether a command with an id would get a saved result, or has left a fingerprint. */
+/* Whether the command's request id is known: either its result is still saved, or the hash of the
+ * id was kept when the result was evicted. The command must have an id. */
 bool once_has(struct once *once, const struct command_view *command);
 /* Keeps a copy of the result of a new command. */
 int once_save(struct once *once, uint64_t index, const struct command_view *command,

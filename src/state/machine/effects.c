@@ -40,9 +40,9 @@ static void changed(void *context, const struct tiers_record *record)
         effects->changes_lost = true;
         return;
     }
-    /* Detect a put over an unreadable key: the engine gives it version 2 and a new create revision.
-     * Only the history can still have the replaced version, so mark the list of changes as
-     * incomplete. */
+    /* Detect a put over a key whose previous version is unreadable because of disk damage. The
+     * engine gives such a key version 2 and a new create revision. The replaced version can then be
+     * found only in the history of earlier versions, so mark the list of changes as incomplete. */
     const struct tiers_meta *meta = tiers_record_meta(record);
     effects->changes_lost |= meta->version == 2 && meta->create_revision == meta->mod_revision &&
                              !tiers_apply_former(effects->tiers, &(struct tiers_former){0});

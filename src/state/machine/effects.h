@@ -20,8 +20,11 @@ struct effects {
     bool observes; /* The callback for changed keys is installed in the engine */
     struct state_hooks wanted;
     bool with_expiry; /* Outcomes include the expiry times of keys: see outcome_add */
-    bool needed;      /* The history needs the outcome of the present entry */
-    bool is_muted;    /* Changes are ignored, because they belong to an import */
+    /* The current log entry alone does not show which keys it changes, so the history needs its
+     * outcome. */
+    bool needed;
+    /* Changes are not collected, because keys are being imported from another store. */
+    bool is_muted;
     uint32_t command; /* Index of the current command in its entry */
     uint64_t time_ms; /* Time of the current command, by the cluster's clock */
     /* The current command changes keys without naming them, as the end of a lease does. */

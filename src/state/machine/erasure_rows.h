@@ -13,7 +13,8 @@
 
 /* Number of erasures that are kept. Each further erasure removes the oldest row. */
 #define ERASURE_ROWS_MAX 8192
-/* Replaces ERASURE_ROWS_MAX while the cluster version is lower than COMMAND_VERSION_OF_REPAIR. */
+/* The number of erasures that are kept until the cluster version (the feature level that all
+ * members support) reaches COMMAND_VERSION_OF_REPAIR. */
 #define ERASURE_ROWS_EARLY_MAX 256
 
 /* Calls `visit` for each stored erasure, the oldest first. */

@@ -69,7 +69,7 @@ static void revision_take(struct store *store, uint64_t least)
     (void)store_revision(store);
 }
 
-/* ---- Keys ---- */
+/* ---- Writing the imported keys ---- */
 
 /* Finds the newest revision of the puts, and whether their leases exist. */
 static int keys_check(struct store *store, struct command_view keys, uint64_t *ret_newest,
@@ -127,7 +127,7 @@ static int keys_apply(struct store *store, struct command_view keys, int *ret_st
     return error;
 }
 
-/* ---- Steps ---- */
+/* ---- Applying each kind of import step ---- */
 
 /* Applies RAISE: moves the store's revision past `above`, and sets import->floor, the oldest
  * revision that watchers may resume from. Takes a revision even if the store is already past

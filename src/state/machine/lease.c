@@ -142,8 +142,8 @@ static int row_write(struct store *store, const struct state_lease *lease)
     return store_row_put(store, key.bytes, sizeof(key.bytes), value, ROW_BYTES + lease->text_len);
 }
 
-/* Where visit_one copies a lease and its text. The row's own memory is valid only during the scan.
- */
+/* The destination to which visit_one copies a lease and the description that its owner gave it. The
+ * row's own memory is valid only during the scan. */
 struct copy {
     struct state_lease *lease;
     unsigned char *text;
@@ -257,12 +257,12 @@ int lease_keys(struct store *store, uint64_t id, state_key_visit visit, void *co
                      &(struct key_each){.visit = visit, .context = context});
 }
 
-/* Limit on the total length of the keys in one part, if a lease is too large to end in one command.
- * Applies from cluster version 2 on. The keys of a part are scattered over the index, and the
- * engine holds a page for each of them until it has flushed the entry. */
+/* A lease with too many keys is ended by several commands. This limits the total length of the keys
+ * that each of them handles, from cluster version 2 on. These keys are scattered over the index,
+ * and the engine holds a page for each key until the log entry's changes are flushed. */
 #define PART_BYTES (1u << 20)
 /* If the keys of a lease are on average longer than this, the lease ends in one command only if
- * they fit into four parts. */
+ * their total length is at most 4 * PART_BYTES. */
 #define LONG_KEY_BYTES (COMMAND_DELETED_BYTES_MAX / COMMAND_RANGE_KEYS_MAX)
 
 struct ending {
@@ -292,8 +292,9 @@ static int keys_collect_up_to(struct store *store, uint64_t id, size_t bytes_max
     const int more = key_rows_scan(store, STORE_ROW_LEASE_KEY, id, id + 1, visit_key,
                                    &(struct key_each){key_collect, ret_ending}, &has_passed);
     if (has_passed) {
-        /* A damaged row was skipped. If the log is being replayed, the row's key was probably
-         * deleted when this command first ran, which took a revision. So take one now too. */
+        /* A damaged row was skipped, so one of the lease's keys is unknown. If the log is being
+         * replayed after a restart, the first execution of this command probably deleted that key,
+         * and incremented the store's revision. So increment it now too. */
         (void)store_revision_guess(store);
     }
     return more;
@@ -417,8 +418,9 @@ int lease_end(struct store *store, uint64_t id, struct state_lease *ret_lease, i
 
 /* ---- Keys with an expiry time ---- */
 
-/* Stands for the mod_revision of an expired key that is hidden, or that was overwritten while it
- * was hidden. Such an overwrite leaves an outdated expiry row behind. */
+/* Used in place of the mod_revision when a row of the expiry index has no matching key. Either
+ * damage has made the key unreadable, or the key was overwritten while it was unreadable, which
+ * leaves its old expiry row behind. */
 #define REVISION_UNKNOWN UINT64_MAX
 
 struct expiring {

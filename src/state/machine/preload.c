@@ -45,7 +45,7 @@ void preload_clear(struct preload *preload)
     preload->has_ranges = false;
 }
 
-/* ---- Keys and rows ---- */
+/* ---- Announcing single keys, internal records (rows) and ranges ---- */
 
 static void key_add(struct preload *preload, const void *key, size_t key_len)
 {
@@ -193,7 +193,7 @@ static void dependents_add(struct preload *preload, const struct naming_item *it
     }
 }
 
-/* Announces the rows that one step of a COMMAND_NAMING may change. */
+/* Announces the rows that one operation on the service catalog (COMMAND_NAMING) may change. */
 static void step_add(struct preload *preload, const struct names *names,
                      const struct command_op *op)
 {
@@ -218,7 +218,7 @@ static void step_add(struct preload *preload, const struct names *names,
     }
 }
 
-/* ---- Round 1 ---- */
+/* ---- Round 1: announcing what the commands name ---- */
 
 static void op_add(struct preload *preload, const struct command_op *op)
 {
@@ -255,8 +255,9 @@ static void lease_op_add(struct preload *preload, const struct names *names,
             item_add(preload, item);
         }
         if (item != NULL && item->kind == NAMING_CHECK) {
-            /* The lease is a check's timer. The check will turn critical, or its service will be
-             * removed. */
+            /* The ending lease is the timer of a health check. Either the check will turn critical,
+             * or its service will be removed. So announce the rows of the service and of its
+             * checks. */
             const struct naming_item service = {
                 .kind = NAMING_SERVICE, .node = item->node, .id = item->service};
             item_add(preload, &service);
@@ -316,7 +317,8 @@ static void commands_add(struct preload *preload, const struct names *names, uin
             const char to = (char)(from + 1);
             range_add(preload, TIERS_SPACE_SYSTEM, &from, 1, &to, 1, COMMAND_RANGE_KEYS_MAX, false);
         } else if (type == COMMAND_ERASE) {
-            /* An erasure deletes the oldest erasure row, and appends a new one. */
+            /* Requests to erase earlier versions of keys are kept in a bounded table. A new request
+             * appends a row, and may delete the oldest. So announce both ends of that table. */
             rows_add(preload, STORE_ROW_ERASURE, 1, UINT64_MAX, ERASURE_ROWS_EARLY_MAX, false);
             rows_add(preload, STORE_ROW_ERASURE, UINT64_MAX, UINT64_MAX, 1, false);
         }
@@ -343,8 +345,9 @@ bool preload_entry(struct preload *preload, const struct names *names, uint64_t 
                    struct command_entry_view entry)
 {
     if (!tiers_preload_is_needed(preload->engine)) {
-        /* The engine assumes that the index is in memory. So this pass preloads nothing, and only
-         * lets the engine test some of the pages. */
+        /* The engine currently assumes that the whole index is in memory. Announcing keys then
+         * preloads nothing: the engine only checks for some of them that their pages are in memory.
+         * If that check ends the assumption, the keys are announced again below. */
         commands_add(preload, names, index, entry);
         if (!tiers_preload_is_needed(preload->engine)) {
             return false;
@@ -382,7 +385,7 @@ void preload_expiring(struct preload *preload, uint64_t until_ms, size_t n_max)
     }
 }
 
-/* ---- Rounds 2 and 3 ---- */
+/* ---- Rounds 2 and 3: announcing what the loaded keys and rows refer to ---- */
 
 static int user_row_follow(void *context, const struct tiers_row *row)
 {

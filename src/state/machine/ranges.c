@@ -35,7 +35,7 @@ struct piece {
     bool has_keys; /* The piece may contain keys after the changes applied so far */
 };
 
-/* ---- Pieces ---- */
+/* ---- Cutting the key space into pieces at the range bounds ---- */
 
 static int pieces_compare(const void *a, const void *b)
 {
@@ -112,7 +112,7 @@ static int piece_scan(const struct ranges *ranges, const struct store *store,
     return error < 0 ? error : 0;
 }
 
-/* ---- Checks ---- */
+/* ---- Checking the limits and the conditions on ranges ---- */
 
 static int key_count(void *context, const struct tiers_row *row)
 {
@@ -193,7 +193,7 @@ int ranges_check(struct ranges *ranges, struct store *store, const struct comman
     return 0;
 }
 
-/* ---- Changes ---- */
+/* ---- Deleting the keys of ranges ---- */
 
 void ranges_put(struct ranges *ranges, const struct command_op *op)
 {

@@ -16,7 +16,9 @@ struct ranges {
     size_t n;
     size_t n_scanned, n_deleted; /* Keys scanned and keys to delete so far, each counted once */
     size_t deleted_bytes;        /* Total length of the keys to delete */
-    size_t n_refills;            /* How often a piece is deleted again after a put */
+    /* How often the transaction deletes a piece, puts a key into it, and then deletes the piece
+     * again. Each time costs another scan. */
+    size_t n_refills;
 };
 
 /* Builds the pieces for all ranges of the command. */

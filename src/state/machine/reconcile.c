@@ -49,7 +49,7 @@ static int ensure_lease(struct store *store, uint64_t id, uint64_t ttl_ms, bool 
     return lease_set(store, &op, &lease, &status);
 }
 
-/* ---- Keys ---- */
+/* ---- Recreating the lost leases and rows of user keys ---- */
 
 /* Creates the row that lists a user key under `number` (a lease or an expiry time), unless the row
  * exists or `number` is 0. */
@@ -87,9 +87,12 @@ static int holder_reconcile(struct store *store, uint64_t holder, const void *ke
                       key, key_len);
 }
 
-/* Recreates the missing leases and rows of one user key. The lease that holds the key's lock is
- * recreated as a Consul session. The key may outlive that lease, and only after the end of a
- * session is the key rewritten, so that all clients see the lock released. */
+/* Recreates the missing leases and rows of one user key.
+ *
+ * The lease that holds the key's lock is recreated as a Consul session, not as a plain lease,
+ * because the key may outlive it. When a session ends, the leader rewrites the keys that it had
+ * locked, so that all clients see the release. The end of a plain lease causes no such rewrite.
+ */
 static int key_reconcile(struct store *store, const void *key, size_t key_len)
 {
     struct store_key found;
@@ -149,7 +152,7 @@ static int keys_reconcile(struct store *store)
     return error;
 }
 
-/* ---- The catalog ---- */
+/* ---- Making the service catalog consistent ---- */
 
 static bool has_parent(const struct naming_catalog *catalog, const struct naming_item *item)
 {

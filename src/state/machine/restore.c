@@ -1,5 +1,6 @@
-/* Adjusts a restored state before a new cluster starts on it: skips revisions, rolls keys back to
- * an earlier revision, and deletes unfinished rollouts. */
+/* Adjusts the data restored from a backup, before a new cluster starts on it. Skips revisions that
+ * clients may have seen, and rolls keys back to an earlier revision. Also deletes unfinished
+ * rollouts, which are changes of a value that reach its readers in stages. */
 #include "state/machine/restore.h"
 
 #include "base/form/marker.h"

@@ -1,4 +1,5 @@
-/* Changes a state outside the log, so that a new cluster can go on with the data of an old one. */
+/* Modifies a node's stored data directly, without entries in the Raft log, so that a new cluster
+ * can start with the data of an old one. */
 #ifndef TIERKV_STATE_MACHINE_RESTORE_H
 #define TIERKV_STATE_MACHINE_RESTORE_H
 
@@ -18,8 +19,8 @@
  * applying the log. */
 bool bump_revision_choose(uint64_t revision, uint64_t *ret_last);
 
-/* Advances the revision, so that the next change gets a revision after `last`. Uses up one log
- * index. No running node may use the state. */
+/* Advances the store's revision, so that the next change gets a revision after `last`. Also
+ * advances the applied log index by one. Call it only while no running node uses this data. */
 void bump_revision(struct tiers *tiers, uint64_t last);
 
 /* ---- Rollback ----

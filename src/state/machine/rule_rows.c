@@ -1,5 +1,5 @@
-/* Loads the rules for prefixes from the engine, applies their changes, and publishes the result to
- * other threads. */
+/* Loads the rules from the storage engine, applies their changes, and publishes the result to other
+ * threads. A rule sets quotas and a value format for the keys under a prefix. */
 #include "state/machine/rule_rows.h"
 
 #include "base/bytes.h"

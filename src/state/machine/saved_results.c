@@ -103,7 +103,8 @@ int requests_begin(struct requests *requests, uint64_t index)
     return 0;
 }
 
-/* Adds a result to the hash table and to the open row. On success the table owns result->counts. */
+/* Adds a result to the hash table, and to the row that collects the results of the current log
+ * entry (requests->open). On success the table owns result->counts. */
 static int result_add(struct requests *requests, const void *id, const struct state_result *result)
 {
     struct saved_row *row = requests->open;
@@ -181,7 +182,7 @@ void requests_free(struct requests *requests)
     *requests = (struct requests){0};
 }
 
-/* ---- Rows ---- */
+/* ---- Writing, deleting and loading the stored rows ---- */
 
 struct row_key {
     unsigned char bytes[1 + sizeof(uint64_t)];

@@ -38,8 +38,10 @@ const struct state_result *requests_find(const struct requests *requests, const 
 int requests_begin(struct requests *requests, uint64_t index);
 /* Keeps a copy of the result in the open row. */
 int requests_add(struct requests *requests, const void *id, const struct state_result *result);
-/* Stores and closes the open row. `with_leading` also stores `n_leading` of each result, which
- * releases before cluster version 3 cannot read. */
+/* Writes the current log entry's results to the engine as one row, and closes that row. With
+ * `with_leading`, each result includes its field `n_leading`: how many of the command's operations
+ * hold its request id, author and note. Releases before cluster version 3 cannot read that field.
+ */
 int requests_end(struct requests *requests, struct store *store, bool with_leading);
 
 struct requests_oldest {

@@ -35,13 +35,14 @@ enum state_status {
     STATE_TOO_MANY,     /* The command would touch too many keys: see COMMAND_RANGE_KEYS_MAX */
     STATE_MORE,      /* LEASE_END has handled only some keys; the leader repeats it for the rest */
     STATE_TOO_EARLY, /* Not all members know this command: see COMMAND_CLUSTER_VERSION */
-    /* Skipped, mostly because the entry has reached its limit of work; the leader proposes the
-     * command again. */
+    /* The command was skipped, usually because the earlier commands of its log entry have already
+     * touched too many keys. The leader proposes it again. */
     STATE_POSTPONED,
     STATE_FORGOTTEN, /* The request may have been executed before; its result is gone (deduplication.h) */
     STATE_TOO_MANY_IDS, /* There is no room to remember the request id */
     STATE_IMPORTING,    /* An import is running, and blocks other writes: see state_import */
-    STATE_HIDDEN,       /* A condition needs an unreadable key: see state_replay_set */
+    /* A condition of the transaction depends on a key that disk damage has made unreadable. */
+    STATE_HIDDEN,
 };
 
 struct state_result {
@@ -106,8 +107,8 @@ struct state_import {
     bool is_aborted;
     uint64_t run, number; /* Id of the current attempt, and the number of its last step */
     uint64_t began_ms;    /* Unix time at which the import began */
-    /* The revision at which the import ended, and the history begins. All keys up to it came from
-     * the source. */
+    /* The revision at which the import ended. Earlier versions of keys are recorded only from here
+     * on. All keys up to this revision came from the other store. */
     uint64_t ended;
     /* Watchers must not resume from before this revision, because their revision may come from the
      * other store. */
@@ -159,28 +160,33 @@ struct state_hooks {
                         bool is_unordered);
     /* Called just before key_changed with the replaced version, if that version is in memory. */
     void (*key_replaced)(void *context, const struct tiers_record *former);
-    /* Called before applying an entry whose effects will have `outcome_needed` set. Requires
-     * `outcomes`. */
+    /* Called before applying a log entry whose commands alone do not show which keys change (see
+     * `outcome_needed` in struct state_effects). Called only if the flag `outcomes` is set. */
     void (*outcome_due)(void *context, uint64_t index);
-    /* Fill in `outcome` and `outline` of struct state_effects. The next two flags do the same for
-     * its fields `changes` and `formers`. */
+    /* These three flags select the optional fields of struct state_effects that are filled in.
+     * `outcomes` selects `outcome` and `outline`. `changes` and `formers` select the fields with
+     * the same names. */
     bool outcomes;
     bool changes, formers;
 };
 void state_hooks_set(struct state *state, const struct state_hooks *hooks);
 
-/* What an entry has done. Valid until the next one is applied. */
+/* The effects of applying one log entry. They are valid until the next entry is applied. */
 struct state_effects {
     uint64_t revision;    /* The store's revision after the entry */
     bool members_changed; /* The member table, the cluster id or the cluster version changed */
     bool import_changed;  /* An import has begun or ended */
-    bool
-        is_unknown; /* A replay could not tell what the entry originally changed: see replay_doubts.h */
-    /* The encoded changes for the history (command/outcome.h), if state_hooks.outcomes is set. NULL
-     * if memory ran out. */
+    /* The entry was replayed after a restart, and disk damage hides what it originally changed: see
+     * replay_doubts.h. */
+    bool is_unknown;
+    /* An encoded list of the changed keys and their metadata (command/outcome.h), which is stored
+     * in the history of earlier versions. Filled in if state_hooks.outcomes is set; NULL if memory
+     * ran out. */
     const void *outcome;
     size_t outcome_bytes;
-    bool outcome_needed; /* The history cannot index this entry without `outcome` */
+    /* The entry's commands alone do not show which keys changed, so the history of earlier versions
+     * needs `outcome`. */
+    bool outcome_needed;
     /* A summary of the entry (command/outline.h), if state_hooks.outcomes is set. May be NULL. */
     const struct outline *outline;
     /* The new versions and tombstones of user keys in the order of the changes, if
@@ -213,9 +219,9 @@ int state_apply_entry(struct state *state, uint64_t index, const void *entry, si
  * refusal could undo an acknowledged write, so the rules of replay_doubts.h apply instead.
  */
 void state_replay_set(struct state *state, bool replays);
-/* Tells the state machine that a salvage has just dropped unreadable keys. Call it before the
- * replay. The replay then treats each key that is absent, or created since the salvage, as
- * uncertain. */
+/* Tells the state machine that a salvage has just dropped unreadable keys. Call it before the log
+ * is replayed. A key that is absent, or was created since the salvage, may be one of the dropped
+ * keys. So the replay treats the result of a condition on such a key as unknown. */
 void state_salvage_follow(struct state *state);
 /* Returns the log index at which the last salvage dropped unreadable keys, or 0 if there was no
  * salvage. Applying the log up to that index would give a different state. */

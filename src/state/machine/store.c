@@ -69,7 +69,7 @@ uint64_t store_revision_guess(struct store *store)
     return store_revision(store);
 }
 
-/* ---- Rows ---- */
+/* ---- Writing internal records (rows), and the indexes by lease and expiry time ---- */
 
 int store_row_put(struct store *store, const void *key, size_t key_len, const void *value,
                   size_t value_len)
@@ -238,9 +238,10 @@ static int row_matches(void *context, const struct tiers_row *row)
                   STORE_ROW_KEY_BYTES - 1 - 8) == 0;
 }
 
-/* Finishes a replayed put of a hidden key. If the original put may have kept the key's lock, lease,
- * flags or expiry time, hides the key again, because these are now unknown. Otherwise only records
- * that its create revision and version are unknown. */
+/* Called when a replay of the log has put a key whose previous version is unreadable. The first
+ * execution of this put may have kept the lock, lease, flags or expiry time of that version. If so,
+ * they are now unknown, and the key is marked as unreadable again. Otherwise this only records that
+ * the key's create revision and version are unknown. */
 static int finish_hidden_put(struct store *store, const struct command_op *op)
 {
     static const unsigned char from = STORE_ROW_LEASE_KEY, to = STORE_ROW_LEASE_KEY + 1;
@@ -261,9 +262,10 @@ int store_put(struct store *store, const struct command_op *op, uint64_t flags,
     const struct indexed_fields was =
         old != NULL ? indexed_fields_of(old) : (struct indexed_fields){0};
     if (store->is_doubtful) {
-        /* Write no expiry row, because expiry must not delete a key whose state is unknown. Listing
-         * the key under its lease is safe: the end of a lease does not delete a hidden key, it only
-         * takes a revision. */
+        /* It is unknown whether this put originally happened, so mark the key as unreadable. Do not
+         * list it by expiry time, because expiry would delete it. Listing it under its lease is
+         * safe: the end of a lease does not delete an unreadable key, and only increments the
+         * revision. */
         const int error = update_rows_for_put(store, op, &was, 0, claims);
         if (error != 0) {
             return error;

@@ -22,7 +22,9 @@
 #include "state/machine/state.h"
 
 #define STORE_ENTRY_WORK 16384
-#define STORE_WORK_BYTES 128 /* This many bytes of deleted keys count as one more key of work */
+/* For the limit STORE_ENTRY_WORK, long keys cost extra: each this many bytes of deleted keys count
+ * as one more key. */
+#define STORE_WORK_BYTES 128
 
 struct store {
     struct tiers *tiers;
@@ -39,13 +41,14 @@ struct store {
      * derived from the log alone. */
     bool is_only_state;
     bool replays; /* Entries are being replayed after a restart: see state_replay_set */
-    /* The current command's original result is unknown, so its changes make their keys unreadable:
-     * see replay_doubts.h. */
+    /* The current command is being replayed, and disk damage hides whether it originally succeeded.
+     * The keys that it would change are marked as unreadable instead: see replay_doubts.h. */
     bool is_doubtful;
     struct doubts doubts;
     /* Damage hides whether some replayed command of this log entry originally changed anything. */
     bool entry_is_doubtful;
-    bool has_swept; /* The current log entry has already removed the rows of expired lock delays */
+    /* The current log entry has already cleaned up the expired rows of type STORE_ROW_DELAY. */
+    bool has_swept;
     size_t entry_work; /* Work of the current entry so far, in keys */
     /* Number and total length of the keys of the leases that the current command has ended. */
     size_t n_ended, ended_bytes;
@@ -95,8 +98,9 @@ static inline void store_command(struct store *store)
 }
 /* Returns the revision of the current command. The command's first call takes the next revision. */
 uint64_t store_revision(struct store *store);
-/* Like store_revision, for when damage hides whether the command changes anything. During a replay
- * it also records that the command may originally have taken no revision: see replay_doubts.h. */
+/* Like store_revision, for a command that may or may not change a key, because that key is
+ * unreadable. During a replay of the log, it also records that later revisions may be one higher
+ * than in the first execution: see replay_doubts.h. */
 uint64_t store_revision_guess(struct store *store);
 
 /* Whether a command may continue although a read has failed with `error`. Only the sole member of a
@@ -106,8 +110,9 @@ static inline bool store_tolerates(const struct store *store, int error)
     return error == TIERS_CORRUPT && store->is_only_state;
 }
 
-/* Whether a replayed command may originally have seen a version of a key that a salvage of the
- * damaged index has dropped since. Pass the key's create revision, or 0 if it is absent. */
+/* A salvage drops the unreadable keys of a damaged index, and the log is then replayed. During that
+ * replay, returns true if a key may be among the dropped ones, so that a command may originally
+ * have seen another version of it. Pass the key's create revision, or 0 if it is absent. */
 static inline bool store_may_have_lost(const struct store *store, uint64_t create_revision)
 {
     return store->doubts.follows_salvage && store->replays && store->is_only_state &&
@@ -121,7 +126,9 @@ struct store_key {
     bool is_hidden; /* Damage makes the key unreadable, so the other fields are unknown */
     struct tiers_meta meta;
     struct tiers_claims claims;
-    uint64_t former_holder; /* An ended lease that the key's record still names as holder; or 0 */
+    /* An ended lease that the key's record still names as the holder of its lock; 0 if there is
+     * none. */
+    uint64_t former_holder;
 };
 int store_look(struct store *store, const void *key, size_t key_len, struct store_key *ret_key);
 int store_lease_exists(struct store *store, uint64_t lease, bool *ret_exists);

@@ -178,7 +178,7 @@ static int check(struct store *store, struct ranges *ranges, const struct comman
     return error;
 }
 
-/* ---- Changes ---- */
+/* ---- Applying the transaction's puts and deletes ---- */
 
 /* Applies a put, lock or unlock. Works out the key's new lease, lock, flags and expiry time from
  * the operation and from the key's current version. */
@@ -194,8 +194,9 @@ static int put(struct store *store, const struct command_op *op)
         return error;
     }
     struct tiers_claims claims = old.claims;
-    /* A put without a lease does not detach a key from the lease that holds its lock. So the key is
-     * still deleted with its holder, whoever writes it. */
+    /* If a key is attached to the same lease that holds its lock, a put without a lease keeps it
+     * attached. So the key is still deleted when that lease ends, whichever client has written it.
+     */
     bool keeps_lease = (op->options & COMMAND_KEEP_LEASE) != 0 ||
                        (op->lease == 0 && claims.lease == claims.holder);
     claims.lease = keeps_lease ? claims.lease : op->lease;

@@ -31,7 +31,7 @@ bool naming_change_shows(const struct naming_change *change)
            (after != NULL && after->kind != NAMING_SESSION_CHECK);
 }
 
-/* ---- Single items ---- */
+/* ---- Looking up and changing a single item ---- */
 
 static void change_make(struct catalog_txn *txn, const struct naming_item *before,
                         const struct naming_item *after)
@@ -127,7 +127,7 @@ static void checks_trim(struct catalog_txn *txn, const struct naming_item *servi
     naming_catalog_free(&before);
 }
 
-/* ---- Checks ---- */
+/* ---- Registering health checks and setting their status ---- */
 
 /* Stores a check with the timer that its status needs. A TTL timer restarts, but a check that stays
  * critical keeps its deregistration timer. A critical check ends the sessions that depend on it. */
@@ -232,7 +232,7 @@ static enum naming_refusal session_check_register(struct catalog_txn *txn,
     return NAMING_ACCEPTED;
 }
 
-/* ---- Steps ---- */
+/* ---- Running the operations of a command ---- */
 
 /* Adds or replaces a node. If a node with another name has the same UUID, removes that node with
  * all its services and checks. */
@@ -356,9 +356,9 @@ void catalog_txn_lease_ended(struct catalog_txn *txn, uint64_t lease)
     }
 }
 
-/* Removes each catalog node that stands for a client (NAMING_OF_AGENT), if the transaction has
- * removed its last item. Clients keep appearing with new addresses, so their empty nodes would
- * otherwise fill the catalog. */
+/* A client that uses Consul's agent API gets a catalog node of its own, with the flag
+ * NAMING_OF_AGENT. This removes each such node whose last item the transaction has removed. Clients
+ * keep appearing with new addresses, so their empty nodes would otherwise fill the catalog. */
 void catalog_txn_end(struct catalog_txn *txn)
 {
     for (size_t i = 0; i < txn->n_changes; i++) {

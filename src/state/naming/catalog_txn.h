@@ -33,15 +33,15 @@ enum naming_verb {
      * (affected_services.h). */
     NAMING_EXPECT = 5,
     NAMING_REMOVE = 6, /* Removes the item, and all items that depend on it */
-    /* Removes the service's TTL checks and probed checks, except those whose ids are listed in
-     * `tags`. */
+    /* Removes those checks of the service that have a TTL or that the leader runs itself, except
+     * the checks whose ids are in the item's `tags`. */
     NAMING_TRIM = 7,
     /* The verbs below need cluster version 2. */
-    /* Like NAMING_DEFINE, for a check that the leader probes. If `details` changes, the output is
-     * cleared. */
+    /* Like NAMING_DEFINE, for a health check that the leader runs itself. If the check's definition
+     * (the item's `details`) changes, its output text is cleared. */
     NAMING_PROBE = 8,
-    /* Sets the status and output of a probed check, if it exists and its `modified` revision
-     * matches. */
+    /* Stores the status and output of a health check that the leader has run. Does nothing if the
+     * check was removed meanwhile, or its `modified` revision differs from the item's. */
     NAMING_RESULT = 9,
 };
 
@@ -60,7 +60,8 @@ enum naming_refusal {
 };
 
 /* One changed item. `before` is NULL for a new item, and `after` is NULL for a removed one.
- * Removing a session check ends its session. */
+ * Removing an item that ties a session to a check or node (NAMING_SESSION_CHECK) ends that session.
+ */
 struct naming_change {
     const struct naming_item *before, *after;
 };
@@ -83,14 +84,17 @@ struct catalog_txn {
     bool is_too_large;
 };
 
-/* Runs one step. `item` must come from naming_item_decode(). If a session check names a cluster
- * member that lacks the check, the check is also looked up on the node named in item->address. */
+/* Runs one step. `item` must come from naming_item_decode().
+ *
+ * An item may tie a session to a health check on a node. If that node is a cluster member without
+ * such a check, the check is also looked up on the node named in item->address.
+ */
 enum naming_refusal catalog_txn_step(struct catalog_txn *txn, enum naming_verb verb,
                                      const struct naming_item *item);
 /* Updates the catalog after a lease has ended, which is either a check's timer or a session. */
 void catalog_txn_lease_ended(struct catalog_txn *txn, uint64_t lease);
-/* Removes each catalog node that stands for a client (NAMING_OF_AGENT) and has lost its last item.
- * Call it after the last step. */
+/* Removes the catalog nodes that were created automatically for clients (NAMING_OF_AGENT), if they
+ * have lost their last service, check or session. Call it after the last step. */
 void catalog_txn_end(struct catalog_txn *txn);
 void catalog_txn_free(struct catalog_txn *txn);
 

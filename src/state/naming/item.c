@@ -156,7 +156,7 @@ bool naming_item_equal(const struct naming_item *a, const struct naming_item *b)
     return equal;
 }
 
-/* ---- Copies ---- */
+/* ---- Reference-counted copies of items ---- */
 
 static struct copy *copy_of(const struct naming_item *item)
 {

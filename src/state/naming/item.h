@@ -26,7 +26,9 @@ enum naming_flag {
     /* A node that stands for a client, in place of its Consul agent. The node is removed together
      * with its last service or check. */
     NAMING_OF_AGENT = 1,
-    NAMING_TAG_OVERRIDE = 2, /* A flag of a service that is only stored and returned to clients */
+    /* Consul's EnableTagOverride of a service. Clients can read it and filter by it; it has no
+     * other effect. */
+    NAMING_TAG_OVERRIDE = 2,
     /* Makes a NAMING_EXPECT condition require that the command has so far affected only the
      * services listed in `tags`: see catalog_txn.h. */
     NAMING_LIMIT = 4,

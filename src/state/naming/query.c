@@ -7,7 +7,7 @@
 #include <string.h>
 #include <xxhash.h>
 
-/* ---- Conditions ---- */
+/* ---- Filtering by tags, metadata, status and access rights ---- */
 
 static const char *pair_next(const char *name)
 {
@@ -68,7 +68,7 @@ static bool is_shown(const struct naming_catalog *catalog, const struct naming_f
                                    : naming_node_shown(catalog, filter, match->node->node) != NULL);
 }
 
-/* ---- Selections ---- */
+/* ---- Finding the items that match a query ---- */
 
 /* Calls `visit` for each check of match.service, or for the node's own checks if match.service is
  * NULL. Returns false if `visit` stopped the walk. */

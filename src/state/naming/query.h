@@ -16,8 +16,12 @@ enum naming_subject {
     NAMING_OF_SERVICE_CHECKS, /* The checks of one service, without those of its nodes */
     NAMING_OF_NODE_SERVICES,  /* The instances on one node; the node is part of the answer */
     NAMING_OF_NODE_CHECKS,    /* The checks on one node */
-    NAMING_OF_SESSIONS,       /* Only for naming_topic: any change of sessions */
-    NAMING_OF_ANYTHING,       /* Only for naming_topic: any change of any item */
+    /* Not a subject for naming_select(). It is used to wait for any change of sessions: see
+     * naming_topic(). */
+    NAMING_OF_SESSIONS,
+    /* Not a subject for naming_select(). It is used to wait for a change of any item: see
+     * naming_topic(). */
+    NAMING_OF_ANYTHING,
 };
 
 /* A filter hides services, together with their checks. A node and its own checks are hidden if all

@@ -36,7 +36,7 @@ static int key_compare(const struct naming_key *wanted, struct naming_key key)
                                 : (wanted->session > key.session) - (wanted->session < key.session);
 }
 
-/* ---- Sharing ---- */
+/* ---- Reference counts and copy-on-write ---- */
 
 struct naming_tree *naming_tree_retain(struct naming_tree *tree)
 {
@@ -99,7 +99,7 @@ static bool branch_own(struct naming_tree **link)
     return true;
 }
 
-/* ---- Changes ---- */
+/* ---- Inserting, removing and rebalancing ---- */
 
 /* Rotates the subtree at *link, so that the child on `side` becomes its root. Returns false if
  * memory runs out. */

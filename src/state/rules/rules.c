@@ -20,7 +20,7 @@ struct rules_node {
 
 static struct rules empty;
 
-/* ---- References ---- */
+/* ---- Reference counting, and publishing to other threads ---- */
 
 static struct rules *without_const(const struct rules *rules)
 {
@@ -80,7 +80,7 @@ void rules_publish(struct published *published, const struct rules *rules)
     published_set(published, without_const(rules));
 }
 
-/* ---- Building ---- */
+/* ---- Building a rule set and its prefix tree ---- */
 
 static int rule_order(const void *a, const void *b)
 {
@@ -143,7 +143,7 @@ const struct rules *rules_new(uint64_t version, struct rule *const *items, size_
     return rules;
 }
 
-/* ---- Reading ---- */
+/* ---- Finding rules by name or by key ---- */
 
 const struct rule *rules_find(const struct rules *rules, const char *name)
 {

@@ -22,8 +22,9 @@
 #define RULE_NAME_BYTES_MAX   255
 #define RULE_SUFFIX_BYTES_MAX 64
 #define RULES_CLUSTER_VERSION 3
-/* The cluster version from which the option RULE_SETTINGS (see enum rule_kind) is used. Below it,
- * all members validate values as release 0.4 does. */
+/* From this cluster version on, a rule with a schema is also consulted for keys that lack its
+ * suffix (RULE_SETTINGS in enum rule_kind). At lower versions, all members validate values as
+ * release 0.4 does. */
 #define RULES_SETTINGS_CLUSTER_VERSION 4
 
 /* A rule applies to the keys that begin with `prefix` and end with `suffix`. All strings are UTF-8.
