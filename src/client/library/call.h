@@ -9,7 +9,8 @@
 
 #include <jansson.h>
 
-/* The longest key for a client without `long_keys`. */
+/* The longest key, in bytes, that a client accepts unless it was opened with the option
+ * `long_keys`. */
 #define CALL_SHORT_KEY_BYTES_MAX 511
 
 /* The server's limits for the author and the note of a write, in bytes before percent-encoding. */
@@ -37,7 +38,9 @@ struct tierkv_client {
     bool forwards;    /* Ask the endpoints to forward requests to the leader */
     bool was_cut;     /* An attempt of the last call seems to have hit a proxy's idle timeout */
     bool has_written; /* A write of this client was applied, or may have been */
-    uint64_t forward_term; /* Forwarding stops after this Raft term; 0 if it is permanent */
+    /* The client stops asking for forwarding once the cluster's Raft term exceeds this one. 0 if it
+     * never stops. */
+    uint64_t forward_term;
     uint32_t timeout_ms;
     bool long_keys;
     long status; /* HTTP status of the last response */
@@ -88,8 +91,8 @@ struct call {
     const char *header; /* An extra header line, or NULL */
     bool once;          /* Send an idempotency key, so that a retry is not applied twice */
     /* Repeating the request could change its result, so it is not resent if it may have been
-     * applied. With `once`, this matters only if the cluster cannot accept an idempotency key; the
-     * request is then sent without one. */
+     * applied. If `once` is also set, this flag matters only when the cluster cannot accept an
+     * idempotency key, because the request is then sent without such a key. */
     bool fragile;
     bool write;       /* The request changes state, so a lost response leaves the outcome unknown */
     bool anywhere;    /* Any node may answer: ask the endpoints, not the leader */
@@ -99,8 +102,9 @@ struct call {
      * Otherwise 0. The waiting time is sent in a header that replaces `header`. An attempt ends if
      * its node hangs or is no longer the leader. */
     uint64_t queued_ms;
-    /* Enables liveness checks while the response is pending: the URL path that must return 200 if
-     * the node is not ready or its term has changed. NULL for no checks. */
+    /* If not NULL, the client checks the node's health while it waits for the response. If the node
+     * is not ready or its Raft term has changed, the client requests this URL path, and gives up
+     * the attempt if the node does not answer with 200. */
     const char *pulse;
     bool search; /* Only one node has the data, so try another node after a 410 */
     /* Optional callback that receives the response body as it arrives, over a separate connection.

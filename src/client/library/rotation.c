@@ -72,8 +72,8 @@ bool rotation_mends(struct tierkv_client *client, int status, uint64_t until_ms)
     if (status != TIERKV_TLS && refusal != 401 && refusal != 403) {
         return false;
     }
-    /* Decide whether new credentials are worth waiting for. They are not after a 403: the current
-     * ones are valid, so nobody is about to replace them. */
+    /* Decide whether to wait for new credentials. Do not wait after a 403: the current credentials
+     * are valid, so nobody is about to replace them. */
     const bool may_come = status == TIERKV_TLS
                               ? rotation->tls_stamp != 0
                               : refusal == 401 && (rotation->secret_path != NULL ||

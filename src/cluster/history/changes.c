@@ -20,18 +20,22 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Limit on the previous versions in one answer. Further versions count as missing. */
+/* Limit on the total size of the previous versions (those that the changes have replaced) in one
+ * answer. Versions beyond the limit are treated as missing. */
 #define PREVIOUS_BYTES_MAX (64u << 20)
-/* If a revision has at most this many changes, their previous versions are read without sorting. */
+/* If a revision has at most this many changes, the versions that they replaced are read in the
+ * order of the changes, without sorting them by revision first. */
 #define UNSORTED_MAX 8
 
 struct search {
     struct period *period;
     struct history_changes *changes;
     size_t capacity, bytes;
-    uint64_t revision;       /* The last revision that the answer may include */
-    uint64_t last;           /* The revision of the last change found */
-    bool is_over, is_erased; /* is_erased: a change at revision `last` is erased */
+    uint64_t revision; /* The last revision that the answer may include */
+    uint64_t last;     /* The revision of the last change found */
+    /* is_over: the answer takes no more changes. is_erased: the reason is that the value of a
+     * change at revision `last` was erased from the history. */
+    bool is_over, is_erased;
 };
 
 static size_t bytes_of(const struct history_change *change)
@@ -99,7 +103,7 @@ static int changes_compare(const void *a, const void *b)
     return key_compare(x->key, x->key_len, y->key, y->key_len);
 }
 
-/* ---- Previous versions ---- */
+/* ---- Finding the version that each change has replaced ---- */
 
 /* Copies the first version visited, which is the newest, unless it is a delete. Ends the search. */
 static int previous_take(void *context, const struct stored_change *found)

@@ -11,15 +11,16 @@ struct history_change {
     /* The key existed before this revision, or that is not known. If a command has changed the key
      * twice, only the last change is reported. */
     bool existed;
-    bool is_secret; /* Set by the caller, if it has dropped the value as secret */
+    /* The caller sets this flag if it has removed the value because the key is secret. */
+    bool is_secret;
     uint64_t revision;
     size_t number;             /* The index of the change's operation in its command */
     uint64_t created, version; /* The key's create revision and version; 0: not known */
     uint64_t flags, expires_ms;
     struct tiers_claims claims;
-    /* The version that this change has replaced. With `with_previous`, NULL means that the key is
-     * new. Otherwise the field is optional. If its `value` is NULL, only the metadata and value_len
-     * are known. */
+    /* The version that this change has replaced. If the query has set `with_previous`, NULL means
+     * that the key is new; otherwise NULL tells nothing. If previous->value is NULL, only the
+     * metadata and value_len of that version are known. */
     struct history_change *previous;
 };
 
@@ -29,13 +30,15 @@ struct history_changes {
     unsigned char from[TIERS_LONG_KEY_BYTES_MAX], to[TIERS_LONG_KEY_BYTES_MAX + 1];
     size_t from_len, to_len; /* The range is [from, to). to_len 0: it has no end */
     uint64_t after;
-    size_t bytes_max; /* The answer ends with the revision that reaches this size */
+    /* Soft size limit: once the answer has this many bytes, no further revision is added. */
+    size_t bytes_max;
     /* Asks also for the version that each change has replaced. The answer ends before a revision
      * for which such a version is missing. If the answer is empty then, `oldest` is set to that
      * revision + 1. */
     bool with_previous;
-    /* Asks for erased versions, too, without their values. Otherwise the answer ends before them;
-     * if they come first, `oldest` is set past the last erasure. */
+    /* Asks also for versions whose values a user has erased from the history; they come without
+     * values. Otherwise the answer ends before the first such version. If the answer is then empty,
+     * `oldest` is set past the revision of the last erasure. */
     bool with_erased;
     /* The query is for a watcher. Its `after` may be a revision of another key-value store, from
      * which the data was imported (state_import). */
@@ -64,7 +67,9 @@ struct history_changes {
     /* The answer is complete up to this revision. If that equals `after`, the history may no longer
      * have the wanted changes: check `oldest`. */
     uint64_t upto;
-    uint64_t oldest; /* The history has all changes from this revision on; 0: it was not asked */
+    /* The history has all changes from this revision on. 0 if the query was answered without
+     * consulting the history. */
+    uint64_t oldest;
     /* The answer is in key order. Each key has one change: its first after `after`, with only
      * `revision`, `deleted`, `existed` and perhaps `previous`. */
     bool is_by_key;

@@ -1,9 +1,10 @@
-/* Copies a history piece by piece, for a member that lacks it or for a backup. Both the source and
- * the receiver use history_submit.
+/* Copies a node's history (the stored past changes of all keys) piece by piece, for a member that
+ * lacks it or for a backup. The source and the receiver each pass a struct history_copy to their
+ * own history, with history_submit() of history.h.
  *
  * The source keeps no state between two pieces, and goes on with its work. The receiver adopts each
- * gapless range of revisions atomically, as a closed period (period_list.h). copy_format.h
- * describes the bytes.
+ * gapless range of revisions atomically, as a closed period: a part of its history that gets no new
+ * entries (period_list.h). copy_format.h describes the bytes.
  */
 #ifndef TIERKV_CLUSTER_HISTORY_COPY_H
 #define TIERKV_CLUSTER_HISTORY_COPY_H
@@ -27,10 +28,13 @@ struct history_copy {
     uint64_t erased;
 
     /* Only the source uses the following fields. */
-    uint64_t upto;                         /* The last revision that is wanted */
-    size_t bytes_max;                      /* A piece ends with the entry that reaches this size */
-    uint64_t cursor[HISTORY_CURSOR_WORDS]; /* Zeros for the first piece. Each answer advances it */
-    bool is_last;                          /* Set by the source: this piece ends the copy */
+    uint64_t upto; /* The last revision that is wanted */
+    /* Soft size limit: once a piece has this many bytes, no further log entry is added. */
+    size_t bytes_max;
+    /* The position in the copy. Zeros for the first piece; the source advances it with each piece.
+     */
+    uint64_t cursor[HISTORY_CURSOR_WORDS];
+    bool is_last; /* Set by the source: this piece ends the copy */
 
     /* The piece, which may be empty. The source allocates it, and the caller frees it. The receiver
      * only borrows it. After any failure of the receiver the copy must begin again. */

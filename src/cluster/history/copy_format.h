@@ -37,13 +37,14 @@
 
 enum copy_record { COPY_RUN = 1, COPY_ENTRY, COPY_VOLUME, COPY_PART, COPY_END, COPY_ENDS };
 
-/* Encodes the next piece (export.c). `source` identifies this history. If the cursor belongs to
- * another history, or the list of periods has changed, the copy begins again. */
+/* Encodes the next piece of a copy (export.c). `source` is a number that identifies this history.
+ * If copy->cursor, the position in the copy, came from another history, or if the list of periods
+ * has changed, the copy begins again. */
 int history_export(struct period *present, uint64_t source, struct history_copy *copy);
 
 /* The receiver's state (import.c). Initialize it with zeros. */
 struct history_import {
-    bool is_open;       /* A run is under way */
+    bool is_open; /* A run is being received: its RUN record has arrived, but not its END record. */
     bool is_incomplete; /* The run was too large, so its oldest volumes were dropped */
     enum history_part part;
     uint64_t end;

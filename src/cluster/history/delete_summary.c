@@ -1,4 +1,5 @@
-/* Maintains and queries the summary of deletes (delete_summary.h).
+/* Maintains and queries the summary of deletes (delete_summary.h): a file that tells which keys
+ * were deleted by changes that the history no longer keeps.
  *
  * Adding the deletes of a volume has four steps:
  * 1. Load the file. Start empty if it is damaged, or if its revisions do not connect with the
@@ -7,7 +8,8 @@
  * 3. While the summary is too large, merge neighbouring items into one key range.
  * 4. Replace the file atomically.
  *
- * A query gets no answer if it touches a merged range that has a later delete.
+ * A merged range no longer tells which of its keys were deleted. So a query for the deletes after
+ * some revision gets no answer if its keys overlap a range with a delete after that revision.
  *
  * A volume is one file of the history: log entries, and an index of their keys.
  */
@@ -108,7 +110,7 @@ static void delete_summary_free(struct delete_summary *summary)
     free(summary->file);
 }
 
-/* ---- The file ---- */
+/* ---- Reading and writing the summary's file ---- */
 
 static struct bound bound_get(struct bytes_reader *in)
 {
@@ -289,7 +291,7 @@ int delete_summary_remove(struct period *period)
     return 0;
 }
 
-/* ---- Adding ---- */
+/* ---- Adding a volume's deletes to the summary ---- */
 
 static int compare_items(const void *a, const void *b)
 {
@@ -395,7 +397,7 @@ int delete_summary_add(struct period *period, const struct volume *volume,
     return error;
 }
 
-/* ---- Finding ---- */
+/* ---- Answering queries for deleted keys ---- */
 
 static bool is_asked(const struct summary_item *end, const struct history_changes *changes)
 {

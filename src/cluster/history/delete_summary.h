@@ -31,7 +31,7 @@
 
 #define DELETE_SUMMARY_BYTES_MAX (1u << 20)
 
-/* Reads the size of the file into `delete_summary_bytes`. */
+/* Stores the size of the summary's file, if it exists, in period->delete_summary_bytes. */
 int delete_summary_open(struct period *period);
 /* Verifies the file. Returns -EBADMSG if it is damaged. */
 int delete_summary_check(const struct period *period);

@@ -29,7 +29,8 @@
  * times in a row. */
 #define TABLE_OPS  8
 #define TABLE_ASKS 3
-/* The request id, the author and the note are among this many first operations of a command. */
+/* If a command has a request id, an author or a note, these are among its first HEAD_OPS
+ * operations. */
 #define HEAD_OPS      3
 #define SLOTS_PER_KEY 4
 
@@ -50,7 +51,7 @@ struct entry_key {
     struct outcome_put put;
 };
 
-/* ---- Commands ---- */
+/* ---- Locating a command in its log entry ---- */
 
 /* A position in the entry: a command, and its part of the outcome. */
 struct cursor {
@@ -121,7 +122,7 @@ static int marks_extend(struct entry_reader *reader, size_t number)
     return 0;
 }
 
-/* ---- Keys ---- */
+/* ---- Computing a command's effects on keys ---- */
 
 /* The keys for which replay_command records a command's effects. They are sorted if the command
  * deletes a range. If a key is listed twice, its first element is used. */
@@ -231,7 +232,7 @@ static int replay_command(struct entry_reader *reader, struct cursor cursor, uin
     return error == TIERS_CORRUPT ? DAMAGE_FOUND(-EBADMSG) : 0;
 }
 
-/* ---- The hash table ---- */
+/* ---- Building the hash table of a large command's keys ---- */
 
 static int table_add(struct entry_reader *reader, const void *key, size_t key_len)
 {
@@ -329,7 +330,7 @@ static int key_get(struct entry_reader *reader, const struct cursor *cursor,
     return replay_command(reader, *cursor, row->revision, (struct keys){ret_key, 1, NULL});
 }
 
-/* ---- Changes ---- */
+/* ---- Filling in the change for the caller ---- */
 
 static void head_read(struct command_view command, struct entry_change *change)
 {

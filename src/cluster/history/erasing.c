@@ -49,7 +49,8 @@ int erasing_restart(struct erasing *erasing, const struct period *present)
     return 0;
 }
 
-/* Returns the serial of the last erasure for which the journal has all preceding entries. */
+/* Returns the serial of the last erasure that can be carried out now: the history has stored all
+ * log entries that precede it. */
 static uint64_t reached(const struct erasing *erasing, const struct period *present)
 {
     const struct erasures *waiting = &erasing->waiting;
@@ -66,8 +67,9 @@ static uint64_t reached(const struct erasing *erasing, const struct period *pres
     return has_all && waiting->all_serial > serial ? waiting->all_serial : serial;
 }
 
-/* Whether a pass can begin. An expected copy does not delay an erasure of all keys, because the
- * copy itself waits for that erasure. */
+/* Whether a pass can begin. A pass normally waits while a copy of the history is expected from
+ * another member. It does not wait if an erasure of all keys is pending, because the copy itself
+ * waits for that erasure. */
 bool erasing_begins(const struct erasing *erasing, const struct period *present)
 {
     const struct erasures *waiting = &erasing->waiting;

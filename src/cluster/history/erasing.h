@@ -25,29 +25,34 @@
 
 /* The progress of erasing. Initialize it with zeros. */
 struct erasing {
-    struct erasures waiting; /* The pending erasures; volume_series_options points here */
+    /* The pending erasures. The code that reads volumes has a pointer to this list, in struct
+     * volume_series_options. */
+    struct erasures waiting;
     uint64_t done, pass; /* Serials of the last finished erasure, and of the last in this pass */
     struct rewrite rewrite;
     struct patches patches;
     uint64_t pause_ms; /* How long to wait after ERASING_UNREAD */
-    /* Set by the owner while a copy of the history arrives. No pass begins meanwhile, so the next
-     * pass covers the copy, too. */
+    /* The caller sets this flag while a copy of the history arrives from another member. The next
+     * pass is put off meanwhile, so that it cleans the copied files, too. */
     bool is_held;
 };
 
-/* Reads the stored progress. Call it after period_list_open. */
+/* Reads the serial of the last finished erasure from disk. Call it after period_list_open() has
+ * opened the history's files. */
 int erasing_open(struct erasing *erasing, const struct period *present);
-/* Resets a stored progress that is ahead of this cluster's erasures: the files may have been
- * another cluster's. Call it after period_list_restart. */
+/* Lowers the stored serial of the last finished erasure if it exceeds this cluster's last serial:
+ * the files may have been another cluster's. Call it after period_list_restart() has made the
+ * history start anew. */
 int erasing_restart(struct erasing *erasing, const struct period *present);
 /* Forgets the erasures that are done. Returns whether erasing_step has work. */
 bool erasing_is_due(struct erasing *erasing, struct period *present);
 /* Whether the next erasing_step begins a pass. */
 bool erasing_begins(const struct erasing *erasing, const struct period *present);
-/* Returns the serial of the last erasure that is done or under way. Imported data must already be
- * free of the values erased up to there. */
+/* Returns the serial of the last erasure that is done or under way. Data copied from another
+ * history must already lack the values that this erasure and all earlier ones remove. */
 uint64_t erasing_covered(const struct erasing *erasing, const struct period *present);
-/* Abandons the rewrite in progress. Call it before period_list_close. */
+/* Abandons the rewrite of a volume, if one is in progress. Call it before period_list_close()
+ * closes the history's files. */
 void erasing_close(struct erasing *erasing);
 /* erasing_step rewrites volumes until about `until_ms`. Besides 0 and errno numbers it has two
  * results, after which the files may stay open:

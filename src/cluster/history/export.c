@@ -37,7 +37,9 @@
 
 struct cursor {
     uint64_t periods; /* A hash that identifies the history and its periods */
-    uint64_t newest;  /* The run's newest period, counted from the present one */
+    /* The position of the run's newest period in the list of periods. 0 is the present period,
+     * which receives new entries. */
+    uint64_t newest;
     /* What is sent next. 0: the start of the run. 1: the journals' changes. Each higher number
      * stands for one version store. */
     uint64_t step;
@@ -51,13 +53,15 @@ struct piece {
     struct period *present;
     uint64_t resumes; /* If not 0, the changes from the cursor up to this revision are lost */
     size_t capacity;
-    bool has_entries; /* A piece is never full without an entry, so the copy makes progress */
+    /* The piece has at least one entry. Until then the size limit is ignored, so that each piece
+     * makes progress. */
+    bool has_entries;
     struct cursor cursor;
     struct period *run[CLOSED_PERIODS_MAX + 1]; /* The run's periods, the newest first */
     size_t n;
 };
 
-/* ---- Records ---- */
+/* ---- Appending records to a piece ---- */
 
 /* Appends a record to the piece, after the header if the piece is empty. `entry` is NULL, or an
  * outcome and its entry. */
@@ -91,7 +95,7 @@ static bool is_full(const struct piece *piece)
     return piece->resumes != 0 || (piece->has_entries && piece->copy->n >= piece->copy->bytes_max);
 }
 
-/* ---- Entries ---- */
+/* ---- Sending the entries of volumes ---- */
 
 /* Finds the position of the last entry in volume `i` that has changed a key up to `revision`, or 0
  * if there is none. */
@@ -139,8 +143,9 @@ static int entry_put(struct piece *piece, struct volume_series *series, const st
     return error;
 }
 
-/* Appends the entries of volume `i` that follow the cursor, except those that have taken no
- * revision. Returns 1 if the next entry lies beyond `upto`, or is lost. */
+/* Appends the entries of volume `i` that follow the cursor, except those that did not advance the
+ * revision. Returns 1 if the next entry lies beyond the revision `upto`, or is lost through damage.
+ */
 static int volume_send(struct piece *piece, struct volume_series *series, size_t i, uint64_t upto)
 {
     const struct volume *volume = volume_series_at(series, i);
@@ -202,7 +207,7 @@ static int send_series(struct piece *piece, struct volume_series *series, uint64
     return error > 0 ? 0 : error;
 }
 
-/* ---- A run ---- */
+/* ---- Sending one run of connected periods ---- */
 
 static uint64_t begin_of(const struct period *period)
 {
@@ -255,8 +260,9 @@ static int changes_send(struct piece *piece)
     return error;
 }
 
-/* Appends one version store. The receiver joins all stores of one kind, so the oldest must be sent
- * first. */
+/* Appends the entries of one version store, a series of volumes with single versions that are older
+ * than the journal. The receiver concatenates the stores of the same `part` from all periods, so
+ * the oldest period's store must be sent first. */
 static int version_store_send(struct piece *piece, enum history_part part, struct period *period)
 {
     struct cursor *cursor = &piece->cursor;
@@ -301,8 +307,9 @@ done:
     return error;
 }
 
-/* Appends the END record, and moves the cursor to the next run. The run's completeness is computed
- * only now, because versions may have been lost while it was sent. */
+/* Appends the END record, and moves the cursor to the next run. The record has the revision after
+ * which the run lacks no version. That revision is computed only now, because versions may have
+ * been lost while the run was sent. */
 static int run_end(struct piece *piece)
 {
     struct cursor *cursor = &piece->cursor;
@@ -333,8 +340,8 @@ static int run_send(struct piece *piece)
     const size_t n = piece->n;
     int error = 0;
     while (error == 0 && !is_full(piece)) {
-        /* Each period has one store of replaced versions, two of quiet keys, and two of authorship.
-         */
+        /* Steps from 2 on send the version stores. Each period has five: one for replaced versions,
+         * two for quiet keys, and two that record who wrote a version and when. */
         const uint64_t store = cursor->step - 2;
         if (cursor->step == 0) {
             error = run_begin(piece);
@@ -376,7 +383,7 @@ static void run_find(struct piece *piece, struct period *period)
     }
 }
 
-/* ---- Patches ---- */
+/* ---- Sending patches for another member's damaged entries ---- */
 
 static bool has_blank(struct command_entry_view entry)
 {
@@ -465,7 +472,7 @@ static int patches_export(struct piece *piece)
     return error;
 }
 
-/* ---- Pieces ---- */
+/* ---- Encoding one piece ---- */
 
 /* Encodes the next piece of a full copy, and advances the caller's cursor on success. */
 static int copy_export(struct piece *piece, uint64_t source)

@@ -1,8 +1,8 @@
 /* Lists, moves and deletes the history's files (folder.h).
  *
- * A closed period is made in two steps: its files move into a draft folder, and one rename then
- * gives that folder a number. After a crash the next opening finds the draft folder, and completes
- * the work.
+ * A closed period is made in two steps: its files move into a temporary "draft" folder, and one
+ * rename then gives that folder a number. When the history is opened after a crash, it finds the
+ * draft folder, and completes the work.
  *
  * Terms:
  * - A volume is one file of the history: log entries, and an index of their keys.
@@ -64,7 +64,7 @@ int history_folder_periods(const char *directory, uint64_t **ret_numbers, size_t
     return history_folder_list(directory, ".era", ret_numbers, ret_n);
 }
 
-/* ---- Moving ---- */
+/* ---- Moving volumes into a closed period ---- */
 
 /* Moves the volumes with these numbers. The marker files for missing volumes between them
  * (missing_files.h) are copied, not moved: an operator would put a missing volume back into the old
@@ -86,7 +86,8 @@ static int numbers_move(const char *from, const char *to, const uint64_t *number
     return error;
 }
 
-/* Durably moves all volumes of a folder, and its summary of deletes. */
+/* Durably moves all volumes of a folder, and the file that lists deleted keys (delete_summary.h).
+ */
 static int volumes_move(const char *from, const char *to)
 {
     char source[PATH_MAX], target[PATH_MAX];
@@ -202,7 +203,7 @@ bool history_folder_is_torn(const char *directory)
     return access(PATH_MAKE(path, "%s" NEXT, directory), F_OK) == 0;
 }
 
-/* ---- Removing ---- */
+/* ---- Deleting the history's files ---- */
 
 int inventory_withdraw(struct inventory *inventory)
 {

@@ -61,8 +61,8 @@ extern const char *const history_parts[HISTORY_PARTS];
 
 /* Durably renames the complete folder `draft` to a new closed period. */
 int history_folder_publish(const char *directory, const char *draft, uint64_t *ret_number);
-/* Durably moves the journal and the version stores into a new closed period, and copies
- * NUMBER_FILE_INCOMPLETE there. */
+/* Durably moves the journal and the version stores into a new closed period. Also copies the file
+ * "lacks" there, which has the revision up to which versions may be missing. */
 int history_folder_set_aside(const char *directory);
 /* Whether history_folder_set_aside was interrupted. It must then be repeated before any file is
  * read. */

@@ -16,7 +16,8 @@
 /* How long the removal of erased values is put off while the next piece of a history copy is
  * expected from another member. */
 #define EXPECT_MS 20000
-/* The delay of the first scrub pass after a start, unless the scrub interval is shorter. */
+/* The delay from the start to the first background check of the history's files for damage, unless
+ * the configured scrub interval is shorter. */
 #define SCRUB_FIRST_MS 60000
 /* Size limit for the queued outlines: summaries of log entries that spare the history decoding them
  * (command/outline.h). Beyond the limit, the history decodes the entries itself. */
@@ -138,9 +139,10 @@ void history_restart(struct history *history, uint64_t index, uint64_t revision)
     thread_unlock(&history->thread);
 }
 
-/* Returns the revision up to which replaced versions must be passed to history_replaced. First
- * publishes the index of the entry being applied. In this order, either the history's thread sees
- * the index, or this call sees the thread's new limit. */
+/* Returns the revision up to which replaced versions must be passed to history_replaced(). The
+ * index of the entry being applied is stored before that limit is loaded. So if the history's
+ * thread raises the limit concurrently, either that thread sees the index, or this call sees the
+ * new limit. */
 uint64_t history_report_limit(struct history *history, uint64_t index)
 {
     atomic_store(&history->intake.applying_index, index);
@@ -196,8 +198,9 @@ void history_outline(struct history *history, uint64_t index, const struct outli
 
 uint64_t history_needs(struct history *history)
 {
-    /* Do not make the engine's flushes wait for entries that cannot be read from the log. The next
-     * start may fail to read them too, so only a flush saves the keys that they wrote. */
+    /* Engine flushes normally wait until the history has stored the flushed entries. Do not make
+     * them wait for entries that cannot be read from the Raft log. The next start may fail to read
+     * these entries too, so only a flush saves the keys that they wrote. */
     const int log_error = atomic_load(&history->intake.log_error);
     if (atomic_load(&history->failure.releases_flushes) || log_error == -EBADMSG ||
         (log_error == -EIO && history->thread.stopping)) {

@@ -38,7 +38,8 @@ struct history_options {
     struct tiers *tiers;       /* The engine, which has the versions older than the history */
     uint64_t bytes_max;
     uint64_t age_ms_max;
-    /* The scrubber's pace (scrub.h). Interval 0: no regular passes. */
+    /* The pace of the background check of the files for damage (scrub.h). An interval of 0 turns
+     * regular checks off. */
     uint64_t scrub_interval_ms, scrub_bytes_per_second_max;
     /* Space that the history leaves free on its disk. For free_bytes_min, the warm tier's reusable
      * pages count as free if they are on that disk; for log_free_bytes_min they do not. */
@@ -63,10 +64,10 @@ void history_stop(struct history *history, uint64_t wait_ms);
 /* Frees the history. Call history_stop first. */
 void history_free(struct history *history);
 
-/* ---- For the log's owner, on one thread ---- */
+/* ---- Feeding the history: called only by the thread that owns the Raft log ---- */
 
-/* history_asks returns the index of the entry that the history needs next, or 0 if it needs none
- * now. HISTORY_LOST asks for history_begin. The call is cheap. */
+/* history_asks() returns the index of the log entry that the history needs next, or 0 if it needs
+ * none now. If it returns HISTORY_LOST, the caller must call history_begin(). The call is cheap. */
 #define HISTORY_LOST UINT64_MAX
 uint64_t history_asks(const struct history *history);
 /* Whether the requested entry is urgent: a query waits, or the history lags. Otherwise the owner
@@ -84,12 +85,13 @@ void history_tell(struct history *history, const struct log_place *place,
 /* Makes the history go on after a gap, behind the last applied entry `from`. Call it if the log
  * lacks the requested entry, or after HISTORY_LOST. */
 void history_begin(struct history *history, const struct history_place *from);
-/* Makes the history delete everything and start over, once it has the entry `index`. Call it right
- * after applying that entry, if the state has versions up to `revision` that no outcome has
- * described. */
+/* Makes the history delete everything and start over, once it has received the log entry `index`.
+ * Call it right after applying that entry, if the store now has versions of keys, up to `revision`,
+ * that were never reported through history_outcome(). */
 void history_restart(struct history *history, uint64_t index, uint64_t revision);
-/* Returns the report limit: the journal may lack versions up to this revision, so history_replaced
- * must report each that is replaced. Call it before applying the entry `index`. */
+/* Returns the revision up to which the journal may lack versions. Whenever an entry replaces such a
+ * version, the caller must report it with history_replaced(). Call this function before applying
+ * the entry `index`. */
 uint64_t history_report_limit(struct history *history, uint64_t index);
 /* Reports that the entry being applied replaces a version whose revision is at most
  * history_report_limit() (tiers/replaced.h). Pass `needed` to history_outcome for that entry.
@@ -100,9 +102,10 @@ bool history_replaced(struct history *history, uint64_t index, const struct tier
 /* Returns a counter that grows while the history reads replaced versions from the engine. A flush
  * has to wait for these reads. */
 uint64_t history_progress(const struct history *history);
-/* Queues the outcome (command/outcome.h) of an applied entry, before history_tell names the entry.
- * Pass NULL if there was no memory for the outcome; if it is `needed`, the history then has a gap.
- */
+/* Queues the outcome (command/outcome.h) of an applied entry. Call it before offering the entry
+ * with history_tell(). `needed` means that the history cannot store the entry correctly without the
+ * outcome. Pass NULL if there was no memory for the outcome; if it is needed, the history then has
+ * a gap. */
 void history_outcome(struct history *history, uint64_t index, const void *outcome, size_t bytes,
                      bool needed);
 /* Queues a copy of an applied entry's outline, a summary that spares decoding the entry again
@@ -126,34 +129,40 @@ struct history_erasure {
 /* Hides the erased versions from all later queries, and removes them from the files in the
  * background. Copies the erasure.
  *
- * Pass erasures in order, and again after each start or state transfer. If some are skipped that
- * the files still need, the history drops the earlier versions of all keys, and wants a copy.
+ * Pass erasures in order, and again after each start or state transfer. If an erasure is skipped
+ * that was not yet carried out in the files, the history drops the earlier versions of all keys. It
+ * then asks for a copy of another member's history.
  */
 void history_erase(struct history *history, const struct history_erasure *erasure);
 
-/* ---- From any thread ---- */
+/* ---- Status, repair and queries: callable from any thread ---- */
 
 struct history_status {
     uint64_t bytes;     /* The size of the history's files */
     uint64_t oldest;    /* The history has all changes from this revision on */
     uint64_t oldest_ms; /* The time of `oldest`; 0: not known */
-    uint64_t erased;    /* The serial of the last erasure that is finished in the files */
-    /* If not 0, the history began or had a gap at this revision, and wants a member's copy up to
-     * there. */
+    /* The sequence number of the last erasure whose values are gone from the files. */
+    uint64_t erased;
+    /* If not 0, the history began or had a gap at this revision. The changes up to this revision
+     * should be copied from another member. */
     uint64_t wanted;
     bool failing;           /* The files cannot be read or written; the history keeps retrying */
     uint64_t damaged_files; /* Known damage that is not repaired */
     uint64_t damages_total, scrubbed_bytes_total;
-    uint64_t holes;  /* The id of the current request for patches (history_holes_get); 0: none */
+    /* The id of the current request for other members' copies of damaged entries (see
+     * history_holes_get); 0 if there is none. */
+    uint64_t holes;
     bool wants_copy; /* Versions are lost that members may have: see history_copy_again */
 };
 void history_status(const struct history *history, struct history_status *ret_status);
-/* Reports that no member has more to copy for this history_status.wanted. The history durably
- * clears that field, unless it has had a later gap. */
+/* Reports that no other member has more history to copy up to the revision `wanted`, which the
+ * caller took from history_status.wanted. The history durably clears that field, unless it has had
+ * a later gap. */
 void history_copy_end(struct history *history, uint64_t wanted);
 
-/* Prepares for a new copy after history_status.wants_copy: closes the present period
- * (period_list.h), and sets history_status.wanted. */
+/* Prepares to copy another member's history; call it if history_status.wants_copy is set. Sets the
+ * current files aside as a part that gets no new entries (period_list.h), and sets
+ * history_status.wanted. */
 void history_copy_again(struct history *history);
 /* Makes the history keep an inventory of its files (inventory.h). Call it only once no downgrade is
  * possible: releases before 0.5.0 would remove files without updating the inventory. */
@@ -179,7 +188,8 @@ void history_holes_end(struct history *history, uint64_t number);
 
 /* Asks for the versions of a key before a revision. The caller keeps it until `done`. */
 struct history_query {
-    /* If not NULL, asks for these changes instead, up to `before`. */
+    /* If not NULL, the query asks for the changes of a key range up to the revision `before`, and
+     * not for the versions of one key. */
     struct history_changes *changes;
     /* If not NULL, the query exports or imports this piece of a history copy instead. Of the other
      * fields, only `index` and `done` are then used. */
@@ -187,13 +197,15 @@ struct history_query {
     const void *key;
     size_t key_len;
     uint64_t before; /* Only versions before this revision; UINT64_MAX: all */
-    /* Also return versions beyond a missing one, and those not known to have lasted until `before`.
+    /* Allows gaps in the result. The search then continues past a missing version, and also returns
+     * a version that may have been replaced, unknown to the history, before the revision `before`.
      */
     bool gaps;
     /* Also look up the key's present revision in the engine, for history_versions.present. */
     bool asks_engine;
     size_t n_max; /* The most versions to return; at least 1 */
-    /* Limit on all values together, though one is always returned. 0: return no values. */
+    /* Limit on the total size of the returned values; the first value may exceed it. 0: return no
+     * values. */
     size_t bytes_max;
     uint64_t index; /* Changes up to this applied entry are included */
     /* The completion callback. Runs on the history's thread, or, for a cancelled query, in

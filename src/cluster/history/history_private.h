@@ -26,23 +26,29 @@
 
 #include <stdatomic.h>
 
-/* The short pause before a retry. It applies in the first seconds of a failure, and while the disk
- * is full, after which clients' writes resume just as soon. */
+/* The short pause before failed work on the history's files is retried. It applies in the first
+ * seconds of a failure. It also applies while the disk is full, so that the history resumes as soon
+ * as clients' writes do. */
 #define RETRY_SOON_MS 1000
 #define TRIM_MS       60000
 
-/* The log owner's answer to history_asks: the arguments of history_tell or history_begin. */
+/* The log entries that the thread owning the Raft log offers to the history's thread. The fields
+ * are the arguments of history_tell() or history_begin() in history.h. */
 struct log_offer {
     bool is_new;
     struct log_place place;
-    const struct log_entry *entries; /* Borrowed: the last n_entries up to `upto` */
+    /* The n_entries log entries that end at index `upto`, borrowed from the Raft log. */
+    const struct log_entry *entries;
     size_t n_entries;
     uint64_t upto, applied, revision;
-    bool begin; /* Go on at `from`, after a gap */
+    /* The history must skip entries, which leaves a gap, and continue at the log position `from`.
+     */
+    bool begin;
     struct history_place from;
 };
 
-/* The arguments of history_restart. Index 0: it was not called. */
+/* A request to empty the history once it has the log entry `index`: the arguments of
+ * history_restart() in history.h. `index` is 0 if there is no request. */
 struct restart {
     uint64_t index, revision;
 };
@@ -60,16 +66,19 @@ struct history_query_job {
 struct history_intake_job {
     /* The log entry that the history needs next; 0: none (history_asks). */
     _Atomic uint64_t requested_index;
-    atomic_bool is_urgent;           /* The requested entry is needed at once (history_hurries) */
-    atomic_int log_error;            /* The result of the last read from the log */
-    _Atomic uint64_t applying_index; /* The last entry that the applier has begun */
-    /* Counts the replaced versions read from the engine (history_progress). */
+    atomic_bool is_urgent; /* The requested entry is needed at once (history_hurries) */
+    atomic_int log_error;  /* The result of the last read from the log */
+    /* The index of the last log entry that the node has begun to apply. */
+    _Atomic uint64_t applying_index;
+    /* Counts the old versions of keys that the history has read from the storage engine;
+     * history_progress() returns it. */
     _Atomic uint64_t n_engine_reads;
     /* Locked: the latest offer of log entries, until it becomes `offer`. */
     struct log_offer next_offer;
-    struct restart restart;        /* Locked: the last call of history_restart */
+    struct restart restart;        /* Locked: the latest request to empty the history. */
     struct outcome_queue outcomes; /* Locked: outcomes that wait for their entries */
-    /* Locked: summaries of some of these entries, which spare decoding them. */
+    /* Locked: summaries of some applied log entries (command/outline.h). With a summary, the
+     * history need not decode the entry again. */
     struct outcome_queue outlines;
     /* Locked: an outcome that the history cannot do without was dropped for lack of memory. */
     bool has_dropped_outcomes;
@@ -77,27 +86,33 @@ struct history_intake_job {
     struct replaced_list replaced;
     struct log_offer offer; /* The entries that are being added */
     struct log_reader *log_reader;
-    bool has_gap;           /* Outcomes are missing: history_begin must follow */
-    bool contradicts_state; /* The files are wrong, and must all be deleted */
+    /* Outcomes are missing, so no entry can be added until history_begin() tells where to continue.
+     */
+    bool has_gap;
+    /* The journal's revision disagrees with the store's, so all history files must be deleted. */
+    bool contradicts_state;
 };
 
 /* The job that makes the journal durable. */
 struct history_sync_job {
     _Atomic uint64_t durable_index;   /* The last log entry that is durable in the journal */
-    _Atomic uint64_t published_index; /* A copy of unsynced_index, for history_needs */
-    bool is_requested;                /* Locked: the log's owner wants a sync */
-    struct outcome_queue outcomes;    /* Outcomes in the journal that are not yet durable */
-    uint64_t unsynced_index;          /* The first entry with an unsynced outcome; 0: none */
-    uint64_t unsynced_since_ms;       /* When the entry unsynced_index was added */
-    uint64_t unsynced_bytes;          /* The size of the entries from unsynced_index on */
+    _Atomic uint64_t published_index; /* A copy of unsynced_index that other threads may read. */
+    /* Locked: the thread that owns the Raft log has asked for a sync of the journal. */
+    bool is_requested;
+    struct outcome_queue outcomes; /* Outcomes in the journal that are not yet durable */
+    uint64_t unsynced_index;       /* The first entry with an unsynced outcome; 0: none */
+    uint64_t unsynced_since_ms;    /* When the entry unsynced_index was added */
+    uint64_t unsynced_bytes;       /* The size of the entries from unsynced_index on */
 };
 
-/* The job that rewrites volumes without erased values and damage. */
+/* The job that rewrites volumes, to remove values that users have erased and to repair damage. */
 struct history_erase_job {
     _Atomic uint64_t patch_request; /* The id of the open request for patches; 0: none */
-    /* Locked: new erasures, until the history's thread moves them to `state`. */
+    /* Locked: new requests to erase old values, until the history's thread moves them to `state`.
+     */
     struct erasures incoming;
-    /* Locked: until then, erasing waits for a copy from another member. */
+    /* Locked: until this time, the removal of erased values is put off, because a copy of another
+     * member's history is expected. */
     uint64_t copy_expected_until_ms;
     struct history_holes holes; /* Locked: the revisions that need patches */
     /* Locked: the id of the last request for which no more patches will come. */
@@ -108,14 +123,21 @@ struct history_erase_job {
     uint64_t warn_at_ms; /* The earliest time to warn of a full disk again */
 };
 
-/* Copies from and to other members, and the job that ends a received copy. */
+/* The state for copying the history from and to other members, and of the job that cleans up after
+ * a copy was received. */
 struct history_copy_job {
-    _Atomic uint64_t wanted_revision; /* A copy is wanted up to here; 0: none is */
-    /* Locked: the wanted_revision for which members have no more to copy; 0: none. */
+    /* The history up to this revision should be copied from another member; 0 if no copy is needed.
+     */
+    _Atomic uint64_t wanted_revision;
+    /* Locked: set to wanted_revision when the other members have no more history to send; otherwise
+     * 0. */
     uint64_t ended_revision;
     struct history_import import;
-    bool has_adopted;   /* The copy in progress has brought a whole period */
-    uint64_t export_id; /* Identifies these files in the cursors of exports */
+    /* At least one whole period of the copy in progress was received and added to this history. */
+    bool has_adopted;
+    /* Identifies the current state of this history's files to members that copy them. A copy in
+     * progress starts over if the id changes. */
+    uint64_t export_id;
 };
 
 /* The job that looks for damage. */
@@ -124,37 +146,50 @@ struct history_check_job {
     struct history_repair repair;
 };
 
-/* The job that closes the present period, so that a new copy can repair a loss. */
+/* The job that closes the present period after data was lost, so that the history can be copied
+ * again from another member. */
 struct history_recopy_job {
-    bool is_requested;  /* Locked: history_copy_again was called */
-    uint64_t due_index; /* Due once the journal has all earlier entries; 0: not due */
+    /* Locked: another thread has requested this job, with history_copy_again(). */
+    bool is_requested;
+    /* The job runs once the journal has all log entries before this index; 0 if it is not
+     * scheduled. */
+    uint64_t due_index;
 };
 
 /* The job that trims the files: it deletes what exceeds the size and age limits. The report limit
  * is a revision. When an applied entry replaces a version up to that revision, the version must be
  * passed to history_replaced, since the journal may lack it (upkeep.c). */
 struct history_upkeep_job {
-    _Atomic uint64_t report_limit; /* The applier reports replaced versions up to here */
+    /* When an applied entry replaces a version with at most this revision, that version must be
+     * passed to history_replaced(). */
+    _Atomic uint64_t report_limit;
     /* All entries that the journal still lacks were applied with at least this report limit. */
     uint64_t confirmed_limit;
-    uint64_t pending_limit; /* A higher report limit, not yet confirmed; 0: none */
+    /* A raised report limit that becomes confirmed_limit once the journal has the entries up to
+     * pending_index; 0 if there is none. */
+    uint64_t pending_limit;
     uint64_t pending_index; /* pending_limit holds for the entries after this one */
     uint64_t trim_at_ms;
     uint64_t bytes_after_trim; /* The present period's size after the last trim */
-    /* Key lookups of the current trim that have missed the engine's memory. */
+    /* How many key lookups of the current trim the storage engine could not answer from memory. */
     uint64_t n_uncached_keys;
-    uint64_t logged_incomplete_upto; /* The period's `incomplete_upto` at the last warning */
-    uint64_t warn_at_ms;             /* The earliest time to warn of lost versions again */
-    uint64_t n_engine_losses;        /* The part of tiers_kept_status.n_lost counted so far */
-    bool shares_disk;                /* The log and the warm tier are on the history's disk */
-    uint64_t shortage_ms;            /* When the disk was last short of space */
-    uint64_t bytes_at_shortage;      /* The history's size when that shortage began */
+    /* The revision up to which old versions were known to be lost when that was last logged. */
+    uint64_t logged_incomplete_upto;
+    uint64_t warn_at_ms; /* The earliest time to warn of lost versions again */
+    /* How many old versions the storage engine had dropped (tiers_kept_status.n_lost) when the
+     * history last read that counter. */
+    uint64_t n_engine_losses;
+    bool shares_disk;           /* The log and the warm tier are on the history's disk */
+    uint64_t shortage_ms;       /* When the disk was last short of space */
+    uint64_t bytes_at_shortage; /* The history's size when that shortage began */
 };
 
 /* A failure that has closed the files. The upkeep job reopens them. */
 struct history_failure {
-    atomic_bool releases_flushes; /* The engine's flushes no longer wait for the history */
-    int error;                    /* A negative errno number; 0: there is no failure */
+    /* The storage engine may flush entries without waiting, as it normally does, until the history
+     * has stored their outcomes. */
+    atomic_bool releases_flushes;
+    int error; /* A negative errno number; 0: there is no failure */
     uint64_t since_ms;
     uint64_t retry_at_ms;
 };
@@ -189,8 +224,11 @@ struct history {
 
     struct period period; /* The present period, which links to the closed ones */
     struct inventory inventory;
-    atomic_bool has_inventory;          /* history_inventory_begin was called */
-    struct tiers_reader *engine_reader; /* Opened on demand, and closed by each trim */
+    /* The history keeps a list of its files on disk, to detect missing ones (inventory.h). */
+    atomic_bool has_inventory;
+    /* Reads keys' present metadata from the storage engine. Opened on demand, and closed whenever
+     * the files are trimmed. */
+    struct tiers_reader *engine_reader;
 
     /* One struct for each job, in the order of the table in jobs.c. */
     struct history_query_job queries;
@@ -204,7 +242,7 @@ struct history {
     struct history_upkeep_job upkeep;
 };
 
-/* ---- Defined in upkeep.c ---- */
+/* ---- Opening, trimming and closing the files (upkeep.c) ---- */
 
 void history_files_close(struct history *history);
 void history_step_end(struct history *history, int error);
@@ -219,12 +257,12 @@ const struct history_place *history_end_of(const struct history *history);
 bool history_is_foreign(const struct history *history, uint64_t cluster_id, uint64_t id_before);
 void history_files_open(struct history *history);
 
-/* ---- Defined in intake.c ---- */
+/* ---- Adding log entries to the journal (intake.c) ---- */
 
 uint64_t history_intake_due_ms(struct history *history);
 void history_intake_step(struct history *history);
 
-/* ---- Defined in jobs.c ---- */
+/* ---- The table of the jobs that the history's thread runs (jobs.c) ---- */
 
 #define JOB_NOW      0
 #define JOB_NEVER    UINT64_MAX
@@ -240,7 +278,7 @@ struct history_job {
 extern const struct history_job history_jobs[HISTORY_JOBS];
 void history_repair_requests_take(struct history *history);
 
-/* ---- Defined in scheduler.c ---- */
+/* ---- The main loop of the history's thread (scheduler.c) ---- */
 
 void history_run(void *context);
 

@@ -29,8 +29,9 @@
 #define PIECE_BYTES   (1u << 20)
 #define PIECE_ENTRIES 512
 
-/* Goes on after a gap, as history_begin has asked. Keeps the stored history, unless it is wrong,
- * another cluster's, or ahead of the state: then it stems from another log. */
+/* Continues the history at the log position given to history_begin(), which leaves a gap. Deletes
+ * the stored history if it contradicts the store, belongs to another cluster, or ends beyond that
+ * position and so stems from another Raft log. */
 static void begin_after_gap(struct history *history)
 {
     assert(history->failure.error == 0 && history->intake.offer.begin);
@@ -81,7 +82,8 @@ static int entry_add(struct history *history, uint64_t index, const struct log_e
         history->sync.unsynced_index = index;
         history->sync.unsynced_since_ms = clock_now_ms();
         history->sync.unsynced_bytes = 0;
-        /* Publish the index under the lock, so that history_needs never misses the entry. */
+        /* Publish the index under the lock. history_needs(), which looks for the first outcome that
+         * is not durable, then finds this entry either in the queue or here. */
         atomic_store(&history->sync.published_index, index);
     }
     thread_unlock(&history->thread);
@@ -172,8 +174,9 @@ static int restart_follow(struct history *history, struct restart restart)
     return history_report_limit_follow(history);
 }
 
-/* Adds the next batch of offered entries, and schedules a trim. The batch ends at the entry of a
- * pending history_restart. */
+/* Adds the next batch of log entries to the journal, and schedules the deletion of data beyond the
+ * history's limits. If history_restart() has asked to empty the history at some entry, the batch
+ * ends there. */
 static void piece_read(struct history *history)
 {
     struct log_offer *offer = &history->intake.offer;

@@ -44,11 +44,14 @@ struct inventory_missing {
         uint64_t first, n; /* The first of the row's files that is missing, and how many are */
         bool has_last;     /* The row's last file is missing */
         bool has_later; /* A volume after the row's last exists, begun since the list was stored */
-        bool is_marked; /* An earlier start has marked all these files as missing */
+        /* An earlier start of the node has already written marker files that record all these files
+         * as missing (missing_files.h). */
+        bool is_marked;
     } gaps[INVENTORY_ROWS_MAX];
     size_t n;
-    bool is_damaged;                /* The inventory file itself is damaged */
-    struct damage_site damage_site; /* With is_damaged: the check that has found that */
+    bool is_damaged; /* The inventory file itself is damaged */
+    /* If is_damaged is set: the place in the source code that detected the damage, for the log. */
+    struct damage_site damage_site;
 };
 
 /* Reads the list, and finds the missing files. Call it before opening the history, which creates

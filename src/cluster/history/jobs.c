@@ -29,7 +29,7 @@
 #define SYNC_MS    1000
 #define SYNC_BYTES (2u << 20)
 
-/* ---- Queries ---- */
+/* ---- The job that answers queries ---- */
 
 /* Stores a piece of a history copy, or patches, from a member. Returns -EAGAIN if the piece may
  * hold erased values that no pending erasure would remove. */
@@ -158,7 +158,7 @@ static void query_step(struct history *history)
     answer(history, query);
 }
 
-/* ---- Files ---- */
+/* ---- The jobs that sync, fill and trim the history's files ---- */
 
 /* Returns when the journal must be synced. A request for a sync stays pending until there are
  * entries to sync. A sync is also due before old volumes are deleted, so that the engine's flushes
@@ -213,11 +213,11 @@ static void upkeep_step(struct history *history)
     }
 }
 
-/* ---- Erasures and copies ---- */
+/* ---- The jobs that erase values and end a copy from another member ---- */
 
-/* Returns when erasing has work. While an expected copy holds erasing back, returns the end of that
- * hold only to wake the thread: history_repair_requests_take lifts the hold before the next call.
- */
+/* Returns when the job that removes erased values next has work. That job is put off while a copy
+ * of the history is expected from another member. The end of that delay is then returned only to
+ * wake the thread: history_repair_requests_take() ends the delay before the next call. */
 static uint64_t erase_due_ms(struct history *history)
 {
     return erasing_is_due(&history->erase.state, &history->period) ? history->erase.due_ms
@@ -264,7 +264,7 @@ static void erase_step(struct history *history)
         error = history_report_limit_follow(history);
     }
     history_step_end(history, error);
-    /* The log's owner waits for erasures to finish. */
+    /* Wake the thread that owns the Raft log, because it waits for erasures to finish. */
     history->options.ask(history->options.context);
 }
 
@@ -292,11 +292,12 @@ static void copy_end_step(struct history *history)
     }
 }
 
-/* ---- Damage ---- */
+/* ---- The jobs that find and repair damage ---- */
 
-/* Prepares to close the present period, for a new copy. A closed period cannot tell that a later
- * entry has replaced one of its versions. So entries must report every version that they replace,
- * until the new period has begun. */
+/* Prepares to close the present period, so that the history can be copied again from another
+ * member. A closed period cannot tell that a later entry has replaced one of its versions. So until
+ * the new period has begun, the thread that applies entries must report every replaced version to
+ * the history. */
 static void recopy_begin(struct history *history)
 {
     assert(history->recopy.due_index == 0 && history->check.repair.wants_copy);
@@ -397,9 +398,10 @@ const struct history_job history_jobs[HISTORY_JOBS] = {
     {history_intake_due_ms, history_intake_step, false}, /* Adds entries */
     {sync_due_ms, sync_step, false},                     /* Makes entries durable */
     {erase_due_ms, erase_step, false},                   /* Removes erased values and damage */
-    {fetch_due_ms, fetch_step, false},                   /* Saves the engine's old versions */
-    {copy_end_due_ms, copy_end_step, false},             /* Ends a copy from another member */
-    {check_due_ms, check_step, false},                   /* Scrubs the files */
-    {recopy_due_ms, recopy_step, false},                 /* Prepares for a new copy */
-    {upkeep_due_ms, upkeep_step, true},                  /* Trims the files, or opens them again */
+    /* Moves old versions from the storage engine to the history. */
+    {fetch_due_ms, fetch_step, false},
+    {copy_end_due_ms, copy_end_step, false}, /* Ends a copy from another member */
+    {check_due_ms, check_step, false},       /* Scrubs the files */
+    {recopy_due_ms, recopy_step, false},     /* Prepares to copy a member's history again */
+    {upkeep_due_ms, upkeep_step, true},      /* Trims the files, or opens them again */
 };

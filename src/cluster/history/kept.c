@@ -54,7 +54,8 @@ enum fate {
     FATE_LATER,    /* The journal has yet to get the change that has replaced the version */
     FATE_NEEDLESS, /* The history already has the version, or has no use for it */
     FATE_REPLACED,
-    /* The replacing change has expired. Only the store of quiet keys may take the version. */
+    /* The change that replaced the version is no longer in the journal. The version is stored only
+     * if its key is quiet. */
     FATE_EXPIRED,
 };
 
@@ -68,7 +69,9 @@ struct kept_round {
     struct period *period;
     uint64_t began_ms, step_end_ms, end_ms; /* end_ms is 0 while the round is listing */
     uint64_t listing_ms;
-    uint64_t fetched;         /* The next value of fetch->fetched, by the versions listed so far */
+    /* The revision up to which the history's files have all replaced versions, judging by the
+     * versions listed so far. It becomes fetch->fetched. */
+    uint64_t fetched;
     bool is_crowded;          /* The engine keeps more than the store of quiet keys can hold */
     bool has_missing_segment; /* The cold tier's segment file of some listed version is missing */
     size_t n_released;
@@ -81,7 +84,8 @@ struct kept_round {
     bool is_cut;       /* The choices from `cut` on were dropped to stay within CHOSEN_BYTES_MAX */
     struct choice cut; /* The first choice that was dropped; its key is freed */
 
-    /* The chosen versions, in reading order. `until` 0: the version stays in the engine. */
+    /* The chosen versions, in reading order. A version whose field `until` is set to 0 is not
+     * released, and stays in the engine. */
     struct tiers_kept *versions;
     size_t n_read;
     uint64_t bytes_max; /* Reading stops when the files reach this size, to spare disk space */
@@ -133,7 +137,7 @@ static enum fate fate_of(struct period *present, const struct tiers_kept *versio
     return FATE_REPLACED;
 }
 
-/* ---- Listing ---- */
+/* ---- Phase 1: listing the engine's versions and choosing which to read ---- */
 
 static int choices_compare(const void *a, const void *b)
 {
@@ -198,8 +202,9 @@ static int value_note(void *context, const struct stored_change *version)
     return revision_note(context, version);
 }
 
-/* Whether the store of replaced versions already has the version. A stop may have come between its
- * copy and its release, and a second copy would take the room of other versions. */
+/* Whether the history's store of replaced versions already has this version. The node may have
+ * stopped after storing it, but before releasing it in the engine. Storing it twice would take the
+ * room of other versions. */
 static bool is_stored(struct period *period, const struct tiers_kept *version, change_visitor note)
 {
     uint64_t found = 0;
@@ -208,9 +213,9 @@ static bool is_stored(struct period *period, const struct tiers_kept *version, c
            found == version->revision;
 }
 
-/* Handles a version whose cold segment is missing. If a copy of the history waits for it, stores
- * the version as lost. Readers prefer the engine's version, and later the value that is stored
- * after that record. */
+/* Handles a version whose file in the cold tier is missing. If an export of the history, to a
+ * member or a backup, waits for the version, stores a record that marks it as lost. If the file
+ * returns, queries prefer the real value to that record. */
 static void handle_missing_segment(struct kept_round *round, const struct tiers_kept *version,
                                    enum fate fate)
 {
@@ -317,7 +322,7 @@ static int listing_step(struct kept_round *round, uint64_t now_ms)
     if (round->error != 0) {
         return round->error;
     }
-    /* The sync makes the losses durable that the listing has recorded. */
+    /* The listing may have recorded versions as lost. Make those records durable. */
     const int error = periods_sync(round->period);
     if (error != 0) {
         return error;
@@ -333,10 +338,11 @@ static int listing_step(struct kept_round *round, uint64_t now_ms)
     return 0;
 }
 
-/* ---- Reading ---- */
+/* ---- Phase 2: reading and storing the chosen versions ---- */
 
-/* Whether the stores of quiet keys have only older versions of this key, as they require. They may
- * have later ones once the version's successor has left the journal. */
+/* Whether the version may be appended to the stores of quiet keys, which need each key's versions
+ * in ascending order. They may already have a later version once the change that replaced this one
+ * has left the journal. */
 static bool is_in_order(struct period *period, const struct tiers_kept *version)
 {
     struct version_store *stores[QUIET_STORES] = {period->quiet.kept, period->quiet.next};
@@ -393,8 +399,8 @@ static int round_end(struct kept_round *round)
         }
     }
     const bool goes_on = n_released > 0 && (round->is_cut || round->fetch->hurry_upto != 0);
-    /* Pause longer after a slow listing if a segment is missing: its versions may be listed for
-     * days. */
+    /* If a file of the cold tier is missing, make the pause proportional to the time that the
+     * listing took: every round may list that file's versions again, for days. */
     const uint64_t round_ms = number_most(
         ROUND_MS_MIN, round->has_missing_segment ? READS_PER_LISTING * round->listing_ms : 0);
     round->fetch->due_ms =
@@ -433,7 +439,7 @@ static int reading_step(struct kept_round *round, uint64_t now_ms)
     return error;
 }
 
-/* ---- Rounds ---- */
+/* ---- Starting and running rounds ---- */
 
 static uint64_t durable_revision(struct period *period)
 {

@@ -29,8 +29,10 @@ struct kept_fetch {
     uint64_t missing_since_ms;
     /* Clients' cold reads so far, and when that count last grew. */
     uint64_t cold_reads, cold_read_ms;
-    struct tiers_kept head;   /* The position on the cold disk of the last read */
-    struct prefixes prefixes; /* The kept bytes of each prefix at the last listing */
+    struct tiers_kept head; /* The position on the cold disk of the last read */
+    /* For each key prefix, the bytes of replaced versions that the engine held when a round last
+     * listed them. */
+    struct prefixes prefixes;
     bool has_listed;          /* A round has listed all versions since the files were opened */
     struct kept_round *round; /* The round in progress, or NULL */
 };
@@ -43,8 +45,9 @@ int kept_fetch_step(struct kept_fetch *fetch, struct period *period);
  * rounds fetch those first. */
 bool kept_fetch_hurry(struct kept_fetch *fetch, struct period *period, uint64_t revision);
 
-/* Visits the newest kept version of the key before that revision. Without `reads`, only its
- * revision and `until` are set. Results as for volume_series_versions. */
+/* Calls `visit` for the key's newest replaced version in the engine whose revision is below
+ * `before`. If `reads` is false, the value is not read: only the revisions that wrote and replaced
+ * the version are set. Results as for volume_series_versions() in volume_series.h. */
 int kept_find(struct period *period, const void *key, size_t key_len, uint64_t before, bool reads,
               change_visitor visit, void *context);
 

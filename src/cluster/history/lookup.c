@@ -26,8 +26,9 @@ struct source {
     struct volume_series *series;
     struct version_store *store;
     struct period *engine; /* The present period, for the versions that the engine keeps */
-    uint64_t place;        /* Where version_store_find goes on */
-    /* The lifetime of this source's next version. Revision 0: it has no more. */
+    uint64_t place;        /* The position in `store` at which the search for the key continues. */
+    /* The revision that wrote this source's next version, and the revision until which that version
+     * was current. `revision` is 0 if the source has no more versions. */
     uint64_t revision, until;
     int worth; /* How complete that version is. 0: no value; 1: a value; 2: also its authorship */
 };

@@ -56,7 +56,9 @@
 /* Parameters for taking back files that have returned. */
 struct terms {
     uint8_t command_type;
-    uint64_t mark_min; /* All erasures after this serial are known */
+    /* The lowest serial that a returned file's mark may have. All later erasures are still known,
+     * and can be repeated on the file. */
+    uint64_t mark_min;
 };
 
 /* A folder of volumes. */
@@ -110,7 +112,7 @@ static int durably_remove(const char *folder, uint64_t number, const char *suffi
                : -errno;
 }
 
-/* ---- Marks ---- */
+/* ---- Writing and reading the marks of missing files ---- */
 
 bool missing_file_is_marked(const char *folder, uint64_t number)
 {
@@ -244,7 +246,7 @@ int missing_files_abandon(const char *directory)
     return error;
 }
 
-/* ---- Volumes ---- */
+/* ---- Handling missing and returned volumes in one folder ---- */
 
 static int list_volumes(struct volume_folder *site)
 {
@@ -344,8 +346,8 @@ static int returned_split(struct volume_folder *site)
     return list_volumes(site);
 }
 
-/* Counts the oldest volumes that an interrupted volume_series_remove_oldest has left.
- * volume_series_open deletes them. */
+/* Counts the oldest volumes that remain only because their deletion (volume_series_remove_oldest)
+ * was interrupted. They are deleted when the folder's volumes are next opened. */
 static int leftovers_count(const struct volume_folder *site, size_t *ret_n)
 {
     *ret_n = 0;
@@ -446,7 +448,7 @@ static int reconcile_folder(struct volume_folder *site, struct terms terms)
     return error;
 }
 
-/* ---- Periods ---- */
+/* ---- Handling all folders of each period ---- */
 
 /* Runs reconcile_folder for the journal and each version store of one period. */
 static int reconcile_parts(const char *directory, const char *period, struct terms terms)

@@ -27,7 +27,8 @@
 /* The names of marks, as a pattern for base/named_files.h. */
 #define MISSING_NAMES "[0-9]{16}(\\.era)?\\.away(\\.new)?"
 
-/* Marks the volumes that the inventory's row lists but that are missing. */
+/* Writes a mark for each missing volume that `row` names. `row` is an item of the list of files
+ * that must exist (inventory.h). */
 int missing_files_mark(const char *directory, const struct inventory_row *row);
 /* Takes back or deletes missing files that have reappeared, marks gaps, and moves the volumes
  * before a gap into closed periods. Call it before opening the history. Erasures with serials up to

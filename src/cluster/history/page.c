@@ -55,7 +55,7 @@ static int key_order(const struct tree_row *row, const void *key, size_t key_len
     return key_compare(row->key, row->key_len, key, key_len);
 }
 
-/* ---- The index of a volume ---- */
+/* ---- Iterating over the index of a volume ---- */
 
 /* A forward-only cursor over a volume's index, on disk or in memory. Its functions return 0,
  * -ENOENT at the end, or another negative errno number. */
@@ -121,7 +121,7 @@ static int volume_walk(struct page *page, struct volume_series *series, size_t i
     return volume_doubt(volume, error);
 }
 
-/* ---- The keys that have changed ---- */
+/* ---- Collecting the keys that have changed since the query's revision ---- */
 
 static void key_free(const struct place *place)
 {
@@ -249,7 +249,7 @@ static int answer_begin(struct page *page)
     return 0;
 }
 
-/* ---- Entries ---- */
+/* ---- Reading the log entries of the collected rows ---- */
 
 struct reading {
     struct place place;
@@ -362,7 +362,7 @@ static int firsts_read(struct page *page, bool deletes)
     return readings_do(page, first_note, true);
 }
 
-/* ---- The versions ---- */
+/* ---- Finding each key's version at the query's revision ---- */
 
 /* Makes a version the `previous` of change `i`, if it was current at the query's revision and is
  * not erased. */

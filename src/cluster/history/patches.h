@@ -35,8 +35,9 @@ void patches_clear(struct patches *patches);
 /* Adds an unreadable range of revisions, in ascending order. If the list is full, its last range
  * grows. */
 void patches_want(struct patches *patches, uint64_t after, uint64_t upto);
-/* Adds the patches in a member's piece (copy_format.h). Returns -EBADMSG if the piece is damaged,
- * and -ENOSPC if the patches are already as large as a volume. */
+/* Adds the patches from one response of another member, encoded as copy_format.h describes. Returns
+ * -EBADMSG if the bytes are damaged, and -ENOSPC if the patches are already as large as a volume.
+ */
 int patches_take(struct patches *patches, struct volume_series *journal, const void *bytes,
                  size_t n);
 /* Sorts the patches once no more will come, and sets PATCHES_READY. */

@@ -15,8 +15,8 @@
 #include <assert.h>
 #include <errno.h>
 
-/* Replaced versions may fill the whole size limit, but the last 1/RESERVE_SHARE is closed to busy
- * prefixes. */
+/* Replaced versions may fill the history's whole size limit, but keys under a frequently written
+ * ("busy") prefix may not use the last 1/RESERVE_SHARE of it. */
 #define RESERVE_SHARE 16
 /* A key prefix is busy if its recently replaced versions add up to more than 1/BUSY_SHARE of the
  * size limit. */
@@ -30,8 +30,9 @@ static int write_incomplete_upto(struct period *period, uint64_t revision)
     return number_file_write(period->journal.options.directory, NUMBER_FILE_INCOMPLETE, revision);
 }
 
-/* Reads the period's stored numbers. A damaged NUMBER_FILE_INCOMPLETE could have named any
- * revision, so the whole period then counts as incomplete. */
+/* Reads the period's small files that hold one number each. NUMBER_FILE_INCOMPLETE has the revision
+ * up to which versions may be lost. If that file is damaged, the whole period counts as incomplete.
+ */
 static int read_number_files(struct period *period)
 {
     const char *directory = period->journal.options.directory;
@@ -174,7 +175,7 @@ uint64_t period_complete_after(const struct period *period)
     return period->incomplete_upto > begin ? period->incomplete_upto : begin;
 }
 
-/* Returns the oldest period from which the history is complete up to the present. */
+/* Returns the oldest period from which on the history lacks no change and no replaced version. */
 static const struct period *oldest_of(const struct period *period)
 {
     const struct period *oldest = period;

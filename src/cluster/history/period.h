@@ -25,11 +25,11 @@
 #include "cluster/history/quiet.h"
 
 #define CLOSED_PERIODS_MAX 8
-/* The history keeps this much on a disk that is short of space, so that it works whenever writes
- * do. */
+/* On a disk that is short of space, the history does not shrink below this size, so that it keeps
+ * working as long as clients can write. */
 #define PERIOD_LEAST_BYTES (4u << 20)
-/* The time limit for one page of a list. Writes and other queries may be waiting for the history's
- * thread. */
+/* The time limit for answering one page of a key listing at an earlier revision. Writes and other
+ * queries may be waiting for the history's thread. */
 #define PERIOD_PAGE_MS 1000
 
 struct period {
@@ -38,21 +38,26 @@ struct period {
     struct quiet quiet, authorship;
     uint64_t delete_summary_bytes; /* The size of the summary of deletes (delete_summary.h) */
     uint64_t incomplete_upto;      /* Versions that were replaced up to this revision may be lost */
-    /* The highest revision and the total count of lost versions, from period_count_lost. The owner
-     * may reset the count. */
+    /* period_count_lost() sets these: the highest revision that replaced a version which is now
+     * lost, and the number of lost versions. The caller may reset the number. */
     uint64_t unsynced_incomplete_upto, n_lost;
     /* Versions that were replaced up to `aged` may be dropped for new ones. `aging` was the last
      * revision at `aging_ms`, and becomes `aged` some minutes later. */
     uint64_t aged, aging, aging_ms;
-    /* The last revision of any period that no member could repair. The owner sets it. */
+    /* The highest revision, in any period, whose entry is damaged here and could not be fetched
+     * from another member. Set by repair.c. */
     uint64_t lost;
-    /* Until this time the version stores are being copied, and must not be compacted. */
+    /* Until this time the version stores must not be compacted, because they are being copied to
+     * another member or a backup. */
     uint64_t copied_until_ms;
     bool is_erasing; /* The volumes are being rewritten to remove erased values (erasing.h) */
-    /* The size kept on a full disk: PERIOD_LEAST_BYTES, unless the owner raises it. */
+    /* The size below which the history does not shrink on a full disk: PERIOD_LEAST_BYTES, unless
+     * upkeep.c raises it. */
     uint64_t least_bytes;
-    uint64_t page_ms; /* PERIOD_PAGE_MS: a page that has taken this long is cut short */
-    size_t page_keys; /* The most keys in a page, once a page was too slow; 0: no limit */
+    /* A page of a key listing that has taken this long is cut short. Normally PERIOD_PAGE_MS. */
+    uint64_t page_ms;
+    /* The most keys in a page of a key listing. Set after a page was too slow; 0: no limit. */
+    size_t page_keys;
 
     /* upkeep.c sets the next two fields, only in the period that receives new entries. */
     struct tiers *tiers;   /* The engine, which may keep replaced versions; or NULL */
@@ -60,7 +65,8 @@ struct period {
 
     /* The next fields relate the period to the others (period_list.h). */
     struct period *older; /* The next older period, or NULL */
-    /* If not 0, a restore has skipped the revisions from the period's end up to this one. */
+    /* If not 0, a restore from a backup has skipped the revisions from the period's end up to this
+     * one. */
     uint64_t resumes;
     uint64_t other_bytes; /* The part of the size limit that other periods take */
 };
@@ -143,7 +149,8 @@ int period_versions(struct period *period, const void *key, size_t key_len, uint
 /* Returns the revision before which the key's versions are erased, though the files may still have
  * them (lookup.c). */
 uint64_t period_erased_before(struct period *period, const void *key, size_t key_len);
-/* Returns the revision of the last erasure. No version that was current after it is erased. */
+/* Returns the revision of the last erasure, a command that removes old values from the history. No
+ * version that was current after that revision is erased. */
 static inline uint64_t period_erased(const struct period *period)
 {
     const struct erasures *erasures = period->journal.options.erasures;
@@ -152,8 +159,9 @@ static inline uint64_t period_erased(const struct period *period)
 /* Whether a version that was found in any period is erased (lookup.c). */
 bool period_is_erased(struct period *period, const struct stored_change *version);
 
-/* Saves what is still needed of a journal volume once the journal begins after the revision `begin`
- * (retire.c). Returns -EBADMSG if a volume is damaged. */
+/* Prepares to delete a journal volume: copies its versions that are still needed into the version
+ * stores (retire.c). `begin` is the revision after which the journal will then begin. Returns
+ * -EBADMSG if a volume is damaged. */
 int period_retire(struct period *period, size_t volume, uint64_t begin, uint64_t oldest_ms);
 
 #endif

@@ -78,8 +78,8 @@ static int closed_period_open(struct period *period, uint64_t number)
     options.free_bytes_min = options.log_free_bytes_min = 0;
     int error = period_open(&closed->period, &options);
     if (error == 0 && closed->period.journal.writer.rows.n > 0) {
-        error =
-            volume_series_finish(&closed->period.journal); /* A trim counts only finished volumes */
+        /* Finish the newest volume, so that trimming can delete it like the others. */
+        error = volume_series_finish(&closed->period.journal);
     }
     struct period **link = &period->older;
     while (*link != NULL && period_reach(*link) > period_reach(&closed->period)) {
@@ -143,8 +143,9 @@ static int all_open(struct period *period, const struct volume_series_options *o
 
 int period_list_open(struct period *period, const struct volume_series_options *options)
 {
-    /* Erasures older than the pending list cannot be repeated. At a start the list is still empty,
-     * and its serial is 0. */
+    /* If a missing file has been put back, the erasures (commands that remove old values) that it
+     * has missed must be repeated. That is impossible for erasures older than the list of pending
+     * ones. When the node starts, that list is still empty, and its serial number is 0. */
     const struct erasures *waiting = options->erasures;
     const uint64_t forgotten = waiting == NULL          ? UINT64_MAX
                                : waiting->first != NULL ? waiting->first->serial - 1
@@ -206,9 +207,10 @@ int period_list_skip(struct period *period, const struct history_place *place)
     if (error == 0 && (period->journal.n_volumes > 0 || period_kept_bytes(period) > 0)) {
         period_list_close(period);
         *period = (struct period){.journal.folder = -1};
-        /* A missing file may have been put back since the start. Check it now, before the move
-         * separates it from the marker that records its absence (missing_files.h). UINT64_MAX says
-         * that no erasure can be repeated for it, because no erasing_open follows. */
+        /* A missing file may have been put back since the node started. Check it now, before moving
+         * the volumes separates it from the marker that records its absence (missing_files.h).
+         * UINT64_MAX says that erasures of old values which the file has missed cannot be repeated,
+         * because the progress of erasing is not read from disk again here. */
         if ((error = missing_files_reconcile(options.directory, options.command_type,
                                              UINT64_MAX)) == 0) {
             error = all_open(period, &options, true, UINT64_MAX);

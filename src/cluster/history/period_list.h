@@ -22,7 +22,8 @@ int period_list_restart(struct period *period, const struct history_place *place
 /* Closes the present period, and begins a new one at `place`, after a gap. Beyond
  * CLOSED_PERIODS_MAX, the smallest closed period is deleted. */
 int period_list_skip(struct period *period, const struct history_place *place);
-/* Opens a closed period whose folder was published while the others were open. */
+/* Opens the closed period `number` and adds it to the list. For a period whose folder appeared
+ * after period_list_open(), such as a copy from another member. */
 int period_list_adopt(struct period *period, uint64_t number);
 uint64_t period_list_bytes(const struct period *period);
 int period_list_trim(struct period *period, uint64_t now_ms, uint64_t report_limit,

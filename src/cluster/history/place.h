@@ -1,4 +1,5 @@
-/* A place in the log, and what the history must know of the state there. */
+/* A position in the Raft log, with the store's revision and the cluster's ids at that position. The
+ * history of key changes uses it to record where it begins or ends. */
 #ifndef TIERKV_CLUSTER_HISTORY_PLACE_H
 #define TIERKV_CLUSTER_HISTORY_PLACE_H
 

@@ -22,9 +22,10 @@
 
 #include <assert.h>
 
-/* The stores may reach this many times their limit until a move frees room. */
+/* The two stores together may reach this many times their size limit before a compaction frees
+ * room. */
 #define EXCESS_MAX 3
-/* A move is worthwhile only if it frees 1/WORTH of the limit. */
+/* A compaction copies versions only if that frees at least 1/WORTH of the size limit. */
 #define WORTH 8
 
 #define RANK_BUSIEST (QUIET_RANKS - 2)
@@ -109,7 +110,8 @@ int quiet_open(struct quiet *quiet, const struct volume_series *journal, enum qu
                                                  version_store_follows(quiet->kept, quiet->next))) {
         stores_swap(quiet);
     }
-    /* A move that was cut short goes on. It repeats a part of a volume, which does no harm. */
+    /* If the second store has data, a compaction was interrupted while moving versions, so continue
+     * it. Some versions are then copied twice, which does no harm. */
     quiet->phase = version_store_bytes(quiet->next) > 0 ? QUIET_MOVES : QUIET_RESTS;
     for (unsigned rank = 0; rank < RANK_OUTDATED; rank++) {
         quiet->quotas[rank] = UINT64_MAX;
@@ -142,7 +144,7 @@ int quiet_expire(struct quiet *quiet, uint64_t ended_ms)
     return error;
 }
 
-/* ---- Ranks ---- */
+/* ---- Ranking versions by how often their keys are written ---- */
 
 /* Estimates the writes of a key within the history's age limit, assuming that they are spread
  * evenly over its life. */

@@ -36,8 +36,9 @@ typedef bool (*quiet_find)(void *context, const void *key, size_t key_len,
 
 struct quiet_tally {
     uint64_t bytes[QUIET_RANKS], all_bytes;
-    /* By rank: bytes of keys that are being written often now, but were spared a worse rank for it
-     * (rank_of in quiet.c). */
+    /* Keys that are being written often right now normally get a penalty on their rank, but a small
+     * share of each rank is exempt. These are the exempt bytes of each rank (rank_of in quiet.c).
+     */
     uint64_t spared[QUIET_RANKS];
 };
 
@@ -49,17 +50,23 @@ struct quiet {
     /* The owner may set `find` and `context` after quiet_open. Without them, no rank changes. */
     quiet_find find;
     void *context;
-    /* The two stores. New versions go to `kept`. During a move, `next` has the older ones. A
-     * version's stamp is the time at which it was replaced. */
+    /* The two stores. New versions go to `kept`. While a compaction moves versions, `next` has the
+     * older ones, which are already moved. Each version is stored with the time at which it was
+     * replaced. */
     struct version_store stores[QUIET_STORES], *kept, *next;
     struct prefixes prefixes;
-    struct quiet_tally tally; /* Bytes by rank: the last count, plus all changes since */
+    /* The stored bytes of each rank, as the last compaction counted them, plus all changes since.
+     */
+    struct quiet_tally tally;
 
     enum { QUIET_RESTS, QUIET_COUNTS, QUIET_MOVES } phase;
-    uint64_t place; /* How far the pass has come in `kept` */
+    /* The position in the store `kept` that the compaction's current pass has reached. */
+    uint64_t place;
     struct quiet_tally seen;
-    uint64_t quotas[QUIET_RANKS]; /* The bytes that a move keeps of each rank */
-    uint64_t volume_ms;           /* The first stamp in the newest volume of `next` */
+    /* For each rank, how many bytes of versions the compaction keeps. */
+    uint64_t quotas[QUIET_RANKS];
+    /* When the first version in the newest volume of the store `next` was replaced. */
+    uint64_t volume_ms;
     uint64_t begun_ms, begun_revision, rests_until_ms;
 };
 

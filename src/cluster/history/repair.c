@@ -156,8 +156,8 @@ int history_repair_open(struct history_repair *repair, struct period *present,
     return 0;
 }
 
-/* Reports that a folder's newest volume was cut at damage, or that the folder has lost volumes.
- * `at` is that newest volume. */
+/* Reports that a folder's newest volume was truncated at a damaged entry, or that the folder has
+ * lost volumes. `at` is that newest volume. */
 static int folder_survey(struct history_repair *repair, const struct period *present,
                          const struct period_volume *at)
 {

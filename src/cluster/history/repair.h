@@ -22,15 +22,21 @@
 /* The known damage. Initialize it with zeros. */
 struct history_repair {
     uint64_t damages_total;
-    uint64_t n_volumes;     /* Volumes that are VOLUME_DAMAGED or VOLUME_LOST */
-    uint64_t n_losses;      /* Losses that wait for a copy of the history */
-    uint64_t loss_revision; /* The losses expire once the history begins after this revision */
+    uint64_t n_volumes; /* Volumes that are VOLUME_DAMAGED or VOLUME_LOST */
+    /* The number of data losses that only a new copy of another member's history can repair. */
+    uint64_t n_losses;
+    /* The losses in n_losses no longer matter once the history has dropped all changes up to this
+     * revision. */
+    uint64_t loss_revision;
     bool wants_copy;
-    bool has_cut; /* The last entries were damaged or missing at the start. The log may have them */
+    /* The journal's last entries were damaged or missing when its files were opened. The Raft log
+     * may still have them. */
+    bool has_cut;
     bool has_doubt;
     /* The next retry for lost entries, and its backoff; 0: none are lost. */
     uint64_t retry_at_ms, pause_ms;
-    struct read_failures delete_summary_failures; /* Failed reads of any summary of deletes */
+    /* Tracks failed reads of the files that list deleted keys (delete_summary.h). */
+    struct read_failures delete_summary_failures;
 };
 
 /* Opens the history by period_list_open, and logs and counts missing files. The options must have
@@ -40,7 +46,7 @@ int history_repair_open(struct history_repair *repair, struct period *present,
 /* Logs and counts new damage and repairs. Call it after any work that may have met or repaired
  * damage, and at retry_at_ms. */
 int history_repair_survey(struct history_repair *repair, struct period *present, uint64_t now_ms);
-/* Counts a loss that was logged already. */
+/* Counts a loss of history data in n_losses, without a log message: the caller reports it. */
 void history_repair_count_loss(struct history_repair *repair, const struct period *present);
 /* Verifies that the file `name` (number_file.h) holds `number`. If not, reports damage and writes
  * the file again. */

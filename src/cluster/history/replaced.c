@@ -44,7 +44,7 @@ struct replaced_chunk {
     unsigned char versions[];
 };
 
-/* ---- Lists ---- */
+/* ---- Building and traversing lists of replaced versions ---- */
 
 static size_t size_of(size_t key_len)
 {
@@ -200,7 +200,7 @@ void replaced_clear(struct replaced_list *list)
     *list = (struct replaced_list){0};
 }
 
-/* ---- Saving ---- */
+/* ---- Writing the listed versions to the history's files ---- */
 
 struct stored_change replaced_change(const struct tiers_kept *version,
                                      const struct tiers_record *record)

@@ -14,9 +14,11 @@
 #include "cluster/history/period.h"
 #include "tiers/kept.h"
 
-/* A list's size limit, including its unflushed records. Further versions are lost. */
+/* A list's size limit, which includes the referenced records that the storage engine has not
+ * flushed yet. Versions beyond the limit are lost. */
 #define REPLACED_BYTES_MAX (32u << 20)
-/* A list below this size still has room for the keys of the largest delete. */
+/* A list below this size still has room for the versions of all keys that the largest possible
+ * delete command removes. */
 #define REPLACED_BYTES_MANY (16u << 20)
 
 /* Versions, ordered by the log index of the replacing entry. Initialize it with zeros. It has no
@@ -27,7 +29,7 @@ struct replaced_list {
     size_t held_bytes; /* The size of the flushed records that the list references */
     struct {
         uint64_t n, revision_min, until_max;
-    } lost; /* The versions that had no room */
+    } lost; /* Describes the versions that were dropped because the list had no room. */
 };
 
 /* Adds a version, or makes the engine keep it. Call it from the tiers_replaced callback, with that

@@ -55,7 +55,7 @@ struct retiring {
     size_t n_named, named_capacity;
 };
 
-/* ---- Entries ---- */
+/* ---- Step 1: scanning the entries for deletes, authors and notes ---- */
 
 static bool has_names(struct command_entry_view entry)
 {
@@ -130,7 +130,7 @@ static bool may_be_named(const struct retiring *retiring, const struct tree_row 
                                             sizeof(*retiring->named), positions_compare) != NULL;
 }
 
-/* ---- Successors ---- */
+/* ---- Step 2: finding the later changes of each key ---- */
 
 static int tree_open(struct volume_series *journal, size_t i, const struct tree_row *from,
                      struct tree_cursor *cursor)
@@ -252,7 +252,7 @@ static int find_successors_in_writer(struct retiring *retiring)
     return 0;
 }
 
-/* ---- Keeping ---- */
+/* ---- Steps 3 and 4: choosing and saving versions ---- */
 
 /* Returns the length of the row's key up to and including its last slash. */
 static size_t folder_len(const struct rows *rows, size_t i)

@@ -35,7 +35,7 @@ struct walk {
     size_t changes_capacity, revisions_capacity;
 };
 
-/* ---- Rows ---- */
+/* ---- Collecting the index rows of the requested keys ---- */
 
 static bool is_asked(const struct history_revisions *back, const struct tree_row *row)
 {
@@ -81,7 +81,7 @@ static int finished_collect(struct walk *walk, size_t i, struct row_list *found)
     return error;
 }
 
-/* ---- Revisions ---- */
+/* ---- Adding revisions and their changes to the answer ---- */
 
 /* Reads a row's change, and adds it to `revision` unless it is erased. */
 static int change_add(struct walk *walk, const struct volume *volume, const struct tree_row *row,
@@ -161,7 +161,7 @@ static int rows_take(struct walk *walk, const struct volume *volume, const struc
     return error;
 }
 
-/* ---- Volumes ---- */
+/* ---- Going through the volumes, newest first ---- */
 
 /* Adds the revisions of volume `i`. The search of its index counts as work only afterwards, so that
  * every query makes progress. */

@@ -39,7 +39,7 @@ struct entry {
     unsigned char *copy;
 };
 
-/* ---- An entry ---- */
+/* ---- Zeroing the erased values in one entry ---- */
 
 /* Returns 1 if this put has made the row's version, 0 if not, or a negative errno number. Only a
  * key's last put in a command counts, and only if no delete follows. */
@@ -164,7 +164,7 @@ int rewrite_entry(struct period *present, struct entry_reader *reader, const str
     return error;
 }
 
-/* ---- The draft ---- */
+/* ---- Writing the draft file that will replace the volume ---- */
 
 /* Creates the draft file, and goes back to the volume's first entry. */
 static int draft_begin(struct rewrite *rewrite, const struct period *present,
@@ -223,7 +223,7 @@ void rewrite_close(struct rewrite *rewrite)
     *rewrite = (struct rewrite){0};
 }
 
-/* ---- A volume ---- */
+/* ---- Going through the entries of a volume ---- */
 
 struct step {
     struct rewrite *rewrite;

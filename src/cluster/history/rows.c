@@ -56,7 +56,7 @@ int rows_add(struct rows *rows, const struct tree_row *row)
     return 0;
 }
 
-/* ---- Finding ---- */
+/* ---- Finding rows by key or revision ---- */
 
 void rows_get(const struct rows *rows, size_t i, struct tree_row *ret_row)
 {
@@ -120,7 +120,7 @@ size_t rows_find(const struct rows *rows, const void *key, size_t key_len, size_
     return SIZE_MAX;
 }
 
-/* ---- Sorting ---- */
+/* ---- Sorting rows by key ---- */
 
 /* A radix sort, by PART_BYTES of the keys at a time. It is stable, so that the changes of one key
  * need no comparison. */

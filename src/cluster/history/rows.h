@@ -22,8 +22,10 @@ struct rows {
     size_t n, capacity, hashes_capacity;
     unsigned char *keys;
     size_t keys_used, keys_capacity;
-    size_t common;   /* The length of the prefix that all keys share */
-    uint32_t *order; /* The cache of rows_sorted: n_sorted numbers, for the first n_seen rows */
+    size_t common; /* The length of the prefix that all keys share */
+    /* The cached result of rows_sorted(): n_sorted row numbers in key order. It covers the first
+     * n_seen rows. */
+    uint32_t *order;
     size_t n_sorted, n_seen;
 };
 

@@ -59,7 +59,7 @@ static uint64_t turn(struct history *history)
     return JOB_NOW;
 }
 
-/* Asks the log's owner for the next entries. */
+/* Asks the thread that owns the Raft log for the next entries to add to the history. */
 static void ask(struct history *history)
 {
     uint64_t index = history->period.journal.writer.place.index;

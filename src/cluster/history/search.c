@@ -30,7 +30,7 @@ static int row_visit(struct volume_series *series, struct volume *volume,
     return visit(context, &change);
 }
 
-/* ---- One key ---- */
+/* ---- Searching for the versions of one key ---- */
 
 struct lookup {
     const void *key;
@@ -144,8 +144,9 @@ uint64_t volume_series_revision_before(struct volume_series *series, const void 
 
 /* A range is wide if it has more rows than this in a volume. */
 #define NARROW_ROWS_MAX 4096
-/* A wide range returns to the tree once it has read too many entries without its keys:
- * PASSED_BYTES_MAX, plus PASSED_BYTES_PER_CHANGE for each change found. */
+/* The search of a wide key range reads the entries sequentially. It switches back to the tree once
+ * it has read too many bytes of entries that have no key in the range: PASSED_BYTES_MAX, plus
+ * PASSED_BYTES_PER_CHANGE for each change found. */
 #define PASSED_BYTES_MAX        (1u << 20)
 #define PASSED_BYTES_PER_CHANGE (8u << 10)
 

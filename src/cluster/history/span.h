@@ -1,4 +1,5 @@
-/* A range of keys, as the history takes it. */
+/* The type for a range of keys in calls to the history, which stores the past changes of all keys.
+ */
 #ifndef TIERKV_CLUSTER_HISTORY_SPAN_H
 #define TIERKV_CLUSTER_HISTORY_SPAN_H
 

@@ -38,8 +38,8 @@ static uint64_t lasting_bytes(const struct period *period)
     return period->other_bytes + period_kept_bytes(period) + (replaced < usual ? replaced : usual);
 }
 
-/* Does a step of compacting the stores of quiet keys and of authorship, unless they are being
- * copied. */
+/* Does one step of compacting the version stores for quiet keys and for authorship (who wrote a
+ * version, and when). Does nothing while they are being copied to another member or a backup. */
 static int compact_stores(struct period *period, uint64_t now_ms, bool hurries)
 {
     if (clock_now_ms() < period->copied_until_ms) {

@@ -35,7 +35,8 @@
 #include <sys/stat.h>
 
 #define RETRY_MS 10000
-/* Flushes wait this long for a history that fails. So a short outage loses nothing. */
+/* After a failure of the history's files, the storage engine's flushes keep waiting for the history
+ * this long. So a short outage leaves no gap in the history. */
 #define PATIENCE_MS 10000
 /* The space that the history leaves free if its disk does not hold the log, so that clients' writes
  * need no space there. The cold tier leaves more than this free, so it never stops the history. */
@@ -93,8 +94,9 @@ void history_files_close(struct history *history)
     history->intake.offer = (struct log_offer){0};
 }
 
-/* Publishes the first unsynced entry. Wakes the log's owner once there is none, because a flush may
- * be waiting. */
+/* Tells other threads the index of the first entry whose outcome is not durable yet. Once there is
+ * none, wakes the thread that owns the Raft log, because a flush of the storage engine may be
+ * waiting. */
 static void publish_unsynced(struct history *history)
 {
     if (atomic_exchange(&history->sync.published_index, history->sync.unsynced_index) != 0 &&
@@ -126,7 +128,8 @@ static int damage_survey(struct history *history)
     const uint64_t n_losses = repair->n_losses;
     const int error = history_repair_survey(repair, &history->period, clock_now_ms());
     if (repair->n_losses > n_losses) {
-        /* Restart running exports: the loss may have renumbered stored versions. */
+        /* Make members that are copying this history start over: the loss of data may have
+         * renumbered the stored versions. */
         history->copy.export_id++;
         history->upkeep.logged_incomplete_upto = history->period.incomplete_upto;
     }
@@ -223,7 +226,8 @@ void history_step_end(struct history *history, int error)
     outcome_queue_put_back(&history->intake.outcomes, &history->sync.outcomes);
     thread_unlock(&history->thread);
     history->sync.unsynced_index = 0;
-    /* On a full shared disk, flushes must not wait: only a flush frees the room of deleted keys. */
+    /* The storage engine's flushes stop waiting for the history if the failure lasts, or if both
+     * share a full disk: only a flush frees the room of deleted keys. */
     atomic_store(&history->failure.releases_flushes,
                  lasts || (error == -ENOSPC && history->upkeep.shares_disk));
     atomic_store(&history->status.failing, true);
@@ -249,9 +253,9 @@ int history_wanted_store(struct history *history, uint64_t revision)
     return 0;
 }
 
-/* The time by which versions age. A wall clock may be far ahead, so the cluster's time limits it.
- * The state learns that time from the log, and after a crash perhaps only later. Until then the
- * newest change stands in for it. */
+/* Returns the current time for applying the history's age limit. This node's wall clock may be far
+ * ahead, so it is capped by the cluster's replicated time. After a crash that time may be unknown
+ * for a while. The cap is then derived from the time of the newest stored change. */
 static uint64_t aging_ms(const struct history *history)
 {
     const uint64_t wall_ms = clock_wall_ms(),
@@ -315,9 +319,9 @@ static void log_losses(struct history *history)
     }
 }
 
-/* With `stops`, records up to which revision the engine still holds replaced versions for the
- * history. If they are gone at the next opening, records their loss: a state from another node
- * lacks them. */
+/* The storage engine may hold replaced versions that the history has yet to store. With `stops`, at
+ * shutdown, records up to which revision it does. When the history's files are next opened, records
+ * those versions as lost if they are gone, as after the state was replaced by another node's. */
 int history_kept_record(struct history *history, bool stops)
 {
     const char *directory = history->options.directory;
@@ -453,7 +457,8 @@ static int stored_state_load(struct history *history, const struct volume_series
 static int intake_prepare(struct history *history)
 {
     const struct history_options *options = &history->options;
-    damage_site_clear(); /* The opening has dealt with any damage that it found */
+    /* Any damage found while opening the history's files was handled already. */
+    damage_site_clear();
     int error = log_reader_open(options->log_directory, &history->intake.log_reader);
     if (error != 0) {
         return error;

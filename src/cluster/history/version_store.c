@@ -43,7 +43,7 @@
     (14 * VARINT_BYTES_MAX + COMMAND_NOTE_BYTES_MAX + COMMAND_AUTHOR_BYTES_MAX +                   \
      COMMAND_ADDRESS_BYTES + COMMAND_USER_BYTES_MAX)
 
-/* ---- The folder ---- */
+/* ---- Opening and closing the store's folder ---- */
 
 static int open_series(struct version_store *store)
 {
@@ -99,7 +99,7 @@ bool version_store_follows(const struct version_store *store, const struct versi
     return store->series.writer.place.revision > other->series.writer.place.revision;
 }
 
-/* ---- Adding ---- */
+/* ---- Adding versions ---- */
 
 static void text_put(struct bytes_writer *out, const void *text, size_t n)
 {
@@ -258,7 +258,7 @@ int version_store_sync(struct version_store *store, bool finish)
     return 0;
 }
 
-/* ---- Removing ---- */
+/* ---- Deleting old volumes ---- */
 
 static int oldest_remove(struct version_store *store)
 {
@@ -309,7 +309,7 @@ uint64_t version_store_bytes(const struct version_store *store)
     return entry_bytes(store) + (has_files ? volume_series_bytes(&store->series) : 0);
 }
 
-/* ---- Finding ---- */
+/* ---- Finding and decoding versions ---- */
 
 /* Decodes a string after its length, and returns NULL if it is empty. Fails the reader if it is
  * longer than `most`. */

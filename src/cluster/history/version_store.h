@@ -41,9 +41,11 @@ struct version_store {
     struct command_compressor *compressor;
     unsigned char *entry; /* The buffered versions, which the series does not have yet */
     size_t capacity;
-    size_t random_bytes;   /* The size of the buffered values that will not compress */
-    size_t unprobed_bytes; /* The size of the values added since the last entropy test */
-    bool is_random;        /* The result of the last entropy test */
+    size_t random_bytes; /* The size of the buffered values that will not compress */
+    /* The size of the values added since a value was last tested for looking random, and so
+     * incompressible. */
+    size_t unprobed_bytes;
+    bool is_random; /* The last value that was tested looked random, and so incompressible. */
     /* Fills `entry`. Its `next` is NULL if nothing is buffered. */
     struct command_entry_writer writer;
 };
@@ -56,8 +58,8 @@ void version_store_close(struct version_store *store);
 /* Adds a version, unless it is erased. The versions of a key must be added oldest first. */
 int version_store_add(struct version_store *store, const struct stored_change *version,
                       uint64_t stamp, unsigned rank);
-/* Whether an erasure at `revision` covers a version. `metadata` is the put with the version's
- * metadata. */
+/* Whether a request to erase the key's old values, made at `revision`, covers a version. `metadata`
+ * is the first of the version's two puts. */
 bool version_store_is_erased(const struct command_op *metadata, uint64_t revision);
 /* Appends the buffered versions to the series, so that searches find them. */
 int version_store_flush(struct version_store *store);

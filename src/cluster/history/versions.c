@@ -8,7 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* An answer without values ends after this many bytes of values, because they are read anyway. */
+/* If the query asks for no values, the answer still ends once its versions have this many bytes of
+ * values, because the values are read from disk anyway. */
 #define SKIPPED_BYTES_MAX (64u << 20)
 
 /* Appends a version to the answer. Returns 1 if the answer is full. */
@@ -63,13 +64,15 @@ int history_versions_find(struct period *period, struct history_query *query)
     const int error = period_versions(period, query->key, query->key_len, query->before,
                                       query->gaps, version_add, query);
     if (volume_is_damage(error) && query->versions.n > 0) {
-        /* Return the versions before the damage; only the next page fails. */
+        /* Return the versions that were found before the damage. Only a follow-up query for the
+         * older versions fails. */
         query->versions.more = true;
     } else if (error < 0) {
         return error;
     }
     if (error == PERIOD_LOST && query->versions.n == 0 && query->versions.oldest <= query->before) {
-        /* Report the revision as too old, or the key would count as absent. */
+        /* The wanted version's value is lost. Report the revision as older than the history, or the
+         * caller would conclude that the key did not exist then. */
         query->versions.oldest = query->before + 1;
         query->versions.oldest_ms = 0;
     }

@@ -34,8 +34,9 @@ struct history_versions {
     bool more;          /* There are older versions, which did not fit */
     uint64_t oldest;    /* The history has all changes from this revision on */
     uint64_t oldest_ms; /* The time of `oldest`; 0: not known */
-    /* Only with history_query.gaps: the revision, time and authorship of a later version, which the
-     * engine may have. Revision 0: there is none. */
+    /* Set only if the query allows gaps in the result: the revision, time and authorship of a
+     * version newer than those listed here. The storage engine may have that version's value. Its
+     * `revision` is 0 if there is no such version. */
     struct history_version later;
     /* Only with history_query.asks_engine: the revision of the key's present version. 0: absent, or
      * not known */

@@ -32,7 +32,7 @@
 /* How many blocks at the end of a damaged volume are searched for its index. */
 #define INDEX_SEARCH_BLOCKS 16
 
-/* ---- The last block ---- */
+/* ---- Reading and writing the trailer, a volume's last block ---- */
 
 /* The number of fields in the last block. fields_of gives their order. */
 enum { FIELDS = 15 };
@@ -171,8 +171,8 @@ static int damaged_describe(int fd, uint64_t number, const struct volume *next,
     if (segment_header.index > next->index) {
         return DAMAGE_FOUND(-EBADMSG);
     }
-    /* The tree and the filter point at the header, which is no valid block. So every search reports
-     * damage. */
+    /* Leave the positions of the index tree and the Bloom filter at 0. They then point at the
+     * file's header, which is no valid index block, so every search reports damage. */
     *ret_volume = (struct volume){.number = number,
                                   .fd = fd,
                                   .index = segment_header.index,
@@ -205,7 +205,7 @@ int volume_open_damaged(int folder, uint64_t number, const struct volume *next,
     return error;
 }
 
-/* ---- Entries ---- */
+/* ---- Reading and verifying entries ---- */
 
 /* Reads bytes of entries: from the file, and from the writer's buffer if they are not written yet.
  */
@@ -370,8 +370,9 @@ static uint64_t revision_before(const struct entry_reader *reader)
     return outcome_next(&outcome, &first) == 0 ? first.revision - 1 : reader->outcome.revision;
 }
 
-/* Tries each multiple of 8 as the start of an entry. In the journal, accepts only an entry with an
- * outcome, because nothing else tells its revision. */
+/* Finds the next valid entry after a damaged one, by trying each offset that is a multiple of 8.
+ * Unless `is_version_store` is set, accepts only an entry with an outcome, because nothing else
+ * tells the entry's revision. */
 int entry_hole_skip(struct entry_reader *reader, const struct volume *volume, bool is_version_store,
                     uint64_t *position, uint64_t *ret_revision)
 {

@@ -33,7 +33,8 @@ struct command_decompressor;
 /* An entry at which reading can begin. */
 struct volume_start {
     uint64_t position; /* The entry's offset; 0: there is no entry */
-    /* No earlier entry has a change after this revision. Exact if the entry has only plain puts. */
+    /* No entry before this one has a change with a revision above `before`. If this entry has only
+     * plain puts, `before` is exactly the revision before it. */
     uint64_t before;
 };
 
@@ -46,7 +47,8 @@ struct volume {
     uint64_t first_ms, last_ms;  /* Times of the first and the last command */
     uint64_t entries_end, bytes; /* The offset at which the entries end, and the file's size */
     bool is_plain; /* The volume is known to have no delete, author or note. Not stored */
-    /* The size of the saved versions that this volume's changes have replaced. Not stored. */
+    /* This volume's changes have replaced older versions of keys, which the history saves in other
+     * files. This is the size of those versions. Kept only in memory. */
     uint64_t replaced_bytes;
     struct tree tree;
     uint64_t filter, filter_blocks;
@@ -55,8 +57,9 @@ struct volume {
     /* Whether the volume is to be rewritten without erased values and damage (erasing.h). */
     enum { VOLUME_CLEAN, VOLUME_QUEUED, VOLUME_REWRITING } rewrite;
 
-    /* One starting point for each equal part of a finished volume's entries. search.c computes them
-     * on demand. Not stored. */
+    /* A finished volume's entries are divided into VOLUME_STARTS parts of equal size. For each
+     * part, `starts` has an entry at which a sequential read can begin. search.c fills it on
+     * demand. Kept only in memory. */
     bool has_starts;
     struct volume_start starts[VOLUME_STARTS];
 
@@ -66,7 +69,8 @@ struct volume {
     /* The entries now being fetched from other members (patches.h) are for this volume. */
     bool is_patched;
     uint64_t lost; /* The last damaged revision that no member could supply; or 0 */
-    /* 1 + the scrubber's offset; 0: the volume is not queued for scrubbing. */
+    /* 1 + the file offset that the background check for damage (scrub.h) has reached; 0 if the
+     * volume is not queued for that check. */
     uint64_t scrub_offset;
     struct damage_site damage_site; /* The check that has found the damage, for the log */
     struct read_failures failures;  /* Failed reads during rewrites */
@@ -100,8 +104,8 @@ static inline int volume_doubt(struct volume *volume, int error)
 /* The name of a volume, from its number as unsigned long long. */
 #define VOLUME_SUFFIX ".history"
 #define VOLUME_NAME   "%016llu" VOLUME_SUFFIX
-/* Names of drafts that will replace a volume: a copy of its end, and a copy without erased values
- * or damage. */
+/* Names of temporary files that will replace a volume. The first holds only the volume's newest
+ * entries. The second is a full copy without erased values or damage. */
 #define VOLUME_DRAFT         "draft" VOLUME_SUFFIX
 #define VOLUME_REWRITE_DRAFT "swept" VOLUME_SUFFIX
 /* The offset of a volume's first entry. */
@@ -140,11 +144,15 @@ struct entry_reader {
     struct outcome_reader outcome; /* Points at the entry's first change; zeros for no outcome */
     bool is_puts; /* The entry has only plain puts or no outcome, so no outcome names its keys */
 
-    /* The caches of entry_change.c. */
+    /* The next fields are caches with which entry_change() finds a key's change in the loaded
+     * entry. */
     struct entry_mark *marks; /* Where each of the entry's first n_marks commands begins */
     size_t n_marks, marks_capacity;
-    uint64_t asked, n_asks; /* The command asked for last, and how often in a row */
-    struct entry_key *keys; /* That command's keys, if it has a hash table */
+    /* The index in the entry of the command that entry_change() last looked at, and how many calls
+     * in a row have done so. */
+    uint64_t asked, n_asks;
+    /* The keys of the command `asked`, if a hash table was built for them. */
+    struct entry_key *keys;
     size_t n_keys, keys_capacity;
     uint32_t *slots; /* The hash table: an index into `keys`, plus 1 */
 

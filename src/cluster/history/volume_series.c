@@ -36,13 +36,15 @@
 
 #define VOLUME_BYTES_MAX (64u << 20)
 #define VOLUME_BYTES_MIN (64u << 10)
-/* A volume is cut only if it exceeds the usual size by this factor. Each cut copies replaced
- * versions, so a small cut gains nothing. */
+/* A volume is cut (replaced by a copy of its newest entries) only if it exceeds the usual size by
+ * this factor. A small cut gains nothing, because the old versions that the remaining entries have
+ * replaced must be saved elsewhere. */
 #define CUT_FACTOR 3
 /* The files of this many of the newest finished volumes stay open. */
 #define OPEN_MAX 64
-/* Bounds on the sequence numbers that one volume of a version store (version_store.h) can use. The
- * second bound includes the jumps that version_store_follow makes. */
+/* Upper bounds on how many sequence numbers one volume of a version store can use for its versions.
+ * The second bound includes the numbers that version_store_follow() skips to make one store the
+ * successor of another. */
 #define VOLUME_PLACES_MAX (UINT64_C(2) * WRITER_ROWS_MAX)
 #define VOLUME_LEAP_MAX   (UINT64_C(4) * UINT32_MAX)
 
@@ -489,7 +491,7 @@ size_t volume_series_surplus(const struct volume_series *series, uint64_t oldest
     return n;
 }
 
-/* ---- Cutting ---- */
+/* ---- Replacing a volume by a shortened or rewritten copy ---- */
 
 /* Finds the revision and position of the first change at or after `position`. Returns false if
  * there is none, or if the volume's index cannot be read. */

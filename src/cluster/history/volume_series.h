@@ -35,7 +35,9 @@ struct volume_series_options {
     bool is_version_store;
     /* Pending requests to erase keys from the history; may be NULL. */
     const struct erasures *erasures;
-    struct inventory *inventory; /* The inventory that lists these files, or NULL */
+    /* The list of files that the history must have (inventory.h), if it includes this series;
+     * otherwise NULL. */
+    struct inventory *inventory;
 };
 
 struct volume_series {
@@ -51,8 +53,11 @@ struct volume_series {
     uint64_t uncertain_upto;
     /* Free space inside other files of the disk, which writes can reuse. The owner sets it. */
     uint64_t reusable_bytes;
-    bool has_lost; /* Damage has cost a volume or a part of one. The owner resets this flag */
-    struct damage_site loss_site; /* With has_lost: the check that has found that damage */
+    /* A volume, or a part of one, was dropped because of damage. The user of the series resets this
+     * flag. */
+    bool has_lost;
+    /* If has_lost is set: the place in the source code that detected the damage, for the log. */
+    struct damage_site loss_site;
 };
 
 /* Returns where the series in `directory` ends, and changes no file. Returns zeros if there is no

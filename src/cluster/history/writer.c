@@ -116,7 +116,7 @@ static int save(struct writer *writer, bool all)
     return 0;
 }
 
-/* ---- Entries ---- */
+/* ---- Indexing and appending entries ---- */
 
 /* Updates the cluster's id if the command sets it. The id tells which cluster a history belongs to.
  */
@@ -352,7 +352,7 @@ int writer_sync(struct writer *writer)
     return error;
 }
 
-/* ---- Volumes ---- */
+/* ---- Beginning, resuming and copying volumes ---- */
 
 static int volume_attach(struct writer *writer, uint64_t number, int flags)
 {
@@ -621,7 +621,7 @@ int writer_copy(struct writer *writer, const struct volume *volume, uint64_t pos
     return error;
 }
 
-/* ---- The index ---- */
+/* ---- Writing the index, which finishes a volume ---- */
 
 struct order {
     const struct rows *rows;

@@ -35,8 +35,11 @@ struct writer {
     size_t used, capacity;
     uint64_t synced; /* The entries up to this log index are durable */
 
-    bool has_cut;                /* writer_read has stopped at damage, not at a torn write */
-    struct damage_site cut_site; /* With has_cut: the check that has found that damage */
+    /* When an existing volume was reopened, its valid entries ended at damage, and not at a write
+     * torn by a crash. */
+    bool has_cut;
+    /* If has_cut is set: the place in the source code that detected the damage, for the log. */
+    struct damage_site cut_site;
 
     struct rows rows;
     struct command_decompressor *decompressor;

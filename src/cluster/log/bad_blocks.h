@@ -17,8 +17,12 @@
 /* How certain it is that the blocks will stay unreadable. */
 enum log_proof {
     LOG_PROOF_NONE,
-    LOG_PROOF_STUCK, /* The blocks count as damage, unless they may hide the end of the log */
-    LOG_PROOF_DEAD   /* The blocks count as damage, even if they may hide the end of the log */
+    /* The reads keep failing. The blocks count as damage, unless they may hold entries beyond the
+     * last known entry of the log. */
+    LOG_PROOF_STUCK,
+    /* The blocks are lost for good. They count as damage even if they may hold entries beyond the
+     * last known entry of the log. */
+    LOG_PROOF_DEAD
 };
 
 /* The list of unreadable blocks. A zeroed struct is an empty list. */

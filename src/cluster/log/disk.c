@@ -61,7 +61,7 @@ struct log_disk {
     uint64_t segment; /* The number of the segment to prepare */
     uint64_t bytes;
     bool preparing;
-    bool has_removed; /* A segment was discarded since the last log_disk_rest */
+    bool has_removed; /* A segment was discarded since log_disk_rest() last deleted spare files. */
 
     struct worker_job purge;
     uint64_t purge_serial;
@@ -437,7 +437,7 @@ void log_disk_rest(struct log_disk *disk)
     }
 }
 
-/* ---- Purges ---- */
+/* ---- Purges: deleting all old segment files ---- */
 
 void log_disk_reuse_from(struct log_disk *disk, uint64_t segment)
 {

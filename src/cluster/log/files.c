@@ -102,7 +102,9 @@ static bool segment_last_index(int folder, uint64_t number, uint64_t *ret_index)
     snprintf(name, sizeof(name), LOG_DISK_SEGMENT_NAME, (unsigned long long)number);
     const int fd = file_open(folder, name, O_RDONLY, 0);
     if (fd < 0 && errno == ENOENT) {
-        return false; /* The file was unused: opening the log removes such files */
+        /* The file has vanished since the folder was listed. It counts as unused, because opening
+         * the log removes unused files. */
+        return false;
     }
     *ret_index = 0;
     if (fd < 0) {

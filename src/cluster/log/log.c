@@ -24,11 +24,11 @@
 /* A write takes no more entries from this size on. */
 #define WRITE_BYTES_MAX (1u << 20)
 /* Under steady load, only one write in this many gets a receipt: a separate record that proves that
- * the write was durable. The next write proves that too, so these receipts only keep the data from
- * options.describe up to date, which a receipt also holds. */
+ * the write was durable. Each following write proves that too. These receipts are written only to
+ * refresh the caller's data that they also hold, such as the Raft configuration. */
 #define RECEIPT_WRITES 16
 
-/* ---- Segments ---- */
+/* ---- Adding and discarding segments ---- */
 
 struct log_segment *log_segment_add(struct log *log, uint64_t number, uint64_t first,
                                     uint64_t bytes)
@@ -134,7 +134,7 @@ void log_trim(struct log *log, uint64_t settled, uint64_t first)
     segments_trim(log);
 }
 
-/* ---- The next segment ---- */
+/* ---- Preparing the next segment file ---- */
 
 /* Returns whether the next segment is prepared and has at least `bytes`. If not, it begins the
  * preparation. After a failed preparation only log_retry tries again. */
@@ -177,7 +177,7 @@ void log_retry(struct log *log)
     }
 }
 
-/* ---- Filling a write ---- */
+/* ---- Encoding entries into the write buffer ---- */
 
 static int write_reserve(struct log_write *write, size_t bytes)
 {
@@ -328,7 +328,8 @@ void log_receipt_give(struct log *log, uint64_t last_term)
     log->options.describe(log->options.context, log->last, &receipt.header);
     receipt.header.index = log->last;
     if (receipt.header.term == last_term) {
-        /* If the terms differ, a pending append replaces the last entry. */
+        /* Record that the last entry is durable only if the terms match. If they differ, a pending
+         * append is about to replace that entry. */
         log_disk_receipt_write(log->disk, block, log_receipt_encode(&receipt, block));
     }
 }

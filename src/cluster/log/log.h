@@ -71,9 +71,12 @@ struct log_options {
     const char *directory;
     uint64_t segment_bytes; /* At least 64 KiB; whole blocks are used */
     int event_fd;           /* Becomes readable when log_reap has work */
-    /* The last entry that the state contains. A log that begins later is damaged. */
+    /* The index of the last entry that was applied to the node's stored data. A log that begins
+     * later counts as damaged. */
     uint64_t applied;
-    bool only_reads; /* The owner wants the loaded entries, and then closes the log */
+    /* The owner only wants to read the entries that log_open loads, and then closes the log without
+     * writing. */
+    bool only_reads;
     /* log_open lists unreadable blocks here. If NULL, a read error never counts as damage. */
     struct log_bad_blocks *bad_blocks;
     void *context;

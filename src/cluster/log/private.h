@@ -69,10 +69,12 @@ struct log_scrub {
     struct worker *worker; /* NULL: no pass is under way */
     const char *directory;
     bool is_reading;        /* The worker is reading, and owns `place` and `is_bad_sector` */
-    struct log_place place; /* The location of the piece to read */
-    bool is_bad_sector;     /* The piece is unreadable, although the disk reads other data */
-    uint64_t index, offset; /* Where the piece begins */
-    uint64_t last;          /* The last entry that this pass checks */
+    struct log_place place; /* The location of the part of the log that the scrubber reads next. */
+    /* The part at `place` is unreadable, although the disk can read other data. */
+    bool is_bad_sector;
+    /* The entry index and the file offset at which the part being checked begins. */
+    uint64_t index, offset;
+    uint64_t last; /* The last entry that this pass checks */
     uint64_t pass_ms, piece_at_ms;
     uint64_t damaged; /* An entry of the newest damaged segment; 0: none */
     struct log_faults faults;
@@ -94,11 +96,13 @@ struct log {
     unsigned filling;
     bool writing;
     uint64_t writes_begun, writes_done;
-    uint64_t writes_seen; /* The value of writes_begun at the last log_retry */
-    uint64_t encoded;     /* The last entry that was encoded into a write buffer */
-    uint64_t segment;     /* The current segment, which the next write may continue */
-    uint64_t position;    /* The offset of the next write in the current segment */
-    uint64_t room;        /* The size of the current segment; 0 if there is none */
+    /* The value of writes_begun at the last periodic call of log_retry(). If it is unchanged at the
+     * next call, the log is idle. */
+    uint64_t writes_seen;
+    uint64_t encoded;  /* The last entry that was encoded into a write buffer */
+    uint64_t segment;  /* The current segment, which the next write may continue */
+    uint64_t position; /* The offset of the next write in the current segment */
+    uint64_t room;     /* The size of the current segment; 0 if there is none */
 
     /* The next segment, which is prepared in advance. */
     uint64_t next;

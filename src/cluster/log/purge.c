@@ -74,8 +74,9 @@ uint64_t log_purge(struct log *log, uint64_t serial)
 void log_reuse_end(struct log *log)
 {
     if (log->purge.serial <= log->purge.done) {
-        /* Move the reuse limit only while no purge runs. A purge deletes all files with a number
-         * below that limit, even files in use. */
+        /* Forbid the reuse of the existing files only while no purge runs. This raises the lowest
+         * file number that may be reused, and a running purge would delete all files below that
+         * number, even files in use. */
         log_disk_reuse_from(log->disk, log->next);
     }
 }

@@ -51,8 +51,9 @@ struct recovery {
     char *error_text;
     size_t error_text_size;
     struct log_segment *segment; /* The segment that is being read */
-    struct log_segment found;    /* Stands for a file that is not in log->segments yet */
-    unsigned char *buffer;       /* The bytes that were read from `segment` */
+    /* A temporary segment struct for the file being examined, which is not in log->segments yet. */
+    struct log_segment found;
+    unsigned char *buffer; /* The bytes that were read from `segment` */
     size_t bytes;
     /* The offsets of the unreadable blocks of `segment`. The buffer has zeros in their place. */
     size_t bad[BAD_BLOCKS_MAX], n_bad;
@@ -477,8 +478,8 @@ static int gap_cross(struct recovery *recovery, size_t *at, uint64_t upto)
         if (upto != UINT64_MAX) {
             return gap_note(recovery, *at, shortfall_cause(recovery, *at));
         }
-        /* In the last segment, an earlier read found a group or the receipt. So their absence now
-         * counts as an I/O error. */
+        /* This is the last segment, and an earlier read found a later group or the receipt. If
+         * neither is found now, the reads are inconsistent, so report an I/O error. */
         return refuse_errno(recovery, -EIO);
     }
     to = has_receipt ? recovery->receipt.end : to;

@@ -56,7 +56,7 @@ struct acceptor {
     char input[4096]; /* The read buffer that all TLS handshakes share */
 };
 
-/* ---- The end of an incoming connection ---- */
+/* ---- Closing or handing over an incoming connection ---- */
 
 static void incoming_closed(uv_handle_t *handle)
 {
@@ -125,7 +125,7 @@ static void incoming_timeout(uv_timer_t *timer)
     incoming_close_with_alert(incoming);
 }
 
-/* ---- Reading ---- */
+/* ---- Reading the preamble or the TLS handshake ---- */
 
 static void greeting_continue(struct incoming *incoming, const void *bytes, size_t n)
 {

@@ -21,7 +21,9 @@
 enum backlog_peer {
     BACKLOG_PEER_UNKNOWN, /* No receipt has come yet. Large messages wait */
     BACKLOG_PEER_SLICES,
-    BACKLOG_PEER_EARLIER, /* No receipt came in time: an older release. Messages are sent whole */
+    /* No receipt came in time, so the peer is assumed to run an older release without slices.
+     * Messages are sent whole. */
+    BACKLOG_PEER_EARLIER,
 };
 
 struct backlog {

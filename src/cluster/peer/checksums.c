@@ -7,8 +7,8 @@
 
 #include <xxhash.h>
 
-/* The multiplier for hashing. Flipping any one bit of the other factor changes the upper 16 bits of
- * the product. */
+/* The multiplier of a multiplicative hash. It is chosen so that flipping any one bit of the hashed
+ * number changes the upper 16 bits of the product. */
 #define MIXER UINT64_C(0x9e3779b97f4a7c15)
 
 static uint64_t size_of(const unsigned char *prefix)

@@ -50,7 +50,9 @@ struct message_decoder {
     struct raft_message message; /* Set once the head is decoded; its type is 0 before that */
     unsigned char *room;         /* Where the next bytes belong */
     size_t room_bytes;
-    bool is_sealed; /* Checksums are required. Set by the caller, or by the first checksum */
+    /* Messages without checksums are rejected. The caller may set this flag; the decoder sets it
+     * when the first message with a checksum arrives. */
+    bool is_sealed;
     uint64_t payloads_seal;
 };
 

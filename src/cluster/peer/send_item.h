@@ -11,7 +11,9 @@ struct sender;
 
 struct sending {
     uv_write_t write;
-    struct sender *sender; /* The sender whose write queue holds this item, or NULL */
+    /* The state of the outgoing connection (sender.c) whose write queue holds this item, or NULL.
+     */
+    struct sender *sender;
     struct sending *next;
     wire_done done; /* Called when the payloads are no longer needed; may be NULL */
     void *owner;

@@ -78,7 +78,7 @@ struct sender {
     size_t pieces_bytes;         /* Encrypted bytes whose writes have not completed yet */
 };
 
-/* ---- The queue ---- */
+/* ---- The queue of items to write ---- */
 
 static void push(struct sender *sender, struct sending *sending)
 {
@@ -101,7 +101,7 @@ static void release_first(struct sender *sender)
     sending_end(sending);
 }
 
-/* ---- The connection ---- */
+/* ---- Connecting, writing, and reading receipts ---- */
 
 static void disconnect(struct sender *sender)
 {
@@ -274,7 +274,7 @@ static void pieces_write(struct sender *sender)
 static void on_piece_written(uv_write_t *write, int status)
 {
     struct piece *piece = write->data;
-    /* The sender of a closed stream may be gone. */
+    /* If the stream is closing, its struct sender may have been freed already. */
     struct sender *sender =
         uv_is_closing((uv_handle_t *)write->handle) ? NULL : write->handle->data;
     const bool ends_message = piece->ends_message;
@@ -457,7 +457,7 @@ static void attempt(struct sender *sender)
     }
 }
 
-/* ---- Senders ---- */
+/* ---- Creating, finding and closing the sender of each peer ---- */
 
 /* Creates the sender for a peer, and adds it to the list. Returns NULL if out of memory. */
 static struct sender *sender_new(struct senders *senders, raft_id peer, const char *address)

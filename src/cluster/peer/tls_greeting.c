@@ -42,7 +42,7 @@ static enum greeting_result refuse_with_tls_error(struct greeting *greeting)
     return refuse(greeting, "%s", channel_failure(greeting->channel));
 }
 
-/* ---- The other side's certificate ---- */
+/* ---- Checking the peer's certificate ---- */
 
 /* Returns whether a certificate with these names belongs to the node `raft_id`. The stored users
  * and roles are ignored: they may be outdated on a lagging node, and no role may let one node act
@@ -110,7 +110,7 @@ static enum greeting_result handshake_end(struct greeting *greeting)
     return send_verdict(greeting, 0, NULL, 0);
 }
 
-/* ---- The other side's verdict ---- */
+/* ---- Reading whether the peer accepts our certificate ---- */
 
 /* Reads the peer's verdict on our certificate. The accepting side also reads the preamble that
  * follows it. */

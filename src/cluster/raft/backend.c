@@ -248,7 +248,7 @@ int backend_read(struct backend *backend, raft_index index, size_t bytes_max, un
     return 0;
 }
 
-/* ---- Functions for the start, before Raft takes the entries with io_load ---- */
+/* ---- Functions for the node's startup, before Raft takes the stored entries with io_load ---- */
 
 bool backend_is_new(const struct backend *backend)
 {
@@ -295,7 +295,8 @@ static int configuration_entry_store(struct backend *backend, const struct raft_
                                .type = RAFT_CHANGE,
                                .payload = entry->buf.base,
                                .bytes = entry->buf.len};
-    /* Forget the entry here, because loaded_entry_take records it again. */
+    /* The append has recorded the entry's term and configuration in backend->bases. Remove them,
+     * because loaded_entry_take() below records them again. */
     segment_bases_truncate(&backend->bases, index);
     return io_status(&backend->io, loaded_entry_take(backend, index, &loaded));
 }
@@ -517,7 +518,9 @@ int backend_look(struct log_bad_blocks *bad_blocks, const char *directory, raft_
     int error = files_load(&backend, options, backend.io.errmsg, sizeof(backend.io.errmsg));
     if (applied == BACKEND_ANY_STATE && backend.term != 0 &&
         backend.remainder.base.configuration.n > 0) {
-        error = 0; /* Ignore the gaps, since a recent enough state would cover them */
+        /* Ignore the missing entries: the node would not need them if its data were recent enough.
+         */
+        error = 0;
     } else if (error == 0 && backend.is_cut_alone) {
         error = log_damage(backend.log)->error;
     }

@@ -47,20 +47,23 @@ struct backend {
     struct segment_bases bases;
     struct backend_loaded loaded;
     struct remainder remainder;
-    struct log_position lost;     /* The log's end before damage shortened it; zeros: no loss */
-    bool is_cut_alone;            /* Entries are missing, and this node is the only voter */
-    raft_index applied;           /* The last entry that the state contained at the start */
+    struct log_position lost; /* The log's end before damage shortened it; zeros: no loss */
+    bool is_cut_alone;        /* Entries are missing, and this node is the only voter */
+    /* The index of the last entry that had been applied to the node's data when the log was opened.
+     */
+    raft_index applied;
     struct segment_base snapshot; /* The newest snapshot, for peers that lack older entries */
     raft_term term;
     raft_id vote;
     raft_index last; /* The last appended entry, durable or not */
     uv_poll_t readable;
     int event_fd;
-    uint64_t retried_ms; /* When backend_trouble last called log_retry */
+    /* When backend_trouble() last let the log retry creating a segment file. */
+    uint64_t retried_ms;
 };
 
-/* A value for `applied` if the state's index is unknown. The log is then read from its first entry
- * that is not known to be committed, or a little before. */
+/* Pass this as `applied` if the index of the last applied entry is unknown. The log is then read
+ * from its first entry that is not known to be committed, or a little before. */
 #define BACKEND_ANY_STATE (UINT64_MAX - 1)
 
 /* Opens the log in `directory`, which is created if it is missing. The state has all entries up to
@@ -114,8 +117,8 @@ int backend_vote_store(struct backend *backend, raft_term term, raft_id vote);
 int backend_read(struct backend *backend, raft_index index, size_t bytes_max, unsigned n_max,
                  struct raft_entry *entries, unsigned *ret_n, void **ret_base);
 
-/* Returns the errno number, such as ENOSPC, that keeps the log from creating a file, or 0. It also
- * calls log_retry, at most once a second. */
+/* Returns the errno number, such as ENOSPC, that keeps the log from creating a file, or 0. Also
+ * makes the log try again, at most once a second. */
 int backend_trouble(struct backend *backend, uint64_t now_ms);
 
 #define BACKEND_SNAPSHOT_BYTES 24

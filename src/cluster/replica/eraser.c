@@ -87,7 +87,7 @@ int eraser_open(struct replica *replica)
     return error;
 }
 
-/* ---- The log ---- */
+/* ---- Purging the Raft log ---- */
 
 /* Whether a member lacks entries up to `index`, and may still get them soon. */
 static bool is_awaited(struct replica *replica, raft_index index)

@@ -31,8 +31,9 @@ struct eraser {
     uint64_t logged;
 
     /* The current purge, in which the Raft log drops all entries up to the erasures: */
-    uint64_t serial;  /* The last erasure that the purge covers */
-    raft_index index; /* These erasures are in the entries up to this index */
+    uint64_t serial; /* The last erasure that the purge covers */
+    /* The erasures that the current purge covers are in the log entries up to this index. */
+    raft_index index;
     uint64_t begins_ms;
     raft_index slowest;  /* The last entry that the slowest member has */
     uint64_t slowest_ms; /* When `slowest` last changed */
@@ -46,8 +47,8 @@ void eraser_add(void *context, const struct state_erasure *erasure);
 /* Whether too many erasures are pending for the leader to accept another. `n_unapplied` counts the
  * erasures that it has accepted but not yet applied. */
 bool eraser_is_full(const struct replica *replica, uint64_t n_unapplied);
-/* Continues the purge of the log, and logs finished erasures. Call it every
- * REPLICA_HOUSEKEEPING_MS. */
+/* Continues dropping the Raft log's entries up to the pending erasures, and writes a log message
+ * for finished erasures. Call it every REPLICA_HOUSEKEEPING_MS. */
 void eraser_turn(struct replica *replica);
 void eraser_status(const struct replica *replica, struct replica_status *status);
 

@@ -26,8 +26,9 @@ struct hint_relay {
         /* From the member's last request. `run` is an id that changes when the member restarts, and
          * `losses` is how often it has dropped hints. */
         uint64_t run, losses;
-        uint64_t asked_ms; /* When that request came. 0: the slot is free */
-        bool waits;        /* The last request is not answered yet */
+        /* When the member's last request for hints came. 0: this array element is unused. */
+        uint64_t asked_ms;
+        bool waits; /* The last request is not answered yet */
     } receivers[REPLICA_MEMBERS_MAX];
     uint64_t taken_ms;
 

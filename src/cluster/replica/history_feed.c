@@ -31,7 +31,7 @@
 #define PIECE_BYTES_MIN (512u << 10)
 #define PIECE_BYTES_MAX (2u << 20)
 #define PIECE_MS        500
-/* How often the log is asked whether a piece is full. */
+/* How often to check whether enough log entries have gathered to hand them to the history. */
 #define LOOK_MS 10
 /* The engine's flushes wait at most this long for a history that makes no progress. */
 #define LIMIT_MS_MAX 10000
@@ -147,8 +147,8 @@ void history_feed_stop(struct replica *replica, uint64_t wait_ms)
 {
     if (replica->history_feed.history != NULL) {
         history_stop(replica->history_feed.history, wait_ms);
-        /* The flush limit rises no more, so release a backup or state transfer that waits for a
-         * flush. */
+        /* The history has stopped, so it will allow the engine to flush no further entries. Release
+         * any backup or state transfer that waits for such a flush. */
         tiers_flush_limit_abandon(replica->tiers);
     }
 }
@@ -230,7 +230,8 @@ static void flush_limit(struct replica *replica)
     }
     feed->limit = limit;
     if (limit > last_readable(&replica->driver)) {
-        /* Restart the timeouts: the history waits for the log, not for its own disk. */
+        /* Restart the timeouts after which the engine flushes without waiting for the history. The
+         * history is not stuck: it waits for entries that it cannot read from the Raft log yet. */
         feed->limited_ms = now;
         feed->pressed_ms = 0;
     }

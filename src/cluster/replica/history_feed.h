@@ -34,18 +34,22 @@ struct history_feed {
     struct history_leftover *left; /* The old files, if the history is turned off; or NULL */
     struct history_loan *loan;     /* Entries that the history may be reading; NULL: none */
 
-    uint64_t looked_ms; /* When a check last found too few entries to hand over */
-    uint64_t waits_ms;  /* Since when entries are ready to be handed over; 0: none are */
+    /* When history_feed_turn() last put off handing entries to the history, because too few had
+     * gathered. */
+    uint64_t looked_ms;
+    /* The time at which entries began to wait to be handed to the history; 0 if none wait. */
+    uint64_t waits_ms;
     /* Decompressed size of the entries applied since entries were last handed over. */
     size_t waiting_bytes;
     /* The first entry whose outcome the history has not stored. The engine should not flush it. */
     uint64_t limit;
     uint64_t limited_ms;  /* When the engine's current wait for the history began */
     size_t limited_bytes; /* Size of the entries applied since `limit` last changed */
-    /* Since when the engine is short of memory while it waits for the history; 0: it is not. */
+    /* The time at which the storage engine became short of memory while its flush was waiting for
+     * the history; 0 if that is not the case now. */
     uint64_t pressed_ms;
     bool gave_up;        /* The engine may flush, although the history still needs an outcome */
-    uint64_t told;       /* The last value passed to tiers_flush_limit */
+    uint64_t told;       /* The flush limit that was last passed to the storage engine. */
     raft_index needed;   /* The last entry whose outcome the history needs */
     raft_index applying; /* The entry that is being applied */
     /* The history's progress counter at the last check. A change shows that the history is not

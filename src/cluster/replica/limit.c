@@ -133,7 +133,7 @@ void limit_resize(struct limit *limit, struct replica_operation *write, size_t b
     write->command_bytes = bytes;
 }
 
-/* ---- Writes that wait ---- */
+/* ---- Limiting the writes that wait for a lock, a key or a quota ---- */
 
 /* Whether waiting writes stay within their shares of the limit `max`:
  *

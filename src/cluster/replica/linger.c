@@ -11,8 +11,8 @@
 #define CROWD_MS 100
 
 #define SUBMITTED_MS_MAX 6
-/* The longest wait after the leader has stored the entry in flight. The clock counts whole
- * milliseconds, so 2 allows at least 1 ms. */
+/* Pending writes wait for the previous log entry to be committed, but at most this long after the
+ * leader has stored that entry. The clock counts whole milliseconds, so 2 allows at least 1 ms. */
 #define STORED_MS_MAX 2
 
 /* `doubt` counts signs that waiting does not pay. Each wait adds 1, or DOUBT_STEP if it reaches its

@@ -222,8 +222,9 @@ static int entry_apply(void *context, raft_index index, raft_term term, enum raf
     if (is_observed(replica) != replica->loop.observed) {
         replica_loop_hooks_set(replica);
     }
-    /* The entry is a replay if the log had it at the start. Compare the term too, because a later
-     * leader may have replaced the entry at this index. */
+    /* Note whether the entry is replayed, which means that the log already had it when the node
+     * started. Compare the term too, because a later leader may have replaced the entry at this
+     * index. */
     replica->loop.replays =
         index <= replica->loop.replayed_index && term <= replica->loop.replayed_term;
     state_replay_set(replica->state, replica->loop.replays);
@@ -512,7 +513,7 @@ const struct driver_callbacks replica_loop_driver_callbacks = {
     .failed = driver_failed,
 };
 
-/* ---- Callbacks of the wire ---- */
+/* ---- Callbacks of the network layer ---- */
 
 static void message_received(void *context, struct raft_message *message)
 {
@@ -546,7 +547,7 @@ const struct wire_callbacks replica_loop_wire_callbacks = {.admit = admission_ad
                                                            .disconnected = peer_disconnected,
                                                            .refused = peer_refused};
 
-/* ---- The loop's phases ---- */
+/* ---- The work of each loop iteration ---- */
 
 static void operation_take(void *replica, struct replica_operation *operation)
 {
@@ -692,7 +693,8 @@ static void on_housekeeping(uv_timer_t *timer)
 void replica_loop_close(struct replica *replica)
 {
     struct replica_loop *loop = &replica->loop;
-    /* Close this first, or the engine could signal loop->wake after it is closed. */
+    /* Close the repair module first, or the storage engine could signal loop->wake after that
+     * handle is closed. */
     repair_close(replica->repair);
     uv_close((uv_handle_t *)&loop->inbox_readable, NULL);
     uv_close((uv_handle_t *)&loop->wake, NULL);

@@ -26,20 +26,23 @@ struct replica_loop {
     bool has_applied; /* This iteration of the loop has applied an entry */
     bool yields;      /* This iteration has used up its time, and entries are left to apply */
     bool met_damage;  /* A valid entry could not be applied, because the state is damaged */
-    bool is_frozen;   /* The loop has seen `freezing`. Guarded by the thread's lock */
+    /* The loop has stopped applying entries, as `freezing` asked. Guarded by the lock of the
+     * replica's thread. */
+    bool is_frozen;
     _Atomic bool freezing; /* replica_loop_freeze has asked the loop to stop applying */
     _Atomic bool stopping;
     _Atomic bool stopped; /* The node has failed and accepts nothing */
     _Atomic bool watched; /* Clients are watching keys: see replica_watch */
     bool observed;        /* The state machine was told to report changed keys */
     uint64_t revision;    /* The store's revision after the last applied command */
-    /* Where changes of keys are recorded for the access trace; NULL if tracing is off. */
+    /* This thread's buffer for the access trace, an optional recording of accesses to keys. Applied
+     * changes are recorded here. NULL if tracing is off. */
     struct access_lane *trace;
     /* The log's last index and the node's term at the start. Entries up to here are replays: they
      * may have been acknowledged before the restart, and are not traced. */
     raft_index replayed_index;
     raft_term replayed_term;
-    bool replays; /* The entry that is being applied is a replay */
+    bool replays; /* The entry being applied was already in the log when the node started. */
 };
 
 /* How often the loop calls health_check and similar checks. */

@@ -66,21 +66,22 @@ struct rule_refusal;
 struct rules_change;
 
 enum replica_operation_type {
-    REPLICA_WRITE,        /* Propose a command; done when this node has applied it */
-    REPLICA_READ_INDEX,   /* Done when a read of the local state is linearizable */
-    REPLICA_JOIN,         /* Make a node a voter, or update its addresses */
-    REPLICA_REMOVE,       /* Take a member out of the cluster */
-    REPLICA_REPLACE,      /* Join a node, then remove another member */
-    REPLICA_TRANSFER,     /* Make another voter the leader */
-    REPLICA_PROMOTE,      /* Give an observer a vote */
-    REPLICA_DEMOTE,       /* Take a member's vote: it goes on as an observer */
-    REPLICA_HISTORY,      /* Find earlier versions of a key, up to what this node has applied */
-    REPLICA_CHANGES,      /* Find the applied changes of a key range after a revision */
-    REPLICA_HISTORY_COPY, /* Copy a piece of this node's own history: see copy.h */
-    REPLICA_LEASE_RENEW,  /* Give a lease its full time again */
-    REPLICA_LEASE_GET,    /* Get the remaining time of a lease, and its keys */
-    REPLICA_ASK,          /* Send a question to a member, and wait for its answer */
-    REPLICA_ANSWER,       /* Another member's question, which this node has to answer */
+    REPLICA_WRITE,      /* Propose a command; done when this node has applied it */
+    REPLICA_READ_INDEX, /* Done when a read of the local state is linearizable */
+    REPLICA_JOIN,       /* Make a node a voter, or update its addresses */
+    REPLICA_REMOVE,     /* Take a member out of the cluster */
+    REPLICA_REPLACE,    /* Join a node, then remove another member */
+    REPLICA_TRANSFER,   /* Make another voter the leader */
+    REPLICA_PROMOTE,    /* Give an observer a vote */
+    REPLICA_DEMOTE,     /* Take a member's vote: it goes on as an observer */
+    REPLICA_HISTORY,    /* Find earlier versions of a key, up to what this node has applied */
+    REPLICA_CHANGES,    /* Find the applied changes of a key range after a revision */
+    /* Copy one part of this node's history of key changes: see history/copy.h. */
+    REPLICA_HISTORY_COPY,
+    REPLICA_LEASE_RENEW, /* Give a lease its full time again */
+    REPLICA_LEASE_GET,   /* Get the remaining time of a lease, and its keys */
+    REPLICA_ASK,         /* Send a question to a member, and wait for its answer */
+    REPLICA_ANSWER,      /* Another member's question, which this node has to answer */
 };
 
 /* Where an operation is. It becomes OPERATION_ACTIVE when the Raft loop takes it from its
@@ -100,7 +101,8 @@ enum operation_state {
     OPERATION_IN_LOG,           /* A write whose entry is not applied yet */
     OPERATION_WAITS_FOR_LEASES, /* A LEASE_RENEW or LEASE_GET that the leader cannot answer yet */
     OPERATION_FORWARDED,        /* Waits for the leader's response */
-    /* A write with `everywhere` that some members have yet to confirm. */
+    /* A write with the flag `everywhere`, which waits until all members confirm that they have it
+     * durably. */
     OPERATION_WAITS_FOR_MEMBERS,
     OPERATION_STATES
 };
@@ -123,9 +125,10 @@ struct replica_operation {
      * read here sees the write. With this flag, REPLICA_NOT_LEADER occurs only while a member runs
      * a release before 0.2.0. */
     bool forward;
-    /* Tells how recent the permission check was: 1 + the version of users and roles + the version
-     * of the rules. 0 if the operation needs no check. The leader refuses a forwarded operation
-     * with REPLICA_BUSY if these versions are long outdated. */
+    /* Tells how recent the permission check was. The value is the sum of 1 and two version counters
+     * at the time of the check: that of the users and roles, and that of the rules (the constraints
+     * and quotas on keys). 0 if the operation needs no check. The leader refuses a forwarded
+     * operation with REPLICA_BUSY if these versions are long outdated. */
     uint64_t allowed_by;
 
     int status;        /* Result: 0 or a REPLICA_ code */
@@ -198,11 +201,18 @@ struct replica_operation {
              * run release 0.4 or later. */
             bool is_about_checks;
         };
-        struct replica_change *change;   /* Borrowed until the operation returns */
-        struct replica_history *history; /* From replica_history_new */
-        struct history_changes *changes; /* From replica_changes_new */
-        struct history_copy *copy;       /* From replica_history_copy_new */
-        struct replica_lease *lease;     /* From replica_lease_new */
+        /* For a change of the membership. Borrowed until the operation returns. */
+        struct replica_change *change;
+        /* For REPLICA_HISTORY: the query and its result, allocated by replica_history_new(). */
+        struct replica_history *history;
+        /* For REPLICA_CHANGES: the query and its result, allocated by replica_changes_new(). */
+        struct history_changes *changes;
+        /* For REPLICA_HISTORY_COPY: the request and its result, allocated by
+         * replica_history_copy_new(). */
+        struct history_copy *copy;
+        /* For REPLICA_LEASE_RENEW and REPLICA_LEASE_GET: the lease's id and the results, allocated
+         * by replica_lease_new(). */
+        struct replica_lease *lease;
     };
 };
 
@@ -230,13 +240,16 @@ struct replica_change {
     /* REMOVE, REPLACE, DEMOTE: go on even if the remaining voters have no quorum. REPLACE: go on
      * even if the member to remove is alive. */
     bool force;
-    /* REMOVE: the node described in `join` asks for its own removal. If it gives no incarnation, it
-     * has lost its data, and the member must be dead. */
+    /* REMOVE: the node described in `join` asks for its own removal. If join.incarnation is 0, the
+     * node has lost its data; the removal is then allowed only if the member of that name is dead.
+     */
     bool is_own;
     /* If another node leads, forward the change to it. REPLICA_NOT_LEADER then means that the
      * leader is older than release 0.3. */
     bool forward;
-    bool is_begun;      /* Result: some leader's log may have a part of the change */
+    /* Result: some step of the change may already be in a leader's Raft log, even if the request
+     * failed. */
+    bool is_begun;
     uint64_t leader_id; /* Result: the leader when the change ended; 0: not known */
     /* Result: one sentence that explains a refusal; may be empty */
     char detail[REPLICA_DETAIL_BYTES];

@@ -40,7 +40,7 @@ static struct driver_peer *follower_of(struct driver *driver, raft_id id)
     return driver_peer(driver, id);
 }
 
-/* ---- Entries ---- */
+/* ---- Holding back and sending entries ---- */
 
 /* Returns when the held entries must be sent, or UINT64_MAX if there are none. The delay stays far
  * below the heartbeat interval, after which libraft considers a silent peer lost. */
@@ -133,7 +133,7 @@ void driver_gather(struct driver *driver, const struct raft_message *message)
     }
 }
 
-/* ---- Commits ---- */
+/* ---- Telling followers about commits ---- */
 
 static bool has_voter_without_state(const struct driver *driver)
 {
@@ -228,8 +228,8 @@ void driver_hurry(struct driver *driver, raft_id id, raft_index index)
     }
 }
 
-/* Schedules the commit notice again after a rejection. It does so only once for each entry, since a
- * peer may keep rejecting for a long time. */
+/* Schedules the commit notice again after the follower has rejected an AppendEntries. Does so only
+ * once for each entry, since a follower may keep rejecting for a long time. */
 void driver_gather_rejected(struct driver *driver, raft_id id, raft_index index)
 {
     struct driver_peer *peer = follower_of(driver, id);
@@ -241,7 +241,7 @@ void driver_gather_rejected(struct driver *driver, raft_id id, raft_index index)
     }
 }
 
-/* ---- Timers ---- */
+/* ---- Sending held entries and commit notices when they are due ---- */
 
 static uint64_t announce_due_ms(const struct driver *driver, const struct driver_gathered *gathered)
 {

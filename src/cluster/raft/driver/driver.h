@@ -65,10 +65,11 @@ struct driver_callbacks {
     bool (*apply_ready)(void *context);
     /* Called when the role or the term has changed. */
     void (*state_changed)(void *context);
-    /* Returns whether this node may become a candidate. The log or the state must confirm that this
-     * very node is the member of its name. The configuration alone does not prove that: a node that
-     * returns under its old name with an empty disk is first sent old configurations, which list
-     * that name as a voter, or even as the only voter. */
+    /* Returns whether this node may become a candidate. The log or the state must confirm that the
+     * member with this node's name is really this node, and not a predecessor with the same name.
+     * The configuration alone does not prove that: a node that returns under its old name with an
+     * empty disk is first sent old configurations, which list that name as a voter, or even as the
+     * only voter. */
     bool (*may_stand)(void *context);
     /* Returns whether all voters support the fast failover of failover.c. */
     bool (*fails_over)(void *context);
@@ -128,11 +129,14 @@ struct driver_gathered {
     struct raft_append_entries append; /* The delayed message; none if n_entries is 0 */
     bool can_wait; /* Commits do not need this peer now, so its entries may be delayed */
     uint64_t held_ms, last_ms; /* When the first and the last entry of `append` were added */
-    /* The index of the last entry with a write that this peer forwarded. */
+    /* The index of the last entry with a write that this peer forwarded. The peer is preferred
+     * among those that get this entry without delay. */
     raft_index preferred_for;
     raft_index commit_told; /* The commit index in the last message to the peer */
     uint64_t announce_ms;   /* When to send the peer a newer commit index; 0: never */
-    bool announce_waits;    /* The commit notice waits for entries that are still queued */
+    /* The commit notice is put off until the entries in the network's queue for this peer have been
+     * written. */
+    bool announce_waits;
     /* The last index that the peer rejected and for which the commit notice was therefore resent.
      */
     raft_index last_rejected;
@@ -163,7 +167,7 @@ struct driver_flight {
 struct driver_peer {
     raft_id id;
     enum driver_health health;
-    uint8_t pressure;     /* The back-pressure in the peer's last response */
+    uint8_t pressure; /* How much the peer wants the leader to slow down, from its last response. */
     size_t queued_bytes;  /* Payload of the messages that are not sent yet */
     size_t queued;        /* Messages that are not sent yet */
     uint64_t nonce_acked; /* Newest read round that the peer has confirmed */
@@ -184,8 +188,8 @@ struct driver_peer {
     /* When the peer was last sent a heartbeat. Entries count as one if no others were queued before
      * them. */
     uint64_t beat_ms;
-    /* The last entry sent under the rate limit. Further entries wait for its acknowledgement: see
-     * send.c. */
+    /* The last entry sent under the rate limit for lagging peers. Further entries wait until the
+     * peer has acknowledged this entry: see send.c. */
     raft_index paced_upto;
     uint64_t paced_ms;
     /* The address that the peer last reported, and the configured address that it replaces.
@@ -217,7 +221,9 @@ struct driver_reads {
     struct driver_read *first, *last;
 };
 
-/* The state of the fast failover. Only failover.c changes it. */
+/* The state of the fast failover, in which the voters take turns to stand for election as soon as
+ * they have lost their leader, instead of waiting for libraft's random timeouts. Only failover.c
+ * changes it. */
 struct driver_failover {
     raft_id leader; /* The leader that this node has last lost, and its term */
     raft_term term;
@@ -228,7 +234,9 @@ struct driver_failover {
     /* The last pre-vote request that arrived while this node had a leader. */
     struct raft_request_vote early;
     uint64_t early_ms;
-    bool stood_unasked; /* This node's last candidacy was not a transfer of leadership */
+    /* This node last became a candidate on its own, and not because a leader transferred leadership
+     * to it. */
+    bool stood_unasked;
 };
 
 struct driver {
@@ -260,8 +268,8 @@ struct driver {
     uint64_t appends_done;
     enum driver_health health; /* Whether this node can take writes */
     uint8_t pressure;          /* How much this node wants the leader to slow down */
-    /* This leader must still append an empty entry: the first of its term, or the first after a
-     * TimeoutNow. */
+    /* This leader must still append an empty entry: the first of its term, or the first after it
+     * has sent TimeoutNow, the Raft message that transfers leadership. */
     bool barrier_due;
     bool committing;
     bool closing;
@@ -271,8 +279,8 @@ struct driver {
     raft_id promoting;      /* The server that is catching up to become a voter; 0: none */
     raft_id successor;      /* The target of a pending transfer of leadership; 0: none */
     uint64_t successor_until_ms;
-    /* First entry after the last TimeoutNow. Until it is committed, the successor may take over at
-     * any moment */
+    /* The first entry after this leader last sent TimeoutNow to transfer leadership. Until that
+     * entry is committed, the message's receiver may take over at any moment. */
     raft_index handover_index;
     struct driver_peer peers[DRIVER_PEERS_MAX];
     size_t n_peers;
@@ -323,9 +331,9 @@ enum driver_health driver_peer_health(const struct driver *driver, raft_id id);
 /* Sets how much this node wants the leader to slow down, from 0 to DRIVER_PRESSURE_MAX. Each
  * AppendEntries result carries the value. */
 void driver_set_pressure(struct driver *driver, uint8_t pressure);
-/* On the leader, returns the lowest pressure that a majority of the voters does not exceed. The
- * leader counts with 0, and a follower counts only if it has the log up to `index`. Returns 0 if
- * these voters are no majority. */
+/* On the leader, returns the lowest back-pressure value (see driver_set_pressure) that a majority
+ * of the voters does not exceed. The leader's own value is taken as 0. A follower is included only
+ * if it has the log up to `index`. Returns 0 if the included voters are no majority. */
 uint8_t driver_majority_pressure(struct driver *driver, raft_index index);
 /* Tells libraft which entries are durable, and submits the first entry of a new leader's term. Call
  * it once in each iteration of the event loop. */
@@ -455,8 +463,9 @@ void driver_flight_trim(struct driver *driver, struct driver_peer *peer,
 /* Adjusts an empty AppendEntries that will overtake queued entries, so that it refers only to
  * entries that arrive before it. Returns true if it has lowered prev_log_index. */
 bool driver_flight_overtake(const struct driver_peer *peer, struct raft_append_entries *append);
-/* Record that a message ending with entry `last` was queued, or that such a message of flight
- * `number` has left the queue. */
+/* driver_flight_sent() records that a message ending with entry `last` was queued for the network.
+ * driver_flight_left() records that such a message, of the flight `number`, was written or dropped.
+ */
 void driver_flight_sent(struct driver_flight *flight, struct driver_position last);
 void driver_flight_left(struct driver_flight *flight, uint64_t number, struct driver_position last);
 /* driver_flight_answered ends the peer's flight if an AppendEntries result shows a loss.
@@ -476,10 +485,11 @@ void driver_gather_left(struct driver *driver, struct driver_peer *peer);
 /* Schedules the commit notice again after the peer has rejected `index`, since the notice may have
  * overtaken that entry. An `index` of 0 means no rejection. */
 void driver_gather_rejected(struct driver *driver, raft_id id, raft_index index);
-/* Returns whether a read round may skip this server: there were entries for it recently, and
- * commits do not need it now. */
+/* Returns whether a read round need not ask this server. That is so if entries were recently sent
+ * or delayed for the server, and other servers currently form the majority for commits. */
 bool driver_gather_spares(struct driver *driver, raft_id id);
-/* When driver_gather_timeout has something to send; UINT64_MAX: never. */
+/* Returns when driver_gather_timeout() must be called to send delayed entries or commit notices;
+ * UINT64_MAX: never. */
 uint64_t driver_gather_due_ms(const struct driver *driver);
 void driver_gather_timeout(struct driver *driver);
 /* Returns when driver_failover_timeout has work, or UINT64_MAX. That function must run before

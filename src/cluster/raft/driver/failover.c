@@ -50,7 +50,7 @@ static raft_id followed_leader(const struct driver *driver)
     return raft->state == RAFT_FOLLOWER ? raft->follower_state.current_leader.id : 0;
 }
 
-/* ---- Turns ---- */
+/* ---- Scheduling this node's turns to stand for election ---- */
 
 void driver_set_round_trip(struct driver *driver, uint64_t ms)
 {
@@ -237,7 +237,7 @@ void driver_failover_timeout(struct driver *driver, uint64_t now)
     }
 }
 
-/* ---- Messages ---- */
+/* ---- Reacting to sent and received messages ---- */
 
 /* Keeps connections to the other followers open, so that an election waits for no handshake.
  * Followers send each other nothing else, so this sends a message that every node ignores: a

@@ -16,17 +16,21 @@
 
 struct driver;
 
-/* Only leader_conflict.c changes this struct. It is all zeros if the node has no state to compare
+/* What is known about contradictions between leaders' logs and the entries applied here. Only
+ * leader_conflict.c changes this struct. It is all zeros if the node has no applied data to compare
  * with. */
 struct driver_leader_conflict {
     bool is_open;
-    /* The state stores no terms, so the next two fields are derived from the log at the start. */
-    raft_term term_max;     /* An upper bound for the terms of the state's entries */
-    raft_index exact_index; /* Up to this index, log and state surely have the same entries */
+    /* The node's applied data does not record the terms of its entries. So the next two fields are
+     * derived from the Raft log when the node starts. */
+    raft_term term_max; /* No entry that was applied before the node started has a higher term. */
+    /* Up to this index, the entries in the log are certainly the ones that were applied. */
+    raft_index exact_index;
 
     struct {
         raft_term term;
-        raft_index own_index; /* The lowest index of its own term that the leader has sent */
+        /* The lowest index in the leader's messages whose entry has the leader's own term. */
+        raft_index own_index;
         raft_index commit_index;
     } heard; /* What the newest leader has sent */
 

@@ -259,8 +259,8 @@ void driver_receive(struct driver *driver, struct raft_message *message)
         }
     }
     if (message->type == RAFT_INSTALL_SNAPSHOT && !has_snapshot(driver, message)) {
-        /* The message only announces a state and does not contain it, so libraft cannot install it.
-         */
+        /* An InstallSnapshot message here has only metadata, not the leader's data, so libraft
+         * cannot install it. Report the offer instead. */
         driver->callbacks->snapshot_offered(driver->context, message->install_snapshot.last_index);
         message_free(message);
         return;

@@ -32,8 +32,8 @@ _Static_assert(MESSAGE_BYTES_MAX / 8 < MESSAGE_ENTRIES_MAX, "peers take a messag
  * these queue lengths on. The rest of the queue stays free for heartbeats. */
 #define QUEUED_ENTRIES_MAX 768
 #define QUEUED_POSTS_MAX   960
-/* driver_post ignores the limit on queued bytes for a message up to this size, which may be the
- * response to a read. */
+/* A message that is not Raft's own (driver_post) is exempt from the limit on queued bytes if it has
+ * at most this size. Such a message may be the response to a forwarded read. */
 #define POST_SMALL_BYTES 4096
 /* The most bytes of entries that are sent while libraft only guesses where a peer's log ends. */
 #define GUESS_BYTES_MAX      (64u << 10)
@@ -411,7 +411,7 @@ static void offer_snapshot(struct driver *driver, struct driver_peer *peer)
     }
 }
 
-/* ---- Sending ---- */
+/* ---- Sending entries, heartbeats and results ---- */
 
 static bool has_room(const struct driver *driver, const struct driver_peer *peer)
 {

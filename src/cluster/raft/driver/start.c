@@ -72,8 +72,9 @@ static void snapshot_release(struct raft_snapshot *snapshot)
     raft_free(snapshot);
 }
 
-/* Checks that log and state belong together. The state must contain all entries that the snapshot
- * replaces. A state with entries needs a log that knows of them. */
+/* Checks that the Raft log and the state (the node's applied data) belong together. The state must
+ * contain all entries that the log's snapshot replaces. If entries were applied, the log must not
+ * be missing. */
 static int check_loaded(const struct driver *driver, const struct raft_snapshot *snapshot,
                         char *error_text, size_t error_text_size)
 {

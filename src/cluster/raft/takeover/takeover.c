@@ -197,7 +197,7 @@ static int former_write(struct backend *backend, const struct former *former,
     return entries_write(backend, former->entries + from, former->n - from);
 }
 
-/* ---- Folders ---- */
+/* ---- Creating the new log's folder, and putting it in place ---- */
 
 static void new_path_of(const char *directory, char ret_path[PATH_BYTES])
 {
