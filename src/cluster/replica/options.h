@@ -36,7 +36,8 @@ struct replica_options {
     /* The directory of a log in the format of release 0.1. May be NULL, or not exist. */
     const char *former_directory;
     const char *identity_path; /* The file with the node's identity, DATA-DIR/node */
-    /* The known unreadable blocks of the log. A start and a rebuild add to them. May be NULL. */
+    /* The disk blocks of the Raft log that are known to be unreadable. The list may grow while the
+     * replica starts, or while a damaged state is replaced. May be NULL. */
     struct log_bad_blocks *bad_blocks;
     /* The node's name. If empty, it comes from identity_path, or else from the certificate, or is
      * "node1". */
@@ -54,16 +55,16 @@ struct replica_options {
     /* If this node founds a cluster: the intended number of voters; 0 counts as 1. The cluster
      * accepts no write that fewer than a majority of them would store: see members/forming.h. */
     unsigned initial_voters;
-    /* The node will join without a vote. While the node is empty, its status shows this to the
-     * founder. */
+    /* This node will join as a member without a vote. While it has no data yet, its status shows
+     * this to the node that founds the cluster. */
     bool joins_as_observer;
     /* For a majority that is lost for good: this node becomes the only member of a new cluster and
      * keeps all its data. Never start another node of the old cluster with its old directory again.
      * The replica does this once, and again only after a start without this option. It refuses
      * while another member runs. */
     bool force_new_cluster;
-    /* A salvage has dropped unreadable keys from the state, and the log may still have writes from
-     * before the salvage: see state_salvage_follow. */
+    /* The state was salvaged, which means that its unreadable keys were dropped. The Raft log may
+     * still have writes from before that: see state_salvage_follow. */
     bool follows_salvage;
     /* If the state was restored from a backup: the id of the backed-up cluster; otherwise 0. If the
      * state still has that id, this node founds a new cluster from it. */
@@ -78,7 +79,8 @@ struct replica_options {
     uint32_t heartbeat_ms;
     uint32_t operations_max;       /* Limit of waiting operations; beyond it: REPLICA_BUSY */
     uint64_t operations_bytes_max; /* Limit of the total size of waiting commands */
-    uint64_t entry_bytes_max;      /* No further write is added to an entry beyond this size */
+    /* Several writes share one log entry. No further write is added beyond this size. */
+    uint64_t entry_bytes_max;
     uint32_t entries_in_flight_max;
     /* Compress the entries that this node makes as the leader. Every node can read both compressed
      * and uncompressed entries. */
@@ -144,9 +146,9 @@ struct replica_options {
      * start for the latest erasures, then by the Raft loop. May be NULL. */
     void (*on_erased)(void *context, uint64_t revision, const void *from, size_t from_len,
                       const void *to, size_t to_len);
-    /* Reports the cluster version; releases that do not know it can no longer use the data. The
-     * Raft loop calls this once for each version that it finds, but never during or after
-     * state_commit. May be NULL. */
+    /* Reports the cluster version, a number that tells which commands the cluster may use. Releases
+     * that do not know this version can no longer use the data. The Raft loop calls this once for
+     * each version that it finds, but never during or after state_commit. May be NULL. */
     void (*on_upgraded)(void *context, unsigned cluster_version);
     /* The Raft loop calls this once, when the node cannot go on. */
     void (*on_failed)(void *context, const char *reason);

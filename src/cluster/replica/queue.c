@@ -20,7 +20,7 @@ void queue_close(struct queue *queue)
     inbox_free(queue->inbox);
 }
 
-/* ---- Into the loop ---- */
+/* ---- Passing operations to the Raft loop ---- */
 
 void replica_send(struct replica *replica, struct replica_operation *first,
                   struct replica_operation *last)
@@ -63,7 +63,7 @@ void queue_activate(struct replica_operation *operation)
     operation->state = OPERATION_ACTIVE;
 }
 
-/* ---- Waiting ---- */
+/* ---- Lists and counts of waiting operations ---- */
 
 static bool fits(const struct replica_operation *operation, enum operation_state state)
 {
@@ -206,7 +206,7 @@ void queue_join(struct operation_queue *to, struct operation_queue *from)
     *from = (struct operation_queue){0};
 }
 
-/* ---- Back to the requester ---- */
+/* ---- Returning finished operations to their requesters ---- */
 
 static void deactivate(struct replica_operation *operation, int status)
 {

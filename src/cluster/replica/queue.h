@@ -41,7 +41,7 @@ struct queue {
 int queue_open(struct queue *queue, const struct replica_options *options);
 void queue_close(struct queue *queue);
 
-/* ---- Into the loop ---- */
+/* ---- Passing operations to the Raft loop ---- */
 
 /* Empties `inbox`, which may be NULL, and passes each operation to `visit`, which takes ownership.
  */
@@ -52,7 +52,7 @@ void queue_inbox_take(struct inbox *inbox,
  * "active" operation belongs to the loop, and is in no waiting list. */
 void queue_activate(struct replica_operation *operation);
 
-/* ---- Waiting ---- */
+/* ---- Lists and counts of waiting operations ---- */
 
 /* Appends an active operation to `list`, and sets its state to `state`. */
 void queue_push(struct queue *queue, struct operation_queue *list,
@@ -77,14 +77,14 @@ void queue_enter(struct queue *queue, struct replica_operation *operation,
                  enum operation_state state);
 void queue_leave(struct queue *queue, struct replica_operation *operation,
                  enum operation_state state);
-/* Whether one more write may wait in `list`, which may be NULL, without exceeding the limits of
- * limit_may_hold. */
+/* Whether one more write may wait in `list`, which may be NULL, without exceeding the limits on the
+ * number and the bytes of waiting operations (limit.h). */
 bool queue_may_hold(const struct queue *queue, const struct operation_queue *list,
                     enum operation_state state);
 /* Whether no operation waits in any state. */
 bool queue_is_idle(const struct queue *queue);
 
-/* ---- Back to the requester ---- */
+/* ---- Returning finished operations to their requesters ---- */
 
 /* Gives an active operation back to its requester, with its final status. It is delivered by the
  * next queue_flush, at the latest when this iteration of the loop ends. For an operation that needs

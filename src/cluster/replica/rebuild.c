@@ -44,7 +44,8 @@ struct rebuild_source {
 };
 
 struct rebuild {
-    struct download download; /* Its thread's lock guards `asked` and each `refusal` */
+    /* The lock of download.thread guards `asked`, and the `refusal` of each source. */
+    struct download download;
     struct replica_options options;
     struct identity identity;
     struct stateless_voter *voter; /* NULL if the voter could not start */
@@ -171,11 +172,12 @@ bool rebuild_is_needed(const struct replica_options *options)
     return error == TIERS_CORRUPT || tiers_index_is_damaged(options->tiers);
 }
 
-/* ---- The thread ---- */
+/* ---- The thread that asks the sources and downloads the state ---- */
 
-/* Whether this node's log can continue a state at `index`.
+/* Whether this node's log is usable with a state that includes the entries up to `index`: no gap
+ * may lie between the state and the log.
  *
- * An old state needs earlier entries than the voter has read, so the log is then read again. The
+ * If `index` lies before the entries that the voter has loaded, the log's files are read again. The
  * voter is stopped meanwhile, because nothing may write to the log during that check.
  */
 static bool log_continues(struct rebuild *rebuild, raft_index index)
@@ -307,7 +309,7 @@ static void rebuild_run(void *argument)
     }
 }
 
-/* ---- Other threads ---- */
+/* ---- Starting, inspecting and stopping a rebuild, from other threads ---- */
 
 struct rebuild *rebuild_start(const struct replica_options *options, const char *warm,
                               const char *cold)

@@ -53,7 +53,8 @@ struct recent_changes {
     struct tiers *tiers;
     uint64_t begin;      /* All changes after this revision have a note */
     uint64_t first, end; /* The changes in [first, end) have a note */
-    /* For each ring: the highest change number up to `end` that maps to slot 0. */
+    /* For the rings `notes` and `versions`: the number of the change at which the ring last wrapped
+     * around to slot 0. */
     uint64_t notes_lap, versions_lap;
     struct note *notes;
     struct versions *versions;
@@ -140,7 +141,8 @@ static void drops_prefetch(const struct recent_changes *recent, uint64_t first)
     for (uint64_t number = first; number < first + DROP_AHEAD; number++) {
         const struct versions *soon = versions_at(recent, number);
         prefetch_bytes(versions_at(recent, number + DROP_AHEAD), sizeof(*soon));
-        if (soon->record != NULL) { /* A prefetch of NULL misses the TLB each time */
+        if (soon->record != NULL) {
+            /* Skip empty slots: a prefetch of NULL would miss the TLB each time. */
             prefetch_line(soon->record);
             prefetch_line(soon->former != NULL ? soon->former : soon->record);
         }

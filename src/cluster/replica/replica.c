@@ -115,9 +115,10 @@ static struct replica *replica_new(const struct replica_options *options)
     return replica;
 }
 
-/* Makes the log continue a state that another node has sent. If the log does not have the state's
- * last entry, it begins anew after that entry. Every start checks this, because a crash may come
- * between the switch to the new state and this step. */
+/* If the state was received from another node, makes the Raft log fit it. If the log lacks the last
+ * entry that the state includes, the log is replaced by an empty one that begins after that entry.
+ * Every start checks this, because a crash may come between the switch to the new state and this
+ * step. */
 static int log_continue_state(struct replica *replica, char *error_text, size_t error_text_size)
 {
     const char *path = replica->options.manifest_path;
@@ -512,8 +513,9 @@ fail:
 
 void replica_stop(struct replica *replica)
 {
-    /* Stop applying first. An entry that is applied after the history has stopped would prevent the
-     * engine's last flush. */
+    /* Stop applying log entries before stopping the history (the archive of past changes). An entry
+     * that is applied after the history has stopped would prevent the storage engine's last flush.
+     */
     replica_loop_freeze(replica);
     history_feed_stop(replica, HISTORY_FEED_STOP_MS);
     replica_loop_stop(replica);
@@ -557,7 +559,8 @@ bool replica_hand_over(struct replica *replica)
         has_other_voter(replica)) {
         operation->reply = reply;
         if (replica_submit(replica, operation) == 0) {
-            /* The operation always returns, soon after its deadline at the latest. */
+            /* Wait without a timeout: the Raft loop returns the operation soon after its deadline
+             * at the latest. */
             struct pollfd readable = {.fd = inbox_fd(reply), .events = POLLIN};
             while (inbox_take(reply) == NULL) {
                 poll(&readable, 1, -1);

@@ -22,7 +22,7 @@ struct published;
 struct naming_registry;
 struct replica;
 
-/* ---- Operations ---- */
+/* ---- Sending operations to the Raft loop ---- */
 
 /* Sends an operation to the Raft loop. Any thread may call this, and it never blocks.
  *
@@ -81,11 +81,12 @@ void replica_removed(struct replica *replica);
  * it. The string is copied. Any thread may call this. */
 void replica_join_refused(struct replica *replica, const char *reason);
 
-/* Records durably that this data directory is not the member's current one. The caller then stops
- * the node. Any thread may call this; it blocks. */
+/* Records durably that this data directory is not the one with which the cluster knows this node.
+ * It may be an old copy, for example. The caller then stops the node. Any thread may call this; it
+ * blocks. */
 void replica_wrong_data_found(const struct replica *replica, const char *reason);
-/* Whether an earlier run has recorded that this data directory is not the member's. All operations
- * then fail, and nobody may read the state. */
+/* Whether an earlier run has recorded that this data directory is not the one with which the
+ * cluster knows this node. All operations then fail, and nobody may read the stored data. */
 bool replica_has_wrong_data(const struct replica *replica);
 
 /* The name and the ids in a node's identity file and history. A field is zero if its file is absent
@@ -93,8 +94,8 @@ bool replica_has_wrong_data(const struct replica *replica);
 struct replica_stored {
     char name[65];
     uint64_t cluster_id;
-    /* The node has recovered a cluster (see force_new_cluster), so cluster_id may be newer than the
-     * id in other files. */
+    /* After the loss of a majority, this node has founded a new cluster from its data (option
+     * force_new_cluster). So cluster_id may be newer than the id in other files. */
     bool is_recovered;
     uint64_t history_cluster_id, history_cluster_id_before, history_index;
 };

@@ -77,9 +77,10 @@ struct replica {
     struct state *state;
     struct wire *wire; /* The network between nodes */
     struct thread thread;
-    uint64_t run;        /* Random id, new for each start of the replica */
-    bool was_member;     /* The data directory belonged to a member at the start */
-    bool has_wrong_data; /* The data directory is not the member's current one */
+    uint64_t run;    /* Random id, new for each start of the replica */
+    bool was_member; /* The data directory belonged to a member at the start */
+    /* The data directory is not the one with which the cluster knows this node. */
+    bool has_wrong_data;
     /* The cause of has_wrong_data is a state that differs from the cluster's. */
     bool has_other_state;
 
@@ -95,28 +96,35 @@ struct replica {
     struct recent_changes *recent;    /* The latest changes of keys, in memory */
     /* Queries for changes that the field `recent` may be able to answer. */
     struct history_memory history_memory;
-    struct history_feed history_feed; /* Passes applied entries to the history */
-    struct history_sharing sharing;   /* Access to the histories of other members */
-    struct repair *repair;            /* Repairs damaged values from other members */
-    struct eraser eraser;             /* Removes erased versions from the files */
-    struct operation_queue released;  /* Writes that go on after a wait (write/stage.h) */
-    struct batcher batcher;           /* Packs writes into log entries */
-    struct throttle throttle;         /* Slows writes down when flushes fall behind */
-    struct forward_client client;     /* Forwards operations to the leader */
-    struct forward_server server;     /* Serves operations that followers forward */
-    struct mail mail;                 /* Requests to one particular member */
-    struct confirm confirm;   /* Waits until all members have a change of users, roles or rules */
-    struct catch_up catch_up; /* Whether this node has applied what was committed */
-    struct health health;     /* Whether this node can take writes */
+    /* Passes applied entries to the history, the archive of past changes on disk. */
+    struct history_feed history_feed;
+    struct history_sharing sharing; /* Access to the histories of other members */
+    struct repair *repair; /* Replaces damaged values with intact copies from other members. */
+    struct eraser eraser;  /* Removes erased versions from the files */
+    /* Writes that had to wait, for example for a lock, and may now continue (write/stage.h). */
+    struct operation_queue released;
+    struct batcher batcher;       /* Packs writes into log entries */
+    struct throttle throttle;     /* Slows writes down when flushes fall behind */
+    struct forward_client client; /* Forwards operations to the leader */
+    struct forward_server server; /* Serves operations that followers forward */
+    struct mail mail;             /* Requests to one particular member */
+    /* Delays the response to a change of users, roles or rules for key prefixes until all members
+     * have applied the change. */
+    struct confirm confirm;
+    struct catch_up catch_up;     /* Whether this node has applied what was committed */
+    struct health health;         /* Whether this node can take writes */
     struct absence_log roll_call; /* Which peers do not answer the leader */
     struct pulse pulse; /* Checks that the leader hears this node, and that their states agree */
-    struct agreement agreement;   /* Whether this node's state matches the cluster's */
-    struct rival rival;           /* Another cluster that descends from the same original cluster */
+    struct agreement agreement; /* Whether this node's state matches the cluster's */
+    /* Tracks another running cluster that stems from the same original cluster as this one, for
+     * example by a restore from a backup. */
+    struct rival rival;
     struct leases leases;         /* How long the leases of keys still last */
     struct timekeeper timekeeper; /* The cluster's clock, by which keys expire */
     struct locks locks;           /* Writes that wait for a lock */
-    struct precedence precedence; /* Writes that wait for a reserved key */
-    struct quotas quotas;         /* Enforces the quotas of key prefixes */
+    /* Writes that wait because their key is reserved for another writer. */
+    struct precedence precedence;
+    struct quotas quotas;           /* Enforces the quotas of key prefixes */
     struct session_orphans orphans; /* Keys of sessions that have ended */
     struct hint_relay hint_relay;   /* Tells followers which keys are read often */
 

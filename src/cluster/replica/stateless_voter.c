@@ -40,7 +40,7 @@ struct stateless_voter {
     struct forward_batch batch;
 };
 
-/* ---- Called by the driver ---- */
+/* ---- Callbacks of the Raft driver, which runs libraft ---- */
 
 static int message_send(void *context, const struct raft_message *message, driver_sent done,
                         void *owner)
@@ -68,9 +68,9 @@ static void set_timer(void *context, uint64_t at_ms)
 /* Whether the log has room for another entry, in memory and on disk. Logs a warning at the first
  * refusal.
  *
- * The log may have been at a follower's limit when the damage was found, so the limit here is twice
- * as high. No entry may use the disk's reserve: the reserve is for deletes, and these free no space
- * without a state.
+ * The memory limit is twice that of an ordinary follower, because the log may already have been at
+ * that limit when the state became unusable. No entry may use the last disk_free_bytes_min bytes of
+ * the disk. They are reserved for deletes, and a delete frees no space on a node without a state.
  */
 static bool log_takes(void *context, size_t held_bytes, const struct raft_buffer *payload,
                       bool former)
@@ -98,8 +98,8 @@ static int vote_store(void *context, raft_term term, raft_id vote)
     return backend_vote_store(&((struct stateless_voter *)context)->backend, term, vote);
 }
 
-/* Logs that the node cannot vote. The rebuild goes on. If the cause persists, the start on the new
- * state runs into it again. */
+/* Logs that the node cannot vote. The download of a new state (rebuild.h) goes on. If the cause
+ * persists, the node meets it again when it starts with the new state. */
 static void failed(void *context, const char *reason)
 {
     (void)context;
@@ -123,7 +123,7 @@ static void state_changed(void *context)
     (void)context;
 }
 
-/* Ignores the leader's offer of a snapshot, because the rebuild fetches a state anyway. */
+/* Ignores the leader's offer of a snapshot, because rebuild.c downloads a new state anyway. */
 static void snapshot_offered(void *context, raft_index index)
 {
     (void)context;
@@ -198,7 +198,7 @@ static void received(void *context, struct raft_message *message)
 static const struct wire_callbacks wire_callbacks = {
     .admit = admit, .introduce = introduce, .received = received};
 
-/* ---- The loop ---- */
+/* ---- Starting, running and stopping the voter's event loop ---- */
 
 static void on_turn(uv_prepare_t *turn)
 {

@@ -18,8 +18,8 @@ struct stateless_voter;
  * failure it logs the cause and returns NULL. */
 struct stateless_voter *stateless_voter_start(const struct replica_options *options,
                                               const struct identity *identity);
-/* Returns the index after which the voter's log begins. The log can continue any state at this
- * index or a later one. Any thread may call this. */
+/* Returns the index after which the voter's log begins. A state that includes the entries up to
+ * this index, or more, can be used with this log without a gap. Any thread may call this. */
 uint64_t stateless_voter_base(const struct stateless_voter *voter);
 /* Stops the thread and frees the voter, which may be NULL. */
 void stateless_voter_stop(struct stateless_voter *voter);

@@ -172,8 +172,8 @@ static void status_fill(const struct replica *replica, struct replica_status *st
              replica->options.raft_address);
     snprintf(status->founder, sizeof(status->founder), "%s", replica->options.founder);
     status->run = replica->run;
-    /* Prefer the id from the identity file. The state may get it only after more entries are
-     * applied. */
+    /* Prefer the cluster id from the node's identity file. The state machine may learn the id only
+     * after more log entries are applied. */
     status->cluster_id = replica->identity.cluster_id;
     if (status->cluster_id == 0) {
         status->cluster_id = state_cluster_id(replica->state);
@@ -405,8 +405,8 @@ static void age_fill(const struct replica *replica, uint64_t settled_ms,
 void replica_status(const struct replica *replica, struct replica_status *ret_status)
 {
     const struct status *status = &replica->status;
-    /* Read the version first. If the status is newer than its version, the caller only copies it
-     * once more. */
+    /* Read the version before copying the status. If the status changes in between, the only harm
+     * is that the caller later sees a new version and copies the status again. */
     uint64_t now_ms = leader_lease_clock_ms();
     uint64_t version = version_at(replica, now_ms);
     pthread_mutex_t *mutex = (pthread_mutex_t *)(uintptr_t)&status->mutex;

@@ -93,7 +93,7 @@ struct replica_status {
     uint64_t proposals_waiting;
     bool caught_up; /* The node has applied all that was committed when it started or was elected */
     bool removed;   /* The leader no longer lists this node */
-    bool wrong_data; /* The data directory is not the member's current one */
+    bool wrong_data; /* The data directory is not the one with which the cluster knows this node. */
     /* Why the cluster refused to let this node join; or empty. */
     char join_refusal[REPLICA_REFUSAL_BYTES];
     bool too_far_behind;
@@ -120,8 +120,8 @@ struct replica_status {
     uint64_t damaged_connections;
     uint64_t proposed_bytes,
         proposed_log_bytes; /* Counters: bytes of entries before and after compression */
-    /* The history's size on disk, and the revision from which it has all changes. 0 if this node
-     * keeps no history. */
+    /* The history is the archive of past changes. These are its size on disk, and the revision from
+     * which it has all changes. 0 if this node keeps no history. */
     uint64_t history_bytes, history_oldest;
     uint64_t history_oldest_ms; /* The time of history_oldest; 0: not known */
     bool history_copying;       /* The history has yet to copy older changes from other members */
@@ -136,14 +136,16 @@ struct replica_status {
     uint64_t log_damaged_files, log_damages;
     /* Counters of the values received from and sent to members for repairs. */
     uint64_t copies_received, copies_sent;
-    uint64_t rebuilds;                   /* How often this process has replaced a damaged state */
-    size_t n_voters, n_voters_answering; /* Only the leader knows who answers */
+    uint64_t rebuilds; /* How often this process has replaced a damaged state */
+    /* The number of voters, and how many of them answer the leader. Only the leader knows the
+     * second number. */
+    size_t n_voters, n_voters_answering;
     /* The serial number of the last applied erasure, a command that removes old versions of keys
      * from the files. */
     uint64_t erasures;
     uint64_t erasures_pending; /* Number of erasures whose data is not yet gone from the files */
-    /* The last import that kept the revisions of its source: see struct state_import. `source` is
-     * empty if there was none. */
+    /* The last import from another store in which the keys kept that store's revision numbers: see
+     * struct state_import. `source` is empty if there was no such import. */
     struct {
         bool is_running, is_aborted;
         uint64_t began_ms, ended;
@@ -179,9 +181,9 @@ bool replica_is_leader(const struct replica *replica);
 /* Whether an import is running that locks out other writers and watchers. Cheap, and safe on any
  * thread. */
 bool replica_is_importing(const struct replica *replica);
-/* Returns the final revision of an import that kept the revisions of its source. Returns 0 if there
- * was none, if it was aborted, or if the revision was raised or a backup was restored since. Cheap,
- * and safe on any thread. */
+/* An import from another store may keep that store's revision numbers. Returns the final revision
+ * of such an import. Returns 0 if there was none, if it was aborted, or if the revision was raised
+ * or a backup was restored since. Cheap, and safe on any thread. */
 uint64_t replica_kept_revision(const struct replica *replica);
 
 #define REPLICA_QUOTAS_MAX 256

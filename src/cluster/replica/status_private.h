@@ -40,8 +40,8 @@ void status_publish(struct replica *replica);
 void status_refresh(struct replica *replica);
 /* Copies the state of the cold disk that was last passed to replica_on_cold_disk. */
 void status_cold_disk(struct status *status, struct replica_cold_disk *ret_disk);
-/* Takes the last report that was passed to replica_rival_seen. Returns false if there was none
- * since the previous call. */
+/* Returns and clears `rival_seen`, the last sighting of another cluster with the same origin.
+ * Returns false if there was no sighting since the previous call. */
 bool status_rival_take(struct status *status, struct replica_rival *ret_rival);
 
 #endif

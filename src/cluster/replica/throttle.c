@@ -21,8 +21,9 @@
 #define CURRENT_MS 250
 /* From this cluster version on, followers report their pressure. */
 #define VERSION_OF_PRESSURE 3
-/* At the same pressure, a follower may apply this many times faster than the leader proposes. So a
- * follower that already slows the leader does not fall behind. */
+/* At the same pressure, a follower's rate limit for applying entries is this many times the
+ * leader's limit for proposing them. So a follower whose pressure already slows the leader does not
+ * fall behind. */
 #define APPLYING_FACTOR 2
 #define SHORT_PRESSURE  0.75
 

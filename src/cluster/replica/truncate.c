@@ -44,8 +44,8 @@ static size_t entry_bytes(const struct log_cache *log, raft_index index)
 
 size_t truncate_unflushed_bytes(const struct replica *replica)
 {
-    /* The first entry does not count: a large one that no truncation frees would stop all writes
-     * for ever. */
+    /* Do not count the oldest cached entry. Truncation may be unable to free it, and if it is
+     * large, it would then stop all writes for ever. */
     const struct log_cache *log = &replica->driver.log;
     const size_t bytes =
         log_cache_has(log, log->first) ? log->bytes - entry_bytes(log, log->first) : 0;
@@ -327,8 +327,9 @@ void truncate_scrub_turn(struct replica *replica)
         return;
     }
     if (history_fails) {
-        /* Hide the damaged entries from the history, which would retry them for ever. Other members
-         * fill the resulting gap. */
+        /* Hide the damaged entries from the history (the archive of past changes), which would
+         * otherwise try to read them for ever. The gap in the history is filled from other members.
+         */
         log_hide(replica->backend.log, last_old);
     }
     truncate_up_to(replica, last_old);
@@ -342,7 +343,8 @@ void truncate_log_if_long(struct replica *replica)
     log_shorten(replica);
     if (!replica->driver.failed && !replica->driver.closing && needs_flush(replica) &&
         durable == atomic_load(&replica->truncation.durable_index)) {
-        /* Make the history sync soon, because the flush may wait for it. */
+        /* Ask the history (the archive of past changes) to sync its files soon, because the
+         * engine's flush may wait for that sync. */
         (void)history_feed_wants(replica, true);
         truncate_flush_ask(replica, &replica->truncation.flush_asked);
     }

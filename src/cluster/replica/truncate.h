@@ -33,8 +33,8 @@ void truncate_log_if_long(struct replica *replica);
 void truncate_turn(struct replica *replica);
 /* Counts an applied entry. `bytes` is its decompressed size. */
 void truncate_applied(struct replica *replica, size_t bytes);
-/* Keeps the log from `index` on for a while, for a node that leaves the cluster with the entries up
- * to there. The node may just be restarting. */
+/* Keeps the log from `index` on for ten minutes, for a node that leaves the cluster and has the
+ * entries up to `index`. The node may just be restarting, and would then need the later entries. */
 void truncate_keep_for_absent(struct replica *replica, raft_index index);
 /* Returns the last entry of the member that is furthest behind, or UINT64_MAX if the log is kept
  * for no member. */

@@ -23,8 +23,8 @@ struct check_rule {
     const char *networks; /* The value of the setting check-networks */
     const char *from;     /* The addresses of the client that registered the check */
     const char *excluded; /* Addresses that `from` does not allow, even if it lists them */
-    /* Refuse loopback even if `networks` allows it, because the check means another machine's
-     * loopback. */
+    /* Refuse loopback addresses even if `networks` allows them. Set if a loopback address in the
+     * check refers to a different machine than the one that runs the check. */
     bool refuses_loopback;
 };
 

@@ -28,8 +28,8 @@
 #define IDLE_TURN_MS 200
 #define PAUSE_MS     1000 /* A longer time between two turns means that this thread was stalled. */
 #define MEMBERS_MS   500
-/* Retry delay after a write of a member's health was refused. Each refused write costs a log entry.
- */
+/* Retry delay after the write that records a member as up or down was refused. The delay is long
+ * because even a refused write takes an entry in the Raft log. */
 #define MEMBERS_AGAIN_MS 60000
 #define DOWN_MS_MIN      10000
 #define DOWN_TIMEOUTS    5
@@ -52,7 +52,7 @@ struct checker {
     size_t n_tasks, next;
 };
 
-/* ---- Tasks ---- */
+/* ---- Keeping one task for each check, and advancing the tasks ---- */
 
 static int check_compare(const struct naming_item *a, const struct naming_item *b)
 {
@@ -201,7 +201,7 @@ static void handle_leadership_change(struct checker *checker)
     runs_locate(shared->runs, status.raft_address);
 }
 
-/* ---- The thread ---- */
+/* ---- Starting, running and stopping the thread ---- */
 
 static void turn(struct checker *checker, uint64_t now_ms)
 {

@@ -31,7 +31,7 @@
     X(timeout_ms)                                                                                  \
     X(skips_verify)                                                                                \
     X(stops_at_redirect)                                                                           \
-    X(output_bytes) /* Most bytes of the response body to put in the output */                     \
+    X(output_bytes) /* Most bytes of the response body to quote in the check's result */           \
     X(successes_before_passing)                                                                    \
     X(failures_before_warning)                                                                     \
     X(failures_before_critical)

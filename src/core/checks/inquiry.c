@@ -14,8 +14,8 @@
 /* How long to wait for a silent voter. This leaves time to send a lost question once more. */
 #define SILENCE_MS 3000
 #define GRACE_MS   2000
-/* A voter whose catalog lags counts as abstaining after it has answered "unknown check" this many
- * times. */
+/* A voter may not have applied the check's registration yet. After it has answered "unknown check"
+ * this many times, it counts as abstaining. */
 #define UNKNOWN_MAX 30
 
 static uint64_t later(uint64_t a_ms, uint64_t b_ms)
@@ -23,7 +23,7 @@ static uint64_t later(uint64_t a_ms, uint64_t b_ms)
     return a_ms > b_ms ? a_ms : b_ms;
 }
 
-/* ---- Voters ---- */
+/* ---- Keeping the list of the other voters ---- */
 
 /* Returns the seat of the voter with this Raft id, or n_seats if it has none. */
 static size_t seat_find(const struct inquiries *inquiries, uint64_t raft_id)
@@ -85,7 +85,7 @@ static bool seat_is_down(const struct inquiries *inquiries, size_t seat)
            inquiries->now_ms >= inquiries->listens_ms + SILENCE_MS;
 }
 
-/* ---- One inquiry ---- */
+/* ---- Opening, closing and deciding one inquiry ---- */
 
 void inquiry_open(struct inquiries *inquiries, struct inquiry *inquiry,
                   const struct naming_item *check)
@@ -150,7 +150,7 @@ enum inquiry_verdict inquiry_judge(const struct inquiries *inquiries, struct inq
     return INQUIRY_FAILED;
 }
 
-/* ---- Questions ---- */
+/* ---- Sending questions to the voters ---- */
 
 /* Builds the JSON list of the checks whose vote this voter still owes. A check that the voter has
  * already agreed to run is named only by the serial number of its inquiry (`ticket`). */
@@ -226,7 +226,7 @@ void inquiries_turn(struct inquiries *inquiries, const char *host)
     }
 }
 
-/* ---- Answers ---- */
+/* ---- Recording the votes from the voters' answers ---- */
 
 static void vote_take(struct inquiry *inquiry, size_t seat, uint64_t raft_id, int vote,
                       const char *cause)

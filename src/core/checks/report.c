@@ -62,7 +62,7 @@ bool report_submit(struct replica *replica, struct replica_operation *write, str
     return is_taken;
 }
 
-/* ---- Members ---- */
+/* ---- Recording which cluster members are down ---- */
 
 static bool is_silent(const struct replica_status *status, const char *name, uint64_t down_ms)
 {
@@ -75,8 +75,9 @@ static bool is_silent(const struct replica_status *status, const char *name, uin
     return false;
 }
 
-/* Builds the write that marks a member as down. The write also stores the member's catalog node,
- * with a flag that removes the node again when its last check or service is removed. */
+/* Builds the write that marks a cluster member as down, by storing a critical check for it. In the
+ * service catalog, a check belongs to a node record, so the write also stores that record. The flag
+ * NAMING_OF_AGENT makes the record disappear with its last check or service. */
 static struct replica_operation *down_report(const struct naming_catalog *catalog,
                                              const struct naming_item *check)
 {

@@ -46,7 +46,7 @@ struct runs {
     struct run_place *places[RUNS_MAX];
 };
 
-/* ---- Places ---- */
+/* ---- Handling the transfer in one place, and counting free places ---- */
 
 static void place_free(struct runs *runs, struct run_place *place)
 {
@@ -111,11 +111,11 @@ bool runs_are_idle(const struct runs *runs)
     return runs->n == 0;
 }
 
-/* ---- Runs ---- */
+/* ---- Starting, stopping and timing out the runs of checks ---- */
 
-/* Builds the rule for which addresses this run may call. In a check, loopback means the machine of
- * the member where the check was registered over loopback. If there is no such member, it means the
- * leader's machine. */
+/* Builds the rule for which addresses this run may call. A loopback address in a check refers to
+ * one particular machine. If the client registered the check over loopback, that is the machine of
+ * the member that it called. Otherwise it is the leader's machine. */
 static struct check_rule rule_of(const struct runs *runs, const struct check_definition *definition,
                                  const char *leader_host)
 {
@@ -227,7 +227,7 @@ void runs_turn(struct runs *runs, uint64_t paused_ms)
     }
 }
 
-/* ---- libcurl ---- */
+/* ---- Connecting libcurl's sockets and timer to epoll ---- */
 
 /* libcurl's callback to add, change or remove a socket in the epoll set. Errors are ignored: the
  * socket's run then times out. */

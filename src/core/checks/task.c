@@ -22,7 +22,8 @@
 
 /* A run that takes this long is slow. A run that is delayed this long is late. */
 #define SLOW_MS 1000
-/* If this node was overruled last time, it asks the voters after this long without a connection. */
+/* If another voter has reached the service since this node last did, this node asks the voters as
+ * soon as its own run has had no connection for this long. */
 #define BLIND_SLOW_MS 200
 /* A run is overdue only after this many times the duration of the last success. */
 #define OVERDUE_TIMES   4
@@ -37,7 +38,9 @@ struct task {
     struct check_streak streak;
     uint64_t due_ms;
     uint64_t success_ms; /* Duration of this node's last successful run; 0 if there was none */
-    bool is_blind;       /* Another voter has overruled this node since its last success */
+    /* Since this node's last successful run, another voter has reached the service when this node
+     * could not. */
+    bool is_blind;
     bool was_slow, is_writing, has_written;
 
     struct inquiry inquiry;
@@ -79,7 +82,7 @@ static void run_give_up(struct task *task, uint64_t now_ms)
     }
 }
 
-/* ---- Results ---- */
+/* ---- Counting results, and writing a changed status ---- */
 
 /* Counts a result `n` times, and closes the inquiry. Writes the check's status to the catalog if
  * the status has changed, or if this is the first result. */
@@ -165,7 +168,7 @@ void task_judge(struct task *task, uint64_t now_ms)
     }
 }
 
-/* ---- Runs ---- */
+/* ---- Starting runs of the check, and handling their end ---- */
 
 /* Records a failed run, and opens an inquiry. The failure is counted later, by task_judge(). */
 static void failure_take(struct task *task, const char *cause)

@@ -30,7 +30,7 @@ struct witness_errand {
     char cause[CAUSE_BYTES_MAX + 1];
 };
 
-/* ---- Errands ---- */
+/* ---- Creating, starting and freeing the requested runs ---- */
 
 static void errand_ended(struct run *run, enum probe_result result, const char *cause)
 {
@@ -136,7 +136,7 @@ void witness_work(struct witness *witness)
     }
 }
 
-/* ---- Questions ---- */
+/* ---- Answering the leader's questions ---- */
 
 static void note_asking_leader(struct witness *witness, json_int_t run, const char *host)
 {

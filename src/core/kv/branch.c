@@ -66,7 +66,7 @@ static enum kv_error permit(struct kv_call *call)
     return KV_OK;
 }
 
-/* ---- Comparisons ---- */
+/* ---- Evaluating the comparisons ---- */
 
 static bool result_holds(enum kv_compare_result result, int order)
 {
@@ -192,8 +192,9 @@ static bool request_op_read(struct kv_call *call, struct branch_op *op)
         need.at = request->range.revision > 0 ? (uint64_t)request->range.revision : 0;
         need.values = select_values(&request->range);
         need.may_be_folder = folder_is_asked(&request->range, &op->span);
-        /* Pass the request's limit and filters on to the read only if no write of this transaction
-         * has to be merged into its rows. That merge needs all rows of the range. */
+        /* Apply the request's limit and filters during the read only if no earlier write of this
+         * transaction affects the range. Otherwise the result must show those writes, and all rows
+         * of the range are needed to compute it. */
         if (!call->txn.writes || need.at != 0 ||
             (request->range.limit > 0 && !op->span.single &&
              !follows_change(call->branching, op))) {

@@ -38,7 +38,8 @@ struct branching {
     struct branch_op *ops, *end;
     struct branch_compare *compares;
     size_t n_compares;
-    /* A put that runs wants to keep the value or lease of a key that does not exist. */
+    /* The selected branch has a put that keeps a key's old value or lease, but that key does not
+     * exist. */
     bool lacks_key;
 };
 

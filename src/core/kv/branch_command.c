@@ -6,7 +6,7 @@
  */
 #include "core/kv/branch.h"
 
-/* ---- Guards ---- */
+/* ---- Adding guards to the command ---- */
 
 static void key_guard(struct kv_call *call, const struct kv_span *span,
                       enum kv_compare_target target, enum kv_compare_result result, uint64_t number)
@@ -78,7 +78,7 @@ static void op_guard(struct kv_call *call, const struct branch_op *op)
     }
 }
 
-/* ---- Changes ---- */
+/* ---- Adding puts and deletes to the command ---- */
 
 struct kv_change branch_put_change(const struct branch_op *op)
 {

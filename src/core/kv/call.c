@@ -110,7 +110,7 @@ struct blob *kv_call_blob(struct kv_call *call, struct text *text)
     return blob;
 }
 
-/* ---- Failures ---- */
+/* ---- Ending a call with an error ---- */
 
 enum kv_step kv_fail(struct kv_call *call, enum kv_error error)
 {
@@ -139,7 +139,7 @@ enum kv_step kv_fail_memory(struct kv_call *call)
     return kv_fail_with(call, KV_REPLICA, REPLICA_NO_MEMORY);
 }
 
-/* ---- The replica ---- */
+/* ---- Submitting operations to the replica, and waiting for fresh data ---- */
 
 uint64_t kv_applied(const struct kv_call *call)
 {
@@ -218,7 +218,7 @@ enum kv_step kv_fresh(struct kv_call *call, kv_resume *then)
     return kv_go(call, then, KV_STEP_AGAIN);
 }
 
-/* ---- Rights ---- */
+/* ---- Checking the client's rights ---- */
 
 bool kv_permit(struct kv_call *call, unsigned rights, struct scope scope)
 {

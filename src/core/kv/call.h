@@ -57,7 +57,9 @@ struct kv_call {
     /* Through this reader, the keys that a list returns are reported to the engine as accessed. If
      * NULL, they are not reported. */
     struct tiers_reader *reader;
-    struct list_sizes *list_sizes; /* Sizes of recent lists; required if `reader` is set */
+    /* The sizes of recent range reads. They decide whether such a read counts as an access of each
+     * key. Required if `reader` is set. */
+    struct list_sizes *list_sizes;
     const struct replica *replica;
     const struct client_identity *identity;
     /* The client's request id, or empty. The runner adds it to the call's writes with
@@ -83,7 +85,8 @@ struct kv_call {
     uint64_t login_end_ms;
     kv_resume *then; /* Optional function with which the call continues after it has succeeded */
     void *context;   /* User data for the API's own step functions */
-    /* A key to delete if the client disconnects or loses its permission. */
+    /* A key that is deleted if the client disconnects, or loses its permission, before the call has
+     * ended. */
     struct kv_bytes abandoned;
 
     /* Results of the call. */
@@ -133,7 +136,8 @@ struct kv_call {
     kv_resume *resume;
     kv_resume *confirmed; /* Where the call continues after kv_confirm() */
     kv_resume *again; /* Restarts the attempt after a wait for memory; NULL if that is impossible */
-    /* No result is saved for an earlier request with the same id; see saved_result.h. */
+    /* The call has checked whether an earlier request with the same request id left a saved result,
+     * and has found none; see saved_result.h. */
     bool has_no_result;
     unsigned waits, losses;
     unsigned conflicts; /* Consecutive commands that were refused because of concurrent writes */
@@ -158,8 +162,9 @@ enum kv_step kv_next(struct kv_call *call);
  * without holding memory. The next kv_next() restarts the reads. Returns false if the call cannot
  * restart; the runner must then still carry out the step. */
 bool kv_call_rewind(struct kv_call *call);
-/* Returns a write that releases the keys which the leader may have reserved for this call, or NULL
- * if there are none. Submit it before closing the call, and ignore its result. */
+/* After repeated conflicts, the leader may be holding back other writes of this call's keys.
+ * Returns a write that ends this reservation, or NULL if none is needed. Submit the write before
+ * closing the call, and ignore its result. */
 struct replica_operation *kv_call_withdraw(struct kv_call *call);
 /* Frees the results after KV_STEP_DONE, so that a slow client does not keep them in memory. */
 void kv_call_answered(struct kv_call *call);

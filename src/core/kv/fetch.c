@@ -46,8 +46,8 @@
 #define PAGE_BYTES_MAX (4u << 20)
 /* Largest page whose rows are used in place, without a copy; see fetch.borrows_page. */
 #define BORROWED_BYTES_MAX (64u << 10)
-/* Smaller page size for lists with a separator, where most keys of a page may collapse into one
- * folder row. */
+/* Smaller page size for lists with a separator. In such a list, all keys that are equal up to the
+ * separator form one "folder" row, so most keys of a page may be read in vain. */
 #define FOLDED_KEYS_MAX 256
 /* Number of extra keys to read beyond the request's limit. If the span ends within them, no second
  * page is needed to count its keys. */
@@ -138,7 +138,7 @@ static void rest_resume(struct kv_call *call)
     }
 }
 
-/* ---- Pages ---- */
+/* ---- Requesting pages, and tracking the unread part of the span ---- */
 
 static enum kv_step page_ask(struct kv_call *call, size_t keys_max, size_t bytes_max, bool values,
                              kv_resume *taken)
@@ -427,7 +427,8 @@ static bool row_add(struct kv_call *call, struct kv_row row)
         row.value.n = 0;
     }
     fetch->bytes += row.key.n + row.value.n;
-    /* Store a single key in call->work, so that call->read need not allocate a block for it. */
+    /* For a read of one key, copy the row into the arena call->work. The arena call->read, which
+     * normally holds the rows, then need not allocate a block. */
     return row_keep(fetch->span.single ? &call->work : &call->read, &row) &&
            kv_rows_add(&call->work, rows, row);
 }

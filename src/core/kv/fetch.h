@@ -20,8 +20,8 @@ struct fetch {
     /* The client has named `at` and will receive the values. So the fetch must check whether the
      * client may see earlier values of secret keys (secret.h). */
     bool is_past;
-    /* If an earlier value of a secret key is denied, fail with KV_COMPACTED, so that the client
-     * lists again at the current revision. */
+    /* If the client may not see an earlier value of a secret key, fail with KV_COMPACTED instead of
+     * KV_DENIED. The client then lists again at the current revision. */
     bool relists;
     size_t keep; /* Most rows to return */
     /* If not NULL, replaces `keep`: only the rows selected by this request's sort order, filters
@@ -72,8 +72,8 @@ struct fetch {
     size_t n_pages;
     size_t n_read;    /* Number of rows of call->range that are used */
     bool is_page_cut; /* The last page was used only in part */
-    /* `count` started from the cached count of a larger range. `rest` covers the surplus keys,
-     * which are subtracted. */
+    /* `count` began as the cached number of keys in a range that starts before `span`. `rest` is
+     * the part of that range before `span`, and the keys counted there are subtracted. */
     bool subtracts;
 };
 

@@ -146,9 +146,9 @@ static enum kv_step recent_taken(struct kv_call *call)
         return version_ask(call);
     }
     if (version->value == NULL) {
-        /* The replaced value is not in memory. A sorted or filtered list restarts once, because
-         * after such a query the engine keeps replaced values in memory. Other reads ask the
-         * history. */
+        /* The wanted value has been overwritten, and is not in memory. If this lookup is for a
+         * sorted or filtered list, restart that list once: the query just made causes the engine to
+         * keep overwritten values in memory for a while. Other reads ask the history. */
         if (call->fetch.search != NULL && call->fetch.asked_at == 0 && call->losses == 0) {
             return key_end(call, true);
         }

@@ -67,7 +67,7 @@ static bool list_open(struct kv_call *call, size_t n, kv_resume *timed)
     return true;
 }
 
-/* ---- Leases ---- */
+/* ---- Listing leases ---- */
 
 static enum kv_step leases_finish(struct kv_call *call)
 {
@@ -140,7 +140,7 @@ void kv_leases(struct kv_call *call, struct kv_leases *leases)
     call->resume = leases_begin;
 }
 
-/* ---- Locks ---- */
+/* ---- Listing the locks that are held ---- */
 
 static enum kv_step value_taken(struct kv_call *call);
 

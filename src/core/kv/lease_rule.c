@@ -49,9 +49,10 @@ static struct client_identity maker_of(const struct kv_lease *lease)
     return maker;
 }
 
-/* Returns whether the caller may use a lease that has no keys. Its creator always may. Others may
- * if it is not a session, and its creator is anonymous or an administrator: others cannot lock such
- * a creator out by attaching keys. */
+/* Returns whether the caller may use a lease that has no keys. Its creator always may. Another user
+ * could attach a key on which the creator has no rights, and so make the lease unusable for the
+ * creator. So others may use the lease only if its creator is anonymous or an administrator, and if
+ * it is not a session. */
 bool lease_rule_allows_empty(struct kv_call *call, const struct kv_lease *lease)
 {
     const struct grants *grants = call->host->grants(call);

@@ -24,8 +24,9 @@
 #define LEASE_RIGHTS_TO_LOOK (RIGHT_READ | LEASE_RIGHTS)
 #define LEASE_ALL_KEYS       scope_keys("", 0, "", 0)
 
-/* The kind of a lease that was created for a lock. A session's kind is instead the part of its JSON
- * that follows the id, and so begins with a comma. */
+/* The "kind" is a text that is stored with a lease, and says what the lease is for. This is the
+ * kind of a lease that was created for a lock. For a Consul session, the kind is the part of the
+ * session's JSON after the id, and so begins with a comma. */
 #define LEASE_KIND_LOCK "lock"
 
 struct kv_lease_use {

@@ -29,9 +29,10 @@ static inline bool kv_level_is_met(const struct kv_freshness *freshness,
                                  : !age.lacks_state || replica_is_leader(replica);
 }
 
-/* Returns 0 if this node should request a read index, or else the error for the read. That is
- * REPLICA_NOT_LEADER on a follower with `redirects`, or REPLICA_NO_LEADER if freshness->hurries is
- * set and no leader is known. */
+/* Returns 0 if this node should request a Raft read index, or else the error with which the read
+ * fails. That is REPLICA_NOT_LEADER on a follower if `redirects` is set, so that the client is sent
+ * to the leader. It is REPLICA_NO_LEADER if no leader is known, and a stale read must not wait for
+ * one (freshness->hurries). */
 int kv_level_obstacle(const struct kv_freshness *freshness, const struct replica *replica,
                       bool redirects);
 

@@ -34,14 +34,16 @@
 /* Most keys that are looked up in the engine for one use of a shared response, or for one list that
  * was cancelled while reading. The lookups block the event loop. */
 #define STEP_KEYS_MAX 8192
-/* A response larger than 1/NOTED_PART of the memory budget is not cached, so its keys are not
- * saved. */
+/* A response larger than 1/NOTED_PART of the memory budget is not cached for other requests. So its
+ * keys need not be saved for counting those requests' accesses. */
 #define NOTED_PART 16
-/* A list is "short" if it fits in 1/SHORT_PART of both the hot and the warm tier. A short list can
- * count as a folder the first time that it is read. */
+/* A list is "short" if its data fits in 1/SHORT_PART of both the hot and the warm tier. A short
+ * list can count as a read of each key from its first request on. A longer list must be repeated
+ * first. */
 #define SHORT_PART 16
-/* If a list is cancelled while reading, the cold values read so far go into the hot tier for a
- * retry. They may evict up to 1/STASH_PART of that tier. */
+/* If a list is cancelled while reading, the values already read from the cold tier are put into the
+ * hot tier, so that the client's retry finds them there. They may evict up to 1/STASH_PART of the
+ * hot tier. */
 #define STASH_PART 4
 
 /* The sampling state of a shared response. All threads that use the response update it without a
@@ -127,8 +129,9 @@ static struct tiers_access access_of(const struct kv_row *row)
                                  row->value.n};
 }
 
-/* Returns the size limits for classifying a list. A list counts as a folder only if it leaves room
- * for other values, on the SSD or in memory. */
+/* Returns the size limits for classifying a list. A list counts as a read of each key, which may
+ * move its values to a faster tier, only if these values would leave room for others on the SSD or
+ * in memory. */
 static struct list_limits limits_of(const struct kv_call *call)
 {
     const uint64_t hot = tiers_reader_budget(call->reader, TIERS_TIER_HOT);
@@ -319,9 +322,9 @@ void folder_count_shared(struct kv_call *call, const struct kv_page *page, uint6
     const bool is_sampled = turn <= SAMPLE_FIRST || turn % SAMPLE_STRIDE == 0 ||
                             now_ms >= sample->touched_ms + SAMPLE_PAUSE_MS;
     if (is_sampled) {
-        /* Record the list up to twice, because a long list counts as a folder only when it is
-         * repeated. A shared response is always a repeat, even if other lists have evicted its
-         * first entry from list_sizes. */
+        /* Record the list up to twice in list_sizes, the table of recent lists. A long list counts
+         * as a read of each key only when that table sees it again. The use of a shared response is
+         * a repetition, even if the table has evicted the list since it was first read. */
         bool is_folder = false;
         for (int i = 0; i < 2 && !is_folder; i++) {
             is_folder = list_sizes_note(call->list_sizes, &sample->part, limits_of(call));

@@ -1,8 +1,10 @@
-/* Reports lists with values to the tiers. Every listed key counts in the hit rates.
+/* Reports the keys that a list (a range read with values) has returned to the storage engine. Every
+ * listed key counts in the hit rates of the tiers.
  *
  * A list is either a "folder" that an application loads, or a "scan"; list_sizes.h tells them
  * apart. Listing a folder also counts as a read of each key, which may move the value to a faster
- * tier. A scan moves nothing. A call with `peeks` set counts nothing.
+ * tier. A scan moves nothing. A "call" is the work on one request. A call with `peeks` set counts
+ * nothing.
  */
 #ifndef TIERKV_CORE_KV_LIST_ACCESSES_H
 #define TIERKV_CORE_KV_LIST_ACCESSES_H
@@ -30,9 +32,10 @@ struct folder_answer {
 bool folder_judge(struct kv_call *call, const struct folder_answer *answer);
 /* Reports `n` rows of a response to the tiers. `is_folder` is the result of folder_judge(). */
 void folder_count(struct kv_call *call, const struct kv_row *rows, size_t n, bool is_folder);
-/* Handles a call that is abandoned during KV_STEP_READ. Puts the cold values read so far into the
- * hot tier, so that a retry finds them there. With `is_reading`, the engine is still reading
- * call->range, and that read is cancelled. */
+/* Handles a request that is cancelled while it waits for a page of keys from the engine
+ * (KV_STEP_READ). Puts the cold values read so far into the hot tier, so that the client's retry
+ * finds them there. With `is_reading`, the engine is still reading call->range, and that read is
+ * cancelled. */
 void folder_abandon(struct kv_call *call, bool is_reading);
 
 /* ---- Responses that several calls share ---- */

@@ -92,8 +92,8 @@ static bool entry_measure(struct entry *entry, const struct list_part *part)
         entry->pass_bytes += part->bytes;
     }
     if (!entry->has_ended && !part->more) {
-        /* A pass of several pages may have skipped some pages, so it lowers the estimate by at most
-         * half. */
+        /* Update the estimate of the list's size. If the list was read in several pages, this table
+         * may not have seen all of them, so the estimate then shrinks by at most half. */
         entry->whole_bytes = number_most(entry->pass_bytes, begins ? 0 : entry->whole_bytes / 2);
         entry->has_ended = true;
     }

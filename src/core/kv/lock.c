@@ -103,8 +103,9 @@ static enum kv_step outcome_found(struct kv_call *call)
 static enum kv_step lock_replied(struct kv_call *call)
 {
     struct kv_lock *lock = call->context;
-    /* REPLICA_NO_LEASE also counts as a refusal for a retry: the earlier request with this id was
-     * refused, and revoked the lease. */
+    /* If this call creates the lease itself and has a request id, treat REPLICA_NO_LEASE as "lock
+     * not acquired" too. It means that an earlier request with the same id did not get the lock,
+     * and revoked the lease. */
     const bool is_refused =
         call->status == REPLICA_REFUSED ||
         (call->status == REPLICA_NO_LEASE && lock->is_made && call->request_id.n > 0);
@@ -160,8 +161,8 @@ static enum kv_step looked(struct kv_call *call)
     const bool has_id = call->request_id.n > 0;
 
     if (is_data(call->record) && !has_id) {
-        /* Only a request without an id is refused this early. A request with an id may be a retry
-         * that got the lock before the data was written. */
+        /* The key holds ordinary data. Refuse the request now only if it has no request id. With an
+         * id, it may be the retry of a request that got the lock before the data was written. */
         if (call->is_confirmed) {
             return end(call, KV_LOCK_DATA);
         }

@@ -28,12 +28,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* With kv_list.takes_row, a single row up to this size is returned without being encoded. */
+/* If the caller has set the option takes_row, a read of a single key of up to this size returns the
+ * plain row instead of an encoded response. */
 #define ROW_BYTES_SMALL 4096
 /* Approximate number of bytes that an encoder adds to each row. */
 #define ROW_SYNTAX_BYTES 80
-/* With kv_wait.widens, a blocking read of an empty folder watches the parent folder after this
- * time. */
+/* If the caller has set the option `widens`, a blocking read of a prefix such as "a/b/" that has no
+ * keys starts to watch the parent prefix "a/" after this time. */
 #define WIDEN_MS 1000
 
 /* The state of one kv_get() or kv_range(), allocated in call->arena. */
@@ -48,8 +49,8 @@ struct listing {
     bool has_view;
     uint64_t least;          /* Lowest revision that the response may have */
     size_t encoded, counted; /* Numbers of rows encoded, and reported to the tiers, so far */
-    /* Whether folder_judge() has classified the list, and whether the list then counts as a read of
-     * each key (a "folder") rather than as a scan. */
+    /* is_folder: the list counts as an access of each key, which may move values to a faster tier.
+     * is_judged: is_folder has been decided. */
     bool is_judged, is_folder;
 
     bool waits;
@@ -61,7 +62,7 @@ struct listing {
 
 static enum kv_step read_begin(struct kv_call *call);
 
-/* ---- Rights ---- */
+/* ---- Checking which keys the client may read ---- */
 
 static bool view_renew(struct kv_call *call, bool *ret_changed)
 {
@@ -128,7 +129,7 @@ static bool rights_check(struct kv_call *call, bool *ret_changed)
     return view_permit(call);
 }
 
-/* ---- Waiting ---- */
+/* ---- Waiting for a change, in a blocking read ---- */
 
 static enum kv_step read_or_wait(struct kv_call *call);
 
@@ -238,7 +239,7 @@ static enum kv_step first_key_fetch(struct kv_call *call)
     return fetch_begin(call);
 }
 
-/* ---- One key ---- */
+/* ---- Reading one key ---- */
 
 /* Finishes the read of one key. A blocking read whose key is not newer than the client's revision
  * starts to watch instead. */
@@ -300,7 +301,7 @@ static enum kv_step key_read(struct kv_call *call)
     return fetch_key(call, key_found);
 }
 
-/* ---- Ranges ---- */
+/* ---- Reading, encoding and sharing a range of keys ---- */
 
 /* Finishes a list. Checks the rights again, because some rows may have been written after the
  * caller lost its right to read them. Repeats the read if the view has changed. */

@@ -87,7 +87,7 @@ static void absent_drop(struct kv_rows *rows)
     rows->n = kept;
 }
 
-/* ---- Earlier versions ---- */
+/* ---- Looking up the earlier versions of single keys ---- */
 
 static enum kv_step version_taken(struct kv_call *call);
 
@@ -170,7 +170,7 @@ static enum kv_step version_taken(struct kv_call *call)
     return version_ask(call);
 }
 
-/* ---- Changes ---- */
+/* ---- Fetching the changes from the history, and applying them to the rows ---- */
 
 static struct kv_bytes key_of(const struct history_change *change)
 {
@@ -314,9 +314,10 @@ static enum kv_step changes_ask(struct kv_call *call, uint64_t after, bool delet
     return kv_submit(call, operation, changes_taken);
 }
 
-/* Returns whether to restart a read at the current revision because a replaced value is not in
- * memory. The engine keeps such values in memory from now on, so one restart is preferred to
- * waiting for the history. */
+/* Returns whether to restart a read of the current data, because it needs a value that `change` has
+ * overwritten and that is not in memory. The query for the changes has made the engine keep
+ * overwritten values in memory for a while. So one restart is preferred to waiting for the
+ * history's disk. */
 static bool misses_value(const struct kv_call *call, const struct history_change *change)
 {
     return call->rebase.way == REBASE_BACK && call->rebase.values && call->fetch.at == 0 &&

@@ -86,8 +86,8 @@ struct kv_page {
     bool is_exact;
     bool may_hide;   /* The caller's rights do not cover the whole range */
     bool has_folded; /* With kv_list.folds_last, at least one subfolder row was encoded */
-    /* The page's keys, for counting accesses by the calls that share it (list_accesses.h); may be
-     * NULL. */
+    /* A copy of the page's keys; may be NULL. When another request reuses the encoded page, these
+     * keys are reported to the storage engine as accessed (list_accesses.h). */
     struct blob *keys;
     size_t n_keys;
 };
@@ -193,8 +193,8 @@ struct kv_lease {
     uint64_t id;
     bool exists;
     uint64_t ttl_ms, left_ms;
-    /* The lease's kind (lease_rule.h) and the user who created it. Set by kv_lease_find() and
-     * kv_lease_list(). */
+    /* `kind` is a text that says what the lease is for, such as a lock or a Consul session. `maker`
+     * is the user who created the lease. Set by kv_lease_find() and kv_lease_list(). */
     struct kv_bytes kind, maker;
     uint64_t revision; /* For a session, the revision at which it was created */
     /* The lease's keys, set by kv_lease_look(). */

@@ -21,7 +21,7 @@
 #define BEFORE_BYTES 32
 #define BEHIND_BYTES 64
 
-/* ---- Rows ---- */
+/* ---- Examining one key and its value ---- */
 
 static bool is_inside_character(char byte)
 {
@@ -73,7 +73,7 @@ static bool row_examine(struct kv_call *call, struct kv_scan *scan, const struct
            kv_rows_add(&call->work, &found->rows, kept);
 }
 
-/* ---- Pages ---- */
+/* ---- Reading the keys page by page ---- */
 
 static enum kv_step walk_end(struct kv_call *call, struct kv_bytes next)
 {
@@ -140,8 +140,9 @@ static enum kv_step page_taken(struct kv_call *call)
         const struct tiers_row *row = &range->rows[i];
         key = (struct kv_bytes){row->key, row->key_len};
         found->bytes += row->key_len + (row->value != NULL ? row->value_len : 0);
-        /* At the row limit, a scan for locks stops only at a lock. The cursor reveals that key, and
-         * the caller may have no right to list other keys. */
+        /* At the row limit, a scan for locks goes on until the next locked key. The cursor in the
+         * response reveals the key at which the scan stopped, and the client may have the right to
+         * see only locks. */
         const bool may_end = scan->kind != KV_SCAN_LOCKS || row->claims.holder != 0;
         if (found->examined == SCAN_KEYS_MAX ||
             (found->rows.n > 0 && found->rows.n == scan->limit && may_end) ||
@@ -170,7 +171,7 @@ enum kv_step scan_walk(struct kv_call *call)
     return page_ask(call, scan->from.n > 0 ? scan->from : scan->prefix);
 }
 
-/* ---- Beginning and end ---- */
+/* ---- Starting and finishing a scan ---- */
 
 /* Computes the ranges that the caller may see, checks its rights, and starts the walk. */
 static enum kv_step attempt(struct kv_call *call)

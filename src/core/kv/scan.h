@@ -32,7 +32,8 @@ struct kv_scan {
     size_t limit; /* Most rows to return */
 
     struct kv_found {
-        struct kv_rows rows; /* The matches, sorted by key, with their tier and heat */
+        /* The matches, sorted by key, each with its tier and access frequency. */
+        struct kv_rows rows;
         struct {
             uint64_t keys, bytes; /* `bytes` counts the keys and the uncompressed values */
         } usage[TIERS_TIER_COLD + 1];

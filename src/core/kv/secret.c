@@ -22,8 +22,8 @@ static bool prefix_overlaps(struct kv_bytes prefix, const struct kv_span *span)
            (span->to.n == 0 || bytes_compare(prefix, span->to) < 0);
 }
 
-/* Returns whether `span` overlaps the rule's prefix, or the prefix under which a rollout stores
- * candidate values for those keys. */
+/* Returns whether `span` overlaps the rule's prefix, or the same prefix under FORM_STAGE
+ * (".rollout/"). New values are staged there before they replace those of the real keys. */
 static bool overlaps(const struct rule *rule, const struct kv_span *span)
 {
     char staged[FORM_STAGE_BYTES + RULE_PREFIX_BYTES_MAX];

@@ -1,4 +1,5 @@
-/* Protects the earlier values of keys under a secret rule: reading them needs RIGHT_ADMIN.
+/* A rule can declare the keys of a prefix secret. These functions protect the earlier values of
+ * such keys: reading them needs RIGHT_ADMIN.
  *
  * Without that right, a read at an earlier revision returns a value only if it is still the current
  * one. Empty values are never secret, so locks and elections work as usual. For watches, see

@@ -21,7 +21,9 @@ enum kv_step {
     KV_STEP_SUBMIT,
     KV_STEP_YIELD, /* Continue after other requests have had a chance to run */
     KV_STEP_WAIT,  /* Continue after 100 ms */
-    KV_STEP_ROOM,  /* Wait for memory: continue when account_has_turn() is true */
+    /* Wait until the memory budget that all requests share lets this call continue
+     * (account_has_turn). */
+    KV_STEP_ROOM,
     /* Wait for the change that call->watch describes. Set watch.end and watch.after. */
     KV_STEP_WATCH,
     /* Look for another call's response with the cache key call->question that is at least as new as

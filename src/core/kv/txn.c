@@ -210,7 +210,7 @@ bool kv_txn_show(struct kv_call *call, const struct kv_row *row)
            (budget == NULL || txn->shown_bytes / 2 <= budget_request_max(budget));
 }
 
-/* ---- Reading ---- */
+/* ---- Reading the keys that the plan has asked for ---- */
 
 static enum kv_step read_fetch(struct kv_call *call, uint64_t at, kv_resume *then)
 {
@@ -293,7 +293,7 @@ static enum kv_step read_fetched(struct kv_call *call)
     return reads_continue(call);
 }
 
-/* ---- The response ---- */
+/* ---- Building the response ---- */
 
 /* Lets the plan build its results, and reserves the memory for encoding them. */
 static enum kv_error answer_note(struct kv_call *call)
@@ -434,7 +434,7 @@ static enum kv_step stale_continue(struct kv_call *call)
     return rebase_begin(call);
 }
 
-/* ---- The command ---- */
+/* ---- Building and submitting the command, and handling its result ---- */
 
 static bool has_history(const struct kv_call *call)
 {
@@ -506,8 +506,9 @@ static enum kv_step command_replied(struct kv_call *call)
         return kv_fail_with(call, KV_REPLICA, call->status);
     }
     call->revision = call->reply->revision;
-    /* With a request id, treat every refusal as a failed guard. The refusal may be the saved result
-     * of a different command, so `refused_at` is unreliable. */
+    /* With a request id, treat every refusal by the state machine as a failed guard. The refusal
+     * may be the saved result of an earlier, different command with this id. So `refused_at`, the
+     * index of the refused operation, is unreliable. */
     const bool is_guard = call->reply->refused_at < first || must_be_replayable(call);
     txn->refused_at = is_guard ? SIZE_MAX : call->reply->refused_at - first;
     if (call->status == REPLICA_NO_LEASE || txn->refused_at != SIZE_MAX || txn->is_final) {
@@ -595,9 +596,10 @@ static enum kv_step command_send(struct kv_call *call)
     return kv_submit(call, operation, command_replied);
 }
 
-/* Sends the command, after one preparation. A partially read range that is not guarded will be read
- * again after the commit, as it was before the command. So the engine should keep the values that
- * the command replaces in memory. A dummy query for replaced values switches that on. */
+/* Sends the command, after one preparation. The response may include a range that was read only in
+ * part, and that no guard protects. That range is read again after the commit, as it was just
+ * before the command, which needs the values that the command overwrites. So first send a dummy
+ * query for overwritten values, which makes the engine keep such values in memory. */
 static enum kv_step command_prepare(struct kv_call *call)
 {
     for (size_t i = 0; i < call->txn.n_reads; i++) {
@@ -616,7 +618,7 @@ static enum kv_step command_prepare(struct kv_call *call)
     return command_send(call);
 }
 
-/* ---- An attempt ---- */
+/* ---- Running one attempt of the transaction ---- */
 
 static enum kv_step attempt_fresh(struct kv_call *call)
 {

@@ -89,8 +89,8 @@ struct kv_txn {
     bool is_plain;
 
     /* Fields that the plan may read. */
-    /* An earlier attempt had a conflict. Reads that are only returned, and do not affect the
-     * decision, now need no guard. */
+    /* A guard of an earlier attempt has failed because of a concurrent write. From now on, reads
+     * that only go into the response, and do not affect the plan's decision, need no guard. */
     bool is_contended;
     /* An earlier attempt got REPLICA_TOO_EARLY: not all members are known to support its command.
      */
@@ -108,8 +108,10 @@ struct kv_txn {
     struct kv_txn_options options;
     /* The command's revision. It is kept here because later reads overwrite call->revision. */
     uint64_t committed;
-    bool is_fresh;   /* This node's state is recent enough, so reads need no further read index */
-    bool is_unaided; /* The history lacked needed changes, so all reads must be guarded */
+    bool is_fresh; /* This node's state is recent enough, so reads need no further read index */
+    /* Updating a read to a newer revision has failed, because the history lacked the changes. So
+     * all reads must be protected by guards instead. */
+    bool is_unaided;
     /* An earlier request with the same id has succeeded. Its response is being rebuilt from the
      * keys as of `before`. */
     bool is_replay;

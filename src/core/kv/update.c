@@ -81,8 +81,8 @@ static struct replica_operation *update_operation(const struct kv_update *update
         ops[n++] = write_change(&(struct kv_change){.key = row->key,
                                                     .value = row->value,
                                                     .keeps_expiry = row->expires_ms != 0,
-                                                    /* Passed explicitly, because the rules for the
-                                                     * key's prefix check the flags. */
+                                                    /* The rules for the key's prefix check the
+                                                     * flags, so pass the old flags explicitly. */
                                                     .flags = row->flags,
                                                     .keeps_lease = true});
     }

@@ -17,7 +17,7 @@
 #define PUTS_MAX       10000
 #define PUTS_BYTES_MAX (16u << 20)
 
-/* ---- Puts ---- */
+/* ---- Looking for keys that were written in the gap ---- */
 
 static enum kv_step puts_taken(struct kv_call *call);
 
@@ -73,7 +73,7 @@ static enum kv_step puts_taken(struct kv_call *call)
     return KV_STEP_DONE;
 }
 
-/* ---- Deletes ---- */
+/* ---- Looking for keys that were deleted in the gap ---- */
 
 static enum kv_step deletes_taken(struct kv_call *call);
 

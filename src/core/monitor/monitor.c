@@ -48,7 +48,7 @@ const struct replica_member *monitor_member(const struct replica_status *status,
     return NULL;
 }
 
-/* ---- Events ---- */
+/* ---- Detecting changes, and recording them as events ---- */
 
 static void leader_look(struct monitor *monitor, const struct replica_status *status)
 {
@@ -124,7 +124,7 @@ static void rights_look(struct monitor *monitor, const struct replica_status *st
     }
 }
 
-/* ---- The time series ---- */
+/* ---- Sampling the statistics for the time series ---- */
 
 static void lags_note(const struct replica_status *status, struct series_step *step)
 {
@@ -169,7 +169,7 @@ static void step_end(struct monitor *monitor, const struct totals *totals,
     step_begin(monitor, totals, writes);
 }
 
-/* ---- The thread ---- */
+/* ---- Starting, running and stopping the thread ---- */
 
 static void look(struct monitor *monitor)
 {

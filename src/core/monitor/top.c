@@ -40,9 +40,11 @@ struct table {
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct table tables[TOP_TABLES];
 static uint64_t slices_began_ms[TOP_SLICES];
-static size_t slice; /* Index of the current time slice */
+/* Samples are counted separately for the last TOP_SLICES intervals of time, called slices. This is
+ * the index of the current one. */
+static size_t slice;
 
-/* ---- Counting ---- */
+/* ---- Counting sampled reads ---- */
 
 static void entry_clear(struct table *table, struct entry *entry)
 {
@@ -161,7 +163,7 @@ void top_reset(uint64_t now_ms)
     }
 }
 
-/* ---- Lists ---- */
+/* ---- Building the sorted list of the most read names ---- */
 
 static struct top_list *list_copy(enum top_by by)
 {

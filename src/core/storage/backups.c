@@ -43,7 +43,8 @@
  * everything. */
 #define COMPLETE_KEEP_MS 10000
 #define LOOK_MS          100
-/* How long a new backup waits for the purge of erased values, or for repairs. */
+/* How long a new backup waits until erased values are removed from the files, or until damaged
+ * values are repaired. */
 #define WAIT_MS_MAX 3000
 /* How many permanently failed backups are remembered, and for how long. */
 #define ENDINGS_MAX   8
@@ -139,8 +140,11 @@ struct turn {
      * failure can still get a proper error response. */
     bool lacks_head;
     uint64_t n_lost, n_named;
-    char names[NAMES_BYTES]; /* The keys of the first lost values, for messages */
-    const char *lost_record; /* The kind of a lost system record, or NULL if none is lost */
+    /* The keys of the first values that are damaged and could not be repaired ("lost"), for
+     * messages. */
+    char names[NAMES_BYTES];
+    /* If an internal record of the server is lost, the name of its kind; otherwise NULL. */
+    const char *lost_record;
 };
 
 /* Returns whether the stream for which this pass began is still attached. The caller holds the
@@ -194,7 +198,7 @@ static int head_give(const struct backup_head *head, struct turn *turn)
     return piece_give(turn, bytes, BACKUP_HEAD_BYTES);
 }
 
-/* ---- The thread ---- */
+/* ---- A snapshot's thread: opening the checkpoint and sending it ---- */
 
 static int bytes_put(void *context, const void *bytes, size_t n)
 {
@@ -399,8 +403,9 @@ static void snapshot_end(struct snapshot *snapshot)
     pthread_cond_signal(&snapshot->changed);
 }
 
-/* Ends all snapshots that nobody is downloading. Open snapshots prevent compaction from rewriting a
- * damaged segment, and prevent a purge from finishing. The caller holds the mutex. */
+/* Ends all snapshots that nobody is downloading. While a snapshot is open, the engine cannot
+ * rewrite a damaged file of the cold tier, or finish removing erased values from its files. The
+ * caller holds the mutex. */
 static void end_idle_snapshots(struct backups *backups)
 {
     for (struct snapshot *each = backups->snapshots; each != NULL; each = each->next) {
@@ -426,7 +431,8 @@ static int snapshot_await(struct snapshot *snapshot)
 {
     struct backups *backups = snapshot->backups;
     struct tiers *tiers = backups->options.tiers;
-    uint64_t purged = 0; /* tiers_purged() at the last attempt */
+    /* Serial number of the last erasure whose data was gone from the files at the last attempt. */
+    uint64_t purged = 0;
     int error = TIERS_BUSY;
     while (snapshot->stream != NULL && !snapshot->closing) {
         if (clock_now_ms() - snapshot->began_ms >= WAIT_MS_MAX) {
@@ -540,7 +546,7 @@ static void snapshot_run(void *argument)
     pthread_mutex_unlock(&backups->mutex);
 }
 
-/* ---- Snapshots ---- */
+/* ---- Creating and freeing snapshots ---- */
 
 static void snapshot_free(struct snapshot *snapshot)
 {
@@ -655,7 +661,7 @@ void backups_close(struct backups *backups)
     free(backups);
 }
 
-/* ---- Streams ---- */
+/* ---- Opening, reading and closing a download ---- */
 
 /* Returns the snapshot with this id if it can still be resumed, or else NULL. The caller holds the
  * mutex. */

@@ -95,7 +95,7 @@ static void checker_run(void *argument)
     }
 }
 
-/* ---- The judge ---- */
+/* ---- The judge thread, which decides and reports the disk's state ---- */
 
 static bool has_progressed(struct cold_watch *watch)
 {
@@ -171,7 +171,7 @@ static void judge_run(void *argument)
     } while (thread_pause(&watch->judge, watch->options.timeout_ms / LOOKS_PER_TIMEOUT));
 }
 
-/* ---- Main thread ---- */
+/* ---- Starting and stopping both threads, from the main thread ---- */
 
 struct cold_watch *cold_watch_start(const struct cold_watch_options *options)
 {

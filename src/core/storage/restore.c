@@ -6,8 +6,9 @@
 #include "state/machine/erasure_rows.h"
 #include "state/machine/restore.h"
 
-#define HOT_BYTES  (64ull << 20)
-#define WARM_BYTES (1ull << 50) /* So large that no value is demoted during the restore */
+#define HOT_BYTES (64ull << 20)
+/* The warm tier's size: so large that no value moves to the cold tier during the restore. */
+#define WARM_BYTES (1ull << 50)
 
 static int engine_open(const char *warm_path, const char *cold_path, struct tiers **ret_tiers)
 {

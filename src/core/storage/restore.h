@@ -16,8 +16,10 @@ typedef int (*storage_rollback_next)(void *context, struct backup_former *ret_ke
 int storage_rollback(const char *warm_path, const char *cold_path, storage_rollback_next next,
                      void *context);
 /* Moves the store's revision far beyond its last one, `revision`, so that no revision known to
- * clients is used again. Also ends all rollouts. Sets *ret_position to the new position, and
- * *ret_erased to the serial number of the last erasure of versions. Returns 0 or a TIERS_ code. */
+ * clients is used again. Also ends all rollouts, which are changes staged under ".rollout/". Sets
+ * *ret_position to the engine's new log index and revision. Sets *ret_erased to the serial number
+ * of the last erasure, a command that removes old versions of keys for good. Returns 0 or a TIERS_
+ * code. */
 int storage_bump_revision(const char *warm_path, const char *cold_path, uint64_t revision,
                           struct tiers_position *ret_position, uint64_t *ret_erased);
 

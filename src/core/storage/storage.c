@@ -76,7 +76,7 @@ static void on_cold_disk(void *context, const struct replica_cold_disk *disk)
     pthread_mutex_unlock(&storage->mutex);
 }
 
-/* ---- Main thread ---- */
+/* ---- Opening, resizing and closing the engine, on the main thread ---- */
 
 static bool shares_disk(const struct storage_place *place)
 {

@@ -35,8 +35,9 @@
 /* The assumed speed of a slow link: 1 Mbit/s, halved because a write travels to the leader and
  * back. */
 #define NARROW_BYTES_PER_MS 60
-/* A batch that has reads or lease renewals takes writes only up to this size. It must stay small to
- * overtake large messages (peer/backlog.h). */
+/* Requests are sent in batches. If a batch has reads or lease renewals, writes are added to it only
+ * up to this size. Such a batch must stay small, so that it can overtake large messages in the send
+ * queue (peer/backlog.h). */
 #define MIXED_BYTES_MAX     2048
 #define VERSION_OF_DRY_RUNS 3
 
@@ -121,7 +122,7 @@ void forward_client_close(struct replica *replica)
     forward_batch_free(&replica->client.batch);
 }
 
-/* ---- Operations ---- */
+/* ---- Accepting operations for forwarding, and returning them ---- */
 
 static void request_return(struct replica *replica, struct request *request, int status)
 {
@@ -164,8 +165,9 @@ bool forward_client_take(struct replica *replica, struct replica_operation *oper
     bool write = is_proposed(operation);
     bool open = status == REPLICA_UNKNOWN;
     bool elsewhere = status == REPLICA_NOT_LEADER || status == REPLICA_NO_LEADER;
-    /* Let a dry run succeed without forwarding if the cluster version is too old. An older leader
-     * would carry the write out, and its cluster has no quotas to check. */
+    /* A dry run only checks whether a quota would refuse a write. If the cluster version is too old
+     * for dry runs, report success without forwarding. An older leader would really carry the write
+     * out, and its cluster has no quotas to check. */
     if (elsewhere && operation->type == REPLICA_WRITE && operation->is_dry &&
         state_cluster_version(replica->state) < VERSION_OF_DRY_RUNS) {
         operation->forward = false;
@@ -200,7 +202,7 @@ bool forward_client_take(struct replica *replica, struct replica_operation *oper
     return true;
 }
 
-/* ---- Sending ---- */
+/* ---- Sending and repeating requests ---- */
 
 /* Queues the request to be sent again. Fails it instead if it has timed out, or if it could be
  * carried out twice. */
@@ -353,7 +355,7 @@ bool forward_client_turn(struct replica *replica)
     return false;
 }
 
-/* ---- Responses ---- */
+/* ---- Handling the leader's responses ---- */
 
 /* Handles a response without a log index: the leader has refused the request, or does not know its
  * outcome. Either fails the request or retries it. */
@@ -391,8 +393,9 @@ static bool request_id_refused(struct replica *replica, struct request *request)
         request_return(replica, request, REPLICA_UNKNOWN);
         return true;
     }
-    /* No earlier attempt can be in the log, so the id was too old only because this node lags.
-     * Retry with a newer index. */
+    /* The state machine found the commit index in the request id too old. No earlier attempt can be
+     * in the log, so the only cause is that this node lags. Retry with the newer index from the
+     * response. */
     command_request_since_set(operation->command, operation->index);
     operation->index = 0;
     request_repeat(replica, request);

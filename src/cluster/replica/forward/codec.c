@@ -19,7 +19,7 @@
 #define REFUSAL_BYTES 24
 
 enum request_type {
-    REQUEST_WRITE,   /* A write; or a read index, if there is no command */
+    REQUEST_WRITE,   /* A write. Without a command, it asks for Raft's read index instead. */
     REQUEST_DELETES, /* A write that only deletes */
     REQUEST_LEASE_RENEW,
     REQUEST_LEASE_GET,
@@ -37,7 +37,7 @@ bool forward_is_possible(enum replica_operation_type type)
     return type == REPLICA_WRITE || type == REPLICA_READ_INDEX || is_lease(type);
 }
 
-/* ---- Requests ---- */
+/* ---- Encoding and decoding requests ---- */
 
 static enum request_type write_type(const struct replica_operation *operation)
 {
@@ -155,7 +155,7 @@ bool forward_request_decode(const unsigned char *frame, size_t bytes,
     return command_read(frame + REQUEST_BYTES, command_bytes, operation);
 }
 
-/* ---- Responses ---- */
+/* ---- Encoding and decoding responses ---- */
 
 static void text_write(struct bytes_writer *out, const void *text, size_t n)
 {
@@ -303,8 +303,8 @@ static bool counts_read(const unsigned char *frame, size_t bytes, bool added,
     return operation->counts != NULL;
 }
 
-/* Decodes the details of a quota's refusal into memory from malloc. Returns NULL if the frame is
- * malformed, or if out of memory. */
+/* Decodes the details of a REPLICA_OVER_QUOTA response, which say why a quota refused the write.
+ * The result is from malloc. Returns NULL if the frame is malformed, or if out of memory. */
 static struct rule_refusal *refusal_read(const unsigned char *frame, size_t bytes)
 {
     struct bytes_reader rest = bytes_reader_of(frame + RESPONSE_BYTES, bytes - RESPONSE_BYTES);
@@ -341,7 +341,8 @@ bool forward_response_decode(const unsigned char *frame, size_t bytes, bool adde
     operation->status = -(int)little_endian_get(frame, 4);
     operation->index = little_endian_get(frame + 8, 8);
     if (is_lease(operation->type)) {
-        /* A refused request may be retried, so its `lease` is left untouched. */
+        /* If the leader has refused the request, leave operation->lease untouched, because the
+         * request may be retried. */
         const bool is_refusal = operation->status != 0 && operation->index == 0;
         if (!is_refusal && !lease_read(frame, bytes, operation->lease)) {
             /* Fail without a retry, because `lease` already holds a part of the results. */

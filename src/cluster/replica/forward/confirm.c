@@ -60,7 +60,7 @@ static void frame_send(struct replica *replica, enum forward_kind kind, raft_id 
     free(batch);
 }
 
-/* ---- Confirming to other members ---- */
+/* ---- Flushing this node's state, and confirming that to the members that ask ---- */
 
 void confirm_flush_want(struct replica *replica, raft_index index)
 {
@@ -197,10 +197,10 @@ void confirm_abandon(struct replica *replica)
 
 /* ---- Requests that were allowed by outdated users, roles or rules ---- */
 
-/* Samples the version of users, roles and rules every half election timeout. The previous sample
- * becomes version_settled, the lowest version that forwarded requests may use. So a new version is
- * enforced after at least half an election timeout, but before its write stops waiting for
- * confirmations. */
+/* Samples the version number of the users, roles and rules every half election timeout. The
+ * previous sample becomes version_settled. The leader refuses a forwarded request whose permissions
+ * were checked against a version below that. So members have at least half an election timeout to
+ * apply a change, and yet the change is enforced before its wait for confirmations times out. */
 static void sample_policy_version(struct replica *replica)
 {
     struct confirm *confirm = &replica->confirm;

@@ -79,7 +79,7 @@ struct inbox *replica_check_questions(const struct replica *replica)
     return replica->mail.check_questions;
 }
 
-/* ---- The sender ---- */
+/* ---- Sending requests and handling their replies ---- */
 
 static uint64_t patience_ms(const struct replica *replica)
 {
@@ -263,7 +263,7 @@ void mail_abandon(struct replica *replica)
     }
 }
 
-/* ---- The receiver ---- */
+/* ---- Serving the requests of other members ---- */
 
 static void errand_reply(struct replica *replica, struct replica_operation *operation)
 {
@@ -277,8 +277,9 @@ static void errand_reply(struct replica *replica, struct replica_operation *oper
     replica_operation_free(operation);
 }
 
-/* Admits a received request, or returns a REPLICA_ code. Refuses a sender that was removed, and a
- * change from a sender that lags far behind: their permission checks may be outdated. */
+/* Checks whether a received request may run, and returns 0 or a REPLICA_ code. Refuses a sender
+ * that is no longer a member. Also refuses a membership change if the sender checked the client's
+ * permissions against outdated users and roles. */
 static int errand_admit(struct replica *replica, const struct errand *errand)
 {
     const struct replica_operation *operation = &errand->operation;

@@ -36,7 +36,7 @@ void mail_ask(struct replica *replica, struct replica_operation *operation);
 /* Gives a change of the membership back to its requester, as queue_return() does. But if the change
  * has the flag `forward` and another node leads, sends it to that node instead. */
 void mail_change_return(struct replica *replica, struct replica_operation *operation, int status);
-/* The handlers of the frames FORWARD_LETTER and FORWARD_REPLY. */
+/* These two handle a received request (FORWARD_LETTER) and a received reply (FORWARD_REPLY). */
 void mail_letter_receive(struct replica *replica, const struct forward_frame *frame);
 void mail_reply_receive(struct replica *replica, const struct forward_frame *frame);
 /* Fails requests that have timed out. If the receiver of a change did not lead, submits the change

@@ -134,7 +134,9 @@ bool mail_letter_decode(const struct raft_buffer *frame, struct replica_operatio
     if (!change_read(bytes, frame->len, room)) {
         return false;
     }
-    room->detail[0] = '\0'; /* Drop the explanation that an earlier leader may have given */
+    /* Clear `detail`, the text that explains the result. A former leader may have set it in an
+     * earlier attempt. */
+    room->detail[0] = '\0';
     return operation_change_is_valid(operation->type, room);
 }
 

@@ -7,8 +7,9 @@
 #include <assert.h>
 #include <string.h>
 
-/* The prev_log_index that marks a batch of FORWARD_REQUESTS. The other kinds use the following
- * numbers. The special messages of read_index.c, in_flight.c and join.c use much higher ones. */
+/* An AppendEntries with this prev_log_index carries forwarded requests (FORWARD_REQUESTS) instead
+ * of log entries. The other values of enum forward_kind use the following numbers. read_index.c,
+ * in_flight.c and join.c mark their own special messages with much higher numbers. */
 #define REQUESTS_INDEX (UINT64_C(1) << 60)
 
 void forward_batch_begin(struct forward_batch *batch, enum forward_kind kind, uint64_t run)

@@ -75,8 +75,9 @@ bool agreement_allows_read(struct replica *replica, uint64_t index, uint64_t lea
 {
     const struct agreement *agreement = &replica->agreement;
     assert(index <= replica->driver.applied);
-    /* Since this node's start, a majority has confirmed that nothing after `index` is committed. If
-     * the state was already beyond `index` at the start, it has writes that the cluster lacks. */
+    /* `index` is a read index: at some time after this node's start, a majority confirmed that no
+     * later entry was committed. If this node had already applied later entries when it started, it
+     * has writes that the cluster lacks. */
     if (index < agreement->start_index) {
         outvote(replica, "it has applied writes that the cluster lacks, after", index);
         return false;

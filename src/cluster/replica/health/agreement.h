@@ -21,8 +21,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* How many recent fingerprints a node remembers: enough for the entries that it applies during a
- * round trip. */
+/* How many recent fingerprints (hashes of the state, one for each applied entry) a node remembers.
+ * This is enough for the entries that it applies during a round trip to another member. */
 #define AGREEMENT_SAMPLES 4096
 
 struct replica;

@@ -17,8 +17,8 @@
 /* The part of the reserve that must be free on the disk for the log, even if the warm tier can
  * reuse its own pages. */
 #define LOG_RESERVE_BYTES (10 * MIB)
-/* How much of the reserve the log may give to writes that were under way. They need as much again
- * in the warm tier. */
+/* How much of the reserve may go to the log entries of writes that were already under way when
+ * space ran out. These writes need the same amount again in the warm tier. */
 #define LATE_BYTES (10 * MIB)
 /* After a shortage, writes resume at once if PLENTY_BYTES are available; the margin allows for log
  * segments being created and removed. Writes also resume if less space stays available for a while.
@@ -95,8 +95,8 @@ void disk_room_look(struct disk_room *room, const struct disk_room_look *look)
     room->usable_bytes = less(all_bytes, look->unflushed_bytes);
     room->left_bytes = left(room, room->usable_bytes, log_bytes);
     room->taken_bytes = 0;
-    /* The log may take only half of the space above the floor, because the warm tier may need as
-     * much again. */
+    /* The log may take only half of the free space above FLOOR_BYTES, because the warm tier may
+     * need the same amount to store those entries. */
     room->reserve_bytes = less(log_bytes, FLOOR_BYTES) / 2;
     if (room->is_short) {
         room->is_short = !has_recovered(room, look->now_ms);
@@ -139,8 +139,9 @@ bool disk_room_reserve(struct disk_room *room, uint64_t bytes, bool needed)
     return true;
 }
 
-/* Whether to defragment now. Normally that needs a new deletion. The first defragmentation does
- * not, because keys may have been deleted before the node started. */
+/* Whether to defragment the storage files now, to end a shortage of space. That is only done if a
+ * key was deleted since the last defragmentation. The first defragmentation is an exception,
+ * because keys may have been deleted before the node started. */
 bool disk_room_wants_packing(struct disk_room *room, uint64_t now_ms, uint64_t deleted_revision,
                              bool is_packing)
 {

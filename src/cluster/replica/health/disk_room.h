@@ -25,7 +25,8 @@ struct disk_room {
     bool is_short;
     uint64_t reserve_bytes; /* The log may take this much although space is short */
     uint64_t late_bytes;    /* The part of reserve_bytes that writes other than deletes may take */
-    /* During a shortage: since when there is some space again; 0: there is none. */
+    /* During a shortage: since this time, every disk check has found some space for writes. 0 if
+     * the last check found none. */
     uint64_t enough_ms;
     uint64_t wait_ms; /* How long after enough_ms writes resume, if there is still space then */
     /* The revision of the last deletion before the last defragmentation. */

@@ -40,15 +40,16 @@
  * HANDOVER_TIMEOUTS for a new leader, and then another handover is tried. */
 #define STALL_TIMEOUTS    3
 #define HANDOVER_TIMEOUTS 3
-/* A flush counts as hanging after this time. It is longer than a large flush takes, and than the
- * engine waits for the history or the cold disk. */
+/* A flush of the storage engine counts as hanging after this time. It is longer than a large flush
+ * takes. It is also longer than a flush waits for the history (the archive of past changes) or for
+ * the cold disk. */
 #define FLUSH_STALL_MS 20000
 /* A follower asks for a state transfer after it has had no space for the next entries for
  * LACKS_MS_MIN. The pause between attempts doubles, up to FETCH_PAUSE_MS_MAX. */
 #define LACKS_MS_MIN       5000
 #define FETCH_PAUSE_MS_MAX 600000
 
-/* ---- Other nodes ---- */
+/* ---- Checking whether the other voters have disk space ---- */
 
 static bool peer_is_short(const struct driver *driver, raft_id id)
 {
@@ -98,7 +99,7 @@ static void short_voters_name(const struct replica *replica, char *names, size_t
     }
 }
 
-/* ---- Room on the disks ---- */
+/* ---- Measuring and reserving this node's disk space ---- */
 
 /* Bytes that the warm tier has yet to store: dirty records, and log entries to be applied. */
 static uint64_t unflushed_bytes(const struct replica *replica)
@@ -288,8 +289,9 @@ static bool flush_hangs(struct replica *replica)
     return ++health->looks_without_flush * REPLICA_HOUSEKEEPING_MS > FLUSH_STALL_MS;
 }
 
-/* Whether reading the index for the next entries has made no progress for STALL_TIMEOUTS. Raft
- * would not notice: other threads do these reads, so heartbeats go on while the disk hangs. */
+/* Before log entries are applied, the parts of the key index that they need are read from disk.
+ * Returns whether these reads have made no progress for STALL_TIMEOUTS. Raft would not notice:
+ * other threads do the reads, so heartbeats go on while the disk hangs. */
 static bool preload_hangs(struct replica *replica)
 {
     struct health *health = &replica->health;
@@ -363,8 +365,8 @@ static void warm_advice_add(const struct replica *replica, char text[REPLICA_REF
              stats.warm_budget_bytes / MIB, stats.warm_used_bytes / MIB);
 }
 
-/* Returns an index that was committed at least an election timeout ago, or 0 for a new leader. The
- * leader does not count on a voter that still lacks this entry. */
+/* Returns a log index that was committed at least an election timeout ago, or 0 for a new leader. A
+ * voter that still lacks this entry is left out when majority_has_room counts the voters. */
 static raft_index index_overdue(struct replica *replica)
 {
     struct health *health = &replica->health;

@@ -20,7 +20,9 @@ struct health {
     struct disk_room room;
     /* Id of the last defragmentation, as returned by tiers_defragment; 0: none. */
     uint64_t packing_ticket;
-    /* Lets truncate_flush_ask remember its last request, so that it asks once per flush. */
+    /* Records the last time that a shortage of space made this node ask the storage engine for a
+     * flush, as 1 + the log index that was durable then. It prevents a second request for the same
+     * flush. */
     raft_index flush_asked;
     uint64_t appends_done, looks_without_append;
     uint64_t durable_index, looks_without_flush;
@@ -33,7 +35,9 @@ struct health {
     unsigned handovers;      /* Attempts to hand over since this leader became unhealthy */
     uint64_t handed_over_ms; /* When the last attempt began */
     raft_index lacks_behind; /* The log's last index when an entry was refused for lack of space */
-    uint64_t lacks_ms;       /* Since when the entry after lacks_behind is refused; 0: it is not */
+    /* Since this time, this follower has had no disk space for the log entry after lacks_behind. 0
+     * if it has refused no such entry. */
+    uint64_t lacks_ms;
     /* When a follower without space may next ask for a state transfer, and the pause between
      * attempts. */
     uint64_t fetch_after_ms, fetch_pause_ms;
@@ -49,12 +53,13 @@ static inline bool health_refuses(const struct health *health, bool deletes)
     return atomic_load_explicit(deletes ? &health->no_space_at_all : &health->no_space,
                                 memory_order_relaxed);
 }
-/* Whether deletes must go into entries of their own, because space is short. Followers recognise
- * and accept such entries. Call it on the Raft loop. */
+/* Whether deletes must go into log entries without other writes, because disk space is short. A
+ * follower that is short of space may still accept such an entry. Call it on the Raft loop. */
 bool health_deletes_apart(const struct replica *replica);
 
-/* Takes disk space for a new entry of this size, or returns false if there is too little. An entry
- * that is `needed` may use the reserve for deletes. Call it on the leader's Raft loop. */
+/* Takes disk space for a new log entry of this size, or returns false if there is too little. With
+ * `needed`, as for a delete, the entry may also use the space that is reserved for deletes. Call it
+ * on the leader's Raft loop. */
 bool health_reserve(struct replica *replica, size_t bytes, bool needed);
 /* Like health_reserve, but on a follower, for an entry that the leader has sent. `former` means
  * that an earlier leader made the entry. */

@@ -46,7 +46,7 @@ enum {
 };
 enum { ECHO_FLAGS, ECHO_WALL, ECHO_SKEW, ECHO_BALLOT, ECHO_WINNER, ECHO_WORDS };
 
-/* ---- Frames ---- */
+/* ---- Encoding and decoding the 64-bit words of pulses and echoes ---- */
 
 static void words_send(struct replica *replica, enum forward_kind kind, raft_id to, uint64_t run,
                        uint64_t number, const uint64_t *words, size_t n)
@@ -72,7 +72,7 @@ static int64_t time_at(const unsigned char *frame, size_t i)
     return (int64_t)word_at(frame, i) % TIME_MS_MAX;
 }
 
-/* ---- Verdicts ---- */
+/* ---- Recording and logging the verdicts ---- */
 
 static bool is_skewed(int64_t skew_ms)
 {
@@ -142,7 +142,7 @@ static void unheard_set(struct replica *replica, bool unheard)
     replica->pulse.unheard = unheard;
 }
 
-/* ---- States ---- */
+/* ---- Remembering this node's state hashes at earlier log indexes ---- */
 
 static struct tiers_position *mark_before(struct pulse *pulse, uint64_t index)
 {
@@ -171,7 +171,7 @@ static struct agreement_sample sample_at(const unsigned char *frame, size_t i)
         word_at(frame, i), agreement_fingerprint(word_at(frame, i + 1), word_at(frame, i + 2))};
 }
 
-/* ---- The leader ---- */
+/* ---- On the leader: evaluating pulses and sending echoes ---- */
 
 static void roles_count(struct replica *replica)
 {
@@ -251,7 +251,8 @@ static bool sample_take(struct replica *replica, struct census_row *row,
     return is_unlike;
 }
 
-/* Enters a member's pulse into its row of the census, and writes the verdicts into the echo. */
+/* Enters a member's pulse into that member's row in the leader's table of reports, and writes the
+ * verdicts into the echo. */
 static void member_judge(struct replica *replica, struct census_row *row,
                          const unsigned char *frame, size_t n_words,
                          uint64_t echo[static ECHO_WORDS])
@@ -308,8 +309,8 @@ static void pulse_answer(struct replica *replica, raft_id from, uint64_t run, ui
     words_send(replica, FORWARD_ECHO, from, run, number, echo, ECHO_WORDS);
 }
 
-/* Updates the leader's own row of the census, drops silent members, and judges the leader's clock
- * and state against the other rows. */
+/* Updates the leader's own row in its table of reports, drops the rows of silent members, and
+ * judges the leader's clock and state against the other rows. */
 static void leader_judge(struct replica *replica)
 {
     struct pulse *pulse = &replica->pulse;
@@ -344,7 +345,7 @@ static void leader_judge(struct replica *replica)
     (void)ballot_count(replica);
 }
 
-/* ---- The other members ---- */
+/* ---- On the other members: sending pulses and handling echoes ---- */
 
 static void pulse_send(struct replica *replica)
 {
@@ -426,7 +427,7 @@ static void ballot_take(struct replica *replica, uint64_t index, uint64_t winner
     }
 }
 
-/* ---- The leader and the other members ---- */
+/* ---- Entry points, for the leader and the other members ---- */
 
 void pulse_receive(struct replica *replica, const struct forward_frame *frame)
 {
@@ -466,8 +467,8 @@ bool pulse_is_unheard(const struct replica *replica, raft_id leader)
     if (leader == 0 || leader == replica->identity.raft_id) {
         return false;
     }
-    /* Count a missing first echo as unheard only if this node has caught up since its start. Until
-     * then it is not ready anyway. */
+    /* A node that has had no echo from this leader yet counts as unheard only if it has caught up
+     * with the log since its start. Before that, it reports itself as not ready anyway. */
     return pulse->unheard ||
            ((pulse->leader != leader || !pulse->is_answered) && has_pulses(replica) &&
             atomic_load(&replica->catch_up.current_ms) != 0);

@@ -36,12 +36,14 @@
 
 /* The state of both sides of the protocol. Initialize it with zeros. Only pulse.c writes it. */
 struct pulse {
-    /* The results, for the fields of the same names in struct replica_status. */
+    /* The results: the leader does not hear this node; this node's state differs from that of most
+     * members; and how far its wall clock is ahead of theirs. */
     bool unheard, state_differs;
     int64_t clock_skew_ms;
 
     raft_id leader;
-    /* `leader` has sent an echo, or the cluster had no pulses when it became the leader. */
+    /* `leader` has sent an echo. Also true if the cluster version was too old for pulses when this
+     * node learned of that leader. */
     bool is_answered;
     uint64_t turns; /* Calls of pulse_turn under this leader */
     /* Calls of pulse_turn since the oldest unanswered pulse; 0: none is unanswered. */
@@ -62,8 +64,8 @@ bool pulse_is_unheard(const struct replica *replica, raft_id leader);
  * It is 0 if the cluster version is too old for pulses: without them, nothing could decide which of
  * two differing states is right. */
 uint64_t pulse_read_fingerprint(const struct replica *replica, uint64_t index);
-/* Sends a pulse at once if there is a new leader, a vote to cast, or a new dispute about the state.
- * Call it once in each iteration of the loop. */
+/* Sends a pulse at once if there is a new leader or a vote to cast, or if this node has just found
+ * that its state differs from the leader's. Call it once in each iteration of the loop. */
 void pulse_follow(struct replica *replica);
 /* Sends the regular pulse or, on the leader, evaluates the reports. Call it every
  * REPLICA_HOUSEKEEPING_MS. */

@@ -8,7 +8,7 @@
 
 #include <stdlib.h>
 
-/* ---- Versions ---- */
+/* ---- Answers that list the versions of one key ---- */
 
 /* Whether no other member can add to the versions of a key that were found.
  *
@@ -35,8 +35,8 @@ static uint64_t revision_at(const struct history_versions *found, size_t i)
     return i < found->n ? found->versions[i].revision : 0;
 }
 
-/* Returns the revision below which this answer may have left out versions for lack of room, or 0 if
- * it has left out none. */
+/* An answer lists versions newest first, up to the query's limits. If these limits cut the list
+ * short, returns the revision of the last version listed. Otherwise returns 0. */
 static uint64_t page_end(const struct history_versions *found)
 {
     return found->more && found->n > 0 ? revision_at(found, found->n - 1) : 0;
@@ -59,8 +59,8 @@ static void heads_join(struct history_versions *joined, const struct history_ver
 }
 
 /* Merges the versions of `other` into the answer in `asked`, newest first, and within the query's
- * limits. If both have a version, a copy that knows its time, and so its author, is preferred. If
- * out of memory, the answer stays as it is. */
+ * limits. If both answers have the same version, a copy with a timestamp is preferred, because such
+ * a copy also names the author. If out of memory, the answer stays as it is. */
 static void versions_join(struct replica_history *asked, struct history_versions *other)
 {
     struct history_versions *own = &asked->versions;
@@ -92,7 +92,7 @@ static void versions_join(struct replica_history *asked, struct history_versions
     *own = joined;
 }
 
-/* ---- Changes and revisions ---- */
+/* ---- Answers that list changes or revisions ---- */
 
 static bool changes_are_complete(const struct history_changes *changes)
 {

@@ -27,12 +27,12 @@ enum history_promise history_answer_promise(const struct replica_operation *oper
 /* Improves the incomplete answer in `operation` with `other`, which answers the same query.
  * Afterwards `other` may only be freed. */
 void history_answers_join(struct replica_operation *operation, struct replica_operation *other);
-/* Corrects an answer which says that the requested changes are gone. If a member that was not asked
- * reaches back further, to `oldest`, the answer then names that revision as the oldest available
- * one.
+/* Corrects an answer which says that the requested changes are gone. If the history of a member
+ * that was not asked reaches back further, to `oldest`, the answer then names that revision as the
+ * oldest available one.
  *
  * An answer that names a revision after `own_oldest`, the start of this node's history, stays
- * unchanged. Its cause is an erasure, which affects all members.
+ * unchanged. In that case the changes were erased on purpose, on all members.
  */
 void history_answer_widen(struct replica_operation *operation, uint64_t own_oldest,
                           uint64_t oldest);

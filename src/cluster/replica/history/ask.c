@@ -95,9 +95,9 @@ void history_ask_receive(struct replica *replica, raft_id from, uint64_t number,
         asking->total = total;
     }
     if (status != 0 || stamp != asking->stamp) {
-        /* End the query if the member reports an error, or if `stamp`, the id of its answer, has
-         * changed. It has then computed a new answer, which does not continue the parts received so
-         * far. */
+        /* End the query if the member reports an error, or if `stamp`, the id of the answer, has
+         * changed. A changed id means that the member has computed a new answer, which does not
+         * continue the parts received so far. */
         const bool passes = status == 0 || status == (uint64_t)-REPLICA_BUSY;
         asking_end(replica, link, passes ? REPLICA_BUSY : REPLICA_HISTORY_FAILED);
         return;
@@ -110,8 +110,8 @@ void history_ask_receive(struct replica *replica, raft_id from, uint64_t number,
     const uint64_t now = replica_now_ms(replica);
     memcpy(asking->answer + offset, bytes, n);
     if (offset > 0) {
-        /* Measure the link's speed, but not with the first part, which has also waited for a disk.
-         */
+        /* Measure the network's speed from the time that this part took. Skip the first part, whose
+         * time includes the member's disk reads. */
         window_arrived(&replica->sharing.window, n, now - asking->progress_ms, now);
     }
     asking->n += n;

@@ -145,7 +145,7 @@ static unsigned char *written(struct coder *coder, size_t *ret_bytes)
     return coder->bytes;
 }
 
-/* ---- Questions ---- */
+/* ---- Encoding and decoding queries ---- */
 
 static void versions_question(struct coder *coder, struct replica_history *asked)
 {
@@ -317,7 +317,7 @@ struct replica_operation *history_question_decode(const void *bytes, size_t n,
     return operation;
 }
 
-/* ---- Answers ---- */
+/* ---- Encoding and decoding answers ---- */
 
 static void claims(struct coder *coder, struct tiers_claims *found)
 {

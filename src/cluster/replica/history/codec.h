@@ -9,8 +9,8 @@
 
 #include "cluster/replica/operation.h"
 
-/* The position that the asking node has applied. The answer includes the entry `index`, and nothing
- * after `revision`. */
+/* The last log index and revision that the asking node has applied. The answer must reflect the log
+ * up to the entry `index`, and has no change after `revision`. */
 struct history_moment {
     uint64_t index, revision;
 };

@@ -54,8 +54,8 @@ static void query_set(struct history_query *query, const struct replica_operatio
     const struct replica_history *wanted = operation->history;
     query->key = wanted->key;
     query->key_len = wanted->key_len;
-    /* Limit the query to the applied revision, because after a crash the history may be ahead of
-     * the state. */
+    /* Limit the query to the last applied revision. After a crash, the history may have changes
+     * that this node has yet to apply again. */
     query->before = wanted->before <= revision ? wanted->before : revision + 1;
     query->gaps = wanted->gaps;
     query->asks_engine = wanted->asks_engine;

@@ -25,10 +25,13 @@ static void update_former_loading(struct replica *replica, const struct history_
                                  replica_now_ms(replica) < memory->formers_until_ms);
 }
 
-/* Answers a REPLICA_CHANGES operation from memory if possible, and otherwise from the history.
- * Memory may always answer a request that serves a read of the current state. For other requests it
- * reveals only the revisions that the history covers. Without a history, it answers such requests
- * only for watchers. */
+/* Answers a REPLICA_CHANGES operation from memory if possible, and otherwise from the history on
+ * disk. Memory may be used in three cases:
+ *
+ * - The request is part of a read of the current data (is_of_present).
+ * - The history also covers the requested revisions.
+ * - This node has no history, and the request comes from a watcher.
+ */
 void history_memory_take(struct replica *replica, struct replica_operation *operation)
 {
     struct history_changes *changes = operation->changes;

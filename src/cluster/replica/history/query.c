@@ -275,7 +275,7 @@ void history_query_take(struct replica *replica, struct replica_operation *opera
 }
 
 /* Returns the lowest value of changes->after that can be answered, or 0 if there is no limit. The
- * limit exists because an import from another store reports none of its changes. */
+ * limit exists because the changes made by an import from another store cannot be listed. */
 static uint64_t changes_floor(const struct replica *replica, const struct history_changes *changes,
                               uint64_t applied)
 {

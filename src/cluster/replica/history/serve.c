@@ -138,7 +138,8 @@ void history_serve_receive(struct replica *replica, raft_id from, uint64_t run, 
     }
 }
 
-/* Frees the errands that are finished or abandoned. Returns whether another lookup may start. */
+/* Frees the errands that are finished, or whose requester has been silent for FORGET_MS. Returns
+ * whether the next errand may query the local history. */
 static bool errands_sweep(struct replica *replica)
 {
     struct history_errand **link = &replica->sharing.errands;

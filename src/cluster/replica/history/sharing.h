@@ -28,7 +28,7 @@
 #include "cluster/replica/history/codec.h"
 #include "cluster/replica/status.h"
 
-/* ---- This node's own history: lookup.c ---- */
+/* ---- Querying this node's own history: lookup.c ---- */
 
 /* One query of the local history. The owner embeds this struct in its own, and sets `operation` and
  * the two callbacks. */
@@ -74,19 +74,20 @@ struct history_reach {
     uint64_t late_ms; /* When a request to the member last timed out; 0: never */
 };
 
-/* Lists the other voters and observers in sharing.reaches. Asks each of them for its reach if it is
- * new, or if its last report is over a second old. */
+/* Lists the other voters and observers in sharing.reaches. Asks a member how far back its history
+ * reaches if the member is new, or if its last report is over a second old. */
 void history_reach_survey(struct replica *replica);
 /* Records that a request to the member `id` has timed out. */
 void history_reach_doubt(struct replica *replica, raft_id id);
-/* Answers a FORWARD_REACH_WANTED frame with the reach of the local history. */
+/* Answers a FORWARD_REACH_WANTED frame: tells the member `to` how far back the local history
+ * reaches. */
 void history_reach_tell(struct replica *replica, raft_id to, uint64_t run);
 /* Stores the report from a FORWARD_REACH frame. */
 void history_reach_receive(struct replica *replica, raft_id from, struct bytes_reader frame);
 /* Asks again those members that have not reported, and marks them as silent after a timeout. */
 void history_reach_tick(struct replica *replica);
 
-/* ---- A question to one member: ask.c ---- */
+/* ---- Sending a query to one member and fetching its answer: ask.c ---- */
 
 /* One request to another member. The owner embeds this struct in its own, and sets the fields above
  * `next`. */
@@ -115,7 +116,7 @@ void history_ask_receive(struct replica *replica, raft_id from, uint64_t number,
 void history_ask_tick(struct replica *replica);
 void history_ask_abandon(struct replica *replica);
 
-/* ---- Questions of other members: serve.c ---- */
+/* ---- Answering the queries of other members: serve.c ---- */
 
 #define HISTORY_PART_BYTES_MAX   (1u << 20)
 #define HISTORY_ANSWER_BYTES_MAX (256u << 20)
@@ -127,7 +128,7 @@ void history_serve_receive(struct replica *replica, raft_id from, uint64_t run, 
 /* Frees finished questions, and passes the next waiting one to the local history. */
 void history_serve_turn(struct replica *replica);
 
-/* ---- Questions of this node's clients: query.c ---- */
+/* ---- Answering the queries of this node's clients: query.c ---- */
 
 /* Takes over a REPLICA_HISTORY, REPLICA_CHANGES or REPLICA_HISTORY_COPY operation, and answers it
  * as of `moment`. For the first two types, other members are asked if the local answer is
@@ -144,16 +145,19 @@ void history_operation_take(struct replica *replica, struct replica_operation *o
 /* ---- Copying the history that this node lacks: copier.c ---- */
 
 struct history_copier {
-    /* In COPIER_IDLE no source is chosen. Each piece passes through WANTS, FETCHES, HOLDS and
-     * STORES, in that order. After the last piece or a failure, the state is IDLE again. */
+    /* The history is copied piece by piece from one member, the "source". In COPIER_IDLE no source
+     * is chosen. Each piece is first due (WANTS), then requested (FETCHES), received (HOLDS), and
+     * written (STORES). After the last piece or a failure, the state is IDLE again. */
     enum { COPIER_IDLE, COPIER_WANTS, COPIER_FETCHES, COPIER_HOLDS, COPIER_STORES } state;
     uint64_t copied_bytes; /* Total since the replica started */
     /* The revision up to which the history wants a copy (history_status.wanted). When it changes,
      * all fields below are reset. */
     uint64_t wanted;
-    /* The oldest revision of the last source that was copied completely; 0 if there is none yet. */
+    /* The revision at which the history of the last completely copied member began; 0 if no copy is
+     * complete yet. */
     uint64_t reached;
-    /* A source was copied completely, and that source had no gap of its own to fill. */
+    /* A member's history was copied completely, and that member was not itself waiting to copy
+     * missing history. */
     bool has_whole_source;
     bool has_ended;
     uint64_t after_ms, pause_ms; /* Earliest time for the next step; current backoff */

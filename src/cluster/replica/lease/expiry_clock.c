@@ -6,7 +6,9 @@
 #include <stdlib.h>
 
 #define AGREES_MS 100 /* The wall clock is used if it is within this of the cluster's clock */
-#define WRONG_MS  250 /* The offset to Unix time is corrected if its error is larger */
+/* The stored offset between the cluster's clock and Unix time is corrected only if it is wrong by
+ * more than this. */
+#define WRONG_MS 250
 /* Allowed drift between two machines' clocks, from one message of the leader to the next. */
 #define DRIFT_MS    1
 #define FOLLOWS_PER 16

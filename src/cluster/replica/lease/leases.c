@@ -99,7 +99,7 @@ static void entry_remove(struct leases *leases, struct leases_entry *entry)
     leases->entries[gap] = (struct leases_entry){0};
 }
 
-/* ---- Commands ---- */
+/* ---- Proposing commands about leases to the Raft log ---- */
 
 static raft_index command_propose(struct replica *replica, enum command_type type,
                                   const struct command_op *ops, size_t n)
@@ -293,7 +293,7 @@ static void keys_expire(struct replica *replica)
     free(expired);
 }
 
-/* ---- Renewals ---- */
+/* ---- Answering renewals of leases, and queries about them ---- */
 
 /* Returns the lease's entry, or NULL if the lease is unknown or is ending. */
 static struct leases_entry *find_live_entry(const struct leases *leases, uint64_t id)
@@ -582,8 +582,8 @@ void leases_turn(struct replica *replica)
     uint64_t since_ms = now - leases->turned_ms;
     leases->turned_ms = now;
     if (!state_import(replica->state)->is_running) {
-        /* Leases age only while no import runs. During an import, their clients still renew them at
-         * the source store. */
+        /* Stop the leases' clock while an import from another store runs. During the import,
+         * clients still renew their leases at that other store. */
         leases->clock_ms += since_ms < TURN_MS_MAX ? since_ms : TURN_MS_MAX;
     }
     if (!load_leases(replica)) {

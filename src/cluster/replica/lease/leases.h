@@ -50,7 +50,8 @@ struct leases {
     /* Data is being read from the SSD: either the leases for `entries`, or the data for the first
      * operation in `questions`. Call leases_turn() when the engine is ready. */
     bool is_reading;
-    /* Lease operations that a majority has confirmed, and that wait for data from the SSD. */
+    /* Renewals and queries that wait for data from the SSD. For each of them, a majority has
+     * already confirmed that this node leads. */
     struct operation_queue questions;
     /* Renewals that wait until the full TTL of their lease is logged again. */
     struct operation_queue renewing;

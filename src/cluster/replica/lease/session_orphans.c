@@ -37,7 +37,7 @@ struct session_orphans_work {
     size_t n, n_reading, bytes;
     bool goes_on; /* The pass has more rows, from `next` on */
     unsigned char next[STORE_ROW_KEY_BYTES];
-    uint64_t proposed; /* Log index of the last write */
+    uint64_t proposed; /* Log index of the last rewrite that was proposed */
 };
 
 /* Proposes a transaction that writes the key again with the same value, flags, lease and expiry,

@@ -89,7 +89,7 @@ void timekeeper_close(struct timekeeper *timekeeper)
     forward_batch_free(&timekeeper->batch);
 }
 
-/* ---- Messages ---- */
+/* ---- Sending the time to the members, and receiving their answers ---- */
 
 static void time_send(struct forward_batch *batch, struct driver *driver, raft_id to, uint64_t run,
                       uint64_t number, size_t bytes, uint64_t time_ms)
@@ -177,7 +177,7 @@ void timekeeper_receive(struct replica *replica, const struct forward_frame *fra
     }
 }
 
-/* ---- The leader ---- */
+/* ---- On the leader: starting the clock, and recording the time in the log ---- */
 
 struct voters {
     /* n counts all voters, including this node. n_witnesses counts the other voters that have
@@ -325,7 +325,7 @@ void timekeeper_turn(struct replica *replica)
     timekeeper_publish(replica);
 }
 
-/* ---- Commands ---- */
+/* ---- Putting timestamps on commands ---- */
 
 bool timekeeper_is_ready(const struct replica *replica)
 {

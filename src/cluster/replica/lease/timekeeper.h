@@ -41,8 +41,9 @@ struct timekeeper {
     /* The earliest times for the next periodic work of timekeeper_turn(), the next message to the
      * members, and the next COMMAND_CLOCK. */
     uint64_t turn_ms, tell_ms, note_ms;
-    /* Lower bound on the log index of the last COMMAND_CLOCK. The next one waits until this index
-     * is applied, so that they do not pile up behind waiting writes. */
+    /* Lower bound on the log index of the last COMMAND_CLOCK proposed. No further COMMAND_CLOCK is
+     * proposed until this index is applied, so that these commands do not pile up while writes are
+     * stalled. */
     raft_index noting;
     struct timekeeper_answer answers[STATE_MEMBERS_MAX];
     struct forward_batch batch;
@@ -54,7 +55,8 @@ struct timekeeper_time {
 };
 
 /* Publishes the cluster's time to other threads, through runtime/expiry_time.h. timekeeper_turn()
- * does this regularly. Also call it once before the history opens. */
+ * does this regularly. Also call it once at the node's start, before the history (the archive of
+ * past changes) is opened. */
 void timekeeper_publish(struct replica *replica);
 void timekeeper_close(struct timekeeper *timekeeper);
 /* Does the leader's periodic work when it is due, and publishes the time. Call it once in each turn

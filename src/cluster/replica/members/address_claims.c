@@ -55,7 +55,7 @@ static bool is_mover(const struct replica *replica, raft_id id)
     return false;
 }
 
-/* ---- Who uses an address ---- */
+/* ---- Checking whether another node still uses a claimed address ---- */
 
 /* Whether the peer has recently answered this leader, or the leader is too new to tell. Only an
  * answer shows that messages reach the member at the address that it names. */
@@ -177,7 +177,7 @@ int claims_judge(struct replica *replica, struct change *change, raft_id replace
     return REPLICA_CONFLICT;
 }
 
-/* ---- Raft's configuration ---- */
+/* ---- Freeing an address in Raft's configuration ---- */
 
 const struct raft_server *claims_holder(const struct replica *replica, const char *raft_address)
 {
@@ -206,8 +206,9 @@ int claims_vacate(struct replica *replica, const struct raft_server *server)
     const struct command_member *row = state_member_find(replica->state, server->id);
     log_info("a member's peer address passes to another node",
              LOG_TEXT("name", row != NULL ? row->name : "?"), LOG_TEXT("address", server->address));
-    /* Keep sending to the member's new address (moved_to) in place of the placeholder, because this
-     * change may need its vote. */
+    /* The configuration will list the member at a placeholder address, where nobody listens. Keep
+     * sending to the member's real new address (moved_to), because the commit of this change may
+     * need that member. */
     if (server->id != replica->identity.raft_id) {
         struct driver_peer *peer = driver_peer(&replica->driver, server->id);
         if (peer != NULL) {

@@ -28,8 +28,8 @@ struct claims {
         raft_id id;
         uint64_t until_ms;
     } movers[STATE_MEMBERS_MAX];
-    /* Members under whose name and addresses a node with a different data directory has tried to
-     * join. */
+    /* Each entry records that a node asked to join with a member's name and addresses, but with a
+     * different data directory. */
     struct claims_returner {
         raft_id id;
         uint64_t asked_ms;

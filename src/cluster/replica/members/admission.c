@@ -26,9 +26,10 @@ static void cluster_set(struct replica *replica, uint64_t cluster_id)
     struct identity *own = &replica->identity;
     enum identity_recovery recovery = own->recovery;
     if (recovery == IDENTITY_RECOVERY_BEGUN) {
-        /* The new id ends a recovery. After a forced one (force_new_cluster), record that it is
-         * done. After a restore from a backup the node had no cluster id, and force_new_cluster
-         * stays available. */
+        /* This node was forming a new cluster from existing data, and the new id completes that. If
+         * the setting force_new_cluster caused it, record that the setting has been used. If a
+         * backup was restored, the node had no cluster id, and force_new_cluster may still be used
+         * later. */
         recovery = own->cluster_id != 0 ? IDENTITY_RECOVERY_DONE : IDENTITY_RECOVERY_ARMED;
     }
     /* Store a term in the log before the cluster id. If the next start found a cluster id but no
@@ -117,12 +118,12 @@ static bool is_known_elsewhere(const struct replica *replica, const struct pream
            !is_left_over(replica, preamble);
 }
 
-/* Whether this node's log lacks entries that, according to the leader, the node has confirmed. No
- * later leader has removed them, because the term here is not newer. So the directory comes from a
- * backup or a copy.
+/* Whether this node's log lacks entries that, according to the connecting leader, this node has
+ * acknowledged. A later leader cannot have removed them, because this node's term is not newer than
+ * that leader's. So the data directory comes from a backup or a copy.
  *
- * Such a node is dangerous. Writes may have been acknowledged because it had the missing entries,
- * and its vote could now elect a node that lacks them too.
+ * Such a node is dangerous. Writes may have been committed because it had the missing entries, and
+ * its vote could now elect a node that lacks them too.
  */
 static bool is_rolled_back(const struct identity *own, const struct driver *driver,
                            const struct preamble *preamble)
@@ -275,9 +276,10 @@ void admission_introduce(void *context, raft_id destination, struct preamble *pr
     preamble->cluster_id = replica->identity.cluster_id;
     raft_id leader = 0;
     const char *leader_address;
-    /* Expect no particular incarnation from the current leader, because the local member table may
-     * be outdated. The leader may need this node's answer before it can send the missing entries. A
-     * leader receives only answers from this node. */
+    /* When connecting to the current leader, demand no particular incarnation (id of its data
+     * directory). This node's member table may be outdated, and the leader may need this node's
+     * answer before it can send the entries that update the table. This node sends a leader only
+     * answers. */
     raft_leader(&replica->driver.raft, &leader, &leader_address);
     preamble->incarnation = leader == destination ? 0 : incarnation_of(replica, destination);
     raft_index match = 0;

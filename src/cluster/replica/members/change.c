@@ -92,8 +92,9 @@ static const char *change_name(enum replica_operation_type type)
     }
 }
 
-/* Returns the status to report to the requester. An interrupted change becomes REPLICA_UNKNOWN if a
- * handover has begun or the log has a part of it, which the next leader may still commit. */
+/* Returns the status to report to the requester. If the change was interrupted after a handover of
+ * leadership began, or after a step of the change entered the log, the status is REPLICA_UNKNOWN.
+ * The next leader may still commit that step. */
 static int status_for_requester(const struct change *change, int status)
 {
     bool ended =
@@ -261,9 +262,10 @@ static bool is_voter(const struct driver *driver, raft_id id)
     return server != NULL && server->role == RAFT_VOTER;
 }
 
-/* Finds out whether the member `id` is alive. A voter is probed with the numbered rounds that
- * confirm consistent reads. Answers from before the change do not count: the member may have died
- * since, and the request may come from its successor. */
+/* Finds out whether the member `id` is alive. A voter is probed with the numbered messages by which
+ * the leader confirms its leadership for consistent reads. Answers from before the change do not
+ * count: the member may have died since, and the request may come from the node that replaces it.
+ */
 int change_ask_alive(struct replica *replica, struct change *change, raft_id id, bool *ret_alive)
 {
     struct driver *driver = &replica->driver;
@@ -426,8 +428,8 @@ static int step_as_former_leader(struct replica *replica, struct change *change)
 
 /* ---- Bringing a future voter up to date ---- */
 
-/* Tracks the progress of the server that is catching up. Afterwards, restores the limit that
- * change_promotion_give_up() has changed. */
+/* Tracks the progress of the server that is catching up. Once no server is, restores libraft's time
+ * limit for a catch-up round, if change_promotion_give_up() has set it to 0. */
 static void promotion_watch(struct replica *replica)
 {
     struct promotion *promotion = &replica->changes.promotion;
@@ -511,7 +513,7 @@ void change_advance(struct replica *replica)
             result = step_as_leader(replica, change);
         }
         if (change->operation == NULL) {
-            continue; /* The driver has failed and has returned all changes */
+            continue; /* The Raft driver has failed, and that has ended all changes */
         }
         if (result == CHANGE_WAITS && replica_now_ms(replica) >= change->deadline_ms) {
             result = REPLICA_UNREACHABLE;

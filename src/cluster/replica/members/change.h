@@ -23,15 +23,18 @@ struct change {
     /* Position in the serving order: the change with the lowest number is served first. */
     uint64_t turn;
     uint64_t began_ms, deadline_ms;
-    /* Number of the first round of leadership confirmation (as for consistent reads) that began
-     * after the request arrived. */
+    /* The leader checks in numbered rounds of messages that a majority still follows it. This is
+     * the number of the first round that began after the request arrived. */
     uint64_t nonce;
-    bool row_proposed;       /* A row is proposed; false again once the table has changed */
-    bool logged;             /* The log may contain a part of this change */
-    bool join_ended;         /* This removal has cancelled a join of the same member */
-    uint64_t asked_nonce;    /* First round that probes whether a member is alive; 0: none yet */
-    uint64_t asked_ms;       /* When the first probe began */
-    uint64_t asked_again_ms; /* When the latest probe began */
+    /* This change has proposed an update of the member table. Reset once the table has changed. */
+    bool row_proposed;
+    bool logged;     /* The log may contain a part of this change */
+    bool join_ended; /* This removal has cancelled a join of the same member */
+    /* The number of the first round of messages whose answer proves that the affected member is
+     * alive; 0 if that check has not begun. */
+    uint64_t asked_nonce;
+    uint64_t asked_ms;       /* When the check whether the member is alive began */
+    uint64_t asked_again_ms; /* When the messages of that check were last sent */
     bool found_dead;         /* The member did not answer the probes in time */
     uint64_t probed_ms;      /* join.c: when the new node was last sent a probe; 0: never */
     bool found;              /* removal.c: the member to remove existed */
@@ -118,7 +121,8 @@ int removal_step(struct replica *replica, struct change *change, const char *nam
  * done when the server is gone. */
 int removal_server_step(struct replica *replica, struct change *change,
                         const struct raft_server *server, const char *name);
-/* Removes a member at its own request, if the rules for that allow it. */
+/* Removes a member at its own request. removal.c may refuse, for example if too few voters would
+ * remain. */
 int leave_step(struct replica *replica, struct change *change);
 /* Makes the member `name` an observer. */
 int demotion_step(struct replica *replica, struct change *change, const char *name);

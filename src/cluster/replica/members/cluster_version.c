@@ -142,8 +142,8 @@ void cluster_version_turn(struct replica *replica)
         return;
     }
     const unsigned listed = version_of_all(replica);
-    /* Ask the members again when the version in the table changes. Only answers from after the last
-     * member's upgrade count. */
+    /* If the releases in the member table now allow another cluster version, ask all members for
+     * their releases again. Only answers given after the last member's upgrade count. */
     if (listed != replica->cluster_version.listed) {
         replica->cluster_version.listed = listed;
         releases_forget(&replica->releases);
@@ -217,11 +217,11 @@ static bool has_long_key(const struct replica_operation *write)
 }
 
 /* Returns the status for a write that needs the cluster version `version`, which is not reached
- * yet. An established leader returns `refusal`.
+ * yet. A leader returns `refusal`, once it has applied the entries of earlier leaders.
  *
- * A follower returns 0 and leaves the decision to its leader, unless the leader may be too old to
- * read the command. At cluster version 0 there is no such risk, because a follower forwards
- * nothing.
+ * A follower returns 0 and leaves the decision to its leader, unless the leader's release may be
+ * too old to read the command. At cluster version 0 there is no such risk, because a follower
+ * forwards nothing.
  */
 static int too_early_status(const struct replica *replica, unsigned version, int refusal)
 {

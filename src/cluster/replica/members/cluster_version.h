@@ -40,7 +40,9 @@ struct cluster_version {
     uint64_t proposed_term;
     unsigned proposed; /* The version that this node proposed in proposed_term */
     unsigned applied;  /* The applied cluster version at the last call of cluster_version_turn() */
-    unsigned listed;   /* The version that the member table allowed at the last check */
+    /* The highest cluster version that all releases in the member table supported at the last
+     * check. */
+    unsigned listed;
     /* The leader asks the members for their releases in numbered rounds (releases.h). This is the
      * round in which it last corrected a release in the member table. */
     uint64_t corrected_round;

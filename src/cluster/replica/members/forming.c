@@ -9,8 +9,8 @@
 
 #include <assert.h>
 
-#define MARK_ID_BASE (UINT64_C(1) << 62) /* Above every identity_raft_id() */
-#define MARK_ADDRESS "127.0.0.1:0"       /* Nobody listens there: see claims_is_placeholder */
+#define MARK_ID_BASE (UINT64_C(1) << 62) /* Higher than the id of any real node */
+#define MARK_ADDRESS "127.0.0.1:0"       /* No node can listen at port 0 */
 
 int forming_mark_add(struct raft_configuration *configuration, unsigned n_voters)
 {

@@ -221,9 +221,10 @@ static bool cluster_recover(struct replica *replica)
     return !has_row;
 }
 
-/* Retries the update of the leader's own addresses, once per election timeout. The update is
- * refused while another member still has one of them. The joiner (node/joiner.c) cannot do the
- * retry, because the member table directs it to the leader's former address. */
+/* Retries the update of the leader's own addresses in the member table, once per election timeout.
+ * The update is refused while another member still has one of them. Other nodes retry by repeating
+ * their join request (node/joiner.c). The leader cannot, because that request would go to its
+ * former address. */
 static void row_set_again(struct replica *replica)
 {
     struct own_member *own = &replica->own_member;

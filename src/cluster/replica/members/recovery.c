@@ -36,8 +36,9 @@ static int recovery_store(struct replica *replica, uint64_t cluster_id,
     return 0;
 }
 
-/* Whether a recovery has been completed. Earlier releases did not store this in the identity file.
- * For their files, the state's former cluster id shows that a new cluster was formed. */
+/* Whether a recovery has been completed. Identity files of earlier releases do not record this.
+ * With such a file, the recovery counts as completed if the replicated state remembers a former
+ * cluster id. */
 static bool is_done(const struct replica *replica)
 {
     return replica->identity.recovery == IDENTITY_RECOVERY_DONE ||

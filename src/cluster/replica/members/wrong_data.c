@@ -52,8 +52,8 @@ void wrong_data_note_difference(const struct replica_options *options, const cha
     char path[PATH_MAX];
     difference_path_make(options, path);
     if (note_write(path, "")) {
-        /* Write node.wrong only once node.differs exists. Otherwise the setting `rejoin` would take
-         * the data for an old copy, and delete it. */
+        /* Write node.wrong only once node.differs exists. With node.wrong alone, a start with the
+         * setting `rejoin` would treat the data as an outdated copy, and delete it. */
         wrong_data_note(options, reason);
     }
 }

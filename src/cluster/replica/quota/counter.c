@@ -9,8 +9,9 @@
 #define PAUSE_MS_MAX   1000
 #define AFTER_ERROR_MS 200
 
-/* Callback for a finished page. Passes the page to the ledger, and schedules the next one after a
- * pause. A failed page is read again, but damage in the index ends the count of its account. */
+/* Callback for a page of keys that has been read. Passes the page to the ledger, and schedules the
+ * next one after a pause. After a failure the page is read again. But if the key index is damaged,
+ * the counting for this quota ends with the keys found so far. */
 static void page_done(struct tiers_range *page, int status)
 {
     struct quota_counter *counter = page->owner;

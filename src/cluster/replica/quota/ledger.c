@@ -1,4 +1,5 @@
-/* Tracks how many bytes and keys each quota uses. ledger.h explains the accounts.
+/* Tracks how many bytes and keys each quota uses. An "account" holds the usage of one quota, and
+ * the "ledger" holds all accounts: see ledger.h.
  *
  * An account starts with a count of its keys, page by page in key order. Log entries are applied
  * meanwhile, so a change of a key is handled in one of three ways:
@@ -65,7 +66,7 @@ bool ledger_may_match(const struct ledger *ledger, const void *key, size_t key_l
            (ledger->n > 0 && text_begins(key, key_len, FORM_STAGE));
 }
 
-/* ---- Accounts ---- */
+/* ---- Creating accounts, and finding those that cover a key ---- */
 
 /* Copies from an account of the previous ledger: the usage if both rules cover the same keys, and
  * the statistics and token buckets if they have the same name. */
@@ -157,9 +158,10 @@ size_t ledger_match(const struct ledger *ledger, const void *key, size_t key_len
         const size_t n_real = find_accounts(ledger, (const char *)key + FORM_STAGE_BYTES,
                                             key_len - FORM_STAGE_BYTES, places);
         for (size_t i = 0; i < n_real; i++) {
-            /* The key is a rollout's staged copy of a real key, and counts in the rule's second
-             * account. Skip that account if the rule's prefix also matches the whole key, so that
-             * the rule does not count the key twice. */
+            /* The key lies under ".rollout/", where new values are staged before they are copied to
+             * the real keys. Each rule has a second account for such keys. Skip that account if the
+             * rule's prefix also matches the whole key, so that the rule does not count the key
+             * twice. */
             if (!text_begins(key, key_len, ledger->rule_of[places[i]]->prefix)) {
                 ret_places[n++] = (uint16_t)(ledger->n + places[i]);
             }
@@ -178,7 +180,7 @@ double quota_account_share(const struct quota_account *account)
     return bytes > keys ? bytes : keys;
 }
 
-/* ---- Changes ---- */
+/* ---- Updating the usage when keys change ---- */
 
 static bool has_passed(const struct quota_account *account, const void *key, size_t key_len)
 {
@@ -225,7 +227,7 @@ void ledger_changed(struct ledger *ledger, uint64_t index, const void *key, size
     }
 }
 
-/* ---- Pages ---- */
+/* ---- Counting the existing keys, page by page ---- */
 
 void ledger_wake(struct ledger *ledger, struct quota_account *account)
 {

@@ -44,7 +44,8 @@ static inline void quota_amount_add(struct quota_amount *sum, int sign, struct q
 }
 
 /* The rate limit has two token buckets: one for writes that take a lock, and one for all other
- * writes. So a large document that overdraws its bucket does not block locks. */
+ * writes. So the write of a large value, which uses up the tokens of its bucket, does not block
+ * locks. */
 enum quota_flow { QUOTA_DOCUMENTS, QUOTA_LOCKS, QUOTA_FLOWS };
 
 struct quota_bucket {
@@ -66,19 +67,22 @@ struct quota_account {
 
     /* verdict.c writes the next three fields. */
     struct quota_amount in_flight; /* The most that accepted, unapplied writes can add */
-    bool has_freeing_write; /* One of the writes in flight fits only because it also frees space. */
+    /* An accepted write that is not applied yet stays within the quota only because it also deletes
+     * or shrinks keys. */
+    bool has_freeing_write;
     struct quota_bucket buckets[QUOTA_FLOWS];
     /* quotas.c writes the remaining fields. */
     uint64_t refusals[RULE_OVER_RATE + 1];
     /* When a write was last refused, and when a warning about that was last logged; 0: never. */
     uint64_t refused_ms, logged_ms;
     size_t n_parked, parked_bytes;
-    bool has_parked_write; /* A write waits for this account's writes in flight to finish */
+    /* A write is held back until the accepted writes to this account have finished. */
+    bool has_parked_write;
 };
 
 struct ledger {
     const struct rules *rules;
-    bool has_changed;   /* Some usage has changed since the owner cleared this flag */
+    bool has_changed;   /* Some account's usage has changed since quotas.c cleared this flag. */
     size_t n_uncounted; /* Number of accounts still being counted, without the dormant ones. */
     struct quota_account *paging; /* The account for which a page is being read, or NULL */
     /* Changes applied while that page is read, which the page may have missed. */
@@ -118,7 +122,8 @@ size_t ledger_match(const struct ledger *ledger, const void *key, size_t key_len
 void ledger_changed(struct ledger *ledger, uint64_t index, const void *key, size_t key_len,
                     size_t former_len, size_t value_len);
 
-/* Requests the count of a dormant account. Does nothing for other accounts. */
+/* Requests that the keys of a rollout account be counted, if no write has needed that so far
+ * (is_dormant). Does nothing for other accounts. */
 void ledger_wake(struct ledger *ledger, struct quota_account *account);
 /* Sets in `range` the bounds of the next page for an account that is not counted yet. The bounds
  * point into the account and into the buffer `end`. The page must have room for at least two keys.

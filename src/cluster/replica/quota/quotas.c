@@ -111,7 +111,7 @@ static void parked_wake(struct quotas *quotas)
     }
 }
 
-/* ---- Verdicts ---- */
+/* ---- Accepting, delaying or refusing a write ---- */
 
 /* Returns 0 if this node is a confirmed leader, whose state is current enough to refuse a write.
  * Otherwise returns LEADER_UNCONFIRMED, or the result of replica_not_leader_status(). */
@@ -364,7 +364,7 @@ void quotas_abandon(struct replica *replica, int status)
     quota_counter_cancel(&quotas->counter);
 }
 
-/* ---- The ledger ---- */
+/* ---- Updating and publishing the ledger, the table of each quota's usage ---- */
 
 static void key_resized(void *context, const void *key, size_t key_len, size_t former_len,
                         size_t value_len)

@@ -234,8 +234,9 @@ static enum verdict_kind room_judge(const struct demand *demand, enum quota_meas
         return VERDICT_FITS;
     }
     if (growth == 0) {
-        /* A write that adds nothing fits. But it waits for a write in flight that deletes keys to
-         * make room, because it might recreate one of them. */
+        /* A write that adds nothing fits. But if an earlier, unapplied write fits only because it
+         * deletes keys, this write waits for that one. Otherwise this write might recreate one of
+         * the deleted keys. */
         return account->has_freeing_write ? VERDICT_WAITS_FOR_WRITES : VERDICT_FITS;
     }
     const bool fits = account->is_counted && (uint64_t)(used + in_flight + growth) <= limit;
@@ -344,7 +345,7 @@ static void tokens_refund(const struct demand *demand)
     }
 }
 
-/* ---- Verdicts ---- */
+/* ---- Combining the checks into one decision, and explaining a refusal ---- */
 
 struct quota_verdict verdict_find(struct ledger *ledger, const struct command_view *command,
                                   const struct verdict_sizes *sizes, uint64_t now_ns)
@@ -398,7 +399,7 @@ struct rule_refusal *verdict_refusal(const struct quota_verdict *verdict)
     return refusal;
 }
 
-/* ---- Writes in flight ---- */
+/* ---- Reserving space for accepted writes until they are applied ---- */
 
 void verdict_charge(struct ledger *ledger, const struct command_view *command,
                     enum verdict_kind kind, uint64_t now_ns)

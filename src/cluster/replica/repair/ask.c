@@ -54,10 +54,12 @@ struct repair_attempt {
     uint64_t number;
     bool is_awaited;      /* A reader waits for the value, as of the last tick */
     uint64_t began_index; /* This node's applied log index when the attempt began */
-    uint64_t ahead_index; /* Highest applied index among members with another version */
-    unsigned member;      /* Index of the member being asked */
-    uint64_t asked;       /* Bit mask of the members asked in this round */
-    uint64_t refused;     /* Bit mask of the members that have refused; not asked again */
+    /* The highest applied log index among the members that have reported a different version of the
+     * key. */
+    uint64_t ahead_index;
+    unsigned member;  /* Index of the member being asked */
+    uint64_t asked;   /* Bit mask of the members asked in this round */
+    uint64_t refused; /* Bit mask of the members that have refused; not asked again */
     unsigned round;
     unsigned ticks, stalled_ticks; /* Ticks since the last request, and since the last part */
     uint64_t sent_ms;
@@ -72,7 +74,7 @@ static uint64_t bit(unsigned member)
     return UINT64_C(1) << member;
 }
 
-/* ---- Members ---- */
+/* ---- Tracking which members to ask, and in which order ---- */
 
 /* Updates the members that may be asked from Raft's configuration. If an index now stands for
  * another member, resets all that was known about it. */
@@ -129,7 +131,7 @@ static bool all_are_silent(const struct repair *repair, uint64_t members)
     return true;
 }
 
-/* ---- One attempt ---- */
+/* ---- Advancing one attempt ---- */
 
 /* Selects the best member that this round has not asked. If there is none, the attempt keeps
  * waiting while any member may still answer, and otherwise reads the local copy. */
@@ -247,8 +249,8 @@ static void answer_take(struct repair *repair, struct repair_attempt *attempt, u
             return; /* Another member has already delivered this part */
         }
         if (answer->offset > 0) {
-            /* Only later parts measure the link, because the time of the first part includes the
-             * member's disk read. */
+            /* Measure the network's speed only with the later parts, because the time of the first
+             * part includes the member's disk read. */
             window_arrived(&repair->asking.window, answer->part_bytes, now_ms - attempt->sent_ms,
                            now_ms);
         }
@@ -367,7 +369,7 @@ static bool attempt_run(struct repair *repair, struct repair_attempt *attempt)
     return true;
 }
 
-/* ---- All attempts ---- */
+/* ---- Starting, parking and ending attempts ---- */
 
 /* Removes an attempt from the active list. Frees it if it is over, and otherwise parks it. */
 static void attempt_leave(struct repair *repair, struct repair_attempt **link)

@@ -21,7 +21,9 @@ struct repair_question {
 };
 
 enum repair_verdict {
-    REPAIR_PART,       /* The member's copy matches the digest; the answer has a part of it */
+    /* The member's copy has the requested hash (digest), and the answer carries a part of that
+     * copy. */
+    REPAIR_PART,
     REPAIR_OTHER,      /* The member has another version of the key, or none */
     REPAIR_UNREADABLE, /* The member cannot read the key */
     REPAIR_LATER,      /* The member is still reading, or has too many requests */

@@ -36,8 +36,9 @@ struct repair_member {
     /* When the member last sent a part of a value; 0 if it never did, or has been slow to answer
      * since. */
     uint64_t answered_ms;
-    bool owes;            /* The member has not answered since the last request */
-    unsigned quiet_ticks; /* Ticks for which the member has owed an answer */
+    bool owes; /* The member has not answered since the last request */
+    /* Timer ticks for which this node has been waiting for the member's answer. */
+    unsigned quiet_ticks;
 };
 
 struct repair_asking {
@@ -47,7 +48,7 @@ struct repair_asking {
     struct repair_attempt *parked;
     uint64_t parked_index; /* The lowest log index that a parked repair waits for */
     bool may_take;         /* The engine may have another damaged value to repair */
-    uint64_t number;       /* Sequence number of the last attempt */
+    uint64_t number;       /* Sequence number of the last repair that was started */
     int64_t allowance_bytes;
     struct window window;
     struct repair_member members[REPAIR_MEMBERS_MAX]; /* In the order of Raft's configuration */

@@ -95,9 +95,9 @@ void repair_receive(struct replica *replica, const struct forward_frame *frame)
     }
 }
 
-/* Reports a damaged index once through on_damaged, because only a rebuild of the state can fix it.
- * If no other member could send a state, nothing is reported, and the node continues with the keys
- * that it can read. */
+/* If the storage engine's key index is damaged, reports that once through the callback on_damaged.
+ * The only fix is to replace all data with a copy from another member. If no member could send one,
+ * nothing is reported, and the node continues with the keys that it can read. */
 static void index_check(struct repair *repair)
 {
     const struct replica *replica = repair->replica;

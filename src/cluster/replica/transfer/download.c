@@ -142,8 +142,9 @@ static bool bytes_receive(struct download *download, void *bytes, size_t n)
     return true;
 }
 
-/* Receives the header before the manifest: the ticket that names the sender's checkpoint (0 if it
- * sends none), and the size of the manifest. */
+/* Receives the header before the manifest. It has the "ticket", an id of the sender's snapshot with
+ * which a broken download can be resumed, and the size of the manifest. *ret_ticket is 0 if the
+ * sender gives no ticket. */
 static bool head_receive(struct download *download, uint64_t *ret_ticket,
                          uint32_t *ret_manifest_bytes)
 {
@@ -168,9 +169,9 @@ static void resumption_log(const struct download *download)
              LOG_U64("bytes", download->place.offset));
 }
 
-/* Reconnects after a broken connection, and returns true if the sender resumes the same stream.
- * Retries for no longer than the attempt has taken so far, because another member might be faster.
- */
+/* Reconnects after a broken connection, and returns true if the sender continues with the same
+ * snapshot. Retries for no longer than the download has taken so far, because starting anew with
+ * another member might then be faster. */
 static bool reconnect(struct download *download)
 {
     const uint64_t now_ms = clock_now_ms();

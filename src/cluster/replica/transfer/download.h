@@ -15,7 +15,8 @@
 #include <stdio.h>
 
 struct download {
-    /* The owner sets the fields from here to has_part, and starts the thread. */
+    /* The user of this struct, fetch.c or rebuild.c, sets the fields from here to has_part, and
+     * starts the thread. */
     struct thread thread;
     /* options->tiers is the node's present state, or NULL if that is not open. */
     const struct replica_options *options;
@@ -57,8 +58,8 @@ bool download_begin(struct download *download);
  * taken from the present state, if it has them. `is_wanted`, unless NULL, is called just before the
  * switch, and cancels it by returning false. */
 bool download_finish(struct download *download, bool (*is_wanted)(struct download *));
-/* Tells the sender that it may close its checkpoint, unless a later attempt can resume. Call it
- * after each attempt. */
+/* Tells the sender that it may free the snapshot that it was sending, unless a later attempt can
+ * resume the download. Call it after each attempt. */
 void download_release(struct download *download);
 /* Returns the position at which the partial state on disk can be resumed, or all zeros if there is
  * none. */

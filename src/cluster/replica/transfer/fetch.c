@@ -44,7 +44,7 @@ struct transfer_fetch {
     bool has_state; /* The leader's state is not newer than this node's */
 };
 
-/* ---- The thread ---- */
+/* ---- The thread that downloads the state ---- */
 
 /* Whether the received state is still newer than this node's. During the transfer, the leader may
  * have been able to send log entries after all. */
@@ -98,7 +98,7 @@ static void fetch_run(void *argument)
     replica_loop_wake(fetch->replica);
 }
 
-/* ---- The loop ---- */
+/* ---- On the Raft loop: starting the thread, and handling its result ---- */
 
 static void fetch_free(struct transfer_fetch *fetch)
 {

@@ -1,5 +1,6 @@
-/* Copies the values that the sender of a state has lost from this node's old state into the
- * received one. A "marker" stands for such a value in the stream: see last_copies.h.
+/* This node downloads a new state from another node. That sender may have lost some values, and
+ * sends only a "marker" for each: the key, its metadata and a hash (digest). This node's old state
+ * may still have these values. This file copies them into the new state. See last_copies.h.
  *
  * 1. During the download, append each marker to an unlinked temporary file. So the markers take no
  *    memory, and the sender need not wait for this node's reads.
@@ -229,8 +230,8 @@ static bool marker_replace(struct carrying *carrying, const struct tiers_damaged
     }
     struct tiers *tiers =
         carrying->from.opened != NULL ? carrying->from.opened : carrying->download->options->tiers;
-    /* Check for a missing cold segment before the read too, because it may reappear during the
-     * read. */
+    /* Check both before and after the read whether the value's file in the cold tier is missing. A
+     * missing file may reappear during the read. */
     const bool was_away = tiers_cold_is_away(tiers, marker);
     error = tiers_reader_get_wait(carrying->from.reader, marker->space, marker->key,
                                   marker->key_len, &copy);

@@ -47,8 +47,9 @@ int manifest_load(const char *path, struct manifest *ret_manifest);
 /* Stores the encoded manifest durably at `path`. If `term` is 0, it is stored only as PATH.new,
  * because a log cannot begin at an entry of unknown term. Returns 0, or -1 with errno. */
 int manifest_store(const char *path, raft_term term, const void *bytes, size_t n);
-/* Whether the state at `index` may have come with a manifest of term 0. This is the case if
- * PATH.new names that index, or exists but cannot be read. */
+/* Whether the state at log index `index` may have been received from a sender that did not know
+ * that entry's term. manifest_store keeps such a manifest as `path` plus ".new". Returns true if
+ * that file names the index, or exists but cannot be read. */
 bool manifest_lacks_term(const char *path, raft_index index);
 
 #endif

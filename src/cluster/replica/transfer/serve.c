@@ -65,7 +65,9 @@ struct sending {
      */
     uint64_t offset, offset_most;
     uint64_t waited_ms; /* Time spent waiting for the receiver since it last made progress */
-    bool is_skipping;   /* The engine is still skipping the bytes before `offset` */
+    /* The transfer is being resumed, and the engine is still skipping the checkpoint's bytes before
+     * `offset`. */
+    bool is_skipping;
 
     /* Rate limit and flow control. These fields are reset for each connection. */
     uint64_t began_ns, paced_bytes;
@@ -73,7 +75,7 @@ struct sending {
     size_t queued_bytes; /* Sent, and not known to have arrived */
 };
 
-/* ---- The thread ---- */
+/* ---- The thread that sends the state ---- */
 
 /* Sleeps for `ns`. Returns 0, SINK_BROKEN if the transfer is cancelled, or TIERS_NO_SPACE if its
  * checkpoint is about to fill the SSD. */
@@ -363,7 +365,7 @@ static void serving_run(void *argument)
     replica_loop_wake(serving->replica);
 }
 
-/* ---- The loop ---- */
+/* ---- On the Raft loop: accepting transfers, building manifests and keeping the log ---- */
 
 static bool knows_repair(const struct replica *replica)
 {

@@ -43,8 +43,9 @@ struct batcher {
     uint64_t lingers_until_ms;
     struct command_compressor *compressor; /* NULL: entries are not compressed */
     struct command_decompressor *decompressor;
-    /* Up to when, and in which term, this leader has reported elapsed time in its commands. Request
-     * ids expire by these reports. */
+    /* The leader puts the elapsed time into its commands, so that the state machine knows when to
+     * forget old request ids. These fields say up to which moment, and in which term, it has done
+     * so. */
     uint64_t elapsed_until_ms, elapsed_term;
     struct state_result *results;
     size_t results_capacity;

@@ -45,7 +45,7 @@ static struct command_op lock_of(const struct replica_operation *operation, size
     return op;
 }
 
-/* ---- Queues ---- */
+/* ---- Finding, creating and freeing a key's queue ---- */
 
 /* Returns the link that points to the key's queue. If the key has none, returns the NULL link at
  * the end of its bucket. */
@@ -89,7 +89,7 @@ static struct lock **remove_if_empty(struct lock **place)
     return place;
 }
 
-/* ---- Trying again ---- */
+/* ---- Queueing writes, and proposing them again when the lock is free ---- */
 
 /* Whether the lock is free now. Also updates lock->holder. The key must be in memory: either an
  * entry has just named the key or its holder, or the key was preloaded. */
@@ -179,7 +179,7 @@ int locks_result(struct replica *replica, struct replica_operation *operation, i
     return status;
 }
 
-/* ---- Events ---- */
+/* ---- Reacting to changed keys, ended leases and timeouts ---- */
 
 void locks_changed(struct replica *replica, const struct tiers_record *const *records, size_t n)
 {

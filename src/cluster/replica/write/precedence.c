@@ -71,7 +71,7 @@ static struct command_view command_of(const struct replica_operation *operation)
                : (struct command_view){0};
 }
 
-/* ---- Writes that wait ---- */
+/* ---- Holding back the writes of reserved keys ---- */
 
 /* Whether the write changes a key that an older reservation covers. */
 static bool must_wait(const struct precedence *precedence,
@@ -156,7 +156,7 @@ int precedence_take(struct precedence *precedence, struct queue *queue,
     return hold_if_reserved(precedence, queue, operation);
 }
 
-/* ---- Reservations ---- */
+/* ---- Creating and expiring reservations ---- */
 
 /* Allocates a reservation for the keys that the write's conditions (guards) test. Returns NULL if
  * it has no guards, or if memory runs out. */
@@ -211,8 +211,8 @@ void precedence_result(struct replica *replica, const struct replica_operation *
         return;
     }
     if (at < precedence->n) {
-        /* Replace the contender's reservation, because this attempt may test other keys. It keeps
-         * its position and its deadline. */
+        /* Replace the contender's reservation, because this attempt may test other keys. The new
+         * reservation inherits the old one's place in the order, and its deadline. */
         reservation->arrival = precedence->reservations[at]->arrival;
         reservation->until_ms = precedence->reservations[at]->until_ms;
         free(precedence->reservations[at]);

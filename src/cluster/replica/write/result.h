@@ -8,7 +8,8 @@
 struct state_result;
 
 /* Handles the result of a write that was applied in the log entry `index`. The write returns to its
- * requester, unless it was postponed or now waits for a lock. */
+ * requester, unless the state machine has postponed it to a later entry, or it now waits for a
+ * lock. */
 void write_applied(struct replica *replica, struct replica_operation *write, uint64_t index,
                    const struct state_result *result);
 /* Fails a write with `status`, and releases the quota reserved for it. After REPLICA_UNKNOWN,

@@ -27,8 +27,8 @@ static int repetition_stage(struct replica *replica, const struct replica_operat
 static int version_stage(struct replica *replica, struct replica_operation *write)
 {
     cluster_version_adapt(replica, write);
-    /* Refuse writes until a forced recovery is proposed, because they would get revisions of the
-     * old cluster. */
+    /* This node is about to form a new cluster from its existing data (members/recovery.h). Refuse
+     * writes until it has proposed that, because they would get revisions of the old cluster. */
     if (replica->recovery.due) {
         return REPLICA_NO_LEADER;
     }
