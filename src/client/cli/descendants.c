@@ -15,8 +15,9 @@
 /* Limits the walk from a process to its ancestors. Process ids that are reused during the search
  * could form a cycle. */
 #define GENERATIONS_MAX 4096
-/* Up to this many processes are signalled only after the search. Otherwise the search would also
- * find, and signal, the children that they start for their clean-up. */
+/* Up to this many processes are signalled only after the scan of /proc has ended. A signalled
+ * process may start children to clean up, and a scan that is still running would find and signal
+ * those children too. */
 #define DEFERRED_MAX 4096
 
 /* Returns the parent of a process, or 0 if the process no longer exists. */

@@ -35,9 +35,10 @@ static int past_print(void *context, const struct tierkv_row *before,
     return difference_print(context, before, after);
 }
 
-/* Prints how a key of the file (`own`) differs from the stored key. An import records each key's
- * position in the file in the key's flags (the format flags). A stored key that only lacks these
- * flags is skipped, because it has no position that could differ. */
+/* Prints how a key of the file (`own`) differs from the key stored in the cluster. `tierkv import`
+ * records each key's position in the file in the key's flags. If the only difference is that the
+ * stored key has no such record, nothing is printed (except with --for-release): that key has no
+ * position that could differ. */
 static int file_print(void *context, const struct tierkv_row *own, const struct tierkv_row *stored)
 {
     const struct diff *diff = context;

@@ -135,9 +135,9 @@ static int refusals_report(const struct plan *plan, size_t n_refused)
     return CLI_REFUSED;
 }
 
-/* Checks the plan's values against the format and schema of one rule, on the client. Prints each
- * violation, marks it in `is_refused` and counts it. Returns an exit code, which is CLI_OK even
- * after violations. */
+/* Checks the plan's values against one validation rule, on the client. A rule prescribes a format,
+ * and perhaps a JSON Schema, for the values below a key prefix. Prints each violation, marks it in
+ * `is_refused` and counts it. Returns an exit code, which is CLI_OK even after violations. */
 static int form_try(const struct plan *plan, const json_t *rule, bool *is_refused,
                     size_t *n_refused)
 {

@@ -20,7 +20,9 @@
 
 #define NAME_BYTES_MAX 64
 
-/* The editor may have arguments, so a shell runs it. Paths reach the shell only as a variable. */
+/* Shell commands that run the editor and diff. A shell is needed because $VISUAL or $EDITOR may
+ * include arguments. The file's path is passed in an environment variable, never in the command
+ * text. */
 #define FILE_VARIABLE  "TIERKV_EDITED"
 #define EDITOR_COMMAND "eval \"exec ${VISUAL:-${EDITOR:-vi}}\" '\"$" FILE_VARIABLE "\"'"
 #define DIFF_COMMAND   "diff -u -- \"$" FILE_VARIABLE ".old\" \"$" FILE_VARIABLE "\""

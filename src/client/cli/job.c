@@ -66,7 +66,7 @@ int job_signal_wait(const sigset_t *signals, uint64_t until_ms)
     return sigtimedwait(signals, NULL, &timeout);
 }
 
-/* ---- The command ---- */
+/* ---- Executing the command in the guard's child ---- */
 
 static _Noreturn void command_execute(char **arguments, const sigset_t *mask, pid_t guard)
 {
@@ -82,7 +82,7 @@ static _Noreturn void command_execute(char **arguments, const sigset_t *mask, pi
     _exit(error == ENOENT ? 127 : 126);
 }
 
-/* ---- The guard ---- */
+/* ---- The guard process: forwarding signals and enforcing the deadlines ---- */
 
 struct guard {
     struct job_shared *shared;
@@ -236,7 +236,7 @@ static _Noreturn void guard_run(struct guard *guard, char **arguments, const sig
     _exit(guard->code);
 }
 
-/* ---- The tierkv process ---- */
+/* ---- The tierkv process: starting the guard and waiting for it ---- */
 
 /* The only state that the signal handler may use: the guard's process id, and whether Ctrl-C was
  * typed. */
@@ -355,7 +355,8 @@ bool job_wait(const struct job *job, uint64_t until_ms, int *ret_code)
     }
     *ret_code = code_of(status);
     if (*ret_code != SIGNAL_STATUS + SIGINT) {
-        /* The command has handled any Ctrl-C itself, as an editor does. */
+        /* The command did not die of SIGINT, so it has handled any Ctrl-C itself, as an editor
+         * does. Forget the Ctrl-C, so that job_interrupt_raise() does not end tierkv. */
         has_control_c = false;
     }
     return true;

@@ -68,8 +68,8 @@ int cli_key_shape_keep(struct cli *cli, const struct cli_key_write *write, char 
     if (shape_is_in_flags(flags)) {
         if (shape_flags_are_wide(flags) && (flags & SHAPE_REFERENCES) != 0 &&
             memmem(write->body, write->body_len, "${", 2) == NULL) {
-            /* The new value has no ${…} reference, so a dollar sign in it is literal, as in
-             * pa$word. */
+            /* Clear the flags that mark the value as containing references to variables. The new
+             * value has no ${…} reference, so a dollar sign in it is literal, as in pa$word. */
             flags &= ~(uint64_t)(SHAPE_REFERENCES | SHAPE_LOOSE_WORDS);
         }
         snprintf(query, capacity, "?flags=%" PRIu64, flags);

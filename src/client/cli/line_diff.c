@@ -90,7 +90,7 @@ void lines_summary_write(FILE *out, const char *value, size_t n)
                                  : "");
 }
 
-/* ---- The search ---- */
+/* ---- Finding the changed lines ---- */
 
 static bool side_split(const char *value, size_t n, size_t n_ends, bool drops_cr, struct side *side)
 {
@@ -193,7 +193,7 @@ static void changes_mark(struct search *search)
     }
 }
 
-/* ---- Printing ---- */
+/* ---- Printing the changed lines with their context ---- */
 
 /* Returns the offset of the first byte of the UTF-8 character that contains the byte `at`. */
 static size_t character_begin(const struct line *line, size_t at)

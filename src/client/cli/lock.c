@@ -44,7 +44,7 @@ static uint64_t share_ms(const struct holding *holding, uint64_t percent)
     return holding->ttl_ms * percent / 100;
 }
 
-/* ---- The lease ---- */
+/* ---- Renewing the lease, and detecting the loss of the lock ---- */
 
 static int lease_renew(struct holding *holding)
 {

@@ -26,7 +26,8 @@ struct neighbour_names {
 struct neighbours {
     struct cli *cli;
     const char *prefix;
-    bool includes_past; /* The history is searched, too */
+    /* Also search the history of changes, to find neighbours that were deleted. */
+    bool includes_past;
     struct neighbour_names folders, keys;
     bool has_own_folder;
 };

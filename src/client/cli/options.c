@@ -42,7 +42,9 @@ struct cli_option {
     int letter; /* Letter of the short option; 0: none */
     const char *argument;
     enum kind kind;
-    void *own;         /* Destination in a verb's own options, or NULL */
+    /* Where the value is stored, if that is a field of a global struct such as list_options;
+     * otherwise NULL. */
+    void *own;
     size_t at;         /* If `own` is NULL: offset of the destination in struct cli */
     const char *verbs; /* Space-separated verbs that accept the option; "": all */
     const char *help;
@@ -352,7 +354,7 @@ const char *cli_item(const struct cli *cli, const char *option)
     return NULL;
 }
 
-/* ---- Values ---- */
+/* ---- Parsing the values of options ---- */
 
 bool cli_time_read(const char *text, uint64_t most_ms, uint64_t *ret_ms)
 {
@@ -461,7 +463,7 @@ static int option_take(struct cli *cli, const struct cli_option *option, const c
     return CLI_FAILED;
 }
 
-/* ---- The command line ---- */
+/* ---- Parsing the command line, and checking which options the verb accepts ---- */
 
 static bool has_word(const char *words, const char *word)
 {
@@ -595,7 +597,7 @@ int cli_options_read(struct cli *cli, int argc, char **argv, const struct cli_ve
     }
 }
 
-/* ---- Help ---- */
+/* ---- Printing help and completions ---- */
 
 /* Prints a help text, wrapped at HELP_WIDTH. All lines but the first are indented to HELP_COLUMN.
  */

@@ -15,8 +15,8 @@
 #include <string.h>
 
 #define TRANSACTION_KEYS_MAX 4096
-/* If steps are allowed, a plan with more bytes goes in steps at once. Encoding it as one
- * transaction is not worth the attempt. */
+/* If a plan may be split into several transactions and has more bytes than this, it is split
+ * immediately, without first trying to send it as one transaction. */
 #define ATTEMPT_BYTES_MAX (64u << 20)
 #define STEPS_ADVICE      "tierkv: nothing was written. --in-steps allows several transactions\n"
 

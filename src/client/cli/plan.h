@@ -33,8 +33,9 @@ void plan_change_print(struct cli *cli, const struct tierkv_row *stored,
 size_t plan_step_end(const struct plan *plan, size_t first);
 bool plan_has(const struct plan *plan, const void *key, size_t key_len);
 bool plan_has_deletes(const struct plan *plan);
-/* A plan in steps is written in two passes, round 0 and then round 1. Returns the round of
- * operation `i`: 1 for a put if the deletes must come first, and otherwise 0. */
+/* A plan that is split into several transactions is written in two passes over its operations.
+ * Returns the pass (0 or 1) that writes operation `i`: 1 for a put if changes->deletes_first is
+ * set, and otherwise 0. */
 int plan_round(const struct plan *plan, size_t i);
 /* Writes the plan. If it takes several steps, all of them get a dry run before the first is
  * written. With --dry-run the server only checks the changes. */

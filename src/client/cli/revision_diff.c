@@ -27,7 +27,8 @@
 /* How long the watch waits for a change. Past changes arrive at once, and future changes are not
  * needed. */
 #define QUIET_MS 1
-/* Minimum number of changed keys for which a list is tried. Fewer keys are read one by one. */
+/* Minimum number of changed keys whose old versions are fetched with a list request. Fewer keys are
+ * read with one request each. */
 #define LISTED_MIN 8
 /* A list begins with a page of PAGE_KEYS_MIN keys. Later pages grow, up to PAGE_KEYS_MAX. */
 #define PAGE_KEYS_MIN 64
@@ -51,7 +52,7 @@ struct past {
     /* A list has failed with TIERKV_UNAVAILABLE, so the remaining keys are read one by one. */
     bool avoids_lists;
     bool failed;  /* An allocation has failed */
-    bool is_gone; /* The cluster no longer has the changes */
+    bool is_gone; /* The cluster's history no longer has all changes since the earlier revision */
 };
 
 /* Comparator for qsort(): orders by key, and the changes of one key from newest to oldest. */

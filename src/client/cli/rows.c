@@ -221,7 +221,7 @@ bool row_equal(const struct tierkv_row *a, const struct tierkv_row *b, bool with
            memcmp(a->value, b->value, a->value_len) == 0 && (!with_flags || a->flags == b->flags);
 }
 
-/* ---- Files ---- */
+/* ---- Reading input files ---- */
 
 int cli_file_fail(const char *path, const char *format, ...)
 {
@@ -275,7 +275,7 @@ done:
     return code;
 }
 
-/* ---- Printing ---- */
+/* ---- Printing rows as diffs and as JSON ---- */
 
 /* Prints a multi-line value, escaped, on the line of its key, because scripts search that line for
  * it. Omits a long or binary value, and tells the user so once. */

@@ -16,12 +16,16 @@ struct rows {
     char *next;               /* Cursor of the next page; NULL at the end */
     size_t at;
     uint64_t revision; /* Revision of the listed state; set by the first rows_next() */
-    bool silent; /* Failures of the cluster are not reported. The next rows_next tries again */
+    /* If set, rows_next() prints no message when a request fails. Calling it again retries the
+     * request. */
+    bool silent;
     /* If set, a value that was lost to damage is not an error: its row has the value NULL. Later
      * rows may then be newer than `revision`. */
     bool takes_lost;
-    bool reads_singly; /* A page had a lost value, so each value takes a request */
-    int status;        /* TIERKV_ code of the last failure */
+    /* A page could not be listed because one of its values is damaged. Since then only keys are
+     * listed, and each value is read with a request of its own. */
+    bool reads_singly;
+    int status; /* TIERKV_ code of the last failure */
     /* A list with a delimiter replaces the keys of each subfolder with their common prefix.
      * rows_next() calls this for each such prefix. If NULL, these prefixes are ignored. */
     void (*beginning)(void *context, const char *text);
@@ -29,8 +33,9 @@ struct rows {
 };
 
 /* Initialises an iterator over the keys with this prefix, as they were at `revision`; 0 means the
- * current state. Sends no request yet. By default the reads do not count as accesses for the
- * placement in tiers; the caller may clear rows->options.peek. */
+ * current state. Sends no request yet. The server moves frequently read keys to faster storage
+ * tiers. By default the iterator's reads do not count for that; clear rows->options.peek to make
+ * them count. */
 void rows_open(struct rows *rows, struct cli *cli, const char *prefix, size_t prefix_len,
                uint64_t revision);
 void rows_close(struct rows *rows);

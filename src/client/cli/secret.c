@@ -110,7 +110,7 @@ char *secret_reload(const char *path, bool is_token)
     return secret;
 }
 
-/* ---- The terminal ---- */
+/* ---- Prompting for a secret on the terminal ---- */
 
 /* The terminal and its original settings. They are global so that the signal handler can restore
  * the echo. */

@@ -10,7 +10,7 @@
 #define CODE_FORMAT "$'\\x%02x'"
 #define CODE_BYTES  7
 
-/* ---- Reading ---- */
+/* ---- Splitting a command line into words ---- */
 
 /* Decodes an escape of the form $'\xNN' at the start of `text`. Returns the byte, or -1 if there is
  * no such escape. */
@@ -68,7 +68,7 @@ bool shell_line_read(const char *text, size_t n, struct shell_line *ret_line)
     return true;
 }
 
-/* ---- Writing ---- */
+/* ---- Quoting text for the shell ---- */
 
 /* Returns whether the first byte must be written as $'\xNN'. This also applies to some printable
  * characters: a backslash does not protect ` and \ inside backquotes, or ! inside double quotes. */

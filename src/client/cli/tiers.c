@@ -84,7 +84,8 @@ static void placement_print(const json_t *page)
 {
     const char *name = row_text(json_object_get(page, "placement"), "rule");
 
-    /* A node of an older release does not report its placement policy. */
+    /* A node of an older release does not report its placement policy (the algorithm that chooses
+     * each value's storage tier). Print nothing then. */
     if (*name == '\0') {
         return;
     }

@@ -30,7 +30,8 @@ uint64_t transient_left_ms(const struct tierkv_row *row);
 /* Returns whether this version of a key cannot be recreated as it was: it has a lease or a lock, or
  * its TTL has expired. */
 bool transient_cannot_return(const struct tierkv_row *row);
-/* Whether `stored` loses its TTL, so that it needs a put even if it has the value of `wanted`. */
+/* Returns whether the command will remove the TTL of the cluster's key `stored`, because the
+ * source's key `wanted` is permanent. The key then needs a put even if both have the same value. */
 bool transient_loses_ttl(const struct cli *cli, const struct tierkv_row *wanted,
                          const struct tierkv_row *stored);
 

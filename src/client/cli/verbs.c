@@ -185,8 +185,8 @@ static void find_leader_to_ask(const char *members, const char *field, char *ret
     json_decref(root);
 }
 
-/* Replaces the member list *text by the leader's list, which an endpoint fetches for this client.
- * Leaves *text unchanged on failure. */
+/* Replaces the JSON member list *text by the leader's own list. The request goes to one of the
+ * configured endpoints, which relays it to the leader. Leaves *text unchanged on failure. */
 static void leader_ask_relayed(const struct cli *cli, char **text)
 {
     char name[SURVEY_NAME_BYTES], target[SURVEY_NAME_BYTES + 16];

@@ -87,7 +87,7 @@ static int command_run(const char *command, const struct tierkv_row *row, const 
     return CLI_OK;
 }
 
-/* ---- Events ---- */
+/* ---- Printing each change, or passing it to --exec ---- */
 
 static int event_tell(const struct cli *cli, const struct tierkv_row *row)
 {

@@ -13,10 +13,10 @@
  * resumes an interrupted backup. */
 #define SILENCE_MS_MAX   600000
 #define CURSOR_BYTES_MAX 200
-/* The first CURSOR_NODE_BYTES of a history cursor identify the node that issued it. Any other node
- * restarts the history from the beginning, so behind a load balancer the download might never end.
- * The client therefore drops a piece from another node and reconnects, until that has happened
- * STRAYS_MAX times in a row. */
+/* Each piece of the history comes with a cursor for requesting the next piece. The cursor's first
+ * CURSOR_NODE_BYTES identify the node that issued it. Any other node restarts the history from the
+ * beginning, so behind a load balancer the download might never end. The client therefore drops a
+ * piece from another node and reconnects, up to STRAYS_MAX times in a row. */
 #define CURSOR_NODE_BYTES 16
 #define STRAYS_MAX        64
 

@@ -85,13 +85,15 @@ enum verdict {
 struct progress {
     uint64_t deadline_ms;
     uint64_t pause_ms;
-    uint64_t retry_after_ms; /* Longest Retry-After in this round */
-    uint64_t took_ms;        /* Duration of the last attempt */
-    uint64_t term;           /* Raft term in the last redirect */
-    size_t n_failures;       /* Endpoints that have failed since the last pause */
-    unsigned n_redirects;    /* Redirects since the last pause */
-    unsigned n_broken;       /* Broken connections during this call */
-    /* Responses from nodes that lack the requested data or the list of users, or whose copy is
+    /* Longest Retry-After received in the current pass through the endpoints. */
+    uint64_t retry_after_ms;
+    uint64_t took_ms;     /* Duration of the last attempt */
+    uint64_t term;        /* Raft term in the last redirect */
+    size_t n_failures;    /* Endpoints that have failed since the last pause */
+    unsigned n_redirects; /* Redirects since the last pause */
+    unsigned n_broken;    /* Broken connections during this call */
+    /* Number of responses from nodes that could not serve the call, although another node might:
+     * they lack the requested data or the cluster's user accounts, or their copy of the data is
      * damaged. */
     size_t n_gone;
     uint64_t tls_failed; /* One bit for each endpoint with which TLS has failed */
@@ -189,7 +191,8 @@ static bool read_error(struct tierkv_client *client, const char *endpoint,
     return unknown;
 }
 
-/* Whether the node that redirects had begun the change before it lost the leadership. */
+/* Returns whether a redirect says that the write may still be applied, because the redirecting node
+ * had begun it as leader before it lost the leadership. */
 static bool redirect_is_in_doubt(const struct exchange_answer *answer)
 {
     if (answer->body == NULL) {
@@ -251,9 +254,9 @@ static enum verdict judge_status(struct tierkv_client *client, const struct call
         return VERDICT_FOLLOW;
     }
     bool unknown = read_error(client, endpoint, answer);
-    /* 401 with Retry-After means that the node has not yet received the cluster's list of users, so
-     * try another node. The exception is a client without `may_forward`: it belongs to a node,
-     * which needs this specific address. */
+    /* 401 with Retry-After means that the node has not yet received the cluster's user accounts, so
+     * try another node. Do not do so if client->may_forward is false. Such a client is used by a
+     * TierKV server, and must talk to this specific address. */
     if (status == 401 && answer->retry_after_ms > 0 && client->may_forward) {
         progress->error = TIERKV_REFUSED;
         return ++progress->n_gone < SEARCHES_MAX ? VERDICT_ELSEWHERE : VERDICT_STOP;
@@ -343,7 +346,8 @@ static enum verdict judge_foreign(struct tierkv_client *client, const struct cal
                           : "check the address, or the proxy there");
     client->code[0] = client->reason[0] = client->place[0] = '\0';
     client->foreign_status = status;
-    /* Expose only a 413 to the caller, who can react by sending smaller requests. */
+    /* Hide the proxy's HTTP status from the caller, except for 413 (request too large). The caller
+     * can react to that status by sending smaller requests. */
     client->status = is_too_large ? status : 0;
     progress->unknown |= call->write && !is_invalid_request(status) && status != 401 &&
                          status != 403 && status != 408 && status != 429 && status != 503;

@@ -41,7 +41,7 @@ bool access_list_split(json_t *array, const char *text)
     }
 }
 
-/* ---- Requests ---- */
+/* ---- Sending requests and printing their responses ---- */
 
 /* Builds the path and query of the request. The segments are percent-encoded, because a name may
  * contain any character, even a slash. The caller must free() the result. Returns NULL if out of
@@ -197,7 +197,7 @@ int access_change(struct cli *cli, struct access_request request)
     return code;
 }
 
-/* ---- Actions ---- */
+/* ---- Choosing and running an action, such as `add` in `tierkv user add` ---- */
 
 static bool usage_has(const char *usage, const char *option)
 {

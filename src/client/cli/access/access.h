@@ -1,5 +1,6 @@
-/* What the commands for users, roles and rules share. Functions return an exit code, and report
- * their failures. */
+/* Helpers that the subcommands for users, roles and validation rules share: sending an HTTP request
+ * to the cluster, printing the response, and dispatching an action such as `user add`. Functions
+ * return an exit code, and report their failures. */
 #ifndef TIERKV_CLIENT_CLI_ACCESS_ACCESS_H
 #define TIERKV_CLIENT_CLI_ACCESS_ACCESS_H
 
@@ -29,8 +30,9 @@ int access_call(struct cli *cli, const struct call *call, json_t **ret_answer);
 int access_ask(struct cli *cli, struct access_request request, json_t **ret_answer);
 /* Sends the request, and prints the response: as JSON with --json, otherwise by calling `print`. */
 int access_show(struct cli *cli, struct access_request request, int (*print)(json_t *answer));
-/* Sends a request that makes a change, and prints the new token if it creates one. Tells the user
- * if access control is off or has just been turned on, or if members lag. */
+/* Sends a request that changes a user, a role or a rule. If the request creates an API token,
+ * prints the token. Tells the user if access control is off or has just been turned on, or if some
+ * cluster members have not applied the change yet. */
 int access_change(struct cli *cli, struct access_request request);
 
 int access_json_print(const json_t *answer);
@@ -46,7 +48,9 @@ struct access_action {
     const char *name;
     const char *usage;
     int n_least, n_most; /* Allowed number of arguments after the name */
-    bool changes;        /* The action calls access_change(), and needs the right admin */
+    /* The action modifies the cluster through access_change(), and so needs the permission `admin`.
+     */
+    bool changes;
     /* Runs the action. `arguments` is terminated by NULL. */
     int (*run)(struct cli *cli, char **arguments);
 };

@@ -53,8 +53,8 @@ static int login_print(json_t *answer)
     return cli_print_text(row_text(answer, "token"));
 }
 
-/* Logs in with a password, and prints the session token. The user is set before connecting, so that
- * an earlier token in the environment is ignored. */
+/* Runs `tierkv login`: logs in with a password, and prints the session token. The user name is set
+ * before connecting, because that makes the client ignore an earlier token in the environment. */
 int cli_run_login(struct cli *cli, char **arguments, int n)
 {
     struct tierkv_security *security = &cli->security;

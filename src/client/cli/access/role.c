@@ -18,7 +18,7 @@ static const struct {
 };
 #define FORMS_N (sizeof(forms) / sizeof(forms[0]))
 
-/* ---- Showing ---- */
+/* ---- Printing roles ---- */
 
 /* Prints the range of a grant as the options that would create it, such as "--prefix app/". */
 static void range_print(const json_t *grant)
@@ -186,7 +186,7 @@ static int body_fill(const struct cli *cli, const char *rights, bool revokes, js
     return rights_check(revokes, on_ranges, body);
 }
 
-/* ---- Changes ---- */
+/* ---- Actions that change a role ---- */
 
 static int rights_send(struct cli *cli, char **arguments, struct access_request request)
 {

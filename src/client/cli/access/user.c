@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-/* ---- Showing ---- */
+/* ---- Printing users ---- */
 
 static int users_print(json_t *answer)
 {
@@ -142,7 +142,7 @@ static int roles_set(const struct cli *cli, json_t *body)
     return CLI_OK;
 }
 
-/* ---- Changes ---- */
+/* ---- Actions that change a user ---- */
 
 static int user_put(struct cli *cli, const char *name, bool asks, struct access_request request)
 {

@@ -32,7 +32,7 @@ struct job {
     char file_name[NAME_BYTES_MAX + 1];
 };
 
-/* ---- Names ---- */
+/* ---- Checking the holder's name, and collecting its host names ---- */
 
 /* Formats a subject alternative name as a string. Returns false if the name is neither a DNS name
  * nor an IP address. */
@@ -200,7 +200,7 @@ static int former_read(struct job *job)
     return CLI_OK;
 }
 
-/* ---- Results ---- */
+/* ---- Printing the result ---- */
 
 /* Prints `root` as compact JSON, and releases the caller's reference to it. */
 static int object_print(json_t *root)
@@ -296,7 +296,7 @@ static int revocation_print(const struct job *job)
     return cli_print_finish();
 }
 
-/* ---- Actions ---- */
+/* ---- Creating the CA, and issuing and revoking certificates ---- */
 
 static int job_finish(struct job *job, const struct key_pair *authority)
 {

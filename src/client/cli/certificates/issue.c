@@ -11,7 +11,7 @@
 #define SERIAL_BITS        127
 #define DNS_NAME_BYTES_MAX 253
 
-/* ---- Names ---- */
+/* ---- Checking DNS names and IP addresses ---- */
 
 bool issue_names_node(const char *name)
 {
@@ -57,7 +57,7 @@ bool issue_host_add(GENERAL_NAMES *hosts, const char *host)
     return is_known;
 }
 
-/* ---- Certificates ---- */
+/* ---- Building and signing a certificate ---- */
 
 static bool serial_set(X509 *certificate)
 {

@@ -1,5 +1,5 @@
-/* Keeps an authority's revocation list (CRL) in the file of its certificate, where nodes look for
- * it. */
+/* Maintains the certificate revocation list (CRL) of a certificate authority (CA). The list is
+ * stored in the same PEM file as the CA's certificate, because the nodes read it from there. */
 #ifndef TIERKV_CLIENT_CLI_CERTIFICATES_REVOKE_H
 #define TIERKV_CLIENT_CLI_CERTIFICATES_REVOKE_H
 

@@ -30,8 +30,8 @@ static void histories_print(const json_t *members)
     }
 }
 
-/* Prints each member's counts of past damage. Repaired damage does not affect the health status,
- * but it points to a disk that may get worse. */
+/* Prints how much corrupt data each member has found on its disks in the past. Corruption that was
+ * repaired does not affect the health status, but it points to a disk that may get worse. */
 static void repairs_print(const json_t *members)
 {
     for (size_t i = 0; i < json_array_size(members); i++) {

@@ -207,7 +207,8 @@ static bool has_reason(const struct survey_node *node, const char *reason)
     return strcmp(node->reason, reason) == 0;
 }
 
-/* ---- Two clusters with a common ancestor ---- */
+/* ---- Detecting a split: two running clusters whose data comes from the same original cluster ----
+ */
 
 static bool ids_equal(const json_t *one, const char *name, const json_t *other,
                       const char *other_name)
@@ -216,9 +217,9 @@ static bool ids_equal(const json_t *one, const char *name, const json_t *other,
     return id[strspn(id, "0")] != '\0' && row_says(other, other_name, id);
 }
 
-/* Whether the node serves another cluster that has a common ancestor with the cluster being
- * checked. An unrelated node that merely took over a member's address does not count, because its
- * name differs. */
+/* Returns whether the node belongs to the other side of a split: it serves another cluster whose
+ * data has the same origin as that of the cluster being checked. An unrelated node that merely took
+ * over a member's address does not count, because its name differs. */
 static bool is_rival(const struct survey *survey, const struct survey_node *node)
 {
     const json_t *own = survey->view->status, *other = node->status;
@@ -260,7 +261,7 @@ static void split_judge(struct judge *judge)
     }
 }
 
-/* ---- One member ---- */
+/* ---- Checks of a single member ---- */
 
 /* Whether the member's entry in /members shows a recent join request, and no contact with the
  * leader since. That means that the node runs, but has lost its data. A client behind a proxy
@@ -470,8 +471,9 @@ static void damage_judge(struct judge *judge, const json_t *damage)
         note(judge, FINDING_REPAIRING, "it is repairing %" PRIu64 " damaged value%s",
              n_values - n_lost, plural(n_values - n_lost));
     } else if (n_segments > 0 && n_lost == 0) {
-        /* Report this only if no value is lost, because the node does not replace a cold segment
-         * that holds a lost value. */
+        /* Report that damaged segments (data files of the cold tier) are being replaced only if no
+         * value is lost. The node does not replace a segment that holds a value which it could not
+         * repair. */
         note(judge, FINDING_REPAIRING, "it is replacing %" PRIu64 " damaged cold segment%s",
              n_segments, plural(n_segments));
     }
@@ -567,9 +569,10 @@ static bool any_knows_that_it_differs(const struct survey *survey)
     return false;
 }
 
-/* Adds a finding if the member's state hash differs. If any member reports a difference itself, the
- * members' own verdict is used. Otherwise the hash is compared with the first member already
- * checked that has the same applied index. */
+/* Adds a finding if the hash of the member's data differs from that of other members. The members
+ * compare their hashes themselves, and if any of them reports a mismatch, those reports decide.
+ * Otherwise this function compares the hash with that of the first member already checked that has
+ * applied the same Raft log index. */
 static void hash_judge(struct judge *judge, const json_t *status)
 {
     const json_t *index = json_object_get(status, "applied_index");
@@ -597,8 +600,9 @@ static void hash_judge(struct judge *judge, const json_t *status)
     }
 }
 
-/* Warns if the member is still copying the history, and another member's history goes further back.
- * The older part would be lost if the last member that has it were replaced. */
+/* Warns if the member is still copying the history (the earlier versions of keys) from other
+ * members, and another member's history goes further back. The older part would be lost if the last
+ * member that has it were replaced. */
 static void history_judge(struct judge *judge, const json_t *history)
 {
     const struct survey *survey = judge->survey;
@@ -655,7 +659,7 @@ static void member_judge(struct judge *judge, const json_t *row, const struct su
     judge->name = NULL;
 }
 
-/* ---- The cluster ---- */
+/* ---- Checks of the cluster as a whole ---- */
 
 static void versions_judge(struct judge *judge)
 {

@@ -51,11 +51,13 @@ struct replacement {
     const char *old;
     struct tierkv_node node;
     bool has_old_address, joins_by_itself, is_relayed;
-    struct survey_node seen;      /* The new node's latest responses */
-    struct survey_node leader;    /* The leader's latest responses; used only if is_relayed */
-    uint64_t entries;             /* The log index that the new node must reach; 0 if unknown */
-    _Atomic uint64_t advanced_ms; /* When a step last began, or the node last received data */
-    _Atomic int result;           /* The request's TIERKV_ code, or PENDING */
+    struct survey_node seen;   /* The new node's latest responses */
+    struct survey_node leader; /* The leader's latest responses; used only if is_relayed */
+    uint64_t entries;          /* The log index that the new node must reach; 0 if unknown */
+    /* Time of the last progress, from which --timeout counts: the command began one of its steps,
+     * or the new node received data. */
+    _Atomic uint64_t advanced_ms;
+    _Atomic int result; /* The request's TIERKV_ code, or PENDING */
 };
 
 /* Returns the node's phase of joining, or NULL if it is in none of the phases any more. */
@@ -137,7 +139,7 @@ static void node_watch(struct replacement *job)
     }
 }
 
-/* ---- Finding the node ---- */
+/* ---- Finding the new node, and checking that it can join ---- */
 
 static void incarnation_take(struct replacement *job)
 {
@@ -367,8 +369,10 @@ static int change_watch(struct replacement *job)
     if (thread_start(&thread, "replace", request_run, job) != 0) {
         return cli_no_memory();
     }
-    /* Wait for the node only if it has ever answered, because this client may be unable to reach
-     * it. Without an incarnation, always wait: only the node's answer then proves success. */
+    /* Wait for the new node only if it has ever answered, because this client may be unable to
+     * reach it. But always wait if a node replaces itself and its incarnation is unknown. The
+     * request then only makes the old member leave, so only the node's answer proves that it has
+     * joined. */
     bool has_answered = lacks_incarnation(job);
     do {
         has_answered |= job->seen.is_ready || *job->seen.reason != '\0';

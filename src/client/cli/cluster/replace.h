@@ -4,9 +4,10 @@
 
 #include "client/cli/cli.h"
 
-/* Replaces the member `old` by `node`, and waits until the node has the data. Looks up the node's
- * incarnation (the ID of its data directory) if it is 0. For a node that replaces itself, also
- * looks up its addresses if they are NULL. Prints any error, and returns an exit code. */
+/* Replaces the cluster member named `old` by `node`, and waits until the new node has the cluster's
+ * data. If the node's incarnation (the ID of its data directory) is 0, it is looked up. If the new
+ * node has the old member's name, addresses that are NULL are looked up too. Prints any error, and
+ * returns an exit code. */
 int replace_member(struct cli *cli, const char *old, const struct tierkv_node *node);
 
 #endif

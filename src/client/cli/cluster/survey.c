@@ -27,7 +27,7 @@
 #define NODE_TRIES_MAX 8
 #define RELAY_ROUNDS   2 /* Relayed requests get a second try, because a proxy may recover at once. */
 
-/* ---- One node ---- */
+/* ---- Fetching the status of one node ---- */
 
 /* Sends a GET request, and returns the response body whatever the HTTP status is, or NULL if there
  * was no response. The caller frees it. Does not use call_write(), which would retry after 503. */
@@ -204,7 +204,7 @@ void survey_node_relay(struct survey_node *node, const char *endpoint, const cha
     snprintf(node->member, sizeof(node->member), "%s", member);
 }
 
-/* ---- Rounds ---- */
+/* ---- Asking many nodes in parallel ---- */
 
 struct node_query {
     const struct cli *cli;

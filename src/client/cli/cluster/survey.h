@@ -13,8 +13,9 @@
 #define SURVEY_RELAY_MS_MAX 3000
 #define SURVEY_NAME_BYTES   65
 #define SURVEY_MEMBERS_MAX  64 /* Twice a cluster's size limit. Further members are ignored */
-/* The first round asks the endpoints, the second asks the members that the endpoints list, and the
- * third asks the members that the leader lists. */
+/* A survey discovers the nodes in this many rounds of requests. The first round asks the endpoints
+ * given on the command line. The second asks the members that those endpoints list. The third asks
+ * the members that the leader lists. */
 #define SURVEY_ROUNDS 3
 
 /* The responses from one address. A missing response is NULL. */
@@ -40,7 +41,8 @@ struct survey_member {
 };
 
 struct survey {
-    /* The best informed node: the leader, if it answers. NULL if no node knows a cluster. */
+    /* The node whose member list the survey uses: the leader if it answers, and otherwise the best
+     * informed node. NULL if no responding node knows a cluster. */
     const struct survey_node *view;
     struct survey_member members[SURVEY_MEMBERS_MAX];
     size_t n_members;

@@ -19,7 +19,7 @@ struct cache {
     const char *path; /* The cache file, or NULL without --cache */
     const struct prefixes *prefixes;
     uint64_t trial_ms;       /* Length of a trial; 0 saves each snapshot at once */
-    bool is_filled;          /* The file is usable */
+    bool is_filled;          /* The cache file exists and holds a usable snapshot */
     bool is_provisional;     /* The file holds the snapshot that is still on trial */
     uint64_t proven_ms;      /* When the trial ends, by CLOCK_MONOTONIC */
     struct snapshot pending; /* The snapshot on trial; its revision is 0 if there is none */
@@ -35,8 +35,9 @@ void cache_prepare(struct cache *cache, const struct snapshot *snapshot, bool di
 /* Starts the snapshot's trial. Call this after the output has switched. May take ownership of the
  * snapshot's keys, and leave *snapshot without them. */
 void cache_trial_begin(struct cache *cache, struct snapshot *snapshot, bool differs);
-/* Ends the trial, and discards its snapshot unless it has already passed. Call this when the
- * command gets keys that must not be cached, such as changes that a rollout is only testing. */
+/* Ends the running trial. Its snapshot is discarded, unless the trial period was already over. Call
+ * this when the command of `tierkv exec` gets keys that must not be cached, such as new values that
+ * a staged rollout is only testing on some hosts. */
 void cache_trial_end(struct cache *cache);
 /* Saves the snapshot on trial once the trial period is over. Call this periodically. */
 void cache_trial_judge(struct cache *cache);

@@ -99,14 +99,15 @@ void canary_close(struct canary *canary)
     plan_free(&canary->changes);
 }
 
-/* ---- Candidates ---- */
+/* ---- Choosing, applying and rejecting a rollout's changes ---- */
 
 void canary_reject(struct canary *canary, const struct offer *offer)
 {
     memcpy(canary->rejected[offer->layer], offer->id, STAGE_ID_BYTES);
     if (!supervisor_is_leaving()) {
-        /* Report no rejection during shutdown: the candidate has not failed then, the command was
-         * merely not restarted. */
+        /* Report the rejection to the cluster, unless tierkv is shutting down. During shutdown a
+         * delivery fails only because the command of `tierkv exec` is not restarted, which is not
+         * the candidate's fault. */
         standing_word_set(canary->standing, canary->standing->rejected, offer->id);
         if (offer->is_held && *canary->memo != '\0' &&
             !disk_replace(canary->memo, offer->id, strlen(offer->id))) {
@@ -361,7 +362,7 @@ void canary_alarm(struct canary *canary)
     canary->is_urgent = false;
 }
 
-/* ---- Health ---- */
+/* ---- Running the --health command ---- */
 
 static int check_run(const struct canary *canary)
 {

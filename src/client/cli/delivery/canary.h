@@ -1,14 +1,16 @@
-/* A host's part in rollouts (client/cli/rollout/stage.h): chooses which candidate the host takes,
- * and checks the host's health. Only the main thread may call these functions.
+/* The part that a host (a process of `tierkv sync`, `render` or `exec`) plays in staged rollouts:
+ * it chooses which new values to test, and checks the host's health. Only the main thread may call
+ * these functions. To "deliver" keys is to write them to the host's output: its files, or its
+ * command's environment.
  *
  * A rollout tests a set of changes, the "candidate", on some hosts. Its "promotion" then writes
  * them to the real keys, the "base". The rollout's "plan" is a key that says which hosts take the
- * candidate. A rollout is either manual (--hosts), or a running `tierkv import` or `put` extends it
- * to more hosts in steps.
+ * candidate (see client/cli/rollout/stage.h). A rollout is either manual (--hosts), or a running
+ * `tierkv import` or `put` extends it to more hosts in steps.
  *
- * A host runs at most one candidate, and never retries a candidate that it has rejected. An older
- * rollout in steps takes the host away from a newer rollout, so two rollouts never wait for each
- * other.
+ * A host runs at most one candidate, and never retries a candidate that it has rejected. If an
+ * older rollout in steps selects the host, the host drops the candidate of a newer rollout. So two
+ * rollouts never wait for each other.
  */
 #ifndef TIERKV_CLIENT_CLI_DELIVERY_CANARY_H
 #define TIERKV_CLIENT_CLI_DELIVERY_CANARY_H
@@ -24,8 +26,9 @@ struct offer {
     size_t layer;
     uint64_t revision, ttl_ms; /* The revision and the TTL of the rollout's plan */
     uint64_t turn;             /* Priority: the host takes the candidate with the lowest turn */
-    /* The rollout is manual. No running command then records that the candidate has failed here, so
-     * the host must remember that itself. */
+    /* The rollout was started with --hosts, so no `tierkv import` or `put` keeps running to watch
+     * it. If the candidate fails on this host, the host must therefore remember the failure itself.
+     */
     bool is_held;
 };
 
@@ -39,7 +42,9 @@ struct canary {
     const struct prefixes *prefixes;
     struct standing *standing;
     bool is_on;
-    const char *refused; /* The prefix whose plan the server last refused to show, or NULL */
+    /* The last prefix for which the server denied this host the right to read the rollout plan, or
+     * NULL. */
+    const char *refused;
     /* A rejection or a failed health check is waiting for canary_alarm() to report it. */
     bool is_urgent;
     struct snapshot bases[CANARY_BASES];
@@ -57,17 +62,21 @@ struct canary {
      * that may select this host later. */
     struct offer weighed;
     char loaded[STAGE_ID_BYTES]; /* The ID of the rollout that `typing` and `changes` belong to */
-    /* The prefix's schemas, so that a candidate is rendered exactly as it will be after its
-     * promotion. */
+    /* The JSON Schemas that the cluster has for the rollout's prefix. They give the candidate's
+     * values their types (such as string or number), so that the output is exactly what it will be
+     * after the promotion. */
     struct typing typing;
     struct plan changes;
 
     const char *health; /* The --health command, or NULL */
     uint64_t health_interval_ms, health_start_ms;
-    /* When the next check is due, and until when failed checks are ignored. The first passed check
-     * resets the latter to 0. */
+    /* `health_due_ms` is when the --health command must run next. Its failures are ignored until
+     * `starting_until_ms`, so that the application has time to start; its first success resets that
+     * field to 0. */
     uint64_t health_due_ms, starting_until_ms;
-    uint64_t passing_since_ms; /* Since when all checks of the candidate have passed, or 0 */
+    /* Every run of --health with the candidate has succeeded since this time; 0 if there is no such
+     * time. */
+    uint64_t passing_since_ms;
     unsigned n_failures;
 };
 

@@ -70,11 +70,12 @@ struct delivery {
     bool is_rejected;
     uint64_t revision_read;  /* Revision of the last read; 0 if that read failed */
     uint64_t revision_tried; /* The revision of the change that tierkv last tried to deliver */
-    uint64_t revision_used;  /* revision_tried of the attempt that made the present output */
-    int failure_told;        /* TIERKV_ code of the last read, to report an outage only once */
+    /* The value that `revision_tried` had when the present output was made. */
+    uint64_t revision_used;
+    int failure_told; /* TIERKV_ code of the last read, to report an outage only once */
 };
 
-/* ---- The stamp ---- */
+/* ---- The stamp file, which records the delivered revision ---- */
 
 static uint32_t prefixes_sum(const struct prefixes *prefixes)
 {
@@ -118,8 +119,9 @@ static int progress_save(const struct delivery *delivery)
     return CLI_OK;
 }
 
-/* Moves the file that remembers a rejected candidate from its old name to its present name. Up to
- * release 0.6, it had the same extension as the cache or output beside it. */
+/* A small file beside the cache or the output stores the ID of a rollout that this host has
+ * rejected. This function renames that file if it still has its name from release 0.6 or earlier,
+ * which had the same extension as the cache or output. */
 static void migrate_rejection_file(const struct delivery *delivery)
 {
     const char *beside =
@@ -251,11 +253,14 @@ static int reload_run(struct delivery *delivery)
     return record_output_failure(delivery, progress_save(delivery));
 }
 
-/* Returns the revision to name in reports about this delivery: that of the last change below the
- * host's prefixes. If that change was already delivered, this attempt was caused by something on
- * the host, or by a deletion that no watch has seen. The result is then the snapshot's revision. A
- * retry keeps the revision of the failed attempt instead, so that it does not blame an unrelated
- * write. */
+/* Returns the revision that the host's status report names for this delivery. Normally that is the
+ * revision of the last change below the host's prefixes.
+ *
+ * If that change was already delivered, this attempt has another cause: something on the host, or a
+ * deletion that no watch has seen. The result is then the snapshot's revision. But a retry of a
+ * failed attempt keeps that attempt's revision, so that the failure is not attributed to an
+ * unrelated write.
+ */
 static uint64_t revision_to_report(const struct delivery *delivery, const struct snapshot *snapshot)
 {
     const struct standing *standing = &delivery->standing;
@@ -307,8 +312,9 @@ static int output_update(struct delivery *delivery, struct snapshot *snapshot, b
     if (code != CLI_OK) {
         return code;
     }
-    /* With --signal, a running command keeps its old variables. It never tests a later snapshot, so
-     * that snapshot cannot pass the cache's trial. */
+    /* Decide whether the snapshot may be cached. With --signal, a running command is not restarted,
+     * and keeps its old environment. It never runs with a later snapshot, so that snapshot is not
+     * cached if a trial (--min-uptime) is required. */
     const bool may_cache =
         delivery->revision_read != 0 && !is_candidate &&
         (delivery_options.signal == NULL || !output->has_state || delivery->cache.trial_ms == 0);
@@ -375,8 +381,10 @@ done:
     return code;
 }
 
-/* Rolls back from a candidate, trying the stored bases from `first` on. If the newest base fails
- * --check, the last delivered base is used, because the host must drop the candidate anyway. */
+/* Removes a rollout's candidate from the output, by delivering the real keys from memory. Two
+ * copies of them are stored: the newest that was read, and the last that was delivered. They are
+ * tried in that order, starting at `first`. So the host drops the candidate even if the newest copy
+ * fails --check. */
 static void roll_back_to_base(struct delivery *delivery, enum canary_base first)
 {
     for (enum canary_base base = first; base < CANARY_BASES && delivery->has_candidate; base++) {
@@ -419,8 +427,9 @@ static int live_deliver(struct delivery *delivery, struct snapshot *live)
     return code;
 }
 
-/* Fills `snapshot` with the keys of the last read, if they are stored as a base and no watch has
- * seen a change. A step of a rollout then needs no download of the keys. */
+/* Fills `snapshot` with the keys of the last read, if a copy of them is in memory and no watch has
+ * seen a change since. So the keys need not be downloaded again when only a rollout's plan has
+ * changed. */
 static void reuse_last_read(const struct delivery *delivery, struct snapshot *snapshot)
 {
     for (size_t i = 0; i < delivery->prefixes.n; i++) {
@@ -438,8 +447,9 @@ static void reuse_last_read(const struct delivery *delivery, struct snapshot *sn
     }
 }
 
-/* Reads the keys repeatedly until no overlay (a prefix after the first) is still shrinking. A bulk
- * deletion in several steps is thus judged as a whole. */
+/* Reads the keys, and reads them again as long as a prefix other than the first keeps losing keys.
+ * Another client may be deleting that prefix in several transactions. The decision whether to
+ * deliver should be based on the final state. */
 static int keys_read_settled(struct delivery *delivery, struct snapshot *snapshot)
 {
     struct census last = delivery->census;
@@ -478,7 +488,8 @@ static int round_run(struct delivery *delivery, bool may_use_cache)
     if (code == CLI_OK) {
         code = live_deliver(delivery, &live);
     }
-    /* Use the cache also if a bad value would keep a service from starting again. */
+    /* With --follow, also use the cache if the cluster's keys were rejected and there is no output
+     * yet. Otherwise one bad value would keep the user's service from starting. */
     const bool lacks_start =
         code == CLI_NO && delivery->cli->follow && !delivery->output->has_state;
     /* A prefix after the first (an overlay) may suddenly have lost all its keys. Without --follow,
@@ -590,8 +601,8 @@ static bool is_over(const struct delivery *delivery, int code)
     return supervisor_end() >= 0 || (code == CLI_REFUSED && delivery->output->path != NULL);
 }
 
-/* Returns whether SIGHUP has arrived since the last call. If so, has the output reread its input.
- */
+/* Returns whether SIGHUP has arrived since the last call. If so, first lets the output reread its
+ * local input, such as a template file. */
 static bool renewal_take(struct delivery *delivery)
 {
     const int renewals = supervisor_renewals();
@@ -645,7 +656,8 @@ static int follow(struct delivery *delivery, int code)
         /* Perhaps only the watch was refused. Read once more: keys_read() deletes the cache if the
          * right to read is lost too. */
         struct snapshot last = {0};
-        /* Do not wait for new credentials, because the watch has already waited for them. */
+        /* Fail at once if the credentials are refused, instead of waiting for their file to be
+         * replaced. The watch thread has already waited for that. */
         delivery->cli->client->rotation.is_patient = false;
         (void)keys_read(delivery, &last);
         snapshot_free(&last);
@@ -653,7 +665,7 @@ static int follow(struct delivery *delivery, int code)
     return code;
 }
 
-/* ---- The whole run ---- */
+/* ---- Reading the options, starting and shutting down ---- */
 
 static int options_read(struct output *output)
 {

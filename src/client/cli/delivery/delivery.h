@@ -19,7 +19,7 @@ struct output {
     /* Whether both snapshots give the same output. Writes nothing. Returns false if either snapshot
      * does not fit the output. */
     bool (*is_same)(struct output *output, const struct snapshot *a, const struct snapshot *b);
-    /* Switches to the candidate. */
+    /* Replaces the present output with the candidate that prepare() has built. */
     int (*commit)(struct output *output);
     /* Cleans up after each attempt, whether or not the candidate was committed. */
     void (*clean)(struct output *output);
@@ -27,10 +27,12 @@ struct output {
     void (*renew)(struct output *output);
 
     struct cli *cli;
-    const char *command;              /* "sync", "render" or "exec" */
-    const char *path;                 /* The file or folder to replace; NULL for exec */
-    bool has_state;                   /* An earlier output exists, and stays after a failure */
-    char candidate[PATH_MAX];         /* The candidate's path, which --check gets */
+    const char *command; /* "sync", "render" or "exec" */
+    const char *path;    /* The file or folder to replace; NULL for exec */
+    /* An output from an earlier update or run exists. It stays in use if an update fails. */
+    bool has_state;
+    /* Path of the prepared file or folder. The --check command gets it as $TIERKV_CANDIDATE. */
+    char candidate[PATH_MAX];
     const struct settings *variables; /* Environment variables for --check; may be NULL */
     mode_t mode; /* The value of --mode. delivery_run() sets this field and the next */
     uint64_t command_timeout_ms;
@@ -40,7 +42,8 @@ struct output {
 /* Warns once if an existing file keeps a world-readable `mode` because --mode was not given. */
 void delivery_mode_warn(struct output *output, mode_t mode);
 
-/* Delivers the keys of the prefixes once. With --follow, keeps delivering changes until stopped. */
+/* Reads the keys below the `n` prefixes, and updates `output` from them. With --follow, updates it
+ * again after each change, until the process is stopped. */
 int delivery_run(struct output *output, char **prefixes, size_t n);
 
 #endif

@@ -9,8 +9,9 @@
 #include <sys/stat.h>
 #include <sys/types.h>
 
-/* Turns the path FOLDER/NAME into FOLDER/.tierkv-ROLE.NAME. The extension stays, so in many
- * programs a pattern such as *.yml matches both names. */
+/* Builds the name of a hidden side file: turns the path FOLDER/NAME into FOLDER/.tierkv-ROLE.NAME,
+ * where `role` says what the side file is for. The extension stays, so in many programs a pattern
+ * such as *.yml matches both names. */
 bool disk_name_alike(const char *path, const char *role, char ret_path[PATH_MAX]);
 /* Turns the path FOLDER/NAME into FOLDER/.tierkv-ROLE.NAME~. Use this in a folder that an
  * application reads: patterns such as *.yml do not match the result. */

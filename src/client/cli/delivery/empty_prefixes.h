@@ -1,4 +1,6 @@
-/* Decides whether a snapshot with an empty prefix may be delivered.
+/* `tierkv sync`, `render` and `exec` read the keys below several prefixes (a "snapshot"), and
+ * "deliver" them to an application as files or environment variables. This module decides whether a
+ * snapshot may be delivered although one of its prefixes has no keys.
  *
  * The first prefix must have keys. Each later prefix is an "overlay", which overrides the earlier
  * ones. An overlay may be empty, and may lose its keys one at a time. If it loses several keys at

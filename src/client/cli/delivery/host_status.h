@@ -36,7 +36,9 @@ struct standing {
     atomic_bool is_last;   /* This is the last report, because the process is exiting */
     pthread_mutex_t mutex; /* Protects the fields below */
     uint64_t serial;       /* Incremented by each change of the status */
-    uint64_t applied;      /* The revision in use, or 0 if there is none */
+    /* The cluster revision whose keys the host's files or environment now reflect; 0 if there is
+     * none. */
+    uint64_t applied;
     uint64_t failed, failed_ms;
     char failure[80]; /* The message of the last failure; empty if there was none */
     /* The IDs of the rollout in use and of the last rejected rollout, and the state of --health:

@@ -1,5 +1,6 @@
-/* Provides a place where render --check can test a new file (the "candidate") without an
- * application seeing it.
+/* `tierkv render` replaces a configuration file (the "target") with a new version (the
+ * "candidate"). This module provides a place where the --check command can test the candidate
+ * without an application seeing it.
  *
  * A check needs the target's extension, and the files that the target includes by relative paths.
  * But applications read every file with that extension in the target's folder, even hidden files
@@ -7,7 +8,8 @@
  * the folders from / down to the target. All other entries of these folders are symbolic links to
  * the real entries.
  *
- * The caller must hold the lock on the target's stamp file (stamp.h).
+ * The caller must hold the file lock that keeps other tierkv processes from writing the target (see
+ * stamp.h).
  */
 #ifndef TIERKV_CLIENT_CLI_DELIVERY_MIRROR_H
 #define TIERKV_CLIENT_CLI_DELIVERY_MIRROR_H

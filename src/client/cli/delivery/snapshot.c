@@ -72,8 +72,9 @@ static int layer_read(struct cli *cli, const char *prefix, uint64_t *revision,
     return status;
 }
 
-/* Whether the history proves that no key has changed after this revision. A watch could tell too,
- * but the node would list it as another watcher. */
+/* Returns whether the cluster's history (GET /history) proves that no key below the prefixes has
+ * changed after `revision`. A watch request could tell too, but the node would then show this
+ * process as an additional client in /watchers. */
 static bool is_unchanged(struct cli *cli, const struct prefixes *prefixes, uint64_t revision)
 {
     bool is_proven = revision != 0;

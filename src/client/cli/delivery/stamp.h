@@ -1,8 +1,9 @@
-/* The "stamp" is a file beside the output of sync or render. It tells the next run what was last
- * delivered. A lock on it keeps a second tierkv from writing the same output.
+/* The "stamp" is a small state file beside the output (the folder or file) that `tierkv sync` or
+ * `render` writes. It tells the next run which revision of the keys the output has. A lock on the
+ * stamp keeps a second tierkv from writing the same output.
  *
- * An application may read every file in that folder. So the stamp is a single comment line, and has
- * the same read permissions as the output.
+ * An application may read every file in the stamp's folder. So the stamp is a single comment line,
+ * and has the same read permissions as the output.
  */
 #ifndef TIERKV_CLIENT_CLI_DELIVERY_STAMP_H
 #define TIERKV_CLIENT_CLI_DELIVERY_STAMP_H

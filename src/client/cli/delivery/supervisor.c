@@ -43,13 +43,14 @@ static struct {
     volatile sig_atomic_t n_renewals;
 } self;
 
-/* ---- Signals ---- */
+/* ---- Handling and forwarding signals ---- */
 
 static void end_with(int code)
 {
     if (self.end_code < 0) {
         self.end_code = code;
-        /* Safe in a signal handler: it only sets a flag and calls write(). */
+        /* Cancel the running request. tierkv_client_cancel() is safe in a signal handler: it only
+         * sets a flag and calls write(). */
         tierkv_client_cancel(self.client);
     }
 }
@@ -196,7 +197,7 @@ void supervisor_sleep(uint64_t until_ms)
     }
 }
 
-/* ---- Children ---- */
+/* ---- Starting child processes ---- */
 
 /* Like fork(), but stores the child's ID in *ret_pid before the signal handler can reap the child.
  * The child gets `death_signal` if tierkv is killed. */
@@ -311,7 +312,7 @@ int supervisor_hook_code(void)
     return self.hook_code;
 }
 
-/* ---- The command ---- */
+/* ---- Stopping and restarting the command of tierkv exec ---- */
 
 /* Sends SIGTERM to all descendants, and SIGKILL after the grace period. Waits until they are gone.
  */

@@ -26,9 +26,10 @@ bool supervisor_has_failed(void);
 bool supervisor_has_succeeded(void);
 /* Whether a signal has asked the command to end. */
 bool supervisor_is_leaving(void);
-/* Sets whether the command is "on trial": it runs with changes that a rollout is still testing. If
- * the command exits on trial, the delivery continues, and the exit code is stored. If
- * supervisor_death_take() has not fetched that code when the trial ends, the delivery ends then. */
+/* Sets whether the command is "on trial": it runs with new values that a staged rollout is still
+ * testing. If the command exits while on trial, tierkv keeps running, and stores the exit code for
+ * supervisor_death_take(). If that code has not been fetched when the trial ends, the exit ends the
+ * delivery after all. */
 void supervisor_trial_set(bool is_on_trial);
 /* Returns and clears the exit code of a command that exited on trial. Returns -1 if there is none.
  */
@@ -47,7 +48,8 @@ void supervisor_wake(void);
 
 struct hook {
     const char *option, *command;
-    const char *candidate;            /* The value of $TIERKV_CANDIDATE; may be NULL */
+    /* Path of the new file or folder to check, passed as $TIERKV_CANDIDATE; may be NULL. */
+    const char *candidate;
     const struct settings *variables; /* Extra environment variables; may be NULL */
     uint64_t timeout_ms;              /* After this time the hook's process group is killed */
     const char *limit;                /* How error messages name the timeout */

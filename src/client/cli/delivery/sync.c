@@ -33,7 +33,7 @@ struct sync {
     struct settings seen;
 };
 
-/* ---- Trees ---- */
+/* ---- Finding and walking the existing trees ---- */
 
 /* Visits files, and each folder after its contents. `visit` may be NULL. Returns the number of
  * files, or -1. */
@@ -87,9 +87,10 @@ static DIR *trees_open(const struct sync *sync)
     return fdopendir(fd);
 }
 
-/* Gives each tree from release 0.3 its missing list of the files that sync wrote. The clean-up of a
- * tree removes only listed files. A file counts as written by sync if it equals its key's value at
- * the tree's revision. If that revision cannot be read, the present keys are compared instead. */
+/* When an old tree is cleaned up, only the files that sync wrote are removed, according to a list
+ * kept beside the tree. Release 0.3 wrote no such lists, so this function creates them for its
+ * trees. A file counts as written by sync if it equals its key's value at the tree's revision. If
+ * that revision cannot be read, the present keys are compared instead. */
 static void trees_adopt(const struct sync *sync, const struct snapshot *snapshot)
 {
     char *prefix = cli_folder(sync->prefix), path[PATH_MAX];
@@ -117,7 +118,7 @@ static void trees_adopt(const struct sync *sync, const struct snapshot *snapshot
     free(prefix);
 }
 
-/* ---- The candidate ---- */
+/* ---- Building the new tree ---- */
 
 static bool is_in(int tree, const struct setting *setting, const struct output *output)
 {
@@ -293,7 +294,7 @@ done:
     return code;
 }
 
-/* ---- The switch ---- */
+/* ---- Switching the symbolic link to the new tree ---- */
 
 static int sync_commit(struct output *output)
 {

@@ -15,15 +15,17 @@
 
 #include "base/syntax/settings.h"
 
-/* The name of the temporary symbolic link beside the trees. sync renames it to the path DIR of its
- * command line, which switches readers to the new tree. */
+/* The name of a temporary symbolic link to a new tree, created beside the trees. `tierkv sync`
+ * renames the link to the destination path that the user has given. That switches readers to the
+ * new tree atomically. */
 #define SWEEP_LINK "link"
 
 /* Marks a new tree as a draft. */
 bool sweep_begin(const char *tree);
 /* Writes the file list of a new tree. Call this before other programs can see the tree. */
 bool sweep_note(char *tree);
-/* Whether the path is a tree that has no list and is no draft. */
+/* Returns whether the path is a tree that has neither a list of its files nor a draft mark, as
+ * release 0.3 wrote it. */
 bool sweep_is_unknown(const char *path);
 /* Writes a file list for a tree that has none. Lists the files whose name and content match one of
  * `keys`. */

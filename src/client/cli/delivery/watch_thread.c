@@ -24,7 +24,9 @@
  * response is overdue. */
 #define WAIT_MS 3000
 #define TELL_MS 1000
-/* Interval of "busy" reports; must be below the server's HOST_COUNTS_SILENCE_MS. */
+/* While the host is applying a change, it tells the node at this interval that it is still busy.
+ * Must be below the time after which the server counts a host as silent (HOST_COUNTS_SILENCE_MS).
+ */
 #define BUSY_MS 10000
 
 struct lookout {
@@ -153,12 +155,15 @@ bool lookout_close(struct lookout *lookout, const struct cli *cli)
         tierkv_client_cancel(lookout->client);
         thread_stop(&lookout->thread);
         const char *endpoint = lookout->client->endpoints.texts[lookout->client->cursor];
-        char url[ENDPOINT_BYTES_MAX + 8]; /* Without a scheme, --authority would turn TLS on */
+        /* The endpoint with an explicit scheme. Without a scheme, a new client would use TLS
+         * whenever --authority is given. */
+        char url[ENDPOINT_BYTES_MAX + 8];
         snprintf(url, sizeof(url), "%s%s", endpoint_is_tls(endpoint) ? "" : "http://", endpoint);
         is_told = cli != NULL &&
                   lookout_tell(cli, url, lookout->prefix, lookout->is_key, lookout->standing);
-        /* Try the other nodes too: in a rollout, a host that exits without a last report counts as
-         * failed. */
+        /* If this host takes part in a staged rollout and its own node did not get the final status
+         * report, try the other nodes too. The rollout counts a host that exits without that report
+         * as failed. */
         if (cli != NULL && !is_told && *lookout->standing->trial.id != '\0') {
             is_told = lookout_tell(cli, cli->endpoints, lookout->prefix, lookout->is_key,
                                    lookout->standing);

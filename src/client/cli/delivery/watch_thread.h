@@ -1,9 +1,12 @@
-/* A "lookout" is a thread that waits for the next change below a prefix, or of one key.
+/* A "lookout" is a thread of `tierkv sync`, `render` or `exec` that waits for the next change below
+ * a prefix, or of one key. It does so with long polls: /watch requests, which also report the
+ * status of this process (the "host") to the node.
  *
- * The thread is idle until it is armed. It then polls until there is a change or a failure, calls
- * supervisor_wake(), and is idle again. It passes on no events: the main thread reads all keys
- * again. So a compacted history or a restore is just another change, and a slow check builds up no
- * queue. While a change is being applied, the thread tells the node that the host is busy.
+ * The thread is idle until lookout_arm() is called. It then polls until there is a change or a
+ * failure, wakes the main thread, and is idle again. It passes on no events: the main thread reads
+ * all keys again. So a compacted history or a restored backup is handled like any other change, and
+ * no events queue up behind a slow --check command. While a change is being applied, the thread
+ * tells the node that the host is busy.
  */
 #ifndef TIERKV_CLIENT_CLI_DELIVERY_WATCH_THREAD_H
 #define TIERKV_CLIENT_CLI_DELIVERY_WATCH_THREAD_H

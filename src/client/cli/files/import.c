@@ -69,7 +69,7 @@ static int difference_plan(void *context, const struct tierkv_row *own,
     return plan_add(plan, operation, stored != NULL ? stored->revision : 0);
 }
 
-/* ---- Writing ---- */
+/* ---- Checking the input and writing the changes ---- */
 
 static int input_check(const struct cli *cli, const char *path, const struct input *input)
 {
@@ -253,7 +253,7 @@ static int all_write(const struct input *input, struct changes *changes)
     return changes_finish(changes);
 }
 
-/* ---- The command ---- */
+/* ---- Checking the options and running tierkv import ---- */
 
 static bool has_file_options(const struct cli *cli)
 {

@@ -74,13 +74,15 @@ static enum layout layout_find(const struct input *input)
     return !has_notes && n_plain > input->n / 2 ? LAYOUT_FORMER : LAYOUT_COMMON;
 }
 
-/* Decides whether a $word in row `i` of a .env file is a variable reference or plain text. Warns
- * about doubtful cases, and returns the shape to store.
+/* Decides whether a $word in key number `i` of a .env file is a variable reference or plain text.
+ * Warns about doubtful cases, and returns the shape to store.
  *
- * An unchanged value keeps its meaning, whatever happens in other lines. Only a change of its own
- * quotes alters the meaning, and the stored note shows such a change: SHAPE_LOOSE_WORDS without
- * SHAPE_REFERENCES marks text that the file does not protect with quotes. Release 0.3 treats every
- * $word as text, and release 0.4 treats every $word as a reference.
+ * If the cluster already has the same value, the word keeps its stored meaning, whatever has
+ * changed in other lines of the file. The meaning changes only if the value's own quotes have
+ * changed. The stored flags reveal that: SHAPE_LOOSE_WORDS without SHAPE_REFERENCES means plain
+ * text that had no protecting quotes in the file.
+ *
+ * Release 0.3 treats every $word as text, and release 0.4 treats every $word as a reference.
  */
 static uint32_t classify_dollar_words(struct notes *notes, size_t i)
 {
@@ -156,8 +158,8 @@ static void set_note_flags(struct notes *notes, size_t i, uint32_t shape, uint32
         row->flags = stored;
     } else if (notes->layout == LAYOUT_COMMON && notes->input->origins[i].is_stored &&
                !shape_is_in_flags(stored) && shape_has_marks(&setting)) {
-        /* This warning is only for a stored key without a note, which suggests that release 0.3 is
-         * in use. */
+        /* Warn only if the key is already stored, with flags that cannot record both shape and
+         * place. Such flags suggest that release 0.3 is still in use. */
         warn(notes, i,
              "is a list with a form like no or 0644, which tierkv 0.3 renders as a string. For "
              "such hosts, quote the item, or import with --for-release 0.3");

@@ -6,10 +6,15 @@
 
 #include "client/cli/files/input.h"
 
-/* Sets the flags of all rows, from input->origins and --for-release. For release 0.3, also removes
- * the blanks that mark unquoted strings in an array value. `highest` is the highest position in the
- * flags of the stored keys under the same prefix. Prints errors and warnings, and returns an exit
- * code. */
+/* Sets the format flags of all keys of `input`, from input->origins and the option --for-release.
+ * `highest` is the highest position that the flags of the cluster's keys under the same prefix
+ * record.
+ *
+ * An imported array is stored as JSON text, in which a space follows each string that must stay
+ * unquoted in YAML. With --for-release 0.3, these spaces are removed too.
+ *
+ * Prints errors and warnings, and returns an exit code.
+ */
 int notes_give(const struct cli *cli, const struct input *input, uint32_t highest);
 /* Whether the cluster's key `stored` is exactly what release 0.3 would import for the file's key
  * `own`, and so only lacks the newer format flags. */

@@ -40,7 +40,7 @@ void input_free(struct input *input)
     free(input->prefix);
 }
 
-/* ---- Files ---- */
+/* ---- Recognizing and parsing an input file ---- */
 
 static int format_fail(const char *path, const struct format_error *error)
 {
@@ -165,8 +165,9 @@ static int file_parse(const struct cli *cli, const char *path, const char *bytes
     input->has_shapes = true;
     input->is_env = format == format_named("env");
     for (size_t i = 0, n_warnings = 0; i < read.n; i++) {
-        /* notes_give() warns about $NAME references later, because it depends on the stored key
-         * whether they stay references. */
+        /* Print the parser's warning, unless the value has $NAME references. import_flags.c warns
+         * about those later, because the key stored in the cluster decides whether they count as
+         * references. */
         if (read.list[i].loss != NULL && (read.list[i].shape & SHAPE_REFERENCES) == 0) {
             input_warn(path, read.list[i].line, read.list[i].name, read.list[i].loss, &n_warnings);
         }
@@ -202,7 +203,7 @@ static int path_read(const struct cli *cli, const char *path, struct settings *s
     return code;
 }
 
-/* ---- Keys ---- */
+/* ---- Building the rows, and applying --into to their keys ---- */
 
 /* Returns `before` followed by the `n` bytes and a NUL, or NULL if out of memory. The caller frees
  * the result. */
@@ -329,7 +330,7 @@ done:
     return code;
 }
 
-/* ---- Comparing ---- */
+/* ---- Comparing the input with the cluster ---- */
 
 bool input_skips(const struct input *input, const struct tierkv_row *stored)
 {

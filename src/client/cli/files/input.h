@@ -25,8 +25,8 @@ struct input_origin {
 struct input {
     struct tierkv_row *rows; /* Sorted by key. The keys already include the folder of --into */
     size_t n;
-    /* The input describes all keys with this prefix. If NULL, it describes only the keys that it
-     * contains. */
+    /* The input claims to be the complete set of keys with this prefix, so a stored key that it
+     * lacks is a difference. If NULL, only the keys that the input contains are compared. */
     char *prefix;
     size_t prefix_len;
     const char *doubt; /* The reason why --delete must be refused, or NULL */
@@ -35,7 +35,8 @@ struct input {
      * looks like a complete list. */
     bool may_be_page;
     bool has_flags; /* The input has its own flags for each key */
-    /* The input is a configuration file, whose format flags replace the stored ones. */
+    /* The input is a configuration file. Its keys get format flags, which replace the flags of the
+     * keys in the cluster. */
     bool has_shapes;
     bool is_env, is_folder;
     struct input_origin *origins; /* One entry for each row; valid if has_shapes */

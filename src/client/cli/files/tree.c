@@ -17,7 +17,7 @@
 /* The size limit of a file. No server accepts a larger value. */
 #define FILE_BYTES_MAX (16u << 20)
 
-/* ---- Reading ---- */
+/* ---- Reading a directory tree as keys ---- */
 
 static int file_add(const char *path, const char *name, struct settings *settings)
 {
@@ -72,7 +72,7 @@ int tree_read(const char *path, struct settings *settings, struct settings *skip
     return code;
 }
 
-/* ---- Writing ---- */
+/* ---- Writing keys as a directory tree ---- */
 
 const char *tree_name_fault(const struct settings *settings, const struct setting *setting)
 {

@@ -15,8 +15,9 @@ struct dotter {
     struct settings *dotted;
     struct text name;
     size_t names_bytes;
-    /* The index of the setting being converted. Its properties store this in `line`, so that a
-     * collision can name its source. */
+    /* The index of the input setting that is being converted. Each generated property stores this
+     * index in its `line` field. If two properties get the same name, the error can then name the
+     * original key. */
     size_t source;
     struct format_error *error;
 };

@@ -1,5 +1,6 @@
-/* Reads JSON files. Unlike the strict reader of request bodies, it knows the line of every nested
- * name, and takes the comments and trailing commas that editors allow in settings. */
+/* Parses JSON configuration files. Unlike the server's strict parser for request bodies, this
+ * parser records the line number of every name, and accepts comments and trailing commas, as
+ * editors do in their settings files. */
 #include "base/syntax/unicode.h"
 #include "client/cli/formats/outline.h"
 

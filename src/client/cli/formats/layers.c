@@ -49,7 +49,7 @@ struct merger {
     struct format_error *error;
 };
 
-/* ---- Documents ---- */
+/* ---- Splitting settings into documents, and joining them again ---- */
 
 static void documents_free(struct documents *documents)
 {
@@ -133,7 +133,7 @@ static bool document_store(const struct document *document, struct settings *joi
     return ok;
 }
 
-/* ---- Spring's profiles ---- */
+/* ---- Pairing Spring documents by their activation conditions (profiles) ---- */
 
 static bool is_condition(const struct setting *setting, bool is_nested)
 {
@@ -278,7 +278,7 @@ static bool profile_partner_find(const struct merger *merger, const struct docum
     return ok || syntax_fail_memory(merger->error);
 }
 
-/* ---- Kubernetes' objects ---- */
+/* ---- Pairing Kubernetes objects by kind and name ---- */
 
 static const struct setting *field_find(const struct settings *settings, const char *name)
 {
@@ -354,7 +354,7 @@ static bool object_partner_find(const struct merger *merger, const struct docume
     return true;
 }
 
-/* ---- Layers ---- */
+/* ---- Merging the layers ---- */
 
 /* Chooses how documents are paired, by whether the keys look like Spring settings or Kubernetes
  * objects. Only YAML and .properties files can have several documents. */

@@ -7,8 +7,12 @@
 
 /* Merges `n` sorted layers into the empty list `joined`, which ends up sorted. Later layers win.
  * `format` is the output file's format, or NULL if the settings will fill a template. `is_dotted`
- * turns names like a/b into a.b. Fails if two such names collide, or if it is unclear which
- * Kubernetes object a document changes. Free `joined` even after a failure. */
+ * turns names like a/b into a.b.
+ *
+ * Fails if two names become equal in that way. Also fails if the YAML documents are Kubernetes
+ * objects, and it is unclear which of them a later layer's document overrides. Free `joined` even
+ * after a failure.
+ */
 bool layers_merge(const struct settings *layers, size_t n, const struct format *format,
                   bool is_dotted, struct settings *joined, struct format_error *ret_error);
 /* Whether the merged YAML would keep two keys that may mean one setting, such as maxSize and

@@ -204,8 +204,9 @@ uint32_t outline_shape(const struct outline_node *value)
 
 void format_type_set(struct setting *setting, bool is_string)
 {
-    /* Only spaces that an import has added are marks. Remove spaces that merely look like marks,
-     * before SHAPE_BARE gives them that meaning. */
+    /* With SHAPE_BARE, a space after a string in an array means "write this string without quotes".
+     * This value lacks SHAPE_BARE so far, so any such spaces are accidental. Remove them before the
+     * bit is set. */
     if (!is_string && (setting->shape & SHAPE_BARE) == 0 &&
         outline_has_marks(setting->value, setting->value_len)) {
         shape_marks_drop(SHAPE_BARE, setting->value, &setting->value_len);

@@ -42,7 +42,8 @@ struct outline_member {
 
 struct outline_node {
     enum outline_kind kind;
-    /* The node is an unquoted YAML scalar, or a string with a mark in a stored array. */
+    /* The scalar has no quotes in YAML. That is known either from parsing YAML, or from the space
+     * (the mark) that follows the string in an array stored as JSON. */
     bool is_bare;
     bool lacks_tag; /* The node is or contains an integer whose !!float tag is lost on import */
     size_t line;
@@ -105,8 +106,8 @@ bool outline_has_marks(const char *text, size_t n);
 /* Returns the bit for a setting's `shape` field that makes an export restore this value's quoting:
  * SHAPE_QUOTED (write quotes), SHAPE_BARE (write none), or 0 if the default is right. */
 uint32_t outline_shape(const struct outline_node *value);
-/* Returns the setting's SHAPE_QUOTED or SHAPE_BARE bit if release 0.3 would also set that bit for
- * this value, and 0 otherwise. */
+/* Returns the bit of setting->shape that forces quotes (SHAPE_QUOTED) or forbids them (SHAPE_BARE),
+ * if an import by release 0.3 would also have set that bit for this value. Otherwise returns 0. */
 uint32_t outline_former_type(const struct setting *setting);
 /* Parses the setting's value if an export to JSON or YAML would treat it as an array. Otherwise
  * returns NULL. The outline's cursor must point to the value. */
@@ -116,8 +117,8 @@ bool outline_is_empty_map(const struct setting *setting);
 /* Returns whether the value is {}, [] or null. An export to JSON or YAML omits such a value if
  * there are keys below its name. */
 bool outline_is_vacant(const struct setting *setting);
-/* Returns whether the byte at `offset` in the setting's name is a slash that separates two levels.
- */
+/* Returns whether the byte at `offset` in the setting's name is a slash that separates two levels
+ * of nesting, as opposed to a slash inside the name of one JSON or YAML member. */
 bool outline_opens_level(const struct setting *setting, size_t offset);
 /* Parses a file and adds its settings. */
 bool outline_read(outline_parser *parse, struct cursor *cursor, struct settings *settings);

@@ -60,8 +60,9 @@ static bool stems_collect(const struct settings *upper, enum overlay_kind kind,
         }
     }
     settings_sort(stems);
-    /* Merge the flags of duplicate stems. So a null or [] that has keys below it counts as a map.
-     */
+    /* The same stem may be in the list several times. Collect the flags of all duplicates in the
+     * entry that stem_find() returns. So a name with the value null or [] counts as a map if there
+     * are keys below it. */
     for (size_t i = 0; i < stems->n; i++) {
         const struct setting *stem = &stems->list[i];
         stem_find(stems, stem, stem->name_len)->shape |= stem->shape;

@@ -59,8 +59,9 @@ static void baseline_add(struct baselines *baselines, const struct target *targe
         .is_partial = strstr(name, " partial") != NULL};
     baseline.prefix_len = strtoull(name + n, &rest, 10);
     baseline.prefix_hash = strtoull(rest, NULL, 16);
-    /* An export ignores a record that is ahead of etcd's revision. An etcd that was set up again
-     * has its old id, but has lost its revisions. */
+    /* An export ignores a record whose revision is higher than etcd's current revision. Such a
+     * record is from before etcd was set up again: the new etcd has the same id, but has lost its
+     * revisions. */
     if (baselines->n < BASELINES_MAX &&
         (!exports() || baseline.target_revision <= target->scanned)) {
         baselines->list[baselines->n++] = baseline;

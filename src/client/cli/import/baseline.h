@@ -32,13 +32,16 @@ struct baselines {
     size_t n;
 };
 
-/* Loads the baselines from the cluster. Call it after both stores have begun a scan. Returns
- * CLI_REFUSED if the other store is the cluster itself. Later calls do nothing. */
+/* Loads the baselines from the cluster. Call it after the listing of keys has begun in both the
+ * source and the target. Returns CLI_REFUSED if the address given for etcd or Consul belongs to
+ * this TierKV cluster itself. Later calls do nothing. */
 int baselines_read(struct baselines *baselines, struct target *target);
-/* Checks whether making the target's row `here` equal to the source's row `there` is a conflict,
- * and returns CLI_REFUSED if so. A row is NULL if that store lacks the key. `is_equal` says that
- * the rows already match, so the copy can only change the key's creation order among the keys with
- * a lease. */
+/* Returns CLI_REFUSED if it would be a conflict to make the target's version of a key (`here`)
+ * equal to the source's version (`there`). Either is NULL if that store lacks the key.
+ *
+ * `is_equal` says that both versions already match. The copy may still recreate such a key if it
+ * has a lease, to give the keys with leases the same creation order as in the source.
+ */
 int baselines_judge(const struct baselines *baselines, struct target *target,
                     const struct tierkv_row *there, const struct tierkv_row *here, bool is_equal);
 /* Records in the cluster that the target has caught up with the source. `is_open` says that clients

@@ -22,7 +22,7 @@ struct reader {
     char token[4096];    /* The X-Consul-Token header line; empty if there is no token */
 };
 
-/* ---- Requests ---- */
+/* ---- Sending GET requests to Consul or the cluster ---- */
 
 /* Sends a GET request to Consul, and returns the parsed JSON. Returns NULL if the request fails, or
  * if ACLs hide a part of the result. */

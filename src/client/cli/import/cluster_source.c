@@ -31,9 +31,10 @@ static enum source_status cluster_fail(struct cluster_source *cluster, int error
                        tierkv_client_error_text(cluster->cli->client));
 }
 
-/* Removes the attributes that etcd cannot store, notes them in the summary, and rounds the expiry
- * time up to a second. A lock that would be deleted with its holder's lease keeps its `holder`
- * field, which makes the export skip the key. */
+/* Adapts a key for etcd: removes the attributes that etcd cannot store, notes them in the export's
+ * summary, and rounds the expiry time up to a second. Exception: if the key is a lock that would be
+ * deleted when its holder's lease ends, row->holder stays set. That makes the export skip the key.
+ */
 static void row_adapt(struct tierkv_row *row)
 {
     if (row->flags != 0) {
@@ -165,7 +166,7 @@ static enum source_status cluster_follow(struct source *source, uint64_t wait_ms
     return SOURCE_OK;
 }
 
-/* ---- Opening and closing ---- */
+/* ---- Creating and freeing the struct source ---- */
 
 static void cluster_close(struct source *source)
 {

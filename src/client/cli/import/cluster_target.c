@@ -14,7 +14,9 @@
 
 struct cluster {
     struct target target; /* Must be the first field, for pointer casts */
-    struct rows rows;     /* The iterator of the current scan */
+    /* Iterates over the cluster's keys while the import compares them with those of etcd or Consul.
+     */
+    struct rows rows;
     struct tierkv_operation operations[CHANGES_MAX];
     struct tierkv_condition conditions[CHANGES_MAX]; /* The revision that each key must have */
     struct key_revisions of_keys[CHANGES_MAX];
@@ -22,7 +24,7 @@ struct cluster {
     struct revisions revisions;
 };
 
-/* ---- Reading ---- */
+/* ---- Reading the cluster's keys ---- */
 
 static int cluster_scan(struct target *target)
 {
@@ -48,7 +50,8 @@ static int cluster_next(struct target *target, const struct tierkv_row **ret_row
             return CLI_OK;
         }
         if (rows->status == TIERKV_GONE) {
-            /* The scan's revision has been dropped from the history. */
+            /* The cluster's history no longer has the revision at which the keys are being listed.
+             * The import must start its comparison again. */
             return TARGET_ANEW;
         }
         if (!retry_helps(rows->status) ||
@@ -96,7 +99,7 @@ static int cluster_presence_find(struct target *target, const struct tierkv_row 
     return CLI_OK;
 }
 
-/* ---- Writing ---- */
+/* ---- Sending transactions to the cluster ---- */
 
 /* Sends the operations as one transaction, and retries while the cluster is unavailable. Returns 0
  * or a TIERKV_ code. */
@@ -132,8 +135,8 @@ static int operations_send(struct target *target, const struct tierkv_operation 
         if (!retry_wait(&target->retry, tierkv_client_error_text(client))) {
             return status;
         }
-        /* Mark the retry as a repetition, so that a delayed first attempt is not applied a second
-         * time. */
+        /* Make the retry use the same idempotency key, so that the cluster applies the write only
+         * once, even if the first attempt arrives late. */
         client->repeat = true;
     }
 }
@@ -161,7 +164,9 @@ static int operations_write(struct target *target, const struct tierkv_operation
         source_fail(target->source, SOURCE_ANEW, "Other clients write these keys in the cluster");
         return TARGET_ANEW;
     }
-    if (status == TIERKV_NOT_FOUND) { /* A lease has ended, so forget which leases were copied */
+    if (status == TIERKV_NOT_FOUND) {
+        /* A lease that the import had copied no longer exists in the cluster. Clear the list of
+         * copied leases, so that they are copied again. */
         target->leases.n = 0;
         return TARGET_ANEW;
     }
@@ -172,8 +177,9 @@ static int operations_write(struct target *target, const struct tierkv_operation
     struct revisions *revisions = &((struct cluster *)target)->revisions;
     if (n == 1 && target->keeps_revisions && revisions->was_unasked &&
         strcmp(target->cli->client->code, "body_too_large") == 0) {
-        /* Stop preserving the source's revisions, and start again. The value may then fit, because
-         * a plain PUT needs no JSON encoding. */
+        /* The value is too large for the JSON request that preserves etcd's revisions. Stop
+         * preserving them, and compare all keys again. The value may then fit, because a plain PUT
+         * needs no JSON encoding. */
         const int code = revisions_give_up(revisions, target);
         return code == CLI_OK ? TARGET_ANEW : code;
     }
@@ -264,7 +270,7 @@ static int cluster_put(struct target *target, const struct tierkv_row *row, uint
     return operation_add(target, row, &put, present);
 }
 
-/* ---- Lifecycle ---- */
+/* ---- Starting and ending the import ---- */
 
 static int cluster_begin(struct target *target)
 {

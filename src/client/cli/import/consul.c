@@ -34,7 +34,8 @@ struct consul {
     struct fetch *fetch;
     /* A second connection, which lists the sessions while keys are still arriving. */
     struct fetch *side;
-    /* Maps each session id to "release" or "delete". NULL until the current scan needs it. */
+    /* A JSON object that maps each Consul session id to what happens to its locked keys when it
+     * ends: "release" or "delete". NULL until the current scan needs it. */
     json_t *behaviors;
     bool omits_ephemeral, has_told_of_locks;
     uint64_t timeout_ms;
@@ -58,7 +59,7 @@ static void consul_close(struct source *source)
     free(consul);
 }
 
-/* ---- Requests ---- */
+/* ---- Sending requests to Consul ---- */
 
 /* Reloads the token from CONSUL_HTTP_TOKEN_FILE. Returns whether the token has changed. */
 static bool token_refresh(struct consul *consul)
@@ -141,7 +142,7 @@ static enum source_status check_response_headers(struct consul *consul, uint64_t
     return source_strange(source, consul->fetch, "its HTTP port is 8500 by default");
 }
 
-/* ---- Sessions ---- */
+/* ---- Handling keys that a Consul session has locked ---- */
 
 /* Lists Consul's sessions into consul->behaviors. If the list lacks a session, the import skips the
  * keys that this session has locked. Returns SOURCE_ANEW if Consul does not respond. */

@@ -82,7 +82,7 @@ static bool node_trim(struct copy *copy, const char *name, json_t *entry)
     return !is_server || json_object_size(services) > 0;
 }
 
-/* ---- Registering ---- */
+/* ---- Registering nodes and services in the cluster's catalog ---- */
 
 /* Registers a node or a service together with its checks. Releases the body. */
 static bool item_register(struct copy *copy, json_t *body, const json_t *entry, const char *service,

@@ -33,10 +33,10 @@ struct copy {
     struct baselines baselines;
     bool is_surveyed; /* The initial read-only pass has found no conflict, or was not needed */
     bool deletes;     /* A comparison also deletes keys that the source lacks */
-    /* A revision of the target at which each of its keys had been copied from the source, or also
-     * existed there. So a key that has not changed since may be deleted without checking who wrote
-     * it, unless the copy has skipped that key. 0 means that the initial read-only pass must still
-     * check the target's keys. */
+    /* Tells which keys of the target may be deleted without checking who wrote them: those
+     * unchanged since this revision of the target, unless the copy has skipped them. At this
+     * revision, every key of the target had been copied from the source, or also existed there. 0
+     * means that the initial read-only pass must still check the target's keys. */
     uint64_t cleared;
     bool has_begun;
     bool compared; /* At least one comparison has completed */
@@ -44,10 +44,11 @@ struct copy {
     uint64_t whole_revision; /* The target has all changes of the source up to this revision */
     bool has_lost_watch;     /* The watch on the source has broken since the last comparison */
     bool is_cut_off;         /* The last request to the source got no response */
-    /* A comparison keeps the writes that other clients have made in the target at or after this
-     * revision. 0 turns this off. */
+    /* If not 0, a revision of the target. A comparison does not undo writes that other clients have
+     * made in the target at or after this revision. */
     uint64_t spared;
-    /* The remaining fields serve the progress messages. */
+    /* The remaining fields are used to decide when to print a progress message, and what it says.
+     */
     bool caught_up;
     uint64_t changed_ms; /* When the last change arrived from the source */
     uint64_t current_ms; /* When the target was last known to be up to date */
@@ -86,11 +87,13 @@ int finish_follow(struct copy *copy);
 /* Finishes a copy without --follow. The target must have the source's state as of source->revision.
  */
 int finish_copy(struct copy *copy);
-/* Handles a source that is unreachable before anything was copied. With --source-gone, finishes the
- * migration of an earlier run. Otherwise returns CLI_UNAVAILABLE. */
+/* Handles a source that is unreachable before this run has copied anything. With --source-gone,
+ * runs the final steps for the keys that an earlier run has copied. Otherwise returns
+ * CLI_UNAVAILABLE. */
 int finish_earlier(struct copy *copy);
-/* Warns if the source is read with credentials, but the cluster has RBAC off. If `is_last` is set,
- * also adds the state of RBAC to the final summary. */
+/* Warns if the source is read with credentials, but the cluster has role-based access control
+ * (RBAC) turned off. If `is_last` is set, also adds the state of RBAC to the summary that is
+ * printed at the end. */
 void finish_rights_tell(const struct copy *copy, bool is_last);
 
 /* Handles one key of a comparison: writes, deletes or skips it as needed. `there` is the source's

@@ -18,7 +18,7 @@
 static const char *const apis[] = {"/v3/", "/v3beta/", "/v3alpha/"};
 #define APIS_N (sizeof(apis) / sizeof(apis[0]))
 
-/* ---- Errors ---- */
+/* ---- Classifying etcd's error responses ---- */
 
 static bool says(const char *message, const char *text)
 {
@@ -91,7 +91,7 @@ enum source_status etcd_identify(struct etcd *etcd, const struct fetch *fetch, c
                        fetch_endpoint(fetch), id, source->id);
 }
 
-/* ---- Requests ---- */
+/* ---- Logging in and sending requests ---- */
 
 enum source_status etcd_begin(struct etcd *etcd, struct fetch *fetch, const char *path,
                               const char *body, const char *header, uint64_t silence_ms)
@@ -258,7 +258,7 @@ enum source_status etcd_row_read(struct etcd *etcd, const json_t *object, struct
                        fetch_endpoint(etcd->fetch));
 }
 
-/* ---- Opening and closing ---- */
+/* ---- Creating and freeing the client ---- */
 
 static void etcd_close(struct source *source)
 {

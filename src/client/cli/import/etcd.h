@@ -31,7 +31,9 @@ struct etcd {
     struct tierkv_row row;
 
     struct fetch *watch;
-    uint64_t heard_ms;       /* When the watch's server was last heard from or probed */
+    /* When the etcd server that serves the watch last sent data, or was last probed to see whether
+     * it is alive. */
+    uint64_t heard_ms;
     struct tierkv_row *rows; /* The events of the last watch message */
     size_t n_rows;
 };

@@ -65,8 +65,8 @@ static int ticks_write(struct etcd_target *own, size_t n)
     const int deleted = etcd_target_report(own, etcd_target_ask(own, "kv/deleterange", body, NULL));
     free(body);
     for (size_t i = 1; i <= n + 1 && n > 0 && own->revision == before + n + 1; i++) {
-        /* The revision rose by exactly n + 1, so record all these revisions as the export's own
-         * writes. */
+        /* etcd's revision rose by exactly n + 1 (the dummy puts and the delete), so no other client
+         * wrote in between. Record all these revisions as the export's own writes. */
         target_written_note(target, before + i);
     }
     return code != CLI_OK ? code : deleted;

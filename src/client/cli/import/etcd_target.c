@@ -28,7 +28,7 @@
 #define TIMED_MARK    ((uint64_t)0x54746c << 40)
 #define TIMED_SECONDS (((uint64_t)1 << 40) - 1)
 
-/* ---- Requests ---- */
+/* ---- Sending requests to etcd, with retries ---- */
 
 static bool says(const struct etcd_target *own, const char *text)
 {
@@ -120,7 +120,7 @@ static json_t *number_pack(uint64_t number)
     return json_sprintf("%" PRId64, (int64_t)number);
 }
 
-/* ---- Reading ---- */
+/* ---- Reading etcd's keys ---- */
 
 static bool is_tick(const struct etcd_target *own, const struct tierkv_row *row)
 {
@@ -247,7 +247,7 @@ static int find_presence(struct target *target, const struct tierkv_row *row, ui
     return etcd_target_report(own, status);
 }
 
-/* ---- Writing ---- */
+/* ---- Writing puts and deletes to etcd ---- */
 
 /* Builds a transaction that applies the changes if each key still has its expected revision. In a
  * dry run the conditions are always false, so etcd validates the request but writes nothing.
@@ -410,7 +410,7 @@ static int key_put(struct target *target, const struct tierkv_row *row, uint64_t
     return change_add(own, put, present);
 }
 
-/* ---- Opening and closing ---- */
+/* ---- Creating and freeing the struct target ---- */
 
 static void own_close(struct target *target)
 {

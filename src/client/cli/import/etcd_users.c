@@ -47,7 +47,7 @@ static bool list_has(const json_t *list, const char *text)
     return false;
 }
 
-/* ---- Requests ---- */
+/* ---- Requests to etcd and to the cluster ---- */
 
 /* Sends `request` to etcd, and releases it. Returns the parsed response, or NULL on failure. */
 static json_t *source_ask(struct extras *extras, const char *path, json_t *request)
@@ -123,7 +123,7 @@ static enum extras_result item_add(struct users *users, const char *kind, const 
     return result;
 }
 
-/* ---- Roles ---- */
+/* ---- Converting and copying roles ---- */
 
 /* Converts an etcd permission to a grant. etcd's READ also gives the right `watch`, and WRITE also
  * gives `lock`. */
@@ -247,7 +247,7 @@ static bool role_copy(struct users *users, const char *name)
     return good;
 }
 
-/* ---- Users ---- */
+/* ---- Copying users ---- */
 
 static bool list_covers(const json_t *list, const json_t *others)
 {
@@ -264,7 +264,8 @@ static bool list_covers(const json_t *list, const json_t *others)
 static json_t *obstacle_of(const struct users *users, const char *name, const json_t *roles)
 {
     if (strcmp(name, "anonymous") == 0) {
-        /* Every client without credentials would get this user's rights. */
+        /* Do not copy a user named "anonymous". In the cluster, every client without credentials
+         * would get that user's rights. */
         return users->other_users;
     }
     for (size_t i = 0; i < json_array_size(roles); i++) {

@@ -50,7 +50,7 @@ struct fetch {
     char error[CURL_ERROR_SIZE + 512];
 };
 
-/* ---- Endpoints ---- */
+/* ---- Parsing the servers' addresses ---- */
 
 /* Normalizes an address to "scheme://host:port", with http and `port` as defaults. The caller frees
  * the result. Returns NULL if the address is invalid, or if out of memory. */
@@ -174,7 +174,7 @@ const char *fetch_endpoint(const struct fetch *fetch)
     return fetch->endpoints[fetch->at_endpoint];
 }
 
-/* ---- Sending ---- */
+/* ---- Starting a request ---- */
 
 static size_t on_bytes(char *bytes, size_t unit, size_t count, void *context)
 {
@@ -302,7 +302,7 @@ bool fetch_start(struct fetch *fetch, const struct fetch_request *request)
     return fetch->runs;
 }
 
-/* ---- Receiving ---- */
+/* ---- Waiting for the response ---- */
 
 /* Returns advice for the user, to be appended to libcurl's error message, or "" if there is none.
  */

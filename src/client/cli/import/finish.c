@@ -51,8 +51,9 @@ void finish_rights_tell(const struct copy *copy, bool is_last)
     json_decref(auth);
 }
 
-/* Records the copy in the cluster, and runs the target's end() callback. Then copies the users or
- * the catalog, and adds the last remarks to the summary. */
+/* Stores in the cluster the revisions that the copy has reached, and lets the target store finish
+ * (its end() callback). Then copies etcd's users or Consul's service catalog, and adds the last
+ * remarks to the summary. */
 static int complete_target(struct copy *copy)
 {
     struct target *target = copy->target;
@@ -367,8 +368,9 @@ static int change_find(struct copy *copy, uint64_t after, const struct tierkv_ro
 }
 
 /* Returns CLI_REFUSED if a copied key has changed in the source after revision `asked`, at which
- * the user stopped the import. The cluster then stays closed to writers. Once opened, it could no
- * longer import changes with their original revisions. */
+ * the user stopped the import. While an import preserves the source's revisions, the cluster
+ * refuses all other writers, and after CLI_REFUSED it keeps doing so. Once it accepted other
+ * writers, the missing changes could no longer be imported with their original revisions. */
 static int writers_refuse(struct copy *copy, uint64_t asked)
 {
     const struct source *source = copy->source;
@@ -441,7 +443,8 @@ int finish_copy(struct copy *copy)
     return finish_after_checks(copy, warn_of_later_changes(copy));
 }
 
-/* Copies the source's last changes, compares all keys, and checks for remaining writers. */
+/* Copies the source's last changes, compares all keys of both stores, and checks whether clients
+ * still write to the source. */
 static int catch_up_and_verify(struct copy *copy)
 {
     uint64_t asked = copy->source->head;

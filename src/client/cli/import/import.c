@@ -42,7 +42,7 @@
 /* The run fails after this many consecutive comparisons had to be restarted. */
 #define COMPARISONS_MAX 20
 
-/* ---- Comparison ---- */
+/* ---- Comparing all keys of both stores, and writing the differences ---- */
 
 /* The state of one comparison. `last` is the source's previous key, which is kept to verify that
  * the source's keys are sorted. */
@@ -149,9 +149,9 @@ static bool survey_goes_on(const struct copy *copy, const struct comparison *com
                                  : copy->cleared == 0 && comparison->here != NULL;
 }
 
-/* Runs the survey, which looks for unrelated keys and conflicts in the target, and writes nothing.
- * Returns TARGET_ANEW if it found no obstacle but has consumed keys, so that the scans must
- * restart. */
+/* Runs the read-only pass (the survey). It looks in the target for keys that did not come from the
+ * source, and for clients' writes that the copy would undo. Returns TARGET_ANEW if it found no
+ * obstacle but has advanced the scans of the two stores, which must then restart. */
 static int survey_take(struct copy *copy, struct comparison *comparison)
 {
     int code = baselines_read(&copy->baselines, copy->target);
@@ -181,8 +181,8 @@ int copy_begin(struct copy *copy)
     }
     copy->has_begun = code == CLI_OK;
     if (target->keeps_revisions) {
-        /* Deleting is safe: any key in the target comes from an unfinished import of this source.
-         */
+        /* Also delete the target's keys that the source lacks. That is safe here, because every key
+         * in the target comes from an unfinished import of this source. */
         copy->deletes = true;
     }
     return code;
@@ -300,7 +300,7 @@ int copy_compare(struct copy *copy)
     return CLI_UNAVAILABLE;
 }
 
-/* ---- Progress ---- */
+/* ---- Recording and printing the progress ---- */
 
 int copy_state_print(const struct copy *copy, uint64_t behind_ms, bool is_last)
 {
@@ -340,9 +340,10 @@ int copy_state_print(const struct copy *copy, uint64_t behind_ms, bool is_last)
     return cli_print_finish();
 }
 
-/* If the target has caught up, writes the buffered changes, and records this state in the cluster.
- * A user who reads "caught up" may send clients to the target, even if this process never finishes.
- * If the target is still closed to writers, the record tells a later run with --source-gone how
+/* If the target has caught up with the source, writes the buffered changes, and stores the
+ * revisions of both stores in the cluster (see baseline.h). This cannot wait until the end: a user
+ * who reads "caught up" may move clients to the target, even if this process never finishes. If the
+ * target still refuses other writers, the stored revisions tell a later run with --source-gone how
  * much was copied. */
 static int progress_note(struct copy *copy)
 {
@@ -362,8 +363,9 @@ static int progress_tell(struct copy *copy)
 {
     const struct source *source = copy->source;
     uint64_t now_ms = cli_now_ms(CLOCK_MONOTONIC);
-    /* A quiet source also counts as caught up, because its newest revision may belong to a key
-     * outside the prefix. */
+    /* The target also counts as caught up if the source has sent no change for COPY_QUIET_MS. The
+     * source's newest revision may belong to a key outside the copied prefix, so that change never
+     * arrives. */
     copy->caught_up = source->attached && (source->revision == source->head ||
                                            now_ms - copy->changed_ms >= COPY_QUIET_MS);
     copy->current_ms = copy->caught_up ? now_ms : copy->current_ms;

@@ -156,9 +156,9 @@ int mend_survey(struct copy *copy, const struct tierkv_row *there, const struct 
                            here != NULL && is_equal(copy, there, here));
 }
 
-/* Returns whether the final comparison must keep a difference, because a client has changed the key
- * in the target. This includes a copied key with a lease that is now missing there: it may be a
- * released lock. */
+/* Returns whether the last comparison, at the end of the run, must leave this key different in the
+ * two stores, because a client has changed it in the target. This includes a copied key with a
+ * lease that is now missing in the target: it may be a lock that a client has released. */
 static bool is_spared(const struct copy *copy, const struct tierkv_row *there,
                       const struct tierkv_row *here)
 {

@@ -1,9 +1,11 @@
-/* A buffer for the keys with a lease that an import or export finds while it compares both stores.
- * These keys are written at the end of the comparison. So their leases can be copied in one batch,
- * and the target can create the keys in the source's order, at separate revisions.
+/* A buffer for the keys with a lease that an import or export finds while it compares all keys of
+ * the source store and the target store. These keys are written at the end of the comparison. So
+ * their leases can be copied in one batch, and the target can create the keys in the source's
+ * order, at separate revisions.
  *
- * The creation order of the keys in one folder is the queue of an etcd lock or election. A key that
- * the target has in the wrong order is deleted and created again.
+ * The order matters because clients that wait for an etcd lock or election each create a key in one
+ * folder, and take turns in the order of creation. A key that the target has in the wrong order is
+ * deleted and created again.
  *
  * Functions print their errors. They return an exit code, or TARGET_ANEW if a new comparison is
  * needed.

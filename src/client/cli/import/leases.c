@@ -74,7 +74,7 @@ static enum source_status memory_fail(const struct leases *leases)
     return source_fail(leases->source, SOURCE_REFUSED, "out of memory");
 }
 
-/* ---- Requests ---- */
+/* ---- Sending lease requests, and listing the source's leases ---- */
 
 struct terms {
     uint64_t id, seconds;
@@ -114,7 +114,8 @@ static enum source_status lease_call(struct hand *hand, enum side side, const ch
     return SOURCE_OK;
 }
 
-/* A job for crew_run(): reads the granted TTL of the batch's lease `i` from the source. */
+/* Reads from the source the TTL with which lease number `i` of the batch was granted. Runs on a
+ * worker thread. */
 static enum source_status read_ttl(struct hand *hand, void *context, size_t i)
 {
     const struct batch *batch = context;
@@ -134,8 +135,8 @@ enum source_status leases_ask(struct leases *leases, uint64_t id, bool *ret_live
     return status;
 }
 
-/* A job for crew_run(): reads the ids of all the source's leases into leases->listed. If the source
- * refuses, sets `is_hidden` and succeeds. */
+/* Reads the ids of all the source's leases into leases->listed. If the source refuses, sets
+ * leases->is_hidden and succeeds. Runs as a job of the worker pool. */
 static enum source_status list_read(struct hand *hand, void *context, size_t i)
 {
     struct leases *leases = context;
@@ -178,10 +179,10 @@ static bool is_listed(const struct leases *leases, uint64_t id)
            bsearch(&id, leases->listed, leases->n_listed, sizeof(id), id_compare) != NULL;
 }
 
-/* ---- Renewing ---- */
+/* ---- Renewing the copied leases in the target ---- */
 
-/* A job for crew_run(): renews up to RENEW_N leases in the target with one request. A lease that
- * the response does not confirm gets a request of its own. */
+/* Renews up to RENEW_N leases in the target with one request. A lease that the response does not
+ * confirm gets a request of its own. Runs on a worker thread. */
 static enum source_status renew_group(struct hand *hand, void *context, size_t job)
 {
     struct batch *batch = context;
@@ -302,7 +303,7 @@ static enum source_status due_renew(struct leases *leases)
     return status;
 }
 
-/* ---- Granting ---- */
+/* ---- Creating copies of the source's leases in the target ---- */
 
 /* Finds out which TTL the store really grants when asked for *seconds, by granting and revoking a
  * temporary lease. Stores the result in *seconds. */
@@ -349,8 +350,9 @@ static enum source_status lease_adopt(struct hand *hand, const struct leases *le
     return hand_fail(hand, SOURCE_AGAIN, "the copy of a lease is just ending");
 }
 
-/* A job for crew_run(): reads a lease's TTL from the source, and grants the same lease in the
- * target. Sets the lease's `due_ms` only if the target then has it. */
+/* Reads a lease's TTL from the source, and grants a lease with the same id and TTL in the target.
+ * Sets the time of the next renewal (`due_ms`) only if the target then has the lease. Runs on a
+ * worker thread. */
 static enum source_status lease_copy(struct hand *hand, void *context, size_t i)
 {
     const struct batch *batch = context;

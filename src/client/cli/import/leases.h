@@ -14,8 +14,8 @@ struct lease {
     uint64_t id;
     uint64_t seconds; /* The TTL; 0 if the lease has ended */
     uint64_t due_ms;  /* The time of the next renewal */
-    /* The value of `round` in struct leases when this process granted the lease in the target; 0 if
-     * the target already had the lease. */
+    /* The number of the scan of all keys (`round` in struct leases) during which this process
+     * created the lease in the target; 0 if the target already had the lease. */
     uint64_t granted;
 };
 
@@ -36,15 +36,16 @@ struct leases {
     uint64_t due_ms;  /* The time of the earliest renewal */
     uint64_t *listed; /* The sorted ids from the latest listing of the source's leases */
     size_t n_listed;
-    uint64_t list_ms; /* The earliest time for the next listing */
-    bool is_hidden;   /* The source refuses to list its leases */
+    /* The earliest time at which the source is asked again for the list of its leases. */
+    uint64_t list_ms;
+    bool is_hidden; /* The source refuses to list its leases */
 };
 
 enum lease_finding {
     LEASE_OVER, /* The lease has ended in the source, and the source has deleted the lease's keys */
-    /* The lease had to be granted in the target after the current scan began. If the scan shows
-     * keys with this lease id, they belonged to an earlier copy of the lease, and were deleted with
-     * it. */
+    /* The target lacked the lease, so it was created there after the current scan of the target's
+     * keys began. That scan reads an older snapshot, and may still show keys with this lease id.
+     * Those keys no longer exist: they were deleted when an earlier copy of the lease ended. */
     LEASE_NEW,
     LEASE_KEPT,
 };

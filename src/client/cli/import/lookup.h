@@ -4,8 +4,9 @@
 
 #include "client/cli/import/target.h"
 
-/* Reads the cluster's current value and attributes for the key of changes[i] into stored[i]. The
- * entry of a missing key is left as it is. This is the `look_up` callback of struct target_type.
+/* For each i below `n_all`, reads the key of changes[i] from the cluster, and stores its current
+ * value and attributes in stored[i]. If the cluster lacks the key, stored[i] is left as it is. An
+ * import calls this, as the `look_up` callback of struct target_type, before it writes the changes.
  * Returns an exit code. */
 int lookup_run(struct target *target, const struct tierkv_row *changes, struct tierkv_row *stored,
                size_t n_all);

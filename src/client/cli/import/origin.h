@@ -16,7 +16,8 @@
 /* The functions of type int below return an exit code, and print their errors. target->source->id,
  * which identifies the source store, must already be set. */
 
-/* Names the source as the author of all later writes. */
+/* Makes all later writes of this import carry an author such as "import etcd ID", which identifies
+ * the source store. */
 void origin_sign(const struct target *target);
 int origin_find(struct target *target, const struct tierkv_row *row, enum origin *ret_origin);
 
@@ -27,8 +28,8 @@ int origin_in_history(struct target *target, const struct tierkv_row *row, uint6
 
 #define CENSUS_NAME_BYTES 200
 
-/* The number of keys in the target that are not known to be copies, and the first of them for
- * messages. */
+/* Counts keys in the target (the store that is copied into) that are not known to have been copied
+ * from the source. The name of the first such key is kept for messages. */
 struct strangers {
     size_t n;
     char first[CENSUS_NAME_BYTES + 1];
@@ -52,8 +53,9 @@ struct census {
  * and may return CLI_REFUSED. */
 int census_count(struct census *census, struct target *target, const struct tierkv_row *there,
                  const struct tierkv_row *here);
-/* Decides whether the run may go on. Returns CLI_REFUSED if the target has extra keys, and a value
- * that is not a known copy would be replaced. An export is refused for extra keys alone. */
+/* Decides from the counts whether the import or export may go on. An import gets CLI_REFUSED if
+ * both census->extra and census->different have keys. An export gets CLI_REFUSED as soon as
+ * census->extra has keys. */
 int census_judge(const struct census *census, const struct target *target);
 
 #endif

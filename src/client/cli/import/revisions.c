@@ -33,7 +33,7 @@
 #define LOOK_MS  100
 #define OTHER_MS 3000
 
-/* ---- Requests ---- */
+/* ---- Sending requests to the cluster ---- */
 
 /* Sends a request to the cluster, and retries while the cluster is unavailable, unless `retry` is
  * NULL. Returns 0 or a TIERKV_ code. */
@@ -205,7 +205,8 @@ static int keeping_begin(struct revisions *revisions, struct target *target, boo
             return CLI_REFUSED;
         }
         if (!must && strcmp(cli->client->code, "other_import") == 0) {
-            /* This makes revisions_look() run again, and wait for the other import. */
+            /* Clear the stored name of the source. That makes revisions_look() read the cluster's
+             * status again, and wait for the other import that is running there. */
             revisions->source[0] = '\0';
             return TARGET_ANEW;
         }
@@ -229,8 +230,9 @@ static int keeping_begin(struct revisions *revisions, struct target *target, boo
     return CLI_OK;
 }
 
-/* Checks at the start whether the revision can be raised at the end, so that the user is warned
- * before clients move. The probe is an empty step, which changes nothing. */
+/* Checks at the start of the import whether it will be allowed to raise the cluster's revision at
+ * its end. If not, the user is warned before moving clients to the cluster. The probe is an empty
+ * request to POST /import, which changes nothing. */
 static int raising_begin(struct revisions *revisions, struct target *target)
 {
     const struct cli *cli = target->cli;
@@ -393,7 +395,8 @@ int revisions_write(struct revisions *revisions, struct target *target,
 void revisions_idle(struct revisions *revisions, struct target *target)
 {
     if (target->keeps_revisions && cli_now_ms(CLOCK_MONOTONIC) >= revisions->sweep_ms) {
-        /* A failure is harmless, because last_sweep() repeats this at the end. */
+        /* Revoke the cluster's copies of leases that have ended in the source. A failure is
+         * harmless, because last_sweep() does this again at the end of the import. */
         (void)stale_leases_end(target->leases.crew, false);
         revisions->sweep_ms = cli_now_ms(CLOCK_MONOTONIC) + SWEEP_MS;
     }

@@ -24,7 +24,9 @@ struct revisions {
      * since then (`was_aborted`). */
     bool was_running, was_aborted;
     bool is_in_doubt; /* It is unknown whether the cluster has applied the last request */
-    bool was_unasked; /* This run has closed the cluster by default, without --revisions keep */
+    /* This import has closed the cluster to other writers because keeping revisions is the default,
+     * not because the user passed --revisions keep. */
+    bool was_unasked;
     char source[REVISIONS_SOURCE_BYTES];
     uint64_t run, number;
     /* When revisions_idle() next looks for leases that have ended in the source. */
@@ -57,19 +59,21 @@ int revisions_write(struct revisions *revisions, struct target *target,
 /* While revisions are kept, periodically revokes the leases that have ended in the source. Call it
  * when no change is waiting. */
 void revisions_idle(struct revisions *revisions, struct target *target);
-/* Opens the cluster, so that the import goes on without keeping revisions. */
+/* Stops keeping the source's revisions: makes the cluster accept other writers and watchers again.
+ * The import continues, and further keys get new revisions. */
 int revisions_give_up(struct revisions *revisions, struct target *target);
 int revisions_end(struct revisions *revisions, struct target *target);
 /* Cleans up after an import that has left the cluster closed. Opens the cluster if this run closed
  * it without being asked to (`was_unasked`). Otherwise tells the user that it stays closed. */
 void revisions_close(struct revisions *revisions, struct target *target);
 
-/* Sends a GET request to the cluster, even if the target is etcd. If the cluster refuses,
- * *ret_answer stays NULL, which is not an error. */
+/* Sends a GET request for `path` to the TierKV cluster, even during an export, where `target`
+ * stands for etcd. If the cluster refuses, *ret_answer stays NULL, which is not an error. */
 int revisions_ask(struct target *target, const char *path, json_t **ret_answer);
-/* Records in the cluster that the import or export `name` has caught up. `revision` is the
- * cluster's, and `other_revision` is the other store's. If the cluster is too old or the user lacks
- * the right, returns CLI_OK with the reason in *ret_obstacle, which is NULL otherwise. */
+/* Stores a record under `name` in the cluster, which says that an import or export has made both
+ * stores equal. They were equal at the cluster's `revision` and at `other_revision` of etcd or
+ * Consul. If the cluster's release is too old or the user lacks the right, returns CLI_OK with the
+ * reason in *ret_obstacle, which is NULL otherwise. */
 int revisions_note(struct target *target, const char *name, uint64_t revision,
                    uint64_t other_revision, const char **ret_obstacle);
 

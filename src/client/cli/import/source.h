@@ -31,8 +31,8 @@ struct source_type {
     enum source_status (*next)(struct source *source, const struct tierkv_row **ret_row);
     enum source_status (*follow)(struct source *source, uint64_t wait_ms,
                                  const struct tierkv_row **ret_rows, size_t *ret_n);
-    /* Reads the source's latest revision into source->head. NULL if only a full scan can tell it.
-     */
+    /* Reads the source's latest revision into source->head. This callback is NULL if the revision
+     * can only be learned by reading all keys. */
     enum source_status (*head_read)(struct source *source);
     void (*close)(struct source *source);
 };

@@ -1,5 +1,6 @@
-/* Revokes the cluster's copies of leases that have ended in etcd. This is needed while an import
- * keeps revisions, because leases do not expire in the cluster then.
+/* Revokes the cluster's copies of leases that have ended in etcd. This is needed during an import
+ * that preserves etcd's revision numbers, because leases do not expire in the cluster during such
+ * an import.
  *
  * It lists the leases of both stores. An etcd member's list may be out of date, so each lease that
  * is missing there is queried individually before its copy is revoked.

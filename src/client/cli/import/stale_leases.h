@@ -9,8 +9,9 @@
 
 #include "client/cli/import/worker_pool.h"
 
-/* Revokes each lease of the cluster that etcd no longer has. If etcd refuses to list its leases,
- * this fails, unless `is_last` is set: then each lease is queried individually. */
+/* Revokes each lease of the cluster that etcd no longer has, using the worker threads of `crew`.
+ * Fails if etcd refuses to list its leases. But with `is_last`, which is set at the end of the
+ * import, etcd is then asked about each lease separately. */
 enum source_status stale_leases_end(struct crew *crew, bool is_last);
 
 #endif

@@ -22,7 +22,7 @@ void target_close(struct target *target)
     }
 }
 
-/* ---- Skipped keys ---- */
+/* ---- Reporting and remembering keys that are not copied ---- */
 
 static bool is_named(const struct target *target, uint64_t hash)
 {
@@ -122,7 +122,7 @@ bool target_has_written_all(const struct target *target, uint64_t since)
            (last != NULL && last->first <= since + 1 && last->last == target->scanned);
 }
 
-/* ---- Leases ---- */
+/* ---- Copying and renewing the source's leases ---- */
 
 static bool leases_again(struct target *target, enum source_status status)
 {
@@ -156,7 +156,7 @@ int target_leases_tend(struct target *target, bool is_last)
     return source_report(target->source, status);
 }
 
-/* ---- Puts and deletes ---- */
+/* ---- Passing puts and deletes to the target store ---- */
 
 static void dry_tell(const struct target *target, const char *verb, const struct tierkv_row *row)
 {
@@ -180,8 +180,8 @@ int target_put(struct target *target, const struct tierkv_row *row, uint64_t pre
         uint64_t lease = row->lease;
         const int code = target_leases_take(target, &lease, 1);
         if (code != CLI_OK || leases_find(&target->leases, row->lease) == LEASE_OVER) {
-            /* If the lease has ended, the source has deleted the key, and will report that later.
-             */
+            /* Skip the put after an error, or if the key's lease has ended. In the second case the
+             * source store has deleted the key, and will report that deletion later. */
             return code;
         }
     }

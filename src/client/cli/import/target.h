@@ -40,7 +40,8 @@ struct target_type {
     /* Does one step of background work during --follow, when no change is waiting. Sets *ret_more
      * if more work may remain. May be NULL. */
     int (*idle)(struct target *target, bool *ret_more);
-    /* Called once when the target is complete, before the summary is printed. May be NULL. */
+    /* Called once after all keys have been copied, before the command prints its final summary. May
+     * be NULL. */
     int (*end)(struct target *target);
     /* Starts reading a snapshot of the target's keys under the source's prefix. */
     int (*scan)(struct target *target);
@@ -81,8 +82,8 @@ struct target {
      * renewed. */
     bool keeps_revisions;
     uint64_t scanned; /* The revision of the last scan */
-    /* The target's revision after end() has reopened the cluster or raised etcd's revision;
-     * otherwise 0. */
+    /* The target's revision after end(), if end() has made the cluster accept other writers again
+     * (import) or has raised etcd's revision (export). Otherwise 0. */
     uint64_t ended;
     /* The revisions that this run has written, in ascending order. Once the array is full, further
      * ranges are not recorded. */
@@ -123,11 +124,12 @@ static inline int target_flush(struct target *target)
     return target->type->flush(target);
 }
 
-/* Copies the given leases to the target with leases_take(). Retries while either store is
- * unavailable. */
+/* Creates the source's leases with these ids in the target, unless they exist there or have ended.
+ * Retries while either store is unavailable. */
 int target_leases_take(struct target *target, uint64_t *ids, size_t n);
-/* Renews the due leases with leases_tend(). If a store is unavailable, it retries only if `is_last`
- * is set. Otherwise it returns CLI_OK, and a later call tries again. */
+/* Renews those copies of the source's leases in the target whose renewal is due (see
+ * leases_tend()). If a store is unavailable, retries only if `is_last` is set. Otherwise returns
+ * CLI_OK, and a later call tries again. */
 int target_leases_tend(struct target *target, bool is_last);
 
 /* Records that a write of this run has created `revision` in the target. */

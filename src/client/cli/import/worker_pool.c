@@ -55,7 +55,7 @@ void crew_close(struct crew *crew)
     free(crew);
 }
 
-/* ---- Requests ---- */
+/* ---- Sending one worker's requests ---- */
 
 enum source_status hand_fail(struct hand *hand, enum source_status status, const char *format, ...)
 {
@@ -112,7 +112,7 @@ enum source_status hand_ask(struct hand *hand, enum side side, const char *path,
     return SOURCE_OK;
 }
 
-/* ---- Jobs ---- */
+/* ---- Running jobs on the worker threads ---- */
 
 static void hand_work(void *context)
 {

@@ -22,8 +22,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A driver counts as silent if it has not renewed its lease for this long. Its --gate command alone
- * may take 10 s. */
+/* The rollout's driver is reported as silent if it has not renewed the rollout's lease for this
+ * long. The time allows for the user's --gate check, which may block the driver for 10 s. */
 #define DRIVER_SILENCE_MS 15000
 #define LOOK_MS           200
 
@@ -304,7 +304,8 @@ static int promote_run(struct cli *cli, const char *prefix, const struct stage *
     if (status != 0) {
         return cli_report(cli, status);
     }
-    /* A failure is harmless, because the lease has no keys left. */
+    /* Revoke the rollout's lease. A failure is harmless, because the promotion has deleted all keys
+     * of that lease. */
     (void)tierkv_lease_end(cli->client, stage->lease);
     return changes_report(&changes);
 }

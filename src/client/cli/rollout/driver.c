@@ -62,10 +62,11 @@ bool driver_gate_passes(struct driver *driver)
     return passes;
 }
 
-/* ---- Aborting ---- */
+/* ---- Aborting the rollout, and waiting for the hosts to return to the old values ---- */
 
-/* Returns why the host does not count as recovered after an abort, or NULL if it does. A host polls
- * again only after its reload, so an idle host may still be reloading. */
+/* Returns why the host does not count as recovered after an abort, or NULL if it does. A host sends
+ * its next watch request only after its --reload command has finished. So a host without a current
+ * watch request may still be reloading. */
 static const char *why_not_recovered(const struct fleet_host *host)
 {
     if (host->failed > host->applied) {
@@ -356,7 +357,8 @@ static int step_end(struct driver *driver)
     const int status = stage_promote(driver->cli, driver->prefix, &driver->stage, driver->changes,
                                      &driver->changes->changes->revision);
     if (status == 0) {
-        /* A failure is harmless, because the lease has no keys left. */
+        /* Revoke the rollout's lease. A failure is harmless, because the promotion has deleted all
+         * keys of that lease. */
         (void)tierkv_lease_end(driver->cli->client, driver->stage.lease);
         return CLI_OK;
     }

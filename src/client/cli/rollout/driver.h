@@ -38,13 +38,15 @@ struct driver {
     enum judge_verdict verdict; /* The result of the latest evaluation of the hosts */
     size_t n_failed;
     char first_fault[200];
-    /* The --gate command has passed after the bake time, and the hosts have been healthy since. */
+    /* The user's --gate command (an external check) has succeeded after the step's bake time ended,
+     * and the hosts have been healthy since. */
     bool is_gated;
-    /* A promotion was sent, so it may have happened even without a response. */
+    /* The transaction that writes the real keys was sent. The cluster may have applied it even if
+     * no response arrived. */
     bool may_be_promoted;
 };
 
-/* ---- Defined in step.c ---- */
+/* ---- Choosing and evaluating the hosts of a step (step.c) ---- */
 /* Returns whether the host can take part in the rollout. A host that is already unhealthy does not
  * get the candidate. */
 bool driver_may_choose(const struct driver *driver, const struct fleet_host *host);
@@ -57,7 +59,7 @@ bool driver_step_choose(struct driver *driver);
  * memory. */
 bool driver_hosts_judge(struct driver *driver, uint64_t ms);
 
-/* ---- Defined in driver.c ---- */
+/* ---- Running the steps (driver.c) ---- */
 void driver_say(const struct driver *driver, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 bool driver_gate_passes(struct driver *driver);

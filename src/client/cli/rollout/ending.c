@@ -48,7 +48,8 @@ static const char *cause_of(const json_t *end, const json_t *last)
         *row_text(end, "time") == '\0') {
         return row_says(last, "note", note) ? "" : note;
     }
-    /* The history lacks the plan's value if a rule keeps it secret. */
+    /* Parse the plan. The result may be NULL, because the server omits a value from the history if
+     * the key is configured as secret. */
     json_t *plan = row_json_load(value, strlen(value));
     const char *cause = plan == NULL ? "its lease ran out: the import died, or --hold passed"
                         : json_object_get(plan, "steps") == NULL

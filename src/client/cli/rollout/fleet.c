@@ -206,9 +206,9 @@ int fleet_look(struct fleet *fleet, const char *key, bool is_prefix)
     json_decref(root);
     for (size_t i = 0; i < fleet->n && status == 0; i++) {
         struct fleet_host gone = fleet->hosts[i];
-        /* Add a followed host's old report, in case no member lists the host any more.
-         * reports_merge() takes the minimum of these two fields, so any new report overrides them.
-         */
+        /* If the caller wants this host to stay listed (notes.is_followed), add its previous
+         * report, in case no member lists the host any more. `idle_ms` and `read` are set to the
+         * maximum because reports_merge() takes their minimum, so any new report overrides them. */
         gone.idle_ms = gone.read = UINT64_MAX;
         if (gone.notes.is_followed && !host_add(&fresh, &gone)) {
             status = TIERKV_NO_MEMORY;

@@ -16,8 +16,8 @@ struct fleet_host {
     uint64_t serial, read, applied, failed, idle_ms, failed_checks, healthy_ms, hidden, away_ms;
     char failure[128];
     bool in_rollouts, is_unaffected, is_exec;
-    /* The host has announced its exit. It is then listed only with `notes.is_followed` or the
-     * fleet's `lists_left`. */
+    /* The host has reported that it is exiting. Such a host stays in the list only if the caller
+     * has set its `notes.is_followed`, or `lists_left` in struct fleet. */
     bool has_left;
     char candidate[STAGE_ID_BYTES], rejected[STAGE_ID_BYTES], previewed[STAGE_ID_BYTES], health[16];
 
@@ -34,7 +34,9 @@ struct fleet {
     struct tierkv_client *client;
     struct fleet_host *hosts; /* Sorted by `name`, then by `run`, which identifies the process */
     size_t n, capacity;
-    size_t n_others; /* Number of watchers that are not hosts */
+    /* Number of other clients that watch the keys, and are not `tierkv sync`, `render` or `exec`.
+     */
+    size_t n_others;
     char silent[80]; /* Name of a member that did not respond; empty if all did */
     unsigned n_parts;
     /* Set by the caller to also list the hosts that exited within the last minute. */
@@ -61,13 +63,16 @@ static inline bool fleet_host_is_silent(const struct fleet_host *host)
 
 /* Returns the entry of `fleet` for the same process as `host`, or NULL if there is none. */
 const struct fleet_host *fleet_find(const struct fleet *fleet, const struct fleet_host *host);
-/* Whether the host is evidence that the new values of the rollout `plan` work: the host uses these
- * values, has polled just now, and passes its --health check steadily if it has one. */
+/* A rollout tests new values on some hosts first, and `plan` is its JSON record. Returns whether
+ * this host shows that the new values work: it uses them, has reported its status just now, and
+ * passes its --health check steadily if it has one. */
 bool fleet_host_vouches(const struct fleet_host *host, const json_t *plan);
-/* Whether a changed key is still untested: the key would affect the output of some host, but
- * affects no host for which fleet_host_vouches() is true. */
+/* Returns whether one of the keys that the rollout `plan` changes is still untested. That is so if
+ * the key would affect the files or environment of some host, but affects no host for which
+ * fleet_host_vouches() is true. */
 bool fleet_is_untried(const struct fleet *fleet, const json_t *plan);
-/* Whether the host is silent, and another process reports under its name. */
+/* Returns whether the host has sent no report for FLEET_SILENCE_MS, while another process reports
+ * under the same host name. */
 bool fleet_host_is_replaced(const struct fleet *fleet, const struct fleet_host *host);
 /* Prints the line "NAME: TEXT". Both strings may come from the host, so control characters are
  * escaped. */

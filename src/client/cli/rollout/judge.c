@@ -26,8 +26,9 @@
 /* If hosts keep exiting, a step gives up after this many times the sum of bake time and step
  * timeout. */
 #define CHURN_ROUNDS 10
-/* How many hosts for each place of the step may exit without a passed health check, before the
- * rollout aborts. A candidate that stops its hosts must not go through the whole fleet. */
+/* Limits how many hosts may exit with the candidate and without a passed health check, before the
+ * rollout aborts. The limit applies per host that the step needs. Each host that exits is replaced
+ * by another, so without a limit a candidate that stops its hosts would reach them all. */
 #define UNPROVEN_MAX 3
 /* When a machine shuts down, the application may stop before tierkv does, so health checks fail
  * through no fault of the candidate. To count as a shutdown, the host must exit within SHUTDOWN_MS
@@ -59,7 +60,7 @@ void judge_step_begin(struct judge *judge, struct judge_share share,
     }
 }
 
-/* ---- One host ---- */
+/* ---- Updating the state of one host from its report ---- */
 
 /* Returns whether the candidate changes the host's output, as far as the reports show so far. */
 static enum judge_effect effect_of(const struct look *look, const struct judge_host *host)
@@ -83,10 +84,10 @@ static enum judge_effect effect_of(const struct look *look, const struct judge_h
     return JUDGE_EFFECT_UNSURE;
 }
 
-/* Whether a host that exited while unhealthy may simply have been shut down. A shutdown looks the
- * same as a candidate that stops its host. So the exit is not a fault, and another host takes over.
- * A step excuses at most N + 1 such exits, where N is the most places that were occupied at once.
- */
+/* Returns whether a host that exited while unhealthy may simply have been shut down. The reports
+ * cannot distinguish a shutdown from a candidate that stops its host. So the exit is not counted as
+ * a fault, and another host is chosen instead. A step allows at most N + 1 such exits, where N is
+ * the most hosts that tested the candidate at the same time. */
 static bool may_have_shut_down(const struct look *look, const struct judge_host *host)
 {
     const struct judge *judge = look->judge;
@@ -148,9 +149,10 @@ static enum judge_fault bake_judge(const struct look *look, struct judge_host *h
         }
         return judge->now_ms >= host->steady_by_ms ? JUDGE_FLAPPING : JUDGE_NO_FAULT;
     }
-    /* The bake must end with a passed health check, because the interval between checks may exceed
-     * the bake time. With a host of release 0.5, only a changed `serial` shows that a check has
-     * run. */
+    /* A host becomes a witness only if a health check has passed at the end of its bake time,
+     * because the interval between checks may exceed that time. A host of release 0.5 does not
+     * report how long it has been healthy. Only a change of its report's sequence number (`serial`)
+     * shows that a check has run. */
     const bool is_checked = report->health == JUDGE_UNCHECKED || judge->bake_ms == 0 ||
                             (report->has_previewed ? report->healthy_ms >= judge->bake_ms
                                                    : report->serial != host->serial);
@@ -330,7 +332,7 @@ static uint64_t hosts_pick(const struct look *look, uint64_t keys)
     }
 }
 
-/* ---- The step ---- */
+/* ---- Deciding whether the step has passed ---- */
 
 static bool is_present(const struct look *look, const struct judge_host *host)
 {
@@ -373,8 +375,9 @@ static bool is_host_expected(const struct look *look)
     return false;
 }
 
-/* Returns the verdict on a step that has enough witnesses. They may all override or ignore some
- * changed key. The step then picks further hosts for that key, and waits for them. */
+/* Returns the verdict on a step that has enough witnesses. A changed key may still be untested,
+ * because it affects the output of none of the witnesses. The step then picks further hosts that
+ * the key does affect, and waits for them. */
 static enum judge_verdict keys_judge(const struct look *look)
 {
     struct judge *judge = look->judge;
@@ -428,9 +431,9 @@ static enum judge_verdict judge_empty_step(const struct look *look)
                : JUDGE_WAIT;
 }
 
-/* Turns a passing verdict into JUDGE_DESERTED if too many hosts exited while unhealthy. A step that
- * has run out of replacement hosts must not pass because of the few that the candidate has left
- * running. */
+/* Turns a passing verdict into JUDGE_DESERTED if too many hosts exited while unhealthy. The
+ * candidate may have stopped those hosts. If no host is left to replace them, the step must not
+ * pass merely because the few remaining hosts are healthy. */
 static enum judge_verdict survivors_judge(const struct judge_step *step, size_t n_tolerated,
                                           enum judge_verdict verdict)
 {

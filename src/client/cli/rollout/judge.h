@@ -16,16 +16,18 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define JUDGE_FRESH_MS   3000  /* A report older than this does not show that a host is healthy */
-#define JUDGE_SILENCE_MS 10000 /* A host that has not polled for this long counts as silent */
+#define JUDGE_FRESH_MS 3000 /* A report older than this does not show that a host is healthy */
+/* A host that has sent no status report for this long counts as silent. */
+#define JUDGE_SILENCE_MS 10000
 #define JUDGE_ABSENCE_MS 30000 /* Replaces JUDGE_SILENCE_MS while a cluster member is down */
 
 enum judge_health { JUDGE_UNCHECKED, JUDGE_STARTING, JUDGE_PASSING, JUDGE_FAILING };
 
 /* The latest status that a host has reported about this rollout. */
 struct judge_report {
-    uint64_t rank;    /* Order in which hosts are chosen; equal for hosts of the same name */
-    uint64_t idle_ms; /* Time since the host's last poll; UINT64_MAX if no member lists it */
+    uint64_t rank; /* Order in which hosts are chosen; equal for hosts of the same name */
+    /* Time since the host last reported to a cluster node; UINT64_MAX if no node knows the host. */
+    uint64_t idle_ms;
     uint64_t away_ms; /* Time since the host exited */
     uint64_t serial;
     enum judge_health health;
@@ -46,7 +48,9 @@ enum judge_effect {
     JUDGE_EFFECT_UNKNOWN,
     JUDGE_EFFECT_NONE,
     JUDGE_EFFECT_CHANGED,
-    /* A host of release 0.5 started with the candidate, so it had no old output to compare. */
+    /* The host runs release 0.5, and its process started when the candidate was already offered. It
+     * had no old output to compare with, so it cannot tell whether the candidate changes anything.
+     */
     JUDGE_EFFECT_UNSURE
 };
 
@@ -66,18 +70,20 @@ struct judge_host {
     enum judge_effect effect;
     enum judge_fault fault;
     bool is_known, is_chosen, is_gone, has_applied, was_healthy, is_healthy, is_witness;
-    /* The host failed a health check and has not completed a bake time since, or it exited without
-     * a last check. */
+    /* The host's health is in doubt. Either it has failed a health check, and has not stayed
+     * healthy for a whole bake time since. Or it has exited without running a final health check.
+     */
     bool is_suspect;
     /* The host was chosen before the step had enough witnesses, so the step waits for it to become
      * healthy. */
     bool is_awaited;
-    /* The host was chosen by name, to test a key that affects no other chosen host. */
+    /* The host was chosen by its name instead of by its rank, because one of the changed keys
+     * affects this host but no other chosen host. */
     bool is_picked;
     uint64_t keys; /* Bit mask of the changed keys that affect the host's output */
     uint64_t silent_ms, waited_ms, baked_ms, away_ms;
-    /* Deadline after which another failed health check is a fault. 0 if no check has failed in this
-     * step. */
+    /* After a failed health check, the host has until this time to become stable. A check that
+     * fails later sets `fault`. 0 if no check has failed in this step. */
     uint64_t steady_by_ms;
     uint64_t failed_checks, serial;
 };
@@ -92,10 +98,13 @@ struct judge_share {
 struct judge {
     uint64_t bake_ms, timeout_ms;
     struct judge_share tolerated;
-    uint64_t threshold; /* Hosts up to this rank take the candidate. The value never decreases */
+    /* Hosts whose judge_report.rank is at most this value take the candidate. The value never
+     * decreases. */
+    uint64_t threshold;
     uint64_t now_ms;
-    /* `n_tried_max` is the largest number of hosts that tested the candidate at once. `n_unproven`
-     * counts the hosts that exited with an untested key and without a passed health check. */
+    /* `n_tried_max` is the largest number of hosts that tested the candidate at the same time.
+     * `n_unproven` counts the hosts that exited without a passed health check, while a changed key
+     * that affects them was still untested. */
     size_t n_tried_max, n_unproven;
     uint64_t proven; /* Bit mask of the changed keys that had a witness in an earlier step */
     bool had_witness, is_surveyed;
@@ -115,7 +124,8 @@ enum judge_verdict {
     JUDGE_PASSED,
     JUDGE_UNAFFECTED, /* The candidate changes the output of no host */
     JUDGE_FAILED,     /* Too many hosts have a fault */
-    JUDGE_DESERTED    /* No host can test the candidate, or too few stay for a whole bake */
+    /* No host can test the candidate, or too few hosts keep running for the whole bake time. */
+    JUDGE_DESERTED
 };
 
 /* Whether the host has the candidate, or would take it now. */

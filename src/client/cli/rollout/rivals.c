@@ -23,7 +23,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* ---- Scopes ---- */
+/* ---- The scope: the set of keys whose final state the import or rollback specifies ---- */
 
 static int by_key(const void *a, const void *b)
 {
@@ -147,8 +147,9 @@ static enum rivalry key_judge(const struct rivals *rivals, const struct rival *r
     if (into == NULL || !text_begins(row->key, row->key_len, into)) {
         return RIVALRY_NONE;
     }
-    /* An import that reverts the addition of a key simply lacks that key. So any import into the
-     * same prefix may be such a revert. */
+    /* The rollout may be adding a new key, and this import may be meant to undo that. Its file
+     * would then simply lack the key. So any import into the same prefix counts as a possible
+     * revert. */
     const bool may_revert = is_added && json_object_get(rival->stage.plan, "into") != NULL &&
                             row_says(rival->stage.plan, "into", into);
     const bool needs_place = rivals->claimed != NULL && strcmp(rivals->claimed, rival->prefix) == 0;
@@ -188,9 +189,10 @@ int rivals_judge(const struct rivals *rivals, const struct rival *rival, const s
     if (status == 0) {
         status = whole_judge(rivals->cli, plan, &candidate, &verdict);
     }
-    /* Check that the rival still runs. If it has written its change meanwhile, the schema check has
-     * read keys that already contain that change, and is invalid. A running rival whose new values
-     * were deleted (TIERKV_CHANGED above) is harmless. */
+    /* Check that the rival rollout still runs. If it has finished and written its keys meanwhile,
+     * the schema check above has read keys that already contain its change, so the result is
+     * invalid. TIERKV_CHANGED above means that the rival's stored new values are missing. If the
+     * rival still runs without them, it cannot conflict. */
     if (status == 0 || status == TIERKV_CHANGED) {
         status = stage_read(rivals->cli->client, rival->prefix, &present);
         if (status == 0 && present.lease != rival->stage.lease) {
@@ -205,7 +207,8 @@ int rivals_judge(const struct rivals *rivals, const struct rival *rival, const s
 
 /* ---- Aborting rivals ---- */
 
-/* A result of rival_end(). It is positive, so it differs from all TIERKV_ error codes. */
+/* rival_end() returns this if the rollout keeps running because the user may not abort it. It is
+ * positive, so it differs from all TIERKV_ error codes. */
 #define RIVAL_STAYS 1
 
 static void rival_tell(const char *before, const struct rival *rival, enum rivalry rivalry,

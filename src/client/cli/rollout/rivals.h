@@ -45,11 +45,13 @@ struct rivals {
     struct scope scope;
     struct rival *list; /* All rollouts that may be rivals */
     size_t n, capacity;
-    const char *claimed; /* The prefix of the command's own rollout, once it is known; or NULL */
-    bool are_hidden;     /* The user may not read rollouts, or the command does not check them */
+    /* If the command runs a rollout itself: the key prefix of that rollout, once it is known.
+     * Otherwise NULL. */
+    const char *claimed;
+    bool are_hidden; /* The user may not read rollouts, or the command does not check them */
 
-    /* rivals_free() keeps the fields below, so that a command that starts again keeps its order
-     * relative to other rollouts. */
+    /* rivals_free() does not reset the fields below. They record when the command first began, so a
+     * retry after RIVALS_AGAIN does not change which rollouts count as earlier than the command. */
     uint64_t began_ms; /* Unix time of the first rivals_read() */
     /* Creation revision of the newest rollout that the first rivals_read() found. */
     uint64_t first_seen;
@@ -65,11 +67,12 @@ void rivals_free(struct rivals *rivals);
  */
 enum rivalry {
     RIVALRY_NONE,
-    RIVALRY_PREFIX, /* The two changes have different keys, but the same prefix */
+    /* The rollout and the command change different keys, but under the same prefix. */
+    RIVALRY_PREFIX,
     RIVALRY_SCHEMA,
     RIVALRY_SCOPE,
-    /* The two changes share a key, so the conditions of their transactions let only one of them
-     * succeed. */
+    /* The rollout and the command change the same key. Each writes only if that key's revision is
+     * unchanged, so only one of them can succeed. */
     RIVALRY_KEY
 };
 /* Determines how the rollout `rival` conflicts with `plan`. Returns 0 or a TIERKV_ code, and prints

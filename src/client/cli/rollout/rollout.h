@@ -40,12 +40,14 @@ int rollout_options_read(const struct cli *cli, struct rollout_options *ret_opti
 /* Returns CLI_USAGE if the shell command in `option` is blank, as happens with an unset variable. A
  * blank check would always pass. */
 int rollout_command_check(const struct cli *cli, const char *option);
-/* Reads the running rollouts and, for a staged rollout, the digest. The caller initialises
- * `outset->rivals` first, and calls rivals_free() even after a failure. */
+/* Fills `outset`: reads the running rollouts and, if this command starts a staged rollout, computes
+ * the hash outset->digest. The caller initialises `outset->rivals` first, and calls rivals_free()
+ * even after a failure. */
 int rollout_outset_read(struct rollout_outset *outset);
-/* Writes `plan` and aborts conflicting rollouts like rivals_overrule(), but obeys the rollout
- * options and --wait. `into` is the folder that the user has named, or NULL. Returns CLI_NO if the
- * rollout was aborted, or if some host has not applied the change. */
+/* Writes the changes of `plan`: in stages with --rollout or --hosts, and otherwise at once. With
+ * --wait, waits until the hosts have applied them. Running rollouts that conflict with an import
+ * are aborted (see rivals.h). `into` is the key prefix that the user has named, or NULL. Returns
+ * CLI_NO if this rollout was aborted, or if some host has not applied the change. */
 int rollout_write(const struct plan *plan, struct rollout_outset *outset, const char *into);
 
 /* Runs rollout_write() for the one key of `tierkv put`, and prints the result. Unless `present` is

@@ -91,7 +91,7 @@ bool stage_selects(const json_t *plan, const char *host)
     return strcmp(rank, row_text(plan, "threshold")) <= 0;
 }
 
-/* ---- The changes ---- */
+/* ---- Reading a rollout's changes from the cluster ---- */
 
 /* Converts one entry of the plan's "changes" into an operation on the real key, and adds it to
  * `changes`. A put takes its value from the cursor `candidates`, which has the same order as the
@@ -166,7 +166,7 @@ int stage_changes(struct cli *cli, const char *prefix, const struct stage *stage
     return status;
 }
 
-/* ---- Transactions ---- */
+/* ---- The transactions that start, update, abort and promote a rollout ---- */
 
 /* Adds `operation` to `txn`, with STAGE_FOLDER prepended to its key, on the condition that this key
  * has revision `present`. Returns false if the key is too long or memory runs out. */

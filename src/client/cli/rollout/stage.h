@@ -1,5 +1,9 @@
-/* Stores a rollout in the cluster: one key with the plan, and one key for each candidate value. All
- * share one lease, so they vanish when nobody renews it. The plan is JSON:
+/* Stores a rollout in the cluster. A rollout tests new values ("candidates") on some "hosts", which
+ * are processes of `tierkv sync`, `render` or `exec`. Its "promotion" then writes the values to the
+ * real keys.
+ *
+ * One key holds the rollout's "plan", and one key holds each candidate. All share one lease, so
+ * they vanish when nobody renews it. The plan is JSON:
  *
  *   {"format":1,"id":"5be0...","ttl_ms":30000,"steps":["1","100%"],"step":1,
  *    "bake_ms":60000,"threshold":"1f3a...",
@@ -8,8 +12,8 @@
  * - "base" is the revision that the real key must still have, or 0 if the key is new.
  * - A host is chosen if its stage_rank() is at most "threshold", or if "hosts" names it. No host is
  *   chosen while "step" is 0.
- * - "fits":false means that the fields already broke their schema at the start, so the promotion
- *   does not check them.
+ * - "fits":false means that the keys already violated their JSON Schema when the rollout started,
+ *   so the promotion does not check them.
  * - "files":true means that the values are whole files, not fields of a file.
  * - A host that does not know the "format" keeps the old values.
  * - An import adds "into", its prefix, and "began_ms", the time of its start: see rivals.h.
@@ -76,9 +80,10 @@ int stage_update(struct tierkv_client *client, const char *prefix, struct stage 
  */
 int stage_abort(struct tierkv_client *client, const char *prefix, const struct stage *stage,
                 const char *cause);
-/* Writes the real keys and deletes the rollout in one transaction, on the condition that neither
- * the plan nor the real keys have changed. Also returns TIERKV_REFUSED if the changes break a
- * schema together with the keys written since the start. */
+/* Promotes the rollout: one transaction writes the real keys, and deletes the plan and the
+ * candidates. Its condition is that neither the plan nor the real keys have changed. Other clients
+ * may have written further keys since the rollout began. If the changes violate a JSON Schema in
+ * combination with those keys, returns TIERKV_REFUSED. */
 int stage_promote(struct cli *cli, const char *prefix, const struct stage *stage,
                   const struct plan *changes, uint64_t *ret_revision);
 

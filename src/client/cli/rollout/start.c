@@ -320,9 +320,9 @@ static int hosts_print(const struct driver *driver)
     return CLI_OK;
 }
 
-/* Refuses to start because the rollout `stage` is in the way. Also tells when that rollout expires
- * and how to abort it, because this command may be the retry of a killed job that left it behind.
- */
+/* Prints an error because another running rollout, `stage`, conflicts with this one, and returns
+ * the exit code. The message says when that rollout expires and how to abort it. It may be the
+ * leftover of a killed job that the user is now retrying. */
 static int rival_refuse(struct cli *cli, const char *prefix, const struct stage *stage,
                         const char *relation)
 {
@@ -394,9 +394,10 @@ static int stage_start(struct driver *driver, bool may_retry)
     return code;
 }
 
-/* Whether this rollout may wait for `rival`, which occupies the plan's key. The rival must change
- * no key in this rollout's subfolder. A rollout with --hosts never waits, because it has no
- * --step-timeout. */
+/* Returns whether this rollout may wait until the rollout `rival`, which uses the same prefix, has
+ * ended. That is allowed only if all keys of this rollout lie in one subfolder of the prefix, and
+ * the rival changes no key there. A rollout with --hosts never waits, because it has no
+ * --step-timeout to limit the wait. */
 static bool may_queue(const struct driver *driver, const struct rival *rival)
 {
     if (driver->subfolder == NULL || driver->options->hosts != NULL) {
@@ -471,8 +472,9 @@ static int precedence_check(struct driver *driver, uint64_t revision)
     if (code != CLI_OK) {
         return code;
     }
-    /* The digest is a hash of the revisions of an import's keys. For `tierkv put` it covers no key,
-     * so also check the changed keys' revisions with a dry run. */
+    /* Refuse to start if another client has written a key since this command read it. For an
+     * import, `digest` shows that: it is a hash of the revisions of the import's keys. For `tierkv
+     * put` the hash covers no key, so also check the changed keys' revisions with a dry run. */
     if (digest != outset->digest ||
         call_txn(driver->cli->client, driver->changes->conditions, driver->changes->n, NULL, 0,
                  CALL_DRY, NULL) == TIERKV_CHANGED) {

@@ -40,8 +40,9 @@ static bool is_concerned(const struct fleet *fleet, const struct fleet_host *hos
            (!host->has_left || host->notes.has_applied);
 }
 
-/* Whether the host counts in the result. A host that has been silent since the start may be in a
- * long reload, so it counts until no member lists it. */
+/* Returns whether the host counts in the result of --wait. A host that has sent no report since the
+ * wait began may be busy with a long --reload command. So it counts as long as some cluster member
+ * still lists it as a watcher. */
 static bool is_counted(const struct fleet_host *host)
 {
     return host->notes.was_heard || host->idle_ms != UINT64_MAX;

@@ -80,8 +80,9 @@ static int text_check(const json_t *rule, const struct form_rule *form, const st
     struct form_fault fault;
     const enum form_result result = form_check(form->syntax, form->schema, text, n, &fault);
     if (result == FORM_BROKEN) {
-        /* If `text` was generated from fields, its line numbers do not match the user's file. So
-         * make the message name the document only by its number. */
+        /* The validator's message may name a YAML document by its line and by its number. If `text`
+         * was generated from fields, its line numbers do not match the user's file, so remove the
+         * line from the message. */
         char *line = text != input->document ? strstr(fault.message, " (in the document") : NULL;
         const char *number = line != NULL ? strstr(line, "is document ") : NULL;
         if (number != NULL) {
@@ -102,7 +103,7 @@ static int text_check(const json_t *rule, const struct form_rule *form, const st
     return CLI_OK;
 }
 
-/* ---- The fields after the import ---- */
+/* ---- Validating the fields as they will be after the import ---- */
 
 struct future {
     const struct form_rule *form;
@@ -237,7 +238,7 @@ done:
     return code;
 }
 
-/* ---- One rule ---- */
+/* ---- Checking the input against one rule ---- */
 
 /* Checks a file that is imported into a subfolder which the schema does not describe. Nothing else
  * would check such a file, so its fields must fit as if it were imported into the rule's prefix

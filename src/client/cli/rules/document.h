@@ -7,13 +7,14 @@
 
 #include "client/cli/files/input.h"
 
-/* Whether the input is a folder whose entries are whole documents, as opposed to single fields.
- * Returns false if the rules find fields in the folder but no document, or if all entries other
- * than documents are already stored as fields. */
+/* Returns whether the import's input is a directory in which each file is a whole document, rather
+ * than the value of one field. Returns false if, according to the rules, some files are fields and
+ * none is a document. Also returns false if the cluster already stores as fields all those files
+ * that are not documents. */
 bool document_has_files(struct cli *cli, const struct input *input);
-/* For each rule, validates the document that its fields would form after the import. Also warns
- * about files that some parsers cannot read. Returns CLI_REFUSED if a rule would be violated.
- * Prints errors. */
+/* For each rule, assembles a document from the keys under the rule's prefix as they would be after
+ * the import, and validates it. Also warns about files that some parsers cannot read. Returns
+ * CLI_REFUSED if a rule would be violated. Prints errors. */
 int document_check(struct cli *cli, const struct input *input);
 /* Prints a hint that rules check each key of a split file separately. Call it after a rule has
  * refused a value. */

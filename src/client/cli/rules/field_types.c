@@ -1,5 +1,6 @@
-/* Reads the schemas that apply to a prefix, and uses them to give each field its type and nesting
- * in a generated file. */
+/* Reads the JSON Schemas that the cluster has for the keys under a prefix. When these keys are
+ * written into a JSON or YAML file, the schemas decide each value's type (such as string or number)
+ * and nesting. */
 #include "client/cli/rules/field_types.h"
 
 #include "base/text.h"

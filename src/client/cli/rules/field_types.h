@@ -1,6 +1,7 @@
-/* Derives the types of fields from a rule's schema. A stored value is only a string. When it is
- * written into a file such as JSON or YAML, it gets the type and nesting with which the server
- * accepted it. For example, the password 123456 gets quotes. */
+/* Derives the types of values from a JSON Schema. A "rule" of the cluster may set such a schema for
+ * the keys under a prefix. A stored value is only a string. When it is written into a JSON or YAML
+ * file, it gets the type and nesting with which it passed the server's schema check. For example,
+ * the password 123456 gets quotes if the schema demands a string. */
 #ifndef TIERKV_CLIENT_CLI_RULES_FIELD_TYPES_H
 #define TIERKV_CLIENT_CLI_RULES_FIELD_TYPES_H
 
@@ -22,8 +23,8 @@ struct typing {
  * no error if the node shows no rules. Call typing_free() even after a failure. */
 int typing_read(struct cli *cli, const char *prefix, struct typing *typing);
 void typing_free(struct typing *typing);
-/* Gives `setting`, which was created from `row`, the type and nesting that the rule's schema
- * requires. */
+/* Sets the type and nesting that the schema of the rule `form` requires. `row` is a stored key, and
+ * `setting` is the entry of the output file that was created from it. */
 void typing_apply(const struct form_rule *form, const struct tierkv_row *row,
                   struct setting *setting);
 

@@ -6,11 +6,13 @@
 
 #include "client/cli/plan.h"
 
-/* Checks that no step of the plan would exceed a quota. If the plan does not fit in key order, sets
- * `plan->changes->deletes_first` and checks again. Prints errors.
+/* Checks that no step of the plan would exceed a quota. If writing the changes in key order would
+ * exceed one, sets `plan->changes->deletes_first`, so that deletes come before puts, and checks
+ * again. Prints errors.
  *
- * Returns CLI_REFUSED if a quota would be exceeded. If the usage cannot be computed, `lacks_room`
- * decides: it tells whether the dry run of a single step has exceeded a quota.
+ * Returns CLI_REFUSED if a quota would be exceeded. `lacks_room` says that the server has refused
+ * the dry run of some step because of a quota. It decides the result if the client cannot compute
+ * the usage.
  */
 int quota_check(const struct plan *plan, bool lacks_room);
 

@@ -1,6 +1,9 @@
-/* Implements `tierkv rule set`, `list`, `get` and `remove`. `set` reads the stored rule, merges the
- * options into it, and writes it back with If-Match. So it never overwrites another client's
- * change. */
+/* Implements `tierkv rule set`, `list`, `get` and `remove`. A rule sets a format, a JSON Schema, a
+ * quota or secrecy for the keys with a given prefix and suffix.
+ *
+ * `set` reads the stored rule, merges the options into it, and writes it back with If-Match. So it
+ * never overwrites another client's change.
+ */
 #include "base/decimal.h"
 #include "client/cli/access/access.h"
 #include "client/cli/options.h"
@@ -104,7 +107,7 @@ static int rule_list(struct cli *cli, char **arguments)
     return access_show(cli, (struct access_request){.kind = "rules"}, rules_print);
 }
 
-/* ---- Options ---- */
+/* ---- Parsing the options into the fields of a rule ---- */
 
 /* Parses a size in bytes, with an optional unit. As in the server's settings, 1GiB, 1GB and 1G all
  * mean 2^30 bytes. */

@@ -240,7 +240,8 @@ void rulebook_fault_write(FILE *out, const struct form_fault *fault)
     fprintf(out, ": %s\n", fault->message);
 }
 
-/* State of doubt_print(). It is static because a form_tell callback has no context argument. */
+/* The name of the file, key or schema that doubt_print() warns about, and the number of warnings so
+ * far. They are static because the validator passes no context argument to that callback. */
 static const char *doubted;
 static size_t n_doubts;
 

@@ -35,16 +35,18 @@ size_t rulebook_mark_drop(struct cli *cli, const char *key, size_t key_len, cons
                           size_t n);
 /* Returns a shallow copy of `row` whose value omits a byte-order mark that a rule would refuse. */
 struct tierkv_row rulebook_unmarked(struct cli *cli, const struct tierkv_row *row);
-/* These two functions convert a rule and a row for base/form/rule.h. The results borrow the strings
- * of the argument. rulebook_form() leaves out the schema. */
+/* These two functions convert a JSON rule and a stored key into the structs that the validator
+ * (base/form/rule.h) takes. The results borrow the strings of the argument. rulebook_form() leaves
+ * out the schema. */
 struct form_rule rulebook_form(const json_t *rule);
 struct form_key rulebook_key(const struct tierkv_row *row);
 /* Like rulebook_form(), but also compiles the schema, which the caller frees with
  * form_schema_free(). Returns an exit code, and prints errors. */
 int rulebook_form_read(const json_t *rule, struct form_rule *ret_form);
 
-/* State of the callback form_rule.store_ask. Like the server's callback, it looks at stored keys to
- * tell whole files from fields. Keys that the user may not read count as absent. */
+/* The validator must know whether a key holds a whole file or one field. It asks the callback
+ * form_rule.store_ask, which looks at the keys stored in the cluster, as the server does. This
+ * struct is the state of that callback. Keys that the user may not read count as absent. */
 struct rulebook_store {
     struct cli *cli;
     bool checks_stored; /* The values being checked are already stored, not about to be written */
@@ -58,7 +60,8 @@ void rulebook_store_attach(struct rulebook_store *store, struct form_rule *form)
 /* Returns a callback that prints warnings about the file, key or schema called `name`. The name
  * applies until the next call. A process prints only a limited number of these warnings. */
 form_tell *rulebook_warner(const char *name);
-/* Ends an error line with the fault's position, its message and a newline. */
+/* Prints the rest of an error line about an invalid value: where in the value the error is, the
+ * validator's message, and a newline. */
 void rulebook_fault_write(FILE *out, const struct form_fault *fault);
 
 #endif
