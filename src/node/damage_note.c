@@ -88,7 +88,8 @@ void damage_note_keep(const struct damage_note *note)
 void damage_note_remove(struct damage_note *note)
 {
     if (note->finding != FINDING_NOTHING) {
-        /* A failure is harmless: the next process then checks the index again. */
+        /* It is harmless if the file cannot be removed: the next start then checks the warm tier's
+         * index for damage once more. */
         (void)file_unlink(AT_FDCWD, note->path);
         damage_note_set(note, FINDING_NOTHING, "", "");
     }

@@ -33,9 +33,10 @@ struct damage_note {
     char reason[DAMAGE_REASON_BYTES];
 };
 
-/* Attaches the note to the current state of `datadir`; call this before the engine opens. If that
- * state is not the same as at the last call, loads the finding from its file `damaged`. From now
- * on, a crash while accessing the index also writes that file. */
+/* Attaches the note to the current state of `datadir`; call this before the storage engine opens.
+ * If that state is not the same as at the last call, loads the finding from the state's file
+ * `damaged`. From now on, that file is also written if the process crashes while it accesses the
+ * warm tier's index. */
 void damage_note_open(struct damage_note *note, const struct datadir *datadir);
 /* Records a finding, unless the note already has one. `part` is not copied, and must stay valid
  * forever. Any thread may call this. */

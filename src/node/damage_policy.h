@@ -1,5 +1,9 @@
 /* Decides what a node does about a problem with its stored data. The functions have no side
- * effects: triage.h gathers the facts, and carries out the action. */
+ * effects: triage.h gathers the facts, and carries out the action.
+ *
+ * The "state" is the node's copy of the key-value data. The "index" is the warm tier's LMDB file,
+ * which lists all keys. A "finding" is the kind of problem that was found.
+ */
 #ifndef TIERKV_NODE_DAMAGE_POLICY_H
 #define TIERKV_NODE_DAMAGE_POLICY_H
 
@@ -16,7 +20,7 @@ enum damage_finding {
     FINDING_NOTHING,
 
     /* Signs of damage that are not yet proof: */
-    FINDING_NOTE,       /* An earlier process has left the file `damaged` */
+    FINDING_NOTE, /* An earlier run of the server has recorded a problem in the file `damaged` */
     FINDING_READ_ERROR, /* The index cannot be read now */
 
     /* Problems of the state that this process has seen itself: */
@@ -32,7 +36,8 @@ enum damage_finding {
 
     /* Problems that a new copy of the state would not solve: */
     FINDING_LOST_DISK, /* data-dir or cold-dir is empty, or the data is an old copy */
-    /* The file `node.wrong` exists, for example because the state differs from the cluster's. */
+    /* The node's data was marked as wrong by the file `node.wrong`, for example because it differs
+     * from the cluster's data. */
     FINDING_WRONG_DATA,
     FINDING_MISMATCH, /* data-dir and cold-dir come from different stores or times */
     FINDING_BAD_LOG,  /* The replica cannot read its log, or cannot go on with it */
@@ -59,8 +64,8 @@ enum damage_action {
     ACTION_SERVE,   /* Open the state as it is */
     ACTION_ISOLATE, /* Open the state as it is, but answer only health probes */
     ACTION_CHECK,   /* Read the whole index, and retry each second while reading fails */
-    /* Retry the unreadable blocks of the Raft log each second, until one can be read or they count
-     * as damaged. */
+    /* Try once a second to read the unreadable blocks of the Raft log, until a read succeeds or the
+     * blocks have failed for long enough to count as damaged. */
     ACTION_CHECK_LOG,
     ACTION_REBUILD,       /* Get the whole state from another member */
     ACTION_REINDEX,       /* Copy the index to a new file, unless a read error would lose a key */
@@ -79,8 +84,8 @@ struct damage_facts {
     /* Blocks of the Raft log cannot be read, but have not failed long enough to count as lost for
      * good. */
     bool is_log_in_doubt;
-    /* Has the bit 1 << action for each action that must not be repeated until the node has served
-     * again. */
+    /* Has the bit 1 << action for each repair that was already tried. Such an action must not be
+     * repeated until the node has served clients again. */
     unsigned tried;
 };
 

@@ -49,7 +49,8 @@
 #define CURRENT_NAMES "CURRENT(\\.new)?"
 #define WRONG_NAMES   "node\\.wrong"
 
-/* With less free disk space than this, a start removes a partly transferred state to gain room. */
+/* If less disk space than this is free when the node starts, it deletes a state that it had only
+ * partly received from another member. */
 #define START_BYTES (64u << 20)
 
 /* The context of one operation on the directories. When opening, `datadir` is filled step by step.
@@ -94,7 +95,7 @@ __attribute__((format(printf, 2, 3))) static char *path_make(const struct openin
     return NULL;
 }
 
-/* ---- File system ---- */
+/* ---- Creating and locking directories ---- */
 
 /* Creates the directory if it does not exist. */
 static int directory_make(const struct opening *opening, const char *path)
@@ -151,7 +152,7 @@ static int lock_take(const struct opening *opening, const char *directory, int *
     return result;
 }
 
-/* ---- The file CURRENT ---- */
+/* ---- Reading and writing the file CURRENT, which names the live state ---- */
 
 /* Reads decimal digits and the newline after them. Returns false if there is anything else. */
 static bool number_read(const char **at, uint64_t *ret_number)
@@ -217,7 +218,7 @@ static int current_write(const struct datadir *datadir, uint64_t state, char *er
     return 0;
 }
 
-/* ---- Owner files ---- */
+/* ---- Writing the files that mark folders as this node's ---- */
 
 static int owner_put(const struct own_files *own, const char *directory, const struct owner *owner)
 {
@@ -244,10 +245,11 @@ static void owner_choose(struct opening *opening, uint64_t id)
     opening->own.id = opening->datadir.owner_id = id;
 }
 
-/* Writes a new random start ID to the owner files of both directories. Until the cold directory has
- * the new ID, the data directory also names the previous one, so the two still match after a crash.
- * With `forgets`, the member name and the cluster ID are cleared from the cold directory's owner
- * file. */
+/* Writes a new "start ID" to the owner files of the data directory and the cold directory. This
+ * random number shows that the two were last used together. Until the cold directory has the new
+ * ID, the data directory also keeps the previous ID, so the two still match after a crash. With
+ * `forgets`, the member name and the cluster ID are cleared from the cold directory's owner file.
+ */
 static int owners_write(const struct datadir *datadir, const struct own_files *own, bool forgets)
 {
     struct owner cold;
@@ -271,7 +273,7 @@ static int owners_write(const struct datadir *datadir, const struct own_files *o
     return owner_put(own, datadir->directory, &owner);
 }
 
-/* ---- States ---- */
+/* ---- Managing the folders of the numbered states ---- */
 
 static int state_paths_make(const struct opening *opening, uint64_t state,
                             struct datadir_next *ret_paths)
@@ -363,7 +365,7 @@ static int remove_other_states(const struct opening *opening, uint64_t kept)
     return own_states_remove(&opening->own, opening->datadir.state_directory, kept);
 }
 
-/* ---- Opening ---- */
+/* ---- Opening the data directory when the node starts ---- */
 
 /* Creates the first state of a directory without a file CURRENT. Fails if either directory already
  * holds data. */

@@ -67,11 +67,12 @@ struct datadir {
  */
 int datadir_open(const char *directory, const char *cold_directory, struct datadir *ret_datadir,
                  char *error_text, size_t error_text_size);
-/* Whether the live state has cold segments. Also true if its folder cannot be read. */
+/* Whether the live state has segments, the data files of the cold tier. Also true if their folder
+ * cannot be read. */
 bool datadir_has_segments(const struct datadir *datadir);
-/* Records this start in the owner files of both directories. Also marks folders from releases 0.1
- * to 0.3, which have no owner file, as this node's. Call it once the engine has accepted the cold
- * segments.
+/* Records in the owner files of the data directory and the cold directory that the node has started
+ * with both. Also marks folders from releases 0.1 to 0.3, which have no owner file, as this node's.
+ * Call it once the storage engine has confirmed that the cold tier's files match its index.
  *
  * Returns 0, or -1 with error_text. After a failure, the next start checks the directories' content
  * again.
@@ -120,7 +121,8 @@ void datadir_discard(struct datadir *datadir);
  * Returns NULL if the data is complete, is absent from both, or cannot be read. The directories
  * must not be open. */
 const char *datadir_loss(const char *directory, const char *cold_directory);
-/* The membership that a node gives up when it rejoins, as the cluster knows it. */
+/* The name and the cluster ID of a member that is about to delete its data and join the cluster
+ * anew. Both are the values that the cluster has on record. */
 struct datadir_member {
     const char *name;
     uint64_t cluster_id;

@@ -47,12 +47,13 @@ struct joiner {
     struct tierkv_client *client; /* NULL if there is nobody to join */
     struct thread thread;         /* The thread's lock protects the replacement of `client` */
     bool warned_about_other_cluster;
-    bool is_listed;    /* The leader has listed this node */
-    bool unanswered;   /* A server took the last request, but did not answer it */
-    bool barred;       /* The last request failed because of this node's credentials, or of TLS */
-    unsigned missed;   /* How often in a row the leader did not list this node */
-    unsigned n_voters; /* Number of voters in the cluster that this node will found */
-    char reason[1200]; /* Why the last try failed */
+    bool is_listed;  /* The leader has confirmed that this node is in its member list */
+    bool unanswered; /* A server received the last join request, but did not answer it */
+    bool barred;     /* The last request failed because of this node's credentials, or of TLS */
+    /* How many times in a row this node was missing from the leader's member list. */
+    unsigned missed;
+    unsigned n_voters;     /* Number of voters in the cluster that this node will found */
+    char reason[1200];     /* Why the last attempt to join failed */
     char endpoints[16384]; /* HTTP addresses of the nodes to ask, separated by commas */
 };
 
@@ -104,9 +105,9 @@ static enum discovery_result cluster_discover(struct joiner *joiner, bool foundi
                          sizeof(joiner->reason));
 }
 
-/* With the option replaces_itself, asks the leader to remove the old member that has this node's
- * name. The leader agrees only if that member is dead and had this node's addresses. A refusal is
- * appended to joiner->reason. */
+/* If the option replaces_itself is set, asks the leader to remove an existing member that has this
+ * node's name but another data directory. The leader agrees only if that member is dead and had
+ * this node's addresses. If the leader refuses, its reason is appended to joiner->reason. */
 static void remove_old_member(struct joiner *joiner)
 {
     struct tierkv_node lost = joiner->options.node;
@@ -189,8 +190,8 @@ static const char *setting_of(const struct joiner *joiner, const char *address)
                                                                    : NULL;
 }
 
-/* Warns once about a node of another cluster in the settings. It does no harm, but the user
- * probably made a mistake. */
+/* Warns once if the setting `join` or `initial_cluster` contains `stranger`, the address of a node
+ * that belongs to another cluster. That does no harm, but the user probably made a mistake. */
 static void warn_about_other_cluster(struct joiner *joiner, const char *stranger)
 {
     const char *setting = setting_of(joiner, stranger);
@@ -204,8 +205,8 @@ static void warn_about_other_cluster(struct joiner *joiner, const char *stranger
     log_warning("a setting names a node of another cluster", LOG_TEXT("reason", reason));
 }
 
-/* Replaces the client by one that sends to `address`, which may be a list. Returns false if that
- * fails, or if the thread is stopping. */
+/* Replaces the HTTP client for join requests by a client that sends to `address`, which may be a
+ * comma-separated list. Returns false if that fails, or if the thread is stopping. */
 static bool replace_client(struct joiner *joiner, const char *address)
 {
     struct tierkv_client *client;

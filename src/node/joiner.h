@@ -1,6 +1,6 @@
 /* A thread that joins a running cluster, or tells the cluster the new addresses of a member. It
- * asks the given nodes until it succeeds. Afterwards it checks that no copy of this node has taken
- * its place. */
+ * asks the given nodes until it succeeds. Afterwards it checks that no process running on a copy of
+ * this node's data directory has taken this node's place. */
 #ifndef TIERKV_NODE_JOINER_H
 #define TIERKV_NODE_JOINER_H
 

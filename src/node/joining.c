@@ -115,9 +115,9 @@ static void endpoints_collect(void *context, char *ret_text, size_t size)
     }
 }
 
-/* Postpones founding by three election timeouts. A surviving voter of an earlier cluster would be
- * noticed in that time, because a voter without a leader contacts all others within two timeouts.
- */
+/* Postpones the creation of a new cluster by three election timeouts. This node may have belonged
+ * to an earlier cluster. A surviving voter of that cluster would be noticed in this time, because a
+ * voter without a leader contacts all other members within two timeouts. */
 static void founding_defer(struct joining *joining)
 {
     joining->founds_from_ms = clock_now_ms() + 3 * joining->config->election_timeout;

@@ -46,7 +46,7 @@ static void members_read(const char *text, const char *name, struct membership *
     }
 }
 
-/* How far this node trusts the answer from an address. */
+/* How far this node trusts the member list that another node has sent. */
 enum trust {
     TRUST_NONE,
     /* The answer is from an old release that does not report its cluster ID, so it may come from

@@ -48,8 +48,9 @@ uint64_t memory_bytes_of(const struct config *config)
 /* Sets how long jemalloc keeps freed pages before it returns them to the kernel.
  *
  * Reusing a kept page saves a page fault. But kept pages, like the unused parts of huge pages, must
- * fit into the reserve of the memory budget. So pages stay for one second per GiB of budget, up to
- * DECAY_S_MAX. If hot_bytes is set, they stay for at most one second.
+ * fit into the part of the memory budget that is assigned to no other use. So pages stay for one
+ * second per GiB of budget, up to DECAY_S_MAX. If hot_bytes is set, they stay for at most one
+ * second.
  */
 void memory_allocator_fit(const struct config *config)
 {

@@ -77,9 +77,10 @@ static void on_replica_damaged(void *context, const char *reason)
                        "raft", reason);
 }
 
-/* Handles a failure of the replica. The replica also fails when the engine stops, so if damage is
- * known, the failure counts as damage and the node reopens. Any other failure ends the process.
- * That includes failures during a rebuild, when no engine is open. */
+/* Handles a failure of the Raft replica. The replica also fails when the storage engine stops
+ * because of damaged data. If such damage is known, the node closes and opens again to deal with
+ * it. Any other failure ends the process. That includes a failure while the node fetches all data
+ * from another member (a rebuild), when no engine is open. */
 static void on_replica_failed(void *context, const char *reason)
 {
     const struct node *node = context;
@@ -119,7 +120,7 @@ static bool directory_sign_later(void *context)
     return node->signs_later && directory_sign(node);
 }
 
-/* ---- Sizes ---- */
+/* ---- Choosing and changing the size limits of the tiers ---- */
 
 /* Returns the amount of unflushed writes at which the node pauses applying the log. The default is
  * half of the hot tier, but capped, so that a large hot tier does not make crash recovery slow. */
@@ -209,7 +210,8 @@ static int state_commit(void *context, char *error_text, size_t error_text_size)
     return datadir_next_commit(&node->datadir, error_text, error_text_size);
 }
 
-/* Asks the main thread to reopen the node, which then runs on the received state. */
+/* Called when a complete copy of the data has arrived from another member. Asks the main thread to
+ * reopen the node, which then runs on that copy. */
 static void state_received(void *context)
 {
     (void)context;
@@ -282,7 +284,7 @@ struct replica_options node_replica_options(struct node *node)
     return options;
 }
 
-/* ---- Opening and closing ---- */
+/* ---- Opening and closing the parts of a node ---- */
 
 int node_protection_open(struct node *node)
 {
@@ -393,8 +395,9 @@ enum damage_finding node_tiers_open(struct node *node, char *ret_reason, size_t 
                              0);
 }
 
-/* Marks the directories as this node's, and removes the history if the settings ask for that. Call
- * it after the engine has accepted the directories. Failures are only logged. */
+/* Marks the data directory and the cold directory as this node's, and removes the history (the
+ * earlier versions of keys) if the settings ask for that. Call it after the storage engine has been
+ * opened on these directories. Failures are only logged. */
 static void directory_adopt(const struct node *node)
 {
     char error_text[ERROR_TEXT_BYTES] = "";

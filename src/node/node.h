@@ -68,7 +68,8 @@ struct node {
     struct joining joining;
     /* The file that records accesses to keys, or NULL. It stays open while the node reopens. */
     struct access_trace *trace;
-    struct damage_note damage; /* Damage that the engine, the replica or a check has found */
+    /* Damage of the stored data that the engine, the replica or an integrity check has found. */
+    struct damage_note damage;
     struct log_bad_blocks bad_blocks;
     struct storage storage;
     struct replica *replica;
@@ -87,7 +88,8 @@ int node_fail(const char *what, const char *reason);
 /* Sets up TLS and the audit log, after which the node can send requests to other nodes. Returns 0
  * or -1. This is the first step of opening a node; the other steps follow below, in order. */
 int node_protection_open(struct node *node);
-/* Opens the directories, reserves the ports, and opens the access trace. Returns 0 or -1. */
+/* Opens the directories, reserves the ports, and opens the file that records accesses to keys
+ * (`trace`). Returns 0 or -1. */
 int node_place_open(struct node *node);
 /* Opens the storage engine. Returns FINDING_NOTHING, or a problem that `ret_reason` describes. The
  * engine may be open despite a problem: check node->storage.tiers. */

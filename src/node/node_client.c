@@ -22,7 +22,7 @@
 #define AUTHORITY_BYTES_MAX ((size_t)16 << 20)
 #define WARNING_PAUSE_MS    60000
 
-/* ---- Files ---- */
+/* ---- Reading the token and the CA certificates from files ---- */
 
 static bool has_token(const struct node_client *node_client)
 {
@@ -100,7 +100,7 @@ static char *authorities_read(const char *of_clients, const char *of_peers)
     return text;
 }
 
-/* ---- Clients ---- */
+/* ---- Opening an HTTP client ---- */
 
 /* Resolves HOST:PORT for the HTTP client, as its exchange_resolver callback. Returns an allocated
  * string "HOST:PORT:IP,IP,...", which is empty for an IPv6 literal or an invalid address. Returns
@@ -167,7 +167,7 @@ int node_client_open(const struct node_client *node_client, const char *endpoint
     return error;
 }
 
-/* ---- Failures ---- */
+/* ---- Explaining failures of TLS and authentication ---- */
 
 static const char *refusal_remedy(const struct node_client *node_client, long status)
 {

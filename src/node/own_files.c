@@ -55,7 +55,7 @@ static int below_remove(const struct own_files *own, const char *parent, const c
     return own_files_remove(own, path, names);
 }
 
-/* ---- States ---- */
+/* ---- Finding, marking and removing the folders of states ---- */
 
 static const char *state_path(const char *parent, uint64_t state, const char *below,
                               char ret_path[PATH_MAX])
@@ -222,7 +222,7 @@ int own_states_count(const struct own_files *own, const char *parent, uint64_t *
     return states_visit(own, parent, 0, has_data, ret_state);
 }
 
-/* ---- History, log and identity ---- */
+/* ---- Handling the files of the history, the Raft log and the node's identity ---- */
 
 int own_history_count(const struct own_files *own, const char *history)
 {
@@ -254,8 +254,9 @@ static int move(const struct own_files *own, const char *from, const char *to, c
     return 0;
 }
 
-/* Moves the states, and then the history. The history goes last because it identifies the cluster,
- * which the next start needs to finish the move after a crash. */
+/* Moves the states from the cold directory to the folder `to`, and then the history (the earlier
+ * versions of keys). The history goes last because it holds the cluster's ID. After a crash, the
+ * next start needs that ID to finish the move. */
 int own_cold_move(const struct own_files *own, const char *cold_directory, const char *to)
 {
     uint64_t state;

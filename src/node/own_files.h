@@ -15,11 +15,14 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Regular expression for the file names of cold segments, for use with base/named_files.h. */
+/* Regular expression for the names of the cold tier's data files (segments), for use with
+ * base/named_files.h. */
 #define SEGMENT_NAMES "[0-9a-f]{16}\\.seg"
 
 struct own_files {
-    uint64_t id; /* The node's owner ID, or 0 if it has none yet */
+    /* The random ID that marks folders as this node's in their owner files; 0 if there is none yet.
+     */
+    uint64_t id;
     char *error_text;
     size_t error_text_size;
 };
@@ -36,18 +39,18 @@ int own_state_mark(const struct own_files *own, const char *parent, uint64_t sta
 int own_state_remove(const struct own_files *own, const char *parent, uint64_t state);
 /* Removes all states in `parent` that are marked as this node's, except the state `kept`. */
 int own_states_remove(const struct own_files *own, const char *parent, uint64_t kept);
-/* Returns the number of this node's state whose transfer was interrupted and can resume. Returns 0
- * unless there is exactly one. */
+/* Finds a state that this node has only partly received from another member, and whose transfer can
+ * resume. Returns its number, or 0 unless there is exactly one such state. */
 uint64_t own_state_unfinished(const struct own_files *own, const char *parent);
-/* Counts the states, of any owner, that have an index or cold segments. Returns the count, or -1 on
- * error. *ret_state receives the number of one such state. */
+/* Counts the states in `parent` that hold data of the warm or the cold tier, whichever node owns
+ * them. Returns the count, or -1 on error. *ret_state receives the number of one such state. */
 int own_states_count(const struct own_files *own, const char *parent, uint64_t *ret_state);
 
 /* Returns the number of the history's data files in the folder `history`, or -1 on error. */
 int own_history_count(const struct own_files *own, const char *history);
 int own_history_remove(const struct own_files *own, const char *history);
-/* Durably moves the states that have data, of any owner, and then the history into the new folder
- * `to`. */
+/* Durably moves data from `cold_directory` into the new folder `to`. First moves all states that
+ * have data, whichever node owns them, and then the history (the earlier versions of keys). */
 int own_cold_move(const struct own_files *own, const char *cold_directory, const char *to);
 /* Removes the Raft log, and then the node's identity file, from the data directory. */
 int own_identity_remove(const struct own_files *own, const char *directory);

@@ -23,7 +23,7 @@
     "Make certificates with `tierkv certificates init`, `tierkv certificates node NAME` and "      \
     "`tierkv certificates client root`, then set tls-certificate, tls-key and tls-authority"
 
-/* ---- Settings ---- */
+/* ---- Reading the TLS settings ---- */
 
 static enum tls_mode mode_of(const char *setting, const char *certificate)
 {
@@ -157,7 +157,7 @@ int protection_store(const struct protection *protection, const struct config *c
     return -1;
 }
 
-/* ---- Opening and closing ---- */
+/* ---- Setting up and releasing TLS and the audit log ---- */
 
 int protection_open(struct protection *protection, const struct config *config, char *error_text,
                     size_t error_text_size)

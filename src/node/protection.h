@@ -13,7 +13,8 @@
 struct audit;
 struct tls;
 
-/* The struct is all zeros while it is closed. */
+/* The node's TLS and audit state. It is all zeros before protection_open() and after
+ * protection_close(). */
 struct protection {
     struct tls *tls;     /* NULL if TLS is off */
     struct audit *audit; /* NULL if there is no audit log */

@@ -188,8 +188,8 @@ static bool may_have(const struct config *config, const char *name)
     return file_exists(path, NULL, 0) != 0;
 }
 
-/* Whether the data must not be deleted because the state differs from the cluster's. Such a state
- * may hold writes that no other member has. */
+/* Returns whether this node's data was found to differ from that of the other members. Such data
+ * must not be deleted, because it may hold writes that no other member has. */
 static bool is_kept_for_operator(const struct config *config)
 {
     return may_have(config, "node.differs") && may_have(config, "node.wrong");

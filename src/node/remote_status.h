@@ -14,14 +14,15 @@ struct neighbour {
     char name[65];
     uint64_t incarnation; /* The random ID of the node's data directory */
     uint64_t cluster_id;  /* 0 if the node is in no cluster, or does not know the ID yet */
-    /* The cluster from which the node's cluster was recovered or restored, or 0. */
+    /* If the node's cluster was created from another cluster's data, by a forced recovery or from a
+     * backup: the ID of that other cluster. Otherwise 0. */
     uint64_t origin_id;
-    /* The ID of a second cluster that the node has seen, which shares its past with the node's own
-     * cluster because of a recovery or restore; or 0. */
+    /* A forced recovery or a restore can leave two running clusters that stem from the same data.
+     * If the node has seen such a second cluster, this is its ID. Otherwise 0. */
     uint64_t rival_id;
     /* The node serves no keys, because its data is not what its cluster expects. */
     bool wrong_data;
-    uint64_t run; /* An ID that differs for each process */
+    uint64_t run; /* Identifies the node's current process; changes when the process restarts */
     bool empty;   /* The node has no data, and waits to join a cluster */
     bool joins_as_observer;
     /* The least disk space that a copy of the node's state needs in each tier. */

@@ -1,9 +1,10 @@
-/* Applies the Raft log to a damaged index, before a salvage gives up the unreadable keys. Blocks;
- * main thread only.
+/* Applies the Raft log to the warm tier's damaged index. This is done before a "salvage", a repair
+ * that drops the unreadable keys from the index. Blocks; main thread only.
  *
- * After a salvage, lost keys look absent or new. A conditional write that is replayed then could
- * get another result than its client was told. Before the salvage, such keys are still known to be
- * unreadable, and the rules of state/machine/replay_doubts.h apply.
+ * After a salvage, the dropped keys look absent or new. A conditional write that is replayed then
+ * could get another result than its client was told. Before the salvage, such keys are still known
+ * to be unreadable, and state/machine/replay_doubts.h decides how to apply writes that depend on
+ * them.
  */
 #ifndef TIERKV_NODE_REPLAY_H
 #define TIERKV_NODE_REPLAY_H

@@ -129,7 +129,7 @@ static void restore_mark_remove(const char *data_dir)
     file_unlink(AT_FDCWD, path_make(data_dir, ".new", path));
 }
 
-/* ---- The restore ---- */
+/* ---- The state and the error reporting of a running restore ---- */
 
 struct restore {
     const char *file; /* The backup's file name, for messages */
@@ -359,8 +359,8 @@ static int state_finish(struct restore *restore, const struct datadir_next *next
     history.place = (struct history_place){
         .index = position.index, .revision = position.revision, .cluster_id = head->cluster_id};
     backup_reader_appendix(&restore->reader);
-    /* Forget the location of any damage that an earlier step has skipped, so that the error text
-     * below does not report it. */
+    /* The location of the last damage found is remembered for error messages. Clear it, so that the
+     * message below does not name damage that an earlier step has skipped. */
     damage_site_clear();
     error = replica_history_restore(&history);
     if (error == -EBADMSG) {

@@ -141,8 +141,9 @@ static bool log_check(struct triage *triage)
     }
     const enum damage_finding as_page =
         damage_finding_of(TIERS_FOUND_UNREADABLE_PAGE, now_ms - triage->log.failing_since_ms);
-    /* With force_new_cluster, give up log entries only after DAMAGE_BAD_SECTOR_MS, and not after
-     * the shorter DAMAGE_STUCK_MS, because no other member can send them again. */
+    /* Decide whether the log's blocks have been unreadable for long enough to give up their
+     * entries. Normally DAMAGE_STUCK_MS suffices. With the setting force_new_cluster, no other
+     * member can send the entries again, so wait for the longer DAMAGE_BAD_SECTOR_MS. */
     const bool is_stuck = as_page == FINDING_STUCK_PAGE && !node->config.force_new_cluster;
     const enum log_proof proof = as_page == FINDING_BAD_SECTOR ? LOG_PROOF_DEAD
                                  : is_stuck                    ? LOG_PROOF_STUCK
@@ -156,7 +157,7 @@ static bool log_check(struct triage *triage)
     return true;
 }
 
-/* ---- Actions ---- */
+/* ---- Carrying out the action that the damage policy has chosen ---- */
 
 static enum triage_result refuse_with(const struct damage_note *note, const char *advice)
 {
@@ -237,8 +238,9 @@ static enum triage_result opening_give_up(const struct triage *triage, enum dama
     return TRIAGE_AGAIN;
 }
 
-/* Opens the engine and the replica for normal service. If that reveals a problem that needs another
- * action, asks for a reopening or refuses to start. */
+/* Opens the engine and the replica for normal service. That may reveal a problem with the data
+ * which needs another action. The result then tells the caller to close the node and open it again,
+ * or that the node cannot start. */
 static enum triage_result serve(struct triage *triage, const struct replica_options *watches)
 {
     struct node *node = triage->node;
@@ -305,10 +307,14 @@ static enum triage_result log_check_begin(struct triage *triage)
     return TRIAGE_OPEN;
 }
 
-/* Whether a rebuild may open this node's damaged state, to look for values that the sending member
- * has lost. It may not if the index is missing, because opening would create a new one. Nor may it
- * if the damage was found by an index check, because such damage may have crashed the previous
- * process. The exception is FINDING_DAMAGED_BLOCKS, with which the engine can run. */
+/* During a rebuild, the member that sends its state may itself have lost some values. This node's
+ * damaged state may still have them. Returns whether that state may be opened to look for them. It
+ * must not be opened in two cases:
+ *
+ * - Its index is missing. Opening would create a new index.
+ * - The damage was found by an index check, and so may have crashed the previous process. The
+ *   exception is FINDING_DAMAGED_BLOCKS, with which the engine can run.
+ */
 static bool may_open_old_state(const struct node *node)
 {
     char ignored[1];
@@ -334,8 +340,8 @@ static enum triage_result rebuild_begin(struct triage *triage)
     return TRIAGE_OPEN;
 }
 
-/* Reindexes, and logs a failure. Returns the codes of tiers_reindex, where TIERS_NOT_FOUND means
- * that LMDB's pages are intact. */
+/* Copies the index's readable rows to a new file, and logs a failure. Returns a result code of the
+ * storage engine's tiers_reindex(), where TIERS_NOT_FOUND means that LMDB's pages are intact. */
 static int reindex_run(struct node *node, bool is_lossy)
 {
     char error_text[DAMAGE_REASON_BYTES] = "";
@@ -345,8 +351,8 @@ static int reindex_run(struct node *node, bool is_lossy)
         log_error("index not mended", LOG_TEXT("reason", error_text));
     }
     if (error == TIERS_IO) {
-        /* Record the read error in the file `damaged`, so that the next process waits for the disk.
-         */
+        /* Record the read error in the file `damaged`. The next start then checks the index, and
+         * retries while the disk cannot be read. */
         damage_note_report(&node->damage, FINDING_READ_ERROR, by_tiers, error_text);
         damage_note_keep(&node->damage);
     }
@@ -450,7 +456,7 @@ enum triage_result triage_open(struct triage *triage, const struct replica_optio
     }
 }
 
-/* ---- While the node is open ---- */
+/* ---- Periodic checks that decide whether the open node must reopen ---- */
 
 static bool check_turn(struct triage *triage)
 {

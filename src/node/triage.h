@@ -16,15 +16,15 @@
  * the process. */
 struct triage {
     struct node *node;
-    /* Has the bit 1 << action for each damage_action that was tried, and must not be repeated until
-     * the node has served again. */
+    /* Has the bit 1 << action for each repair (enum damage_action) that was already tried. Such an
+     * action must not be repeated until the node has served clients again. */
     unsigned tried;
     /* A salvage (a local repair of the index) has given up keys, and the Raft log may still hold
      * unapplied writes from before that repair. */
     bool has_doubts;
     struct rebuild *rebuild; /* The running transfer of a new state from another member, or NULL */
-    /* Whether this node is still a member. The leader is asked only if this process has not served
-     * yet. */
+    /* Whether this node is still a member of its cluster. The node asks the leader about this only
+     * if it has served no clients since the process started. */
     enum membership_type standing;
     uint64_t asked_ms;
     struct {
@@ -34,7 +34,9 @@ struct triage {
         uint64_t offset, unreadable_since_ms;
     } check;
     struct {
-        bool is_awaited; /* The node is checking its log, not its index */
+        /* The running check retries unreadable blocks of the Raft log, rather than reading the warm
+         * tier's index. */
+        bool is_awaited;
         uint64_t due_ms, failing_since_ms;
     } log;
 };

@@ -19,9 +19,10 @@
  * space varies a little. */
 #define ROOM_STEP_BYTES (8 * MIB)
 #define WARM_BYTES_MIN  MIB
-/* The log cache is limited to the writable disk space divided by this number. The log's files take
- * up to three times the cache's size, and one flush adds twice that size to the warm tier. The rest
- * of the disk is for the warm tier itself, and for values that wait for demotion. */
+/* The in-memory cache of the Raft log is limited to the writable disk space divided by this number,
+ * because its size affects disk usage. The log's files take up to three times the cache's size, and
+ * one flush adds twice that size to the warm tier. The rest of the disk is for the warm tier
+ * itself, and for values that wait to be moved to the cold tier. */
 #define LOG_CACHE_DIVISOR   24
 #define LOG_CACHE_BYTES_MIN MIB
 

@@ -131,7 +131,7 @@ void budget_return(struct budget *budget, size_t bytes)
     assert(before >= bytes);
 }
 
-/* ---- Accounts ---- */
+/* ---- Charging and releasing the memory of one request ---- */
 
 static bool is_small(const struct budget *budget, size_t used)
 {
@@ -273,8 +273,9 @@ bool account_wait(struct account *account)
     if (lacked > most) {
         return false;
     }
-    /* Wait for at most half of what one request may get, unless the request already needs more.
-     * That half becomes free sooner than the full amount, and is often enough. */
+    /* Cap the amount to wait for at half of the per-request maximum, unless the request is already
+     * known to need more. Half of the maximum becomes free sooner than all of it, and is often
+     * enough. */
     const size_t limit = lacked < most / 2 ? most / 2 : most;
     account->least = lacked + lacked / 8;
     account->passes = true;

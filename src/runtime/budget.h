@@ -61,8 +61,9 @@ struct account {
     struct budget *budget;
     size_t used;    /* Bytes that the request uses */
     size_t counted; /* Bytes charged to the budget; may be more than `used` */
-    size_t lacked;  /* The total that the request needed when it was last refused, or 0 */
-    bool forces;    /* Never refuse memory, because the request cannot be restarted */
+    /* The total bytes that the request needed when the budget last refused it memory, or 0. */
+    size_t lacked;
+    bool forces; /* Never refuse memory, because the request cannot be restarted */
 
     /* The fields below are private to budget.c. */
     struct account *older, *newer;
@@ -92,9 +93,10 @@ void account_settle(struct account *account);
  * budget_give() for them. */
 void account_pass(struct account *account, size_t bytes);
 
-/* Puts the account into the queue, to wait for several times the size that was refused. Call it
- * after a refusal, once the request has freed all that it can. Returns false if the refused size
- * exceeds budget_request_max(), so that waiting cannot help. */
+/* Puts the account into the queue after the budget has refused it memory. The account waits for up
+ * to several times the size that it needed (`lacked`). Call this once the request has freed all
+ * that it can. Returns false if the needed size exceeds budget_request_max(), so that waiting
+ * cannot help. */
 bool account_wait(struct account *account);
 /* Puts the account at the end of the queue, to wait for exactly `bytes`. That size must not exceed
  * budget_request_max(). */

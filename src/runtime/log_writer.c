@@ -72,7 +72,7 @@ static size_t ring_take(char ret_line[LOG_WRITER_LINE_BYTES_MAX])
     return n;
 }
 
-/* ---- The thread ---- */
+/* ---- The thread that writes the queued lines ---- */
 
 static void (*tell_dropped)(uint64_t n_lines);
 

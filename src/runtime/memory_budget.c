@@ -19,8 +19,8 @@
 #define PROGRAM_BYTES (64 * MIB)
 /* Memory of each event loop: its stack, spare buffers, and the allocator's cache for its thread. */
 #define LOOP_BYTES (3 * MIB / 2)
-/* One seventh of the memory that remains for the hot tier stays free, as page cache for the index.
- */
+/* The memory that the other parts leave goes to the hot tier, except for one seventh. That seventh
+ * stays free as page cache for the warm tier's index. */
 #define INDEX_DIVISOR 7
 /* The Raft log's cache can grow to this many times log_cache_bytes while flushes to disk lag
  * behind. */
@@ -33,7 +33,8 @@
 #define RECENT_BYTES_MAX (8 * MIB)
 
 struct share {
-    /* Share of the memory that is left after PROGRAM_BYTES and the kernel's eighth. */
+    /* This part's share, in thousandths, of the memory that is left after subtracting PROGRAM_BYTES
+     * and the eighth that is set aside for the kernel. */
     uint64_t permille;
     uint64_t least, most;
 };

@@ -14,8 +14,9 @@ struct memory_part {
 
 struct memory_budget {
     struct memory_part hot;
-    struct memory_part buffers;    /* Request bodies and responses in progress */
-    struct memory_part operations; /* Waiting writes */
+    struct memory_part buffers; /* Request bodies and responses in progress */
+    /* Writes that were submitted to Raft and wait for their result. */
+    struct memory_part operations;
     struct memory_part log_cache;
 };
 

@@ -106,7 +106,7 @@ uint64_t metrics_quantile_us(const struct metrics_latencies *later,
     return 0;
 }
 
-/* ---- Prometheus text ---- */
+/* ---- Rendering the metrics in Prometheus' text format ---- */
 
 /* Writes the HELP and TYPE lines of a metric family (`name` without its labels), unless `text`
  * already has them. */

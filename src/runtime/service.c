@@ -111,7 +111,7 @@ void service_log_open(const struct config *config)
                   strcmp(config->log_format, "json") == 0 ? LOG_FORMAT_JSON : LOG_FORMAT_LOGFMT);
 }
 
-/* ---- Running ---- */
+/* ---- The main thread's loop: reloading the settings, reporting readiness, and stopping ---- */
 
 static void settings_reload(const struct service *service)
 {

@@ -42,15 +42,17 @@ struct port {
 };
 
 struct feed {
-    atomic_uint begun; /* How often feed_begin() was called */
-    unsigned run;      /* Value of `begun` at the last feed_put(). Only the Raft thread uses it. */
-    uint64_t last;     /* Revision of the last feed_put() */
+    /* Number of calls of feed_begin(), each of which says that log entries may have been skipped.
+     */
+    atomic_uint begun;
+    unsigned run;  /* Value of `begun` at the last feed_put(). Only the Raft thread uses it. */
+    uint64_t last; /* Revision of the last feed_put() */
     struct erased erased;
     size_t n_ports;
     struct port ports[];
 };
 
-/* ---- Changes ---- */
+/* ---- Building, searching and freeing the changes of one log entry ---- */
 
 static uint64_t revision_of(const struct tiers_record *record)
 {
@@ -223,7 +225,7 @@ void changes_release(struct changes *changes)
     free(changes);
 }
 
-/* ---- The feed ---- */
+/* ---- Queueing changes for the event loops, and taking them out ---- */
 
 struct feed *feed_new(size_t n_ports)
 {
@@ -322,8 +324,9 @@ void feed_put(struct feed *feed, const struct tiers_record *const *records, size
     struct delivery *deliveries = changes != NULL ? (struct delivery *)(void *)(changes + 1) : NULL;
     unsigned begun = atomic_load(&feed->begun);
     if (changes != NULL) {
-        /* If feed_begin() was called since the last entry, entries may have been skipped. `before`
-         * then says that this object covers only its own revisions. */
+        /* The new object claims to hold all changes after the revision changes->before. Normally
+         * that is the revision of the previous feed_put(). If feed_begin() was called since then,
+         * log entries may have been skipped, so the object claims only its own revisions. */
         const uint64_t first = changes->n > 0 ? revision_of(changes->records[0]) : revision;
         changes->before = begun == feed->run ? feed->last : first - 1;
         changes->revision = revision;

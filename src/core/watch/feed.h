@@ -58,8 +58,8 @@ size_t feed_backlog_bytes(const struct feed *feed);
 
 /* ---- Called by the loop that owns the port ---- */
 
-/* Stops or resumes queueing for a port, so that a loop without watchers is not woken. After
- * resuming, the loop sees a gap. */
+/* Stops or resumes queueing for a port, so that a loop without watchers is not woken. The loop
+ * never receives the log entries that were applied during the pause. */
 void feed_pause(struct feed *feed, size_t port, bool is_paused);
 /* Returns the summary of the key ranges for which the loop is woken. The loop must keep it up to
  * date. */

@@ -17,8 +17,8 @@ enum host_counts_state {
     HOST_COUNTS_FAILING, /* The host's --health check fails, or it could not apply any revision */
     HOST_COUNTS_BEHIND,  /* The host has not applied the latest change of its keys */
     HOST_COUNTS_OK,
-    /* The host stopped polling without a final report. It is dead, is frozen, or polls another
-     * node. */
+    /* The host stopped polling without reporting that it exits. It is dead, is frozen, or polls
+     * another node. */
     HOST_COUNTS_SILENT,
     HOST_COUNTS_STATES
 };

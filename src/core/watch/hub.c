@@ -24,8 +24,8 @@
 
 /* A page ends after the log entry with which it reaches this size. */
 #define PAGE_BYTES (256u << 10)
-/* A page with more events needs the approval of options.admit, and its buffer is freed at the end
- * of hub_run(). */
+/* If a page has more events than this, the callback options.admit must approve the memory for
+ * hub->events, and that array is freed at the end of hub_run(). */
 #define EVENTS_KEPT_MAX 4096
 /* The maximum number of concurrent history queries. Further watchers wait. */
 #define READINGS_MAX 4
@@ -46,7 +46,9 @@ struct hub {
     struct subject *subjects;
     size_t n_watchers, n_readings;
     uint64_t position; /* The latest revision received from the feed */
-    bool asked, begun; /* Whether the feed was requested, and whether it has started */
+    /* `asked`: the hub has asked its owner to start the feed. `begun`: the owner has reported, with
+     * hub_begun(), that the feed runs. */
+    bool asked, begun;
     struct recent recent;
     struct watcher_link due; /* Watchers that are behind, and ready for a page */
     /* Like `due`, but waiting for the feed to start, for memory, or for other history queries to
@@ -117,7 +119,7 @@ static void delayed_queue(struct hub *hub)
     }
 }
 
-/* ---- Pages ---- */
+/* ---- Building a page of events from the recent changes ---- */
 
 static void page_free(struct hub *hub)
 {
@@ -221,7 +223,7 @@ static bool page_make(struct hub *hub, const struct subject *subject, uint64_t a
     return true;
 }
 
-/* ---- Watchers ---- */
+/* ---- Adding, removing and serving watchers ---- */
 
 static struct subject *subject_get(struct hub *hub, const struct range_keys *keys)
 {
@@ -414,7 +416,7 @@ void hub_run(struct hub *hub)
     }
 }
 
-/* ---- The feed ---- */
+/* ---- Receiving new changes from the Raft thread ---- */
 
 static void subject_touch(void *context, struct range *range)
 {
@@ -486,7 +488,7 @@ void hub_end(struct hub *hub)
     recent_clear(&hub->recent, hub->position);
 }
 
-/* ---- The history ---- */
+/* ---- Completing queries for older changes in the history ---- */
 
 /* Frees a finished history query, and returns its watcher. Returns NULL if the watcher was removed,
  * or if it is paused and so will query again later. */
@@ -527,7 +529,7 @@ void hub_read_failed(struct hub_reading *reading, int reason, uint64_t oldest)
     }
 }
 
-/* ---- Opening and closing ---- */
+/* ---- Creating and freeing a hub ---- */
 
 struct hub *hub_new(const struct hub_options *options)
 {

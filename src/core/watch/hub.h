@@ -60,8 +60,8 @@ struct watch_page {
     void (*made_free)(void *made);
 };
 
-/* The `reason` for a watcher whose changes the history has dropped. The hub's owner may pass
- * further reasons of its own to hub_read_failed(). */
+/* A `reason` for the callback `failed`: the watcher needs changes that are so old that the history
+ * no longer has them. The hub's owner may pass further reasons of its own to hub_read_failed(). */
 #define HUB_COMPACTED 1
 
 struct watcher_type {

@@ -61,7 +61,7 @@ bool range_contains(const struct range_keys *keys, const void *key, size_t key_l
     return !range_begins_after(keys, key, key_len) && ends_after(keys, key, key_len);
 }
 
-/* ---- The tree ---- */
+/* ---- Inserting, removing and finding ranges in the tree ---- */
 
 static void latest_renew(struct range *range)
 {

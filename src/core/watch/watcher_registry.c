@@ -25,8 +25,10 @@ struct seat {
     atomic_bool is_woken;
     /* The status report of `tierkv sync`, `render` or `exec`; NULL for other clients. */
     struct delivery_report *delivery;
-    uint64_t process; /* Id of the reporting process; 0 if `delivery` is NULL */
-    /* This poll is still open, but its process has started a newer poll or has exited. */
+    /* Id of the client process that sent the report in `delivery`; 0 if `delivery` is NULL. */
+    uint64_t process;
+    /* This long poll is still open, but the client process that sent it has started a newer poll or
+     * has exited. */
     bool is_replaced;
     /* Hash of all fields below, and of the report's host and command. Seats with equal hashes count
      * as the same watcher. */
@@ -48,7 +50,7 @@ struct row {
 
 struct watcher_registry {
     _Atomic size_t vacant_bytes;
-    /* Ids of processes that have recently exited, indexed by id % ROWS. */
+    /* Ids of client processes that have recently reported their exit, indexed by id % ROWS. */
     _Atomic uint64_t dismissed[ROWS];
     struct row rows[ROWS];
 };
@@ -94,8 +96,9 @@ static unsigned char *append(unsigned char *at, const void *bytes, size_t n)
     return mempcpy(at, bytes, n);
 }
 
-/* Returns a non-zero id for the reporting process. The network address is not part of the id,
- * because the polls of one process may pass through different proxies. */
+/* Returns a non-zero id for the client process that sent the status report `delivery`. The network
+ * address is not part of the id, because the polls of one process may pass through different
+ * proxies. */
 static uint64_t process_of(const char *user, const struct delivery_report *delivery)
 {
     const uint64_t hash = XXH3_64bits_withSeed(user, strlen(user), delivery->run);
@@ -187,7 +190,9 @@ struct seat *watcher_registry_enter(struct watcher_registry *audience,
     struct seat *open = has_run && former == NULL ? former_find(&row->taken, seat, true) : NULL;
     const struct seat *known = open != NULL ? open : former;
     if (known != NULL && known->delivery->serial > seat->delivery->serial) {
-        *seat->delivery = *known->delivery; /* This poll arrived late, so keep the newer report. */
+        /* This poll arrived late: the registry already has a newer status report from the same
+         * client process. Keep that report. */
+        *seat->delivery = *known->delivery;
     }
     if (open != NULL) {
         open->is_replaced = true;

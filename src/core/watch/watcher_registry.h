@@ -53,9 +53,9 @@ struct delivery_report {
     char candidate[WATCHER_REGISTRY_WORD_BYTES_MAX + 1],
         rejected[WATCHER_REGISTRY_WORD_BYTES_MAX + 1],
         previewed[WATCHER_REGISTRY_WORD_BYTES_MAX + 1], health[WATCHER_REGISTRY_WORD_BYTES_MAX + 1];
-    /* Results with the previewed candidate: the number of failed health checks, and how long the
-     * checks have been passing. In `hidden`, bit i % 32 is set if change i of the rollout does not
-     * reach the process's output. */
+    /* Results of trying the candidate values that `previewed` names. `failed_checks` counts the
+     * failed health checks, and `healthy_ms` is how long the checks have been passing. In `hidden`,
+     * bit i % 32 is set if change number i of the rollout does not affect the process's output. */
     uint64_t failed_checks, healthy_ms, hidden;
     /* If not 0, the process is not waiting for changes. It has been busy applying a change for this
      * many milliseconds. */

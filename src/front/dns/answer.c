@@ -25,7 +25,8 @@
 
 struct dns_answer {
     struct dns_question question; /* The next look-up, if its subject is a service or a node */
-    size_t instances_max;         /* The most instances that can fit into the response */
+    /* The largest number of service instances whose records can fit into the response. */
+    size_t instances_max;
     const char *datacenter;
     bool is_local, by_udp;
     bool is_of_zone;        /* The query asks for the name servers of the zone */
@@ -63,7 +64,7 @@ static void refuse(struct dns_answer *answer, int rcode)
     }
 }
 
-/* ----------------------------------------------------------------------------------- questions */
+/* ---- Parsing the query, and answering names that need no look-up ---- */
 
 /* Answers a query for HEX.addr.consul. `digits` is the HEX part: an IPv4 or IPv6 address in
  * hexadecimal. */
@@ -160,7 +161,7 @@ static bool needs_lookup(const struct dns_answer *answer)
            answer->question.subject == DNS_SUBJECT_NODE;
 }
 
-/* ------------------------------------------------------------------------------------- results */
+/* ---- Looking up services and nodes, and adding their records ---- */
 
 /* Adds a CNAME record that points to `host`. Then makes `host` the next question, unless the query
  * asks for the CNAME itself or ALIASES_MAX is reached. */

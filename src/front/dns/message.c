@@ -20,7 +20,7 @@
 #define EDNS_BAD_VERSION 16
 #define EDNS_DNSSEC_OK   0x8000
 
-/* ------------------------------------------------------------------------------------- queries */
+/* ---- Parsing queries ---- */
 
 /* Reads the EDNS record (type OPT) into `query`, if there is one, and returns the response code. A
  * valid message has at most one OPT record, in the additional section, with the root as its name.
@@ -87,7 +87,7 @@ bool dns_query_read(const uint8_t *bytes, size_t n, struct dns_query *ret_query,
     return true;
 }
 
-/* ----------------------------------------------------------------------------------- responses */
+/* ---- Encoding responses ---- */
 
 void dns_put(struct dns_response *response, const void *bytes, size_t n)
 {

@@ -9,7 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The most instances in one response, even over TCP. */
+/* The maximum number of service instances in one DNS response, even over TCP. */
 #define DNS_INSTANCES_MAX 1024
 
 /* One instance of a service. If the struct describes a node, only the fields with `node` in their

@@ -19,9 +19,11 @@ enum dns_subject {
 struct dns_question {
     enum dns_subject subject;
     const char *name; /* The service, node or address, in lower case */
-    const char *tag;  /* The required tag, in lower case; NULL if none is required */
-    /* Search for tags that end with a dot and `tag`, or for nodes that end with a dot and `name`.
+    /* The tag that instances of the service must have, in lower case; NULL if any instance matches.
      */
+    const char *tag;
+    /* If set, the look-up tests whether the queried name has subdomains. It searches for service
+     * tags that end with a dot and `tag`, or for node names that end with a dot and `name`. */
     bool is_suffix;
 };
 

@@ -96,7 +96,7 @@ void dns_add_zone(struct dns_response *response, ns_sect section, size_t owner, 
     dns_record_end(response, section);
 }
 
-/* ------------------------------------------------------------------------------------- servers */
+/* ---- Writing SRV and NS records, and the addresses of their targets ---- */
 
 /* Whether `name` has only characters that are valid in a host name. Resolvers drop targets with
  * other characters, such as the colons in a node name that is an address. */

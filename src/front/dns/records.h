@@ -27,8 +27,8 @@ void dns_add_metadata(struct dns_response *response, ns_sect section, size_t own
                       const struct dns_instance *node);
 void dns_add_zone(struct dns_response *response, ns_sect section, size_t owner, uint32_t serial);
 
-/* The targets of SRV or NS records that are host names. dns_add_servers() adds no address for them.
- */
+/* Lists the targets of SRV or NS records for instances that are registered with a host name instead
+ * of an IP address. dns_add_servers() adds no address record for these targets. */
 struct dns_hosts {
     uint16_t names[DNS_INSTANCES_MAX]; /* Offsets of the names in the response */
     size_t n;

@@ -40,7 +40,7 @@ struct dns_connection {
     uint8_t read[LENGTH_BYTES + DNS_QUERY_BYTES_MAX];
 };
 
-/* -------------------------------------------------------------------------------- connections */
+/* ---- Reading queries and sending responses on a connection ---- */
 
 static void connection_unlink(struct dns_connection *connection)
 {
@@ -174,7 +174,7 @@ static void on_connection(struct dns_watch *watch, uint32_t events)
     connection_go_on(connection);
 }
 
-/* ---------------------------------------------------------------------------------- listeners */
+/* ---- Accepting connections, and closing those that time out ---- */
 
 static void connection_open(struct dns_tcp *tcp, int fd)
 {

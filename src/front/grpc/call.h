@@ -45,8 +45,8 @@ struct grpc_call {
     /* Who calls. Identified by the header `token`, else by the header `authorization`, else by the
      * connection's client certificate. */
     struct caller caller;
-    /* Streaming calls only: how long the caller's session token is valid. Unlimited if the caller
-     * has none. */
+    /* Streaming calls only: how long the token that the caller got by logging in is valid.
+     * Unlimited if the caller sent no such token. */
     struct login_term login;
     /* Size limit of a request message, both before and after decompression. The callback
      * grpc_api.admit may lower it. */

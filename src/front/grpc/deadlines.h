@@ -15,7 +15,9 @@ struct deadline {
 
 struct deadlines {
     h2o_linklist_t slots[DEADLINES_SLOTS];
-    uint64_t tick; /* The last tick whose slot was checked */
+    /* The time up to which the slots have been checked, in ticks. One tick is the time span of one
+     * slot. */
+    uint64_t tick;
     size_t n;
 };
 

@@ -18,7 +18,7 @@
         LITERAL(name), LITERAL(value), sizeof(name) - 1, sizeof(value) - 1, LIVES                  \
     }
 
-/* ---- Responses ---- */
+/* ---- Submitting responses to libnghttp2 ---- */
 
 static const nghttp2_nv content_type = FIELD("content-type", "application/grpc");
 
@@ -151,7 +151,7 @@ void frames_answer_with(struct grpc_stream *stream, const nghttp2_nv *fields, si
     grpc_session_wake(stream->session);
 }
 
-/* ---- Requests ---- */
+/* ---- Receiving the headers and data of requests ---- */
 
 static int on_begin_headers(nghttp2_session *http2, const nghttp2_frame *frame, void *user_data)
 {
@@ -312,9 +312,12 @@ static int on_data(nghttp2_session *http2, uint8_t flags, int32_t id, const uint
     return 0;
 }
 
-/* Handles a completely received frame. The request's headers begin a gRPC call or a relayed HTTP
- * request, and the flag END_STREAM ends its input. A PING acknowledgement after the shutdown notice
- * triggers the final GOAWAY. */
+/* Handles a completely received frame. A request's headers begin a gRPC call or a plain HTTP
+ * request, and the flag END_STREAM ends the request's input.
+ *
+ * To close a connection gracefully, the server sends a first GOAWAY as a warning, and then a PING.
+ * The acknowledgement of that PING triggers the final GOAWAY.
+ */
 static int on_frame(nghttp2_session *http2, const nghttp2_frame *frame, void *user_data)
 {
     struct grpc_session *session = user_data;

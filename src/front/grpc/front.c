@@ -117,8 +117,9 @@ bool grpc_is_due(const struct loop *loop)
     return loop->grpc != NULL && loop->grpc->awake.next != &loop->grpc->awake;
 }
 
-/* Ends the session's streaming calls that require a leader. Idle calls are ended too, because a
- * client tries another node only after its call has ended. */
+/* Ends the session's streaming calls whose clients asked for an error if this node knows no Raft
+ * leader. Idle calls are ended too, because a client tries another node only after its call has
+ * ended. */
 static void leaderless_end(struct grpc_session *session)
 {
     for (h2o_linklist_t *link = session->streams.next; link != &session->streams;
@@ -169,7 +170,7 @@ void grpc_look(struct connection *connection, uint64_t now_ms)
     grpc_session_wake(session);
 }
 
-/* ---- Stopping ---- */
+/* ---- Shutting the gRPC server down gracefully ---- */
 
 static void each_session(struct loop *loop, void (*visit)(struct grpc_session *))
 {

@@ -74,7 +74,7 @@ static void window_open(struct grpc_stream *stream)
     grpc_session_wake(stream->session);
 }
 
-/* ---- The response ---- */
+/* ---- Passing the HTTP/1.1 response on to the HTTP/2 client ---- */
 
 /* Parses the HTTP/1.1 status line and headers in relay->lines, and submits them as the HTTP/2
  * response. Returns whether a body follows. */
@@ -214,7 +214,7 @@ static void on_closed(struct grpc_call *call)
     free(relay);
 }
 
-/* ---- The request ---- */
+/* ---- Rewriting the HTTP/2 request as HTTP/1.1, and sending it ---- */
 
 static void on_writable(h2o_socket_t *socket, const char *error);
 

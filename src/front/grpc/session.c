@@ -51,7 +51,7 @@ void grpc_session_close(struct grpc_session *session)
     free(session);
 }
 
-/* ---- Reading ---- */
+/* ---- Passing received bytes to libnghttp2 ---- */
 
 static void input_take(struct grpc_session *session)
 {
@@ -86,7 +86,7 @@ static void on_read(h2o_socket_t *socket, const char *error)
     }
 }
 
-/* ---- Sending ---- */
+/* ---- Writing frames to the socket ---- */
 
 static void on_writable(h2o_socket_t *socket, const char *error)
 {
@@ -231,7 +231,8 @@ static void submit_pending_work(struct grpc_session *session)
     }
 }
 
-/* Runs the callback `sent` of each stream whose endpoint waits for room to send. */
+/* Tells the handlers of gRPC calls that had paused for lack of buffer space that they may send
+ * again, by running their callback `sent`. */
 static void notify_drained_streams(struct grpc_session *session)
 {
     h2o_linklist_t emptied;
@@ -265,7 +266,7 @@ void grpc_session_serve(struct grpc_session *session)
     }
 }
 
-/* ---- Opening ---- */
+/* ---- Starting HTTP/2 on a new connection ---- */
 
 void grpc_session_open(struct grpc_front *front, struct connection *connection)
 {

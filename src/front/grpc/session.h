@@ -1,5 +1,5 @@
 /* A session is one HTTP/2 connection with its gRPC calls. This module reads, writes and closes
- * sessions. Runs on the event loop's thread.
+ * sessions. Runs on the event loop's thread. An "endpoint" is the handler of a gRPC method.
  *
  * A session must not send or be closed while a callback of libnghttp2 is running. So endpoints and
  * callbacks only record pending work in the session's flags and lists. grpc_session_serve() does
@@ -55,7 +55,8 @@ struct request_head {
     /* The request's path and its grpc-encoding, for an error message; each may be truncated. `path`
      * is set only for an unknown method, and `encoding` only for an unsupported encoding. */
     char path[128], encoding[32];
-    bool has_stream; /* The stream exists, so `method` can no longer change */
+    /* The request's struct grpc_stream was already created, so `method` can no longer change. */
+    bool has_stream;
     /* The remaining fields describe a plain HTTP request for relay.c. */
     bool is_other; /* The path names no gRPC method */
     bool is_malformed, has_length;
@@ -87,7 +88,8 @@ struct grpc_session {
     bool asked; /* The client was idle, so a PING tests whether it is alive */
     bool is_closing, input_ended;
     enum { SESSION_OPEN, SESSION_LEAVES, SESSION_TAKES_NO_MORE } stage;
-    /* What grpc_session_serve() must send: the shutdown notice, the final GOAWAY, a PING. */
+    /* The frames that grpc_session_serve() must send. `leave`: a first GOAWAY, which warns the
+     * client that the connection will close. `take_no_more`: the final GOAWAY. `ask`: a PING. */
     bool leave, take_no_more, ask;
 };
 

@@ -48,7 +48,7 @@
  * expand a thousandfold. */
 #define INFLATED_BYTES_MAX (64u << 20)
 
-/* ---- Memory ---- */
+/* ---- Allocating and reusing streams, and counting their memory ---- */
 
 static size_t stream_bytes(const struct grpc_stream *stream)
 {
@@ -152,7 +152,7 @@ void grpc_stream_count(struct grpc_stream *stream)
     stream->receiving = receiving;
 }
 
-/* ---- For the endpoints ---- */
+/* ---- Functions with which the handler of a method responds and ends the call ---- */
 
 static struct grpc_stream *stream_of(struct grpc_call *call)
 {
@@ -334,7 +334,7 @@ void grpc_end(struct grpc_call *call, int code, const char *text)
     stream_ready(stream);
 }
 
-/* ---- The client's side ---- */
+/* ---- Checking the request's headers, and receiving its messages ---- */
 
 __attribute__((format(printf, 3, 4))) static void end_with(struct grpc_stream *stream, int code,
                                                            const char *format, ...)
@@ -357,11 +357,11 @@ static bool is_surplus(const struct grpc_session *session)
                server->options.connections_max;
 }
 
-/* Whether a call that requires a leader may begin.
+/* Returns whether a call may begin whose client requires that this node knows a Raft leader.
  *
- * A node forgets a dead leader at once, just when that leader's clients reconnect to it. These
- * clients would give up their watches after the error "no leader". So, as in etcd, the old leader
- * still counts for one election timeout, and the calls wait for its successor.
+ * When the leader dies, this node forgets it at once. At the same moment, the dead leader's clients
+ * reconnect to this node. They would give up their watches after the error "no leader". So, as in
+ * etcd, calls are still accepted for one election timeout, and wait for the new leader.
  */
 static bool has_leader(struct loop *loop)
 {

@@ -1,5 +1,6 @@
-/* One gRPC call, which is one HTTP/2 stream. The stream reassembles the client's messages, and
- * buffers the endpoint's messages until they are sent. Runs on the event loop's thread. */
+/* One gRPC call, which is one HTTP/2 stream. The stream reassembles the client's messages for the
+ * "endpoint", which is the handler of the called method. It also buffers the endpoint's messages
+ * until they are sent. Runs on the event loop's thread. */
 #ifndef TIERKV_FRONT_GRPC_STREAM_H
 #define TIERKV_FRONT_GRPC_STREAM_H
 
@@ -39,13 +40,17 @@ struct grpc_stream {
     /* The version of the users and roles against which the caller was last checked, plus 1. */
     uint64_t admitted_version;
     enum grpc_credential credential;
-    bool begun;           /* The request headers are complete */
-    bool compresses;      /* The client may send compressed messages */
-    bool wants_room;      /* The endpoint has paused sending, and waits for its callback `sent` */
-    bool answering;       /* The response was submitted to libnghttp2 */
-    bool input_ended;     /* The client has finished sending */
-    bool receiving;       /* The stream counts in session->n_receiving */
-    bool ended;           /* `code` is set, and the endpoint sends no more */
+    bool begun;       /* The request headers are complete */
+    bool compresses;  /* The client may send compressed messages */
+    bool wants_room;  /* The endpoint has paused sending, and waits for its callback `sent` */
+    bool answering;   /* The response was submitted to libnghttp2 */
+    bool input_ended; /* The client has finished sending */
+    /* A request or message has arrived only in part, so the stream is counted in
+     * session->n_receiving. */
+    bool receiving;
+    /* The call has ended, so no more response messages are accepted. `code` holds the gRPC status.
+     */
+    bool ended;
     bool lists_encodings; /* The response gets the header grpc-accept-encoding */
     bool is_http;         /* The request is plain HTTP, not gRPC */
     /* State for passing a plain HTTP request on to the HTTP/1.1 server. NULL for gRPC, and for a

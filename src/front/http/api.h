@@ -10,8 +10,8 @@ struct http_api {
     /* Returns the route table of the API that the path belongs to. `path` is as the client sent it,
      * without the query. */
     const struct route_table *(*table_of)(const char *path, size_t length);
-    /* Lets the API intercept a request before the caller is checked. Returns false if it has
-     * answered the request. May be NULL. */
+    /* Lets the API intercept a request before the client is authenticated. Returns false if the
+     * callback has answered the request itself. May be NULL. */
     bool (*admit)(h2o_req_t *req, struct loop *loop, h2o_iovec_t path);
     /* Sends an error response in the format of the API that the path belongs to. Returns false, and
      * sends nothing, if that API uses the default JSON errors. May be NULL. */

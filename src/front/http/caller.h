@@ -47,8 +47,8 @@ bool caller_may_join(h2o_req_t *req, struct loop *loop, const char *name);
 /* Refuses the request: with 401 for VERDICT_UNKNOWN, else with 403 for lacking `rights`. A new node
  * that does not yet know the cluster's users normally responds with 503 instead. */
 void caller_refuse(h2o_req_t *req, struct loop *loop, enum verdict verdict, unsigned rights);
-/* Refuses a request whose password check did not end with LOGIN_DONE. The status is 401, 429
- * "too_many_logins" or 503. */
+/* Refuses a request whose password was wrong or could not be checked (any result but LOGIN_DONE).
+ * The status is 401, 429 "too_many_logins" or 503. */
 void password_refuse(h2o_req_t *req, struct loop *loop, const struct password_answer *answer);
 
 #endif

@@ -21,9 +21,9 @@
 #define REQUEST_MS_MAX (24 * 60 * 60 * 1000)
 /* A body below this size is parsed without reserving room in the memory budget. */
 #define PARSED_FREE_BYTES 4096
-/* The most headers in a request. libh2o enforces this limit only for HTTP/1. guard_stand_in()
- * replaces an HTTP/2 header block that has too many bytes by a block with too many headers, so that
- * this file refuses it too. */
+/* The maximum number of headers in a request. libh2o enforces this limit only for HTTP/1, so this
+ * file checks it too. The same check refuses HTTP/2 headers that have too many bytes:
+ * h2o/guard_frames.c replaces them by dummy headers that exceed this number. */
 #define HEADER_FIELDS_MAX 100
 
 static void count_method(const h2o_req_t *req)
@@ -132,9 +132,10 @@ static void on_parser_room(void *own, h2o_req_t *req, struct loop *loop, struct 
         respond_no_room(req, loop);
         return;
     }
-    /* The endpoint may free the request, and the reservation `room` with it. So replace `room` by a
-     * plain charge of the same size to the memory budget. The charge can be undone right after the
-     * call, because endpoints parse the body at once and free the JSON tree. */
+    /* The request's handler may free the request, and with it `room`, the memory reserved for
+     * parsing the body. So release `room` now, and charge the same size directly to the memory
+     * budget. The charge can be undone right after authenticate_request(), because handlers parse
+     * the body at once and free the JSON tree. */
     const size_t bytes = room->bytes;
     room_force(loop->server, bytes);
     room_leave(room);
@@ -147,9 +148,10 @@ static bool path_begins(const h2o_req_t *req, const char *prefix, size_t n)
     return req->path.len >= n && memcmp(req->path.base, prefix, n) == 0;
 }
 
-/* Handles a request with a large body. If a refusal or a redirect was decided while the body
- * arrived, sends it. Otherwise passes the request on, after reserving memory for parsing the body.
- * A body that is the raw value of a key needs no such memory. */
+/* Handles a request with a large body. The body may have been left unread, for lack of memory or
+ * because the client must go to the leader; this function then sends the error or the redirect.
+ * Otherwise it passes the request on, after reserving memory for parsing the body. A body that is
+ * the raw value of a key needs no such memory. */
 static void handle_large_body(h2o_req_t *req, struct loop *loop)
 {
     const h2o_iovec_t body = req->entity;

@@ -8,10 +8,10 @@
  * the request is forwarded if the setting `forward` is on, if it has an Authorization header, or if
  * it is an allowed cross-origin request. */
 bool forward_wanted(const h2o_req_t *req, const struct loop *loop);
-/* Decides about a read that this node cannot answer from its own state alone. Returns true if the
- * node should get a read index (a commit index that a quorum has confirmed) and then answer, or
- * false to redirect the client. A leader whose leader lease has expired always gets a read index,
- * because it knows no better node. */
+/* Decides how to serve a read when this node cannot be sure that its data is current. Returns true
+ * if the node should get a read index (a commit index that a quorum has confirmed) and then answer,
+ * or false to redirect the client. A leader whose leader lease has expired always gets a read
+ * index, because it knows no node to redirect to. */
 bool forward_confirms(const h2o_req_t *req, struct loop *loop);
 
 #endif

@@ -53,7 +53,7 @@ struct response {
     struct deflation *deflation; /* NULL until compression begins */
 };
 
-/* ---- Compressing ---- */
+/* ---- Compressing a blob slice by slice ---- */
 
 static bool is_deflated(const struct blob *blob)
 {
@@ -145,7 +145,7 @@ static size_t slice_add(struct loop *loop, struct response *response)
     return n;
 }
 
-/* ---- Sending ---- */
+/* ---- Sending a compressed blob in the gzip format ---- */
 
 /* Writes `text` to `out` as an uncompressed deflate block. Returns the end of that block. */
 static uint8_t *stored_write(uint8_t *out, h2o_iovec_t text, bool is_last)
@@ -188,7 +188,7 @@ static void deflated_send(const struct response *response, struct loop *loop)
                  h2o_iovec_init(after, (size_t)(trailer + TRAILER_BYTES - after)), response->head);
 }
 
-/* ---- Waiting ---- */
+/* ---- The queue of responses that wait for their blob to be compressed ---- */
 
 /* Removes the response from the waiting list. Returns its reference to the blob, which the caller
  * must release, or NULL if the response was not in the list. */

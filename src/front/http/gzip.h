@@ -1,4 +1,5 @@
-/* Sends large blobs with gzip to the clients that accept it. Runs on the event loop's thread.
+/* Sends large blobs with gzip to the clients that accept it. A blob is a reference-counted buffer
+ * that several responses may send. Runs on the event loop's thread.
  *
  * A blob caches its compressed form, so responses that share the blob compress it only once. Each
  * response adds its own short prefix and suffix as uncompressed blocks. The loop compresses a

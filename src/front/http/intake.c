@@ -54,7 +54,7 @@ size_t intake_body_bytes_max(const struct http_server *server)
                                                               : options->max_value_bytes;
 }
 
-/* ---- Bodies of HTTP/1 ---- */
+/* ---- Reserving memory for the body of an HTTP/1 request ---- */
 
 static bool is_http1(const struct connection *connection)
 {
@@ -140,8 +140,9 @@ bool intake_is_refused(const h2o_req_t *req)
 
 /* ---- Reading without TLS ---- */
 
-/* Reads the first bytes of an HTTP/1 request into a buffer of exactly their size, because a waiting
- * request keeps its buffer. The return value is that of recv(). */
+/* Reads the first bytes of an HTTP/1 request into a buffer of exactly their size. This saves
+ * memory, because a request keeps its input buffer for as long as it waits for its response. The
+ * return value is that of recv(). */
 static ssize_t first_receive(h2o_socket_t *socket)
 {
     char bytes[INTAKE_FREE_BYTES];

@@ -83,9 +83,10 @@ static bool changes_nothing(const h2o_req_t *req)
            h2o_memis(req->method.base, req->method.len, H2O_STRLIT("HEAD"));
 }
 
-/* The slow path of origin_admit(). An allowed origin gets the CORS headers. Any other request must
- * pass host_admit(), and a foreign page may neither write nor open a WebSocket. Returns false if
- * the request was answered. */
+/* Checks a request that may come from a browser; this is the slow path of origin_admit(). An
+ * allowed origin gets the CORS headers. Any other request must have an allowed Host header
+ * (host_admit()), and a web page from another origin may neither write nor open a WebSocket.
+ * Returns false if the request was answered. */
 __attribute__((noinline)) static bool page_admit(h2o_req_t *req, struct loop *loop)
 {
     const h2o_iovec_t *origin = field(req, "origin");

@@ -22,7 +22,7 @@
  * unknown name. */
 #define NAMES_MAX 64
 
-/* ---- Kinds of values ---- */
+/* ---- Parsing the value of one parameter ---- */
 
 /* Accepts only the listed words for true and false, because guessing the meaning of `force=maybe`
  * could do harm. */
@@ -143,7 +143,7 @@ static void value_refuse(const struct parameter *parameter, const char *value,
     }
 }
 
-/* ---- The query ---- */
+/* ---- Splitting and decoding the query string ---- */
 
 /* Percent-decodes `text` into `ret_text`, a buffer of `room` bytes, and adds a NUL. A result that
  * is too long is truncated, and *ret_whole is then false. Returns false if an escape is malformed.
@@ -288,7 +288,7 @@ bool parameters_parse_texts(const struct parameter_list *list, const char *text,
     return true;
 }
 
-/* ---- Repeated parameters ---- */
+/* ---- Detecting a parameter that is repeated with a different value ---- */
 
 struct pair {
     char name[NAME_BYTES];

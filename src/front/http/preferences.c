@@ -47,7 +47,7 @@ static inline bool element_next(struct elements *elements, h2o_iovec_t *ret_elem
     return true;
 }
 
-/* ---- Accept ---- */
+/* ---- Parsing the headers Accept and Accept-Encoding ---- */
 
 /* Returns the weight (the parameter q) of a header element, in thousandths. The default is
  * WEIGHT_MAX. */
@@ -153,7 +153,7 @@ bool preferences_accept_gzip(const h2o_req_t *req)
     return gzip.weight > 0 && gzip.weight >= identity_weight;
 }
 
-/* ---- ETags ---- */
+/* ---- Parsing the ETags in If-Match and If-None-Match ---- */
 
 bool preferences_etag_read(h2o_iovec_t text, struct etag *ret_etag)
 {

@@ -22,7 +22,8 @@
 #define STATUS_BYTES    3
 #define QUERY_BYTES_MAX 32768
 
-/* The wire format of a struct caller, in a question to another member. */
+/* The identity and address of the client that wants the report (a struct caller), in the format in
+ * which they are sent to another member. */
 struct asker {
     unsigned char kind, trusted, proof[8];
     struct source source;
@@ -38,7 +39,7 @@ struct remote {
     h2o_mem_pool_t pool;
 };
 
-/* ---- The end of a report ---- */
+/* ---- Sending a finished report, or an error, to the client or to the asking member ---- */
 
 /* Sends the answer to another member's question. For status 200, `code` is NULL and `rest` is the
  * body. Otherwise `rest` is the error message. */
@@ -114,8 +115,9 @@ void report_object(struct report *report, json_t *object, size_t flags)
                 &(struct text){.bytes = json, .n = n, .capacity = n + 1, .failed = json == NULL});
 }
 
-/* Ends the report with a refusal of its caller. A question from another member always gets 403,
- * never 401: that member has accepted the credentials, and this node may only lag behind. */
+/* Ends the report with an error, because the client is unknown or lacks `rights`. If another member
+ * has forwarded the request, the status is 403 and never 401. That member has accepted the client's
+ * credentials, and this node's copy of the users may merely be out of date. */
 void report_refuse(struct report *report, enum verdict verdict, unsigned rights)
 {
     char message[GRANTS_NAME_BYTES_MAX + 128];
@@ -131,7 +133,7 @@ void report_refuse(struct report *report, enum verdict verdict, unsigned rights)
                  verdict == VERDICT_DENIED ? message : "that member does not know the caller");
 }
 
-/* ---- For the writers of reports ---- */
+/* ---- Helpers for the functions that produce reports ---- */
 
 bool report_query_read(struct report *report, const struct parameter_list *list, void *ret_struct,
                        size_t struct_bytes, uint64_t *ret_given)
@@ -188,7 +190,7 @@ void *report_runner_new(struct report *report, size_t bytes, runner_done *done)
     return runner;
 }
 
-/* ---- The node that asks ---- */
+/* ---- Asking another member for its report, and relaying the answer ---- */
 
 /* Passes another member's answer on to the client. The `n` bytes of `answer` must be followed by a
  * NUL. */
@@ -321,7 +323,7 @@ void report_begin(h2o_req_t *req, struct loop *loop, const struct route *route)
     }
 }
 
-/* ---- The member that is asked ---- */
+/* ---- Producing a report that another member has asked for ---- */
 
 /* Decodes the caller and the query from a question, and returns the route of the requested report.
  * Returns NULL if the question is malformed, or its path is not a report. */

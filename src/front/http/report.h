@@ -22,8 +22,9 @@ struct report {
     h2o_mem_pool_t *pool; /* Memory that lasts as long as the report */
 
     /* The remaining fields are private to report.c. */
-    h2o_req_t *req;          /* NULL if another member asked for the report */
-    struct request *request; /* NULL unless the report has had to wait */
+    h2o_req_t *req; /* NULL if another member asked for the report */
+    /* State for waiting on an asynchronous result; NULL if the report has not needed to wait. */
+    struct request *request;
 };
 
 /* Ends the report with status 200 and the JSON in `text`. Frees the bytes of `text`. */

@@ -79,14 +79,15 @@ static void pool_disposed(void *pointer)
     if (request->outlasts && request->waits && request->no_timeout && request->vanished == NULL) {
         metrics_add(METRIC_REQUESTS_VANISHED, 1);
         request->req = NULL;
-        request->id = NULL; /* The id was allocated in the pool */
+        /* The id was allocated in libh2o's memory pool for the request, which is being freed. */
+        request->id = NULL;
     } else {
         request_end(request);
     }
 }
 
-/* Ties `request` to `req`, and returns `request`. If `request` is NULL, responds with the error for
- * the REPLICA_ code `status` instead. */
+/* Ties the lifetime of `request` to that of `req`, and returns `request`. If `request` is NULL, it
+ * could not be created: sends the error response for `status`, which is a REPLICA_ error code. */
 static struct request *attach(struct request *request, h2o_req_t *req, struct loop *loop,
                               int status)
 {
@@ -121,7 +122,7 @@ struct request *request_new_reading(h2o_req_t *req, struct loop *loop)
     return attach(request_get_wait(loop, refused), req, loop, REPLICA_BUSY);
 }
 
-/* ---- Runners, which execute the calls of the key-value core ---- */
+/* ---- Creating and freeing the runner that executes a request's key-value call ---- */
 
 static void runner_disposed(void *pointer)
 {

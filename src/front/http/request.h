@@ -19,9 +19,10 @@ struct request *request_new_reading(h2o_req_t *req, struct loop *loop);
  * start. A runner executes a call of the key-value core. It is closed when the pool is freed. */
 void *runner_new(struct request *request, size_t bytes, void (*done)(struct runner *));
 
-/* Like runner_new(), but the call may outlive its client. That happens if the client disconnects
- * while the call waits for a lock and has nothing to undo (no kv_call.farewell). By then the call
- * must use no memory of the request's pool. `done` must call runner_is_orphan() first.
+/* Like runner_new(), but the key-value call may continue after its client has disconnected. It does
+ * so if it is waiting for a lock, and has no clean-up action for that case (kv_call.farewell is not
+ * set). While it waits, the call must use no memory of the request's pool. `done` must first call
+ * runner_is_orphan(), to learn whether the client is gone.
  *
  * If memory runs out, responds with an error and returns NULL.
  */

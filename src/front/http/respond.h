@@ -56,11 +56,12 @@ void respond_redirect(h2o_req_t *req, struct loop *loop);
 /* Like respond_redirect(), for a request whose work may already have begun on this node. The
  * response says that it is unknown whether the request took effect. */
 void respond_redirect_begun(h2o_req_t *req, struct loop *loop);
-/* Sends the error response for a REPLICA_ code. Set `write` if the failed operation was a write. If
- * that write may still take effect, the response then reports OUTCOME_UNKNOWN. */
+/* Sends the error response for `error`, a REPLICA_ error code from the replication layer. Set
+ * `write` if the failed operation was a write. If that write may still take effect, the response
+ * then reports OUTCOME_UNKNOWN. */
 void respond_replica_status(h2o_req_t *req, struct loop *loop, int error, bool write);
-/* Like respond_replica_status(), for a waiting request. Ends the wait. If the write violated a
- * validation rule or a quota, the response has the details. */
+/* Like respond_replica_status(), for a request that has waited for an asynchronous operation. Ends
+ * the wait. If a write violated a validation rule or a quota, the response has the details. */
 void respond_replica_error(struct request *request, int error, bool write);
 /* Starts a body of unknown length, and tells proxies to pass each piece on at once. */
 void respond_stream(h2o_req_t *req, h2o_generator_t *generator);
@@ -73,8 +74,9 @@ void respond_body(h2o_req_t *req, const char *body, size_t n, bool head);
 void respond_blob(h2o_req_t *req, struct loop *loop, h2o_iovec_t before, struct blob *blob,
                   h2o_iovec_t after, bool head);
 
-/* Returns a message that explains a failed read of the storage engine, if a disk caused this TIERS_
- * code. Otherwise returns NULL. The message lives at least as long as the request's pool. */
+/* Explains a failed read of the storage engine, whose TIERS_ error code is `error`. Returns a
+ * message if a disk was the cause, and otherwise NULL. The message lives at least as long as the
+ * request's pool. */
 const char *respond_disk_cause(h2o_req_t *req, struct loop *loop, int error);
 
 #endif

@@ -39,8 +39,9 @@ struct route {
      * other parameter gets 400. NULL means that none is accepted. */
     const struct parameter_list *parameters;
     unsigned headers; /* Flags of enum route_header. Other conditional headers get 501 */
-    /* The caller needs at least one of these rights. Rights on keys or services count here if they
-     * cover any key or service at all. The handler then checks those that the request names. */
+    /* The caller needs at least one of these rights. For this first check, it is enough to have the
+     * right on any key or service. The handler must then check the right on the particular keys or
+     * services that the request names. */
     unsigned rights;
     enum grant_space space;
     /* A row sets one of these four handlers. `rest` is the part of the request's path after `path`,

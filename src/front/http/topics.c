@@ -28,7 +28,8 @@ struct topic_waiter {
     struct waiter waiter; /* Must be the first field */
     h2o_linklist_t link;
     struct topic_wait wait;
-    uint64_t version; /* Version of the users and roles at the last check */
+    /* Version of the users and roles against which this request's rights were last checked. */
+    uint64_t version;
 };
 
 static void waiter_unlink(struct waiter *waiter)
@@ -118,7 +119,7 @@ void topic_wait(h2o_req_t *req, struct loop *loop, const struct topic_wait *wait
     loop->n_keyless_waiters++;
 }
 
-/* ---- The loop ---- */
+/* ---- Waking the event loop after a catalog change, and checking the waiting requests ---- */
 
 static void on_stamped(h2o_socket_t *socket, const char *error)
 {

@@ -19,8 +19,9 @@ struct topic_wait {
     uint32_t topic;
     uint64_t after;    /* Wait for changes after this revision */
     uint64_t until_ms; /* The deadline, on the clock of clock_now_ms() */
-    /* The request is refused as soon as the caller has none of these rights on any name in `space`.
-     */
+    /* The rights that the client needs while it waits. `space` is the kind of object to which they
+     * apply, such as services. The request is refused as soon as the client has none of these
+     * rights on any such object. */
     unsigned rights;
     enum grant_space space;
     /* Returns whether a change of the topic, or of the users and roles, concerns the client. If
@@ -36,7 +37,7 @@ struct topic_wait {
  * with an error. If no leader is known, calls wait->ended at once. */
 void topic_wait(h2o_req_t *req, struct loop *loop, const struct topic_wait *wait);
 
-/* ---- Called by the loop ---- */
+/* ---- Functions with which the event loop serves the waiting requests ---- */
 
 /* Sets up the loop's state for topics. Returns 0, or -1 if memory or descriptors run out. */
 int topics_open(struct loop *loop);

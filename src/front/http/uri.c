@@ -24,7 +24,7 @@ long uri_decode(const char *text, size_t n, char *out)
     return (long)length;
 }
 
-/* ---- The query ---- */
+/* ---- Parsing the query parameters ---- */
 
 #define MEMBER(name) offsetof(struct uri_query, name)
 #define OWN_MAX      4

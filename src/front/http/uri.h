@@ -14,7 +14,9 @@ struct uri_query {
     bool raw;
     bool force;
     bool stale_bounded;
-    uint64_t stale_ms_max; /* If stale_bounded: maximum age of a `stale` answer */
+    /* For a read with level=stale: how far out of date this node's data may be. Valid only if
+     * `stale_bounded` is set. */
+    uint64_t stale_ms_max;
     /* Parameters of /history: at most `limit` versions, older than the revision `before`. Each is 0
      * if not given. */
     uint64_t limit, before;

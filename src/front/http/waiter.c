@@ -67,7 +67,7 @@ void *waiter_new(h2o_req_t *req, struct loop *loop, size_t bytes)
     return waiter;
 }
 
-/* ---- Changes ---- */
+/* ---- Passing changes of keys on to the request's handler ---- */
 
 static void delivered(struct subscriber *subscriber, struct watch_page *page,
                       const struct watch_event *previous)
@@ -161,7 +161,7 @@ void waiter_sent(struct waiter *waiter)
     waiter_ready(waiter);
 }
 
-/* ---- The loop's periodic checks ---- */
+/* ---- Periodically checking whether a wait must end ---- */
 
 /* Checks a waiter, about once a second. Ends it if the caller has lost its right, the client is
  * gone, this node has lacked the requested revision for too long, or the time is over. */
@@ -186,9 +186,10 @@ static void look(struct waiting_client *client, uint64_t now)
         shutdown(h2o_socket_get_fd(waiter->connection->socket), SHUT_RDWR);
     } else if (!waiter->sending && waiter->watches &&
                subscriber_is_ahead(&waiter->subscriber, now, &waiter->ahead_ms)) {
-        /* The client waits after a revision that this node has lacked since `ahead_ms`. Only the
-         * current leader can be sure that this revision does not exist. A leader that no quorum has
-         * confirmed since `ahead_ms` may have been replaced. */
+        /* The client asked for the changes after a revision that this node has not reached. That
+         * has been so since the time `ahead_ms`. Only the current leader can be sure that the
+         * revision does not exist. So this node counts as the leader only if a quorum has confirmed
+         * it since `ahead_ms`; otherwise it may have been replaced. */
         const bool leads = replica_is_leader(waiter->loop->server->options.replica) &&
                            loop_state_age_ms(waiter->loop) < now - waiter->ahead_ms;
         waiter->type->end(waiter, leads ? WAITER_COMPACTED : WAITER_AHEAD);

@@ -18,7 +18,7 @@
 struct waiter;
 
 struct waiter_type {
-    /* Delivers a page of changes, which has at least one event. */
+    /* Delivers a batch of changes of the watched keys. `page` has at least one event. */
     void (*deliver)(struct waiter *waiter, struct watch_page *page);
     /* Called when the wait must end. The endpoint must call waiter_take(), and respond. */
     void (*end)(struct waiter *waiter, enum waiter_end end);
@@ -38,14 +38,16 @@ struct waiter {
     /* When this node was first found to lack the revision that the client asked for; 0 if it has
      * that revision. */
     uint64_t ahead_ms;
-    bool counts;  /* The waiter counts against watches_max */
+    bool counts;  /* The waiter is counted toward the limit that the setting watches_max sets */
     bool watches; /* `subscriber` is registered for changes */
     bool sending; /* A part of a streamed response is being sent */
     /* Size of the part of the response that is being sent. Its buffer is counted in the memory
      * budget separately. */
     size_t part_bytes;
-    uint64_t oldest; /* With WAITER_COMPACTED: the oldest revision available; 0 if unknown */
-    int status;      /* The reason code for WAITER_FAILED or WAITER_DENIED */
+    /* If the wait ended because the requested changes are no longer stored (WAITER_COMPACTED): the
+     * oldest revision that is still available, or 0 if unknown. */
+    uint64_t oldest;
+    int status; /* The reason code for WAITER_FAILED or WAITER_DENIED */
 };
 
 /* Allocates the endpoint's struct of `bytes` bytes in the request's pool. Initializes the struct
@@ -67,7 +69,8 @@ void waiter_begin_stream(struct waiter *waiter, const struct waiter_type *type);
  */
 void waiter_begin_without_keys(struct waiter *waiter, const struct waiter_type *type,
                                uint64_t until_ms);
-/* Signals that the waiter is ready for the next page of changes. */
+/* Signals that the request is ready for the next batch of changes, which the callback `deliver`
+ * then gets. */
 void waiter_ready(struct waiter *waiter);
 /* Returns the revision up to which the waiter has seen all changes. */
 uint64_t waiter_revision(const struct waiter *waiter);
@@ -76,8 +79,8 @@ uint64_t waiter_revision(const struct waiter *waiter);
  * could wake the waiter. */
 h2o_req_t *waiter_take(struct waiter *waiter);
 
-/* Ends the wait, and responds with 401 or 403. Call it instead of waiter_take() after
- * WAITER_DENIED. */
+/* Ends the wait, and responds with 401 or 403. Call it instead of waiter_take() if the client has
+ * lost the right to watch (WAITER_DENIED). */
 void waiter_refuse(struct waiter *waiter);
 /* Gives the error code and the message for WAITER_NO_LEADER, WAITER_AHEAD, WAITER_FAILED or
  * WAITER_DENIED. */

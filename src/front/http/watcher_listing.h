@@ -18,8 +18,9 @@ const char *spectator_client(h2o_req_t *req);
  */
 const struct delivery_report *spectator_delivery(h2o_req_t *req);
 
-/* Makes the runner's read of this key or prefix wait for a change, with kv_wait(). Registers the
- * request as a long poll in the list of watchers. Overwrites runner->request->own. */
+/* Turns a read of this key or prefix into a long poll: the key-value call that `runner` executes
+ * waits for a change, with kv_wait(). Also registers the request in the list of watchers.
+ * Overwrites runner->request->own. */
 void spectator_wait(struct runner *runner, enum watcher_registry_api api, struct kv_bytes key,
                     bool is_prefix, const struct kv_wait *wait);
 

@@ -51,7 +51,7 @@ static void turn_ask(struct websocket *socket)
     }
 }
 
-/* ---- Sending ---- */
+/* ---- Encoding and buffering outgoing frames ---- */
 
 static ssize_t on_output(wslay_event_context_ptr wslay, const uint8_t *bytes, size_t n, int flags,
                          void *pointer)
@@ -140,7 +140,7 @@ static void on_written(h2o_socket_t *tcp, const char *error)
     turn_ask(socket);
 }
 
-/* ---- Reading ---- */
+/* ---- Receiving messages through libwslay ---- */
 
 static ssize_t on_input(wslay_event_context_ptr wslay, uint8_t *to, size_t room, int flags,
                         void *pointer)
@@ -256,7 +256,7 @@ void websocket_look(struct connection *connection, uint64_t now_ms)
     }
 }
 
-/* ---- The handshake ---- */
+/* ---- Upgrading an HTTP/1.1 connection to a WebSocket ---- */
 
 static void on_upgraded(void *pointer, h2o_socket_t *tcp, size_t request_bytes)
 {

@@ -86,7 +86,7 @@ static void headers_find(const h2o_req_t *req, struct headers *found)
     }
 }
 
-/* ---- Conditions ---- */
+/* ---- Parsing If-Match and If-None-Match ---- */
 
 static bool condition_read(h2o_iovec_t value, bool takes_etag, struct write_condition *condition)
 {
@@ -127,7 +127,7 @@ static bool conditions_read(struct write_request *write, const struct headers *f
     return true;
 }
 
-/* ---- The request's id ---- */
+/* ---- Deriving the id by which a retried request is recognized ---- */
 
 /* Returns the hash of a header's value, or 0 if the header is absent. */
 static XXH128_hash_t header_hash(h2o_iovec_t value)
@@ -170,7 +170,7 @@ static void request_id_make(h2o_req_t *req, struct loop *loop, const struct head
     http_caller_of(req)->request_id = id->digest;
 }
 
-/* ---- The author and the note ---- */
+/* ---- Parsing the headers tierkv-by and tierkv-note ---- */
 
 static bool is_text(struct kv_bytes bytes)
 {

@@ -39,8 +39,9 @@ struct write_request {
     struct kv_origin origin;
 };
 
-/* The first cluster version in which all writes support Idempotency-Key. In older versions, only
- * routes with the flag HEADER_ORIGIN in route->headers support it. */
+/* From this cluster version (the feature level that all members support) on, all writes support the
+ * header Idempotency-Key. In older versions, only the routes that accept the headers tierkv-by and
+ * tierkv-note (flag HEADER_ORIGIN) support it. */
 #define WRITE_VERSION_OF_ALL_IDS 3
 
 /* Parses the request and calls route->write, or responds with an error. `path` is the whole path,

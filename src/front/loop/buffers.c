@@ -98,9 +98,13 @@ bool buffers_admit(struct loop *loop, size_t bytes)
     return true;
 }
 
-/* Lets streamed responses use half of the budget that was free at the last measurement, and at
- * least BUFFERS_LARGE_BYTES. The test below gives half because it counts made_bytes, the bytes
- * built since that measurement, twice: budget_used() already includes them. */
+/* Returns whether streamed responses may build more messages. Between two measurements of the
+ * connections, they may use half of the budget that was free at the first, and at least
+ * BUFFERS_LARGE_BYTES.
+ *
+ * made_bytes is the size of the output built since the last measurement. budget_used() already
+ * includes it, so the test below counts it twice, which gives the limit of one half.
+ */
 bool buffers_stream_admit(struct loop *loop)
 {
     const struct budget *budget = loop->server->budget;

@@ -27,8 +27,8 @@ void buffers_tell_cut(struct connection *connection, const char *reason);
 size_t buffers_weight_of(const struct connection *connection);
 /* Returns the limit on the bytes that all connections together may hold. */
 size_t buffers_held_bytes_max(const struct http_server *server);
-/* Measures the connections ahead of schedule, to release the budget of responses that have been
- * sent. */
+/* Counts the unsent bytes of the loop's connections now, without waiting for the next periodic
+ * count. Responses that have been sent are then no longer charged to the memory budget. */
 void buffers_recount(struct loop *loop);
 
 /* Returns whether streamed responses, such as watches, may build more messages before the

@@ -20,7 +20,7 @@ struct remembered_caller {
     char credentials[];
 };
 
-/* ---- Identities ---- */
+/* ---- Identifying the sender of a request ---- */
 
 void caller_forget(struct connection *connection)
 {
@@ -117,7 +117,7 @@ bool caller_sign(struct loop *loop, const struct caller *caller,
     return replica_operation_sign(operation, identity->name, caller->source.bytes);
 }
 
-/* ---- Rights ---- */
+/* ---- Checking the sender's rights ---- */
 
 enum verdict caller_authorize(struct loop *loop, const struct caller *caller, unsigned rights,
                               struct scope scope)

@@ -1,5 +1,6 @@
-/* Schedules the list requests that read the cold disk. A "lane" is a queue of lists of similar
- * cost, and a "turn" is one list's permission to read. cold_turn.h describes the policy. */
+/* Schedules the requests that list keys ("lists") and must read the cold tier's disk. A list reads
+ * its result in batches, called pages. A "lane" is a queue of lists of similar cost, and a "turn"
+ * is one list's permission to read. cold_turn.h describes the policy. */
 #include "front/loop/cold_turn.h"
 
 #include <pthread.h>

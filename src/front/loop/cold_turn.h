@@ -21,7 +21,8 @@
 
 #include <h2o/linklist.h>
 
-/* One list's place in a lane. The owner embeds this struct and initializes it with zeros. */
+/* The place of one list request in a queue (lane) for the cold disk. The owner embeds this struct
+ * and initializes it with zeros. */
 struct cold_turn {
     atomic_bool has_come;
     bool has_overtaken;
@@ -38,9 +39,11 @@ void cold_turns_free(struct cold_turns *turns);
 /* Requests a turn for a list. `seeks` is a rough upper bound of its disk seeks, and selects the
  * lane. */
 void cold_turn_ask(struct cold_turns *turns, struct cold_turn *turn, size_t seeks);
-/* Adjusts the lane's concurrency after the turn's list has read one page from disk in `page_ms`. */
+/* Reports that the list request that holds `turn` has read one batch of results from disk in
+ * `page_ms`. This adjusts how many lists its lane serves at a time. */
 void cold_turn_pace(struct cold_turns *turns, const struct cold_turn *turn, uint64_t page_ms);
-/* Releases the turn, or stops waiting for it. `is_given_up` means that the list was abandoned. */
+/* Releases the turn, or stops waiting for it. `is_given_up` means that the list request ended
+ * before it was complete, for example by a timeout. */
 void cold_turn_leave(struct cold_turns *turns, struct cold_turn *turn, bool is_given_up);
 
 #endif

@@ -12,10 +12,11 @@ struct disk_usage {
 
 struct disk_usage disk_usage_of(struct tiers *tiers);
 
-/* Starts the defragmentation for `call`, which must belong to a runner (runner.h). At the end,
- * `ended` is called with the result of tiers_defragment_status() in call->status. There is no
- * timeout. If the client disconnects or the server stops, the call fails with KV_REPLICA, but the
- * engine keeps defragmenting until it is closed. */
+/* Starts the defragmentation. `call` is the state of the client's request, and must be embedded in
+ * a struct runner (runner.h). At the end, `ended` is called with the storage engine's result, from
+ * tiers_defragment_status(), in call->status. There is no timeout. If the client disconnects or the
+ * server stops, the call fails with the error KV_REPLICA. The defragmentation itself then
+ * continues, unless the engine is closed. */
 void defragment_begin(struct kv_call *call, kv_resume *ended);
 
 #endif

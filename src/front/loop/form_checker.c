@@ -62,7 +62,8 @@ struct form_checker {
     size_t lane_jobs_max;
     struct lane *lanes; /* Linked list, oldest lane first */
     size_t bytes;
-    /* Time used by the lane that was chosen last; a new lane starts with this value. */
+    /* The checking time used so far by the lane that was chosen last. A new lane starts as if it
+     * had used this much time too. */
     uint64_t served_us;
     struct schemas schemas;  /* Used only by the checker thread */
     struct form_store store; /* Used only by the checker thread */
@@ -169,7 +170,7 @@ void form_checker_survey(struct form_job *job)
     replica_operation_puts_visit(job->operation, put_survey, &(struct survey){.job = job});
 }
 
-/* ---- Schemas ---- */
+/* ---- Compiling and caching the rules' schemas ---- */
 
 /* Returns the index of `rule` in `rules`, or rules->n if it is not there. */
 static size_t place_of(const struct rules *rules, const struct rule *rule)
@@ -228,7 +229,7 @@ static enum form_result rule_check(struct schemas *schemas, struct form_rule for
     return form_rule_check(&form, &key, ret_fault);
 }
 
-/* ---- Checking ---- */
+/* ---- Checking the values of one write ---- */
 
 /* The state of one time slice of work on a job. */
 struct turn {
@@ -238,8 +239,8 @@ struct turn {
     uint64_t until_us;
     size_t n_seen;
     bool is_cut_short;
-    /* The put may be a file, and a stored value that could confirm this was skipped because it is
-     * cold. */
+    /* The key being checked may hold a whole document. A stored value could confirm this, but was
+     * not read because it is in the cold tier. */
     bool needs_cold;
     int status;
 };
@@ -264,9 +265,10 @@ static bool classify_sibling(void *context, const struct command_op *put)
     return ++siblings->n < SIBLINGS_MAX && siblings->kind != FORM_SETTING;
 }
 
-/* Returns whether the keys near `key` are files or fields. Tries the stored keys of its folder,
- * then those of the rule's folder, then the other puts of the same write. The job caches the last
- * result. */
+/* Returns whether the keys near `key` are files (whole documents) or fields. First examines the
+ * stored keys in the same folder, that is, with the same prefix up to the last slash. Then tries
+ * the folder of the rule's prefix, and then the other puts of the same write. The job caches the
+ * last result. */
 static enum form_kind neighbours_ask(const struct form_rule *rule, const struct form_key *key)
 {
     const struct turn *turn = rule->store;
@@ -312,9 +314,9 @@ static enum form_kind store_ask(const struct form_rule *rule, const struct form_
     return kind;
 }
 
-/* Checks one put against one rule, and avoids the cold disk if possible. The first check skips cold
- * values. If it skipped any, and the put was refused or may be a file, a second check reads them.
- */
+/* Checks one put against one rule. The check may read stored keys, to decide whether the put's key
+ * is a file or a field. A first attempt skips the values in the cold tier. If it skipped any, and
+ * it rejected the put or found that the key may be a file, a second attempt reads them too. */
 static enum form_result check_put_warm_first(struct turn *turn, const struct rule *rule,
                                              const struct command_op *put,
                                              struct form_fault *ret_fault)
@@ -416,7 +418,7 @@ static bool run_time_slice(struct form_checker *checker, struct form_job *job, u
     return turn.status != 0 || turn.n_seen == job->n_checked;
 }
 
-/* ---- Lanes ---- */
+/* ---- Queueing jobs, and choosing the queue to serve next ---- */
 
 static struct lane **lane_find(struct form_checker *checker, const struct rule *rule, bool is_large)
 {
@@ -502,7 +504,7 @@ static struct lane *lane_choose(struct form_checker *checker)
     return chosen;
 }
 
-/* ---- The thread ---- */
+/* ---- Running, starting and stopping the checker thread ---- */
 
 static void checker_run(void *context)
 {

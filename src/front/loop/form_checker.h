@@ -15,18 +15,18 @@
 #include "state/rules/rules.h"
 #include "tiers/tiers.h"
 
-/* The check of one write. Initialize it with `is_light` true and `rule` NULL. From
- * form_checker_submit() until the operation arrives in its `reply` inbox, the checker owns the job
- * and the operation. */
+/* The check of one write. Initialize it with `is_light` true and `rule` NULL. After
+ * form_checker_submit(), the checker thread owns this struct and `operation`, until it puts the
+ * operation into the queue operation->reply. */
 struct form_job {
     /* The write. The checker returns it through its `reply` inbox. Its `status` is then a result of
      * form_checker_check_now(), or REPLICA_BUSY or REPLICA_SHUTDOWN. */
     struct replica_operation *operation;
     const struct rules *rules; /* The rules to check against; borrowed */
     uint64_t until_ms;         /* Deadline of the check, on the monotonic clock */
-    /* `is_former`: check as release 0.4 does, because a member may still run that release.
-     * `takes_files`: the client has declared that each value without format flags is a whole
-     * document. */
+    /* `is_former`: validate values as release 0.4 does, because a cluster member may still run that
+     * release. `takes_files`: the client has declared that each value is a whole document rather
+     * than one field of a document, unless the key's flags say which it is. */
     bool is_former, takes_files;
 
     /* Set by form_checker_survey(): */
@@ -37,8 +37,9 @@ struct form_job {
     /* Private to form_checker.c: */
     size_t n_checked; /* The number of puts that have been checked */
     struct form_job *next;
-    /* Caches the last lookup of whether a folder's keys hold whole documents or single fields.
-     * Further puts into the same folder reuse it. */
+    /* These fields cache the last lookup of whether the keys in a folder (a key prefix that ends
+     * with a slash) hold whole documents or single fields of a document. Further puts into the same
+     * folder reuse the result. */
     const char *asked_prefix, *asked_folder;
     uint32_t asked_len;
     enum form_kind answer;

@@ -14,13 +14,15 @@ struct form_store {
     /* A read failed, so the result is invalid; a retry may succeed. The owner resets this flag. */
     bool has_failed;
     bool reads_cold; /* Set by the owner to allow reads from the cold disk */
-    /* A cold value was skipped that might have changed the result. The owner resets this flag. */
+    /* A value in the cold tier was not read, and might have changed the reported kind. The caller
+     * resets this flag. */
     bool has_skipped;
 };
 
 enum form_kind form_store_own_kind(struct form_store *store, const struct form_rule *rule,
                                    const struct form_key *key);
-/* Returns the kind of the keys in a folder, judged by its first few keys. */
+/* Returns whether the keys with the prefix `folder` are whole documents or single fields, judged by
+ * the first few of them. */
 enum form_kind form_store_folder_kind(struct form_store *store, const struct form_rule *rule,
                                       const char *folder, size_t n);
 void form_store_close(struct form_store *store);

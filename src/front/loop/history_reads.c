@@ -89,7 +89,7 @@ static void free_page(struct told *told)
     free(told->events);
 }
 
-/* ---- Queries ---- */
+/* ---- Reserving memory for a history query, and sending it ---- */
 
 /* The state that both kinds of query share. Each kind embeds it as its first field. */
 struct query {
@@ -208,7 +208,7 @@ static void query_answered(struct watching *watching, struct question *question,
     }
 }
 
-/* ---- Reading for the hub ---- */
+/* ---- Reading changes that the hub no longer has in memory ---- */
 
 struct reading_question {
     struct query query; /* Must be the first field, for casts */
@@ -336,8 +336,8 @@ static void former_deliver(struct watching *watching, struct former *former,
         watcher_pause(&subscriber->watcher);
         subscriber_deliver(subscriber, &told.page, told.previous);
     }
-    /* Subscribers remain only if the history lacks the page. They get it without previous versions.
-     */
+    /* If subscribers still wait at this point, the history did not have their events. They get the
+     * events without previous versions. */
     former_fail(former, 0, 0);
     free_page(&told);
 } /* NOLINT(clang-analyzer-unix.Malloc): free_page() has freed the events */

@@ -12,7 +12,8 @@
 
 struct key_turn {
     h2o_linklist_t in_line;
-    /* Link in the loop's list of granted turns; unlinked while the call waits. */
+    /* Link in the event loop's list of calls that may now update their key. Not linked while the
+     * call waits behind another call. */
     h2o_linklist_t in_loop;
     struct runner *runner;
     uint64_t hash;

@@ -41,16 +41,19 @@ struct http_server {
     struct budget *budget; /* The memory budget for requests; its limit is buffers_bytes_max */
     struct rooms_shared rooms;
     struct { /* Memory accounting, used by buffers.c and connection_monitor.c */
-        _Atomic size_t held_bytes;    /* Memory held by the connections of all loops */
-        _Atomic size_t request_bytes; /* held_bytes without the responses */
-        _Atomic uint64_t refused_ms;  /* When a response was last refused memory */
+        _Atomic size_t held_bytes; /* Memory held by the connections of all loops */
+        /* The part of held_bytes that is held for requests rather than for responses. */
+        _Atomic size_t request_bytes;
+        _Atomic uint64_t refused_ms; /* When a response was last refused memory */
         /* Measures the memory that a loop's connections hold. */
         void (*look)(struct loop *loop, uint64_t now_ms);
     } buffers;
     struct cold_turns *cold_turns;   /* Schedules the list requests that read the cold disk */
     struct range_cache *range_cache; /* Caches the encoded results of list requests */
     struct list_sizes *list_sizes;   /* The result sizes of recent large list requests */
-    _Atomic unsigned scans;          /* The number of searches and usage scans in progress */
+    /* The number of requests in progress that scan many keys, to search them or to sum their sizes.
+     */
+    _Atomic unsigned scans;
     _Atomic uint32_t connections;
     _Atomic uint32_t waiters; /* The number of requests that wait for changes (waiting_client.h) */
     pthread_mutex_t watching_mutex;
@@ -95,7 +98,9 @@ struct connection {
     struct websocket *websocket; /* NULL unless the connection was upgraded to a WebSocket */
     /* A duplicate descriptor that keeps the socket open after the close (linger.c), or -1. */
     int lingering_fd;
-    bool quiet; /* The HTTP/1 request is idle because it waits for changes (waiter.c) */
+    /* The connection is silent only because its HTTP/1 request is a watch or long poll that waits
+     * for changes of keys (waiter.c). */
+    bool quiet;
     /* The size of the shared buffers (blobs) that this connection's responses refer to. A blob is
      * charged to the budget separately. */
     size_t pinned_bytes;
@@ -116,7 +121,8 @@ struct connection {
     /* In about the last second, the client sent its request, or read its responses, below the
      * required minimum rate. */
     bool sends_slowly, reads_slowly;
-    /* How many more bytes the client has read than the minimum rate requires. */
+    /* How many more bytes the client has read than the required minimum rate demands. This credit
+     * lets the client pause without counting as slow. */
     uint64_t lead_bytes;
     uint64_t reading_ms; /* When the client last read responses fast enough, or 0 */
     /* When the connection became idle. written_mark holds the bytes sent until then. */
@@ -150,7 +156,7 @@ struct loop {
     /* State for validating newly submitted schemas (schema_check.c); NULL until first used. */
     struct schema_checks *schema_checks;
     struct tiers_reader *reader;
-    /* Where this loop records reads of keys for the access trace; NULL if reads are not traced. */
+    /* The buffer in which this loop records which keys are read; NULL if reads are not traced. */
     struct access_lane *trace;
     unsigned reads_begun; /* Counts reads, to sample their latency; may wrap around */
     struct connection *connections;
@@ -162,7 +168,7 @@ struct loop {
     size_t n_waiting;
     struct busy_reads {
         struct request *first, *last;
-    } busy_warm, busy_cold;         /* Reads to retry after TIERS_BUSY, for each disk */
+    } busy_warm, busy_cold;         /* For each disk: reads to retry because the engine was busy */
     struct request *waiting_oldest; /* List of waiting requests by age, for timeouts */
     struct request *waiting_newest;
     uint64_t look_us;         /* When to check next for disconnected clients */
@@ -170,17 +176,21 @@ struct loop {
     /* Operations to send to the replica at the end of this loop iteration. */
     struct replica_operation *outgoing_first, *outgoing_last;
     struct {                /* Memory accounting, used by buffers.c and connection_monitor.c */
-        uint64_t check_ms;  /* When the connections are next measured */
-        uint64_t looked_ms; /* When the connections were last measured */
-        /* This loop's charges to the budget: for open requests, and for responses. */
+        uint64_t check_ms;  /* When this loop next measures how much memory its connections hold */
+        uint64_t looked_ms; /* When this loop last measured how much memory its connections hold */
+        /* The bytes that this loop has charged to server->budget: standing_bytes for open requests,
+         * and answer_bytes for responses. */
         size_t standing_bytes, answer_bytes;
         /* This loop's contributions to the same fields of server->buffers. */
         size_t held_bytes, request_bytes;
-        /* The part of answer_bytes that was reserved in small amounts. server->rooms.granted sums
-         * such reservations for all loops. */
+        /* The part of answer_bytes that consists of small reservations, each at most an eighth of
+         * the memory budget. They are counted separately because a part of the budget is set aside
+         * for them (room.h). server->rooms.granted has the sum for all loops. */
         size_t small_bytes;
         size_t spare_bytes; /* The part of answer_bytes that is reserved for future responses */
-        size_t made_bytes;  /* Bytes of responses and messages built since the last measurement */
+        /* Bytes of responses and stream messages built since the connections' memory was last
+         * measured. */
+        size_t made_bytes;
         /* The most memory that a single connection of this loop holds, with and without its
          * responses. Any thread may read these. */
         _Atomic size_t largest_bytes, largest_request_bytes;
@@ -205,7 +215,8 @@ struct loop {
     /* A preallocated struct request for the next read of a key. It is reused unless that read has
      * to wait. */
     struct request *spare;
-    /* Consistent reads that wait to share the next request for a Raft read index. */
+    /* Linearizable reads that wait for the next request for a Raft read index. One such request
+     * serves all of them. */
     struct request *consistent;
     struct { /* Cached replica status, needed for every response; see loop_view_renew() */
         uint64_t version;
@@ -218,10 +229,11 @@ struct loop {
         uint64_t cluster_version;
         bool is_removed; /* This node has been removed from the cluster */
     } view;
-    /* The cached age of this node's state, for stale reads; refreshed every few milliseconds. */
+    /* How far this node's data may lag behind the cluster, for reads that accept stale data. The
+     * value is cached, and refreshed every few milliseconds. */
     struct {
         uint64_t renewed_ms;
-        uint64_t ms;         /* The age of the state at renewed_ms */
+        uint64_t ms;         /* The upper bound of the lag, as it was at the time renewed_ms */
         bool is_sole_leader; /* This node leads as the only voter, so its state is always current */
     } age;
     _Atomic bool stopping;        /* Tells the loop to shut down; any thread */

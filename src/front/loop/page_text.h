@@ -34,9 +34,9 @@ struct page_text *page_text_find(const struct watch_page *page, const void *form
  * event, or is NULL. */
 size_t page_text_bytes(const struct watch_page *page, const struct watch_event *previous);
 /* Creates a page text, takes ownership of the bytes of `text`, and gives the caller a reference.
- * Unless `page` is NULL, the text is also cached in the page. The bytes are charged even beyond the
- * budget's limit, because subscriber.c has already waited for the memory. Returns NULL if out of
- * memory. */
+ * Unless `page` is NULL, the text is also cached in the page. The bytes are charged to the memory
+ * budget even if that exceeds its limit, because subscriber.c has already waited for the memory.
+ * Returns NULL if out of memory. */
 struct page_text *page_text_new(struct budget *budget, struct watch_page *page, const void *form,
                                 struct text *text);
 struct page_text *page_text_retain(const struct page_text *text);

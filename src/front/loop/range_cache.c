@@ -48,13 +48,14 @@
 #define IDLE_MS   30000
 #define EXPIRY_MS 300000
 #define TICK_MS   100
-/* The number of ticks in which sweep() covers the whole table. */
+/* sweep() drops unused entries from a part of the hash table every TICK_MS. It covers the whole
+ * table in this many calls. */
 #define SWEEP_TICKS 64
 /* After requests have run short of memory, the cache takes nothing from the requests' memory budget
  * for this time. */
 #define PRESSED_MS      2000
 #define LOAN_STEP_BYTES (256u << 10)
-/* The most evictions in one call. */
+/* The maximum number of entries that are evicted in one attempt to make room in the cache. */
 #define STEPS_MAX 4096
 
 struct share {
@@ -120,7 +121,7 @@ struct range_cache {
     uint64_t pressed_until_ms;
 };
 
-/* ---- Invalidation ---- */
+/* ---- Marking entries as stale when their keys change ---- */
 
 static void stale_collect(void *context, struct range *range)
 {
@@ -189,7 +190,7 @@ void range_cache_cancel(struct range_cache *cache, struct cached_range *entry)
     }
 }
 
-/* ---- The table ---- */
+/* ---- Looking entries up in the hash table ---- */
 
 uint64_t range_cache_hash(const struct range_cache *cache, struct kv_bytes question)
 {
@@ -445,7 +446,7 @@ static void settle_unlock(struct range_cache *cache)
     pthread_mutex_unlock(&cache->mutex);
 }
 
-/* ---- Admission ---- */
+/* ---- Adding new results to the cache ---- */
 
 /* Stores the page in the entry, and adds the entry to the table. Returns false if out of memory. */
 static bool entry_insert(struct range_cache *cache, struct cached_range *entry,
@@ -520,7 +521,7 @@ void range_cache_deflated(struct range_cache *cache, const struct blob *blob)
     settle_unlock(cache);
 }
 
-/* ---- Upkeep ---- */
+/* ---- Periodically dropping unused entries, and adjusting the capacity ---- */
 
 static void sweep(struct range_cache *cache, uint64_t now_ms)
 {
@@ -578,7 +579,7 @@ size_t range_cache_budget_bytes(const struct range_cache *cache)
     return cache->budget_bytes;
 }
 
-/* ---- Opening and closing ---- */
+/* ---- Creating and freeing the cache ---- */
 
 struct range_cache *range_cache_new(struct tiers *tiers, struct budget *budget)
 {

@@ -35,9 +35,10 @@ uint64_t range_cache_hash(const struct range_cache *cache, struct kv_bytes quest
 bool range_cache_get(struct range_cache *cache, uint64_t hash, struct kv_call *call,
                      uint64_t now_ms, struct kv_page *ret_page);
 
-/* Creates an entry, and starts to track changes in call->span. Call this before the range is read,
- * and later pass the entry to range_cache_put() or range_cache_cancel(). `client` is a hash that
- * identifies the client. Returns NULL if out of memory. */
+/* Creates a cache entry, and starts to track changes in call->span, the key range that the request
+ * lists. Call this before the range is read, and later pass the entry to range_cache_put() or
+ * range_cache_cancel(). `client` is a hash that identifies the client. Returns NULL if out of
+ * memory. */
 struct cached_range *range_cache_begin(struct range_cache *cache, uint64_t hash,
                                        const struct kv_call *call, uint64_t client);
 /* Caches call->page if the admission policy allows it. Takes ownership of `entry` in either case.

@@ -183,7 +183,7 @@ void request_give_up(struct request *request, int status)
     give_up(request, status, NULL);
 }
 
-/* ---- Operations ---- */
+/* ---- Sending operations to the replica, and handling its replies ---- */
 
 /* Queues an operation. All queued operations are sent together at the end of the loop iteration, so
  * that the Raft thread wakes only once. */
@@ -421,7 +421,7 @@ void request_replies(struct loop *loop)
     }
 }
 
-/* ---- Reads ---- */
+/* ---- Reading single keys from the storage engine ---- */
 
 /* The latency of reads that need no disk is sampled once in this many reads. The number is prime,
  * because requests may come in a regular pattern. */
@@ -615,7 +615,7 @@ struct request *request_get_wait(struct loop *loop, void (*refused)(struct reque
     return request;
 }
 
-/* ---- Timeouts ---- */
+/* ---- Ending requests after a timeout, a disconnect or the loss of the leader ---- */
 
 #define LOOK_US         1000000
 #define CUT_OFF_LOOK_US 100000
@@ -673,11 +673,12 @@ static const char *cut_off_cause(const struct loop *loop)
     return "this node lags behind the leader";
 }
 
-/* Fails requests early if this node has lost contact with the leader, so that their clients can try
- * another node.
+/* Fails some waiting requests before their timeout, so that their clients can try another node.
  *
- * - A node that is cut off fails lease renewals and requests with `needs_leader`.
- * - A node that only lags fails just the renewals that have waited for long.
+ * - If this node has lost contact with the leader, it fails lease renewals, and the requests whose
+ *   clients require a leader (`needs_leader`).
+ * - If this node only lags behind the leader, it fails just the lease renewals that have already
+ *   waited for a long time.
  *
  * It is harmless if a failed renewal is still applied. Requests that watch keys are skipped here,
  * and end with their watches.

@@ -22,8 +22,8 @@
 
 struct request {
     bool waits; /* The request is not answered yet, and its client is still connected */
-    /* libh2o's request, from which write_gate.c reads one header. NULL for other protocols, and
-     * once the request has stopped waiting. */
+    /* libh2o's HTTP request. NULL for other protocols, and once the request has stopped waiting.
+     * write_gate.c reads the header tierkv-values from it. */
     h2o_req_t *req;
     /* Callback that sends an error response when the server gives the request up. `status` is a
      * REPLICA_ code. `waits` is already false. */
@@ -44,22 +44,28 @@ struct request {
     /* The client's request id, which makes the writes idempotent; or NULL. Valid while `req` is not
      * NULL. */
     const unsigned char *id;
-    unsigned n_refused; /* How many writes with this id have ended with REPLICA_REFUSED */
-    bool id_is_added;   /* The operation in flight carries `id` */
-    /* Why a rule refused the last operation, or NULL. Freed with the request. */
+    /* How many writes with this request id the replica has refused so far (REPLICA_REFUSED). */
+    unsigned n_refused;
+    bool id_is_added; /* The operation in flight carries `id` */
+    /* Details of the format, schema or quota rule that the request's last write violated, or NULL.
+     * Freed with the request. */
     struct rule_refusal *refusal;
-    /* The state of a write that write_gate.c holds back for rule checks, or NULL. */
+    /* The state of a write that write_gate.c holds back until it, and the earlier writes of its
+     * connection, have been validated against the configured formats and schemas. Otherwise NULL.
+     */
     struct passage *passage;
     /* Identifies the connection, to keep its writes in order. Never dereferenced. May be NULL. */
     const void *client;
-    /* If the request waits for a lock, that wait may continue after the client has disconnected.
-     * runner_new_lasting() creates such requests. */
+    /* If the request waits to acquire the lock on a key, that wait may continue after the client
+     * has disconnected. runner_new_lasting() creates such requests. */
     bool outlasts;
     unsigned references;
     bool listed;
-    bool reading;    /* The engine has not finished the read in the field `read` */
-    bool peeks;      /* `read` does not count as an access, and moves no value between tiers */
-    bool takes_busy; /* Pass TIERS_BUSY to `read_replied`, instead of retrying the read */
+    bool reading; /* The engine has not finished the read in the field `read` */
+    bool peeks;   /* `read` does not count as an access, and moves no value between tiers */
+    /* If the storage engine is busy (TIERS_BUSY), report that to `read_replied` instead of retrying
+     * the read. */
+    bool takes_busy;
     /* A timeout would mean that the request had no effect: nothing has been submitted that could
      * still be applied later. */
     bool outcome_known;
@@ -153,7 +159,7 @@ void request_release(struct request *request);
 void request_hold(struct request *request);
 void request_let_go(struct request *request);
 
-/* ---- Called by the loop ---- */
+/* ---- Functions with which the event loop serves the waiting requests ---- */
 void request_replies(struct loop *loop);
 /* Retries the reads that got TIERS_BUSY, in order, until the engine is busy again. */
 void request_busy_retry(struct loop *loop);

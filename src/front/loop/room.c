@@ -18,7 +18,7 @@
  * not fit. */
 #define PASSED_MAX 16
 
-/* ---- Counting ---- */
+/* ---- Charging memory to the budget without waiting ---- */
 
 static size_t eighth_of(const struct http_server *server)
 {
@@ -89,7 +89,7 @@ static size_t clamp_to_budget(const struct budget *budget, size_t bytes)
     return bytes < budget_request_max(budget) ? bytes : budget_request_max(budget);
 }
 
-/* ---- Queues ---- */
+/* ---- Queueing the reservations that do not fit yet ---- */
 
 static struct room *room_at(h2o_linklist_t *link)
 {
@@ -301,8 +301,8 @@ void rooms_turn(struct loop *loop)
     while ((overdue = overdue_find(&queues[ROOMS_FOR_BUDGET], now_ms)) != NULL) {
         room_expire(overdue, now_ms);
     }
-    /* Run libh2o's pending write callbacks now, so that it learns of the writes above before it
-     * chooses which sockets to poll. */
+    /* The callbacks above may have written responses. Run libh2o's pending write callbacks now, so
+     * that libh2o learns of these writes before it chooses which sockets to poll. */
     h2o_timeout__do_post_callback(loop->context.loop);
 }
 

@@ -72,21 +72,24 @@ size_t room_small_bytes(const struct http_server *server, size_t bytes);
  * body. */
 size_t room_bytes_max(const struct http_server *server);
 
-/* ---- For the server and its loops ---- */
+/* ---- Creating the budgets, and serving the waiting reservations ---- */
 
 /* The state that all loops share. Any thread may use it. */
 struct rooms_shared {
     /* The limits for request bodies and history reads. Their bytes are also charged to the server's
      * budget. */
     struct budget *bodies, *history;
-    _Atomic size_t granted; /* Bytes in small reservations */
+    /* Total size of the granted reservations that are small: at most an eighth of the budget each.
+     */
+    _Atomic size_t granted;
     /* Bytes charged for open requests. A room cannot expect this memory to be freed while it waits.
      */
     _Atomic size_t standing;
 };
 
-/* The waiting rooms of one loop for one budget. Only the first room takes part in the budget's own
- * queue, through `account`. */
+/* The reservations of one event loop that wait for one budget. The budget has a queue of its own,
+ * shared by all threads. Only the first reservation of this list waits there too, represented by
+ * `account`. */
 struct room_queue {
     h2o_linklist_t waiting;
     struct account account;

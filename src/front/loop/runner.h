@@ -32,10 +32,12 @@ struct runner {
     /* These flags detect a read that completes at once. going: request_read() is running. replied:
      * the read's callback has run. */
     bool going, replied;
-    bool page_is_borrowed; /* page_bytes was taken from the budget's reserve */
-    bool has_cold_turn;    /* The call may now read pages from the cold disk */
-    bool scans;            /* The call holds a slot from runner_scan_admit() */
-    size_t page_bytes;     /* Memory reserved while call.range is being read; otherwise 0 */
+    /* The memory budget was full, so page_bytes was borrowed from its short-term reserve. */
+    bool page_is_borrowed;
+    /* The call has queued for access to the cold disk, and may now read from it. */
+    bool has_cold_turn;
+    bool scans; /* The call counts toward the limit on concurrent scans: see runner_scan_admit() */
+    size_t page_bytes; /* Memory reserved while call.range is being read; otherwise 0 */
     /* Link in one of the loop's queues of runners, or among the runners that wait for the result of
      * an identical list request. */
     h2o_linklist_t queued;
@@ -57,23 +59,25 @@ struct runner {
  * request_leave(). */
 void runner_open(struct runner *runner, struct request *request, runner_done *done);
 void runner_close(struct runner *runner);
-/* Runs the call's steps. Call this after starting the call with a function of kv.h, and to resume
- * after KV_STEP_OUTSIDE. `done` is called immediately or later. */
+/* Runs the call's steps. Call this after starting the call with a function of kv.h. Call it again
+ * after a step that the runner's owner carries out itself (KV_STEP_OUTSIDE). `done` is called
+ * immediately or later. */
 void runner_run(struct runner *runner);
-/* Reserves memory for a read's response; call it from `done`. Returns true if runner.room now holds
- * `bytes`, or if the response is too small to need that.
+/* Reserves memory for the response to a read. Use it in the callback `done`. Returns true if
+ * runner.room now holds `bytes`, or if the response is too small to need a reservation.
  *
- * Otherwise the call frees its result, waits for the memory and reads again, and `done` is called
- * once more. If kv_call_rewind() cannot rewind the call, the caller must start it again, but not
- * run it.
+ * After false, the result of the read has been freed. The runner waits for the memory, repeats the
+ * read, and calls `done` again. Some calls cannot be reset automatically, with kv_call_rewind().
+ * For those, the owner must start the call again with its function from kv.h, but must not call
+ * runner_run().
  */
 bool runner_room_find(struct runner *runner, size_t bytes);
 /* Like runner_room_find(), for a response that is sent immediately. After true, the caller has
  * nothing to release: the bytes stay charged to the budget until the loop next measures its memory.
  */
 bool runner_answer_admit(struct runner *runner, size_t bytes);
-/* Takes one of the node's slots for scans, until the call is done. Call this before running a
- * kv_scan() call. Returns false if no slot is free. */
+/* Counts the call toward the node's limit on concurrent scans of many keys, until the call is done.
+ * Use this before running a kv_scan() call. Returns false if the limit is reached. */
 bool runner_scan_admit(struct runner *runner);
 #define RUNNER_SCANS_BUSY "this node runs two searches or usage scans already: try again"
 
@@ -85,7 +89,7 @@ static inline struct runner *runner_of(struct kv_call *call)
 /* The callback for cold_turns_new(): wakes the loop of a runner that may now read the cold disk. */
 void runner_cold_came(struct cold_turn *turn);
 
-/* ---- Called by the loop ---- */
+/* ---- Functions with which the event loop resumes waiting runners ---- */
 
 /* Creates the loop's queues of runners. Returns false if out of memory. */
 bool runners_open(struct loop *loop);

@@ -19,8 +19,8 @@
 struct runners {
     /* Queues of runners, oldest first: */
     h2o_linklist_t ready; /* Runners whose step is complete */
-    /* Runners that look again for the result of an identical list (KV_STEP_SHARE) in the next loop
-     * iteration. */
+    /* Runners that want to reuse the result of an identical list request (KV_STEP_SHARE), and will
+     * try again in the next loop iteration. */
     h2o_linklist_t asking;
     h2o_linklist_t pages;      /* Runners that wait until the engine can read their page */
     h2o_linklist_t cold_pages; /* Like `pages`, for runners that may read the cold disk */
@@ -54,10 +54,11 @@ void runner_queue(struct runner *runner, h2o_linklist_t *queue);
  * runner closes, or when its request is already answered or has lost its client. */
 void runner_reading_end(struct runner *runner);
 
-/* Requests a turn at the cold disk, after a page read has returned TIERS_PENDING. When the turn
- * comes, the call retries the page or restarts its reads. */
+/* Requests a turn at the cold disk, after the engine has reported that a page needs that disk
+ * (TIERS_PENDING). When the turn comes, the call retries the page or restarts its reads. */
 void runner_cold_await(struct runner *runner, size_t seeks);
-/* Reports the duration of a completed page read to the scheduler, if the page had cold values. */
+/* If the page just read had values from the cold disk, reports the duration of the read to
+ * cold_turn.c, which adjusts how many lists may read that disk at once. */
 void runner_cold_pace(struct runner *runner);
 void runner_cold_end(struct runner *runner, bool is_given_up);
 /* Queues the runners whose turn at the cold disk has come, and those whose clients have

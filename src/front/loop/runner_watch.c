@@ -1,6 +1,6 @@
-/* Carries out KV_STEP_WATCH: suspends a call until one of its keys changes. While it waits, the
- * call counts towards watches_max, and request_timeout does not apply. The timeout restarts when
- * the call wakes. */
+/* Suspends a "call", the state machine of one client request, until one of its keys changes (the
+ * step KV_STEP_WATCH). While it waits, the call counts towards watches_max, and request_timeout
+ * does not apply. The timeout restarts when the call wakes. */
 #include "front/loop/runner_private.h"
 
 #include "base/clock.h"
@@ -17,7 +17,9 @@ struct runner_watch {
     struct subscriber subscriber; /* Must be the first field, for casts */
     struct waiting_client client;
     struct runner *runner;
-    uint64_t ahead_ms;   /* Since when the client's revision has been ahead of this node, or 0 */
+    /* Since this time, the client has been waiting at a revision that this node has not applied
+     * yet. 0 if the node has applied it. */
+    uint64_t ahead_ms;
     uint64_t reading_ms; /* Since when the watch has been waiting for the history, or 0 */
     bool is_woken;
 };

@@ -61,8 +61,9 @@ static void room_found(struct room *room, bool is_granted)
     struct subscriber *subscriber = H2O_STRUCT_FROM_MEMBER(struct subscriber, room, room);
 
     if (is_granted) {
-        /* Turn the reservation into a charge that lasts only until the loop next measures its
-         * memory. The page may still have to wait for the history, and must hold no memory then. */
+        /* Release the reservation, and charge the same bytes to the memory budget only until the
+         * loop next measures the memory of its connections. The page may still need a query of the
+         * history, and the subscriber must hold no memory while it waits for that. */
         buffers_count(subscriber->loop, room->bytes);
         room_leave(room);
         subscriber->has_room = true;
@@ -317,8 +318,9 @@ struct catch_up {
     uint64_t revision;
 };
 
-/* Stores the revision that the replica reports, and queues the catch_up for polling. The hub has
- * already received all changes up to that revision. */
+/* Handles the replica's reply with its applied revision. Stores that revision, and queues the
+ * catch_up, so that its callback `look` runs in each loop iteration. The hub has already received
+ * all changes up to that revision. */
 static void catch_up_answered(struct watching *watching, struct question *question,
                               const struct replica_operation *operation)
 {

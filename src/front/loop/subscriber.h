@@ -10,8 +10,9 @@
 #include "core/watch/watcher_registry.h"
 #include "front/loop/caller.h"
 
-/* Failure reasons in addition to HUB_COMPACTED: the caller's credentials are no longer valid, or
- * the caller has lost the right to watch. */
+/* Reasons for the callback `failed`, in addition to HUB_COMPACTED (the needed changes are no longer
+ * stored). SUBSCRIBER_UNKNOWN: the client's credentials are no longer valid. SUBSCRIBER_DENIED: the
+ * client has lost the right to watch. */
 #define SUBSCRIBER_UNKNOWN 2
 #define SUBSCRIBER_DENIED  3
 
@@ -48,17 +49,19 @@ struct subscriber {
     const struct caller *caller;
     unsigned rights;
     uint64_t until_ms; /* When the caller's session token expires, in Unix time; 0 for never */
-    /* The revision at which this cluster's import from another store ended
-     * (replica_kept_revision()), or normally 0. Set it for a watch of a single key whose start
-     * revision is from that other store. If the key did not change between the two revisions, the
-     * watch continues from `kept`. */
+    /* Normally 0. Used if this cluster's data was imported from another store, and a watch of a
+     * single key starts at a revision of that store. The owner then sets this field to the revision
+     * at which the import ended (replica_kept_revision()). If the key did not change between the
+     * two revisions, the watch continues from `kept`. */
     uint64_t kept;
 
     /* Private to subscriber.c: */
     bool plain; /* Deliver the next page without previous versions, because the history has none */
     /* 1 + the version of users and roles at the last successful permission check. */
     uint64_t allowed_version;
-    uint64_t began; /* The applied revision at subscriber_add(); used by secret_replay.h */
+    /* The revision that this node had applied at subscriber_add(). secret_replay.h hides the secret
+     * values that were already replaced by then. */
+    uint64_t began;
     h2o_linklist_t former;
     struct seat *seat; /* The entry in the node's list of watchers, or NULL */
     struct room room;  /* The memory reservation for encoding the next page */
@@ -72,7 +75,8 @@ bool subscriber_add(struct subscriber *subscriber, struct loop *loop,
                     const struct subscriber_type *type, const struct range_keys *keys,
                     uint64_t after);
 /* Adds the subscriber to the node's list of watchers. Call this after subscriber_add(); `caller`
- * must be set. Copies `client` and `delivery`, which may be NULL. */
+ * must be set. `client` is the client's name, and `delivery` is its status report or NULL. Both are
+ * copied. */
 void subscriber_list(struct subscriber *subscriber, const char *client,
                      enum watcher_registry_api api, bool polls,
                      const struct delivery_report *delivery);

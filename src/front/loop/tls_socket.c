@@ -52,7 +52,7 @@ struct tls_socket {
     } pieces;
 };
 
-/* ---- Between OpenSSL and the kernel ---- */
+/* ---- Moving encrypted bytes between OpenSSL and the socket ---- */
 
 static int on_bio_read(BIO *bio, char *to, size_t n, size_t *ret_n)
 {
@@ -141,7 +141,7 @@ static bool output_flush(struct tls_socket *tls)
     return tls->unsent.n == 0 && !tls->is_broken;
 }
 
-/* ---- Reading ---- */
+/* ---- Decrypting input ---- */
 
 /* Decrypts the shared input buffer into libh2o's input buffer. Returns NULL, or the error that ends
  * the input. */
@@ -203,7 +203,7 @@ void tls_socket_read(struct tls_socket *tls, size_t bytes_max)
     }
 }
 
-/* ---- Writing ---- */
+/* ---- Encrypting and sending output ---- */
 
 static void bytes_encrypt(struct tls_socket *tls, const void *bytes, size_t n)
 {
@@ -313,7 +313,7 @@ ssize_t tls_socket_send(struct tls_socket *tls, const void *bytes, size_t n)
     return tls->is_broken ? -1 : (ssize_t)(n - tls->owes_byte);
 }
 
-/* ---- The handshake ---- */
+/* ---- Performing the TLS handshake ---- */
 
 static const char *failure_cause(const SSL *ssl)
 {

@@ -14,8 +14,8 @@
 /* This node may lag behind the leader for at least this long before it ends its watches, even if
  * the election timeout is short. A busy node can lag for longer than such a timeout. */
 #define LAG_MS_LEAST 3000
-/* The shortest time before a node counts as cut off. On a busy machine, an election takes longer
- * than a short election timeout. */
+/* The shortest time without contact to a leader before this node counts as cut off from the
+ * cluster. On a busy machine, an election takes longer than a short election timeout. */
 #define CUT_OFF_MS_LEAST  2000
 #define VERSION_OF_PULSES 3
 
@@ -90,9 +90,10 @@ bool waiting_has_leader(const struct loop *loop)
     return true;
 }
 
-/* Refreshes two cached flags if they have expired: is_cut_off (this node has lost contact with the
- * leader) and is_hopeless (in addition, waiting_has_leader() is false). The result "cut off" is
- * cached for only a millisecond, so that a node serves again as soon as it has contact. */
+/* Refreshes two cached flags if they have expired. is_cut_off: this node has lost contact with the
+ * leader. is_hopeless: it is cut off, and has also been leaderless or lagging for so long that
+ * watches must end. The result "cut off" is cached for only a millisecond, so that a node serves
+ * again as soon as it has contact. */
 static const struct watching *refresh_cut_off(const struct loop *loop, uint64_t now_ms)
 {
     struct watching *watching = loop->watching;
@@ -106,8 +107,9 @@ static const struct watching *refresh_cut_off(const struct loop *loop, uint64_t 
          * lags. */
         const bool is_unheard =
             status.unheard || (status.lags && status.cluster_version < VERSION_OF_PULSES);
-        /* Wait a third less if a leader exists but does not hear this node, because there is no
-         * election to wait for. */
+        /* The time after which this node counts as cut off. It is a third shorter if a leader
+         * exists but does not receive this node's messages, because there is then no election to
+         * wait for. */
         const uint64_t patience_ms =
             (uint64_t)loop->server->options.leaderless_ms_max * (status.unheard ? 2 : 3) / 3;
         watching->is_cut_off =
@@ -148,7 +150,7 @@ void waiting_count(struct loop *loop, int change)
     }
 }
 
-/* ---- The timer wheel ---- */
+/* ---- Running the checks that are due in the timer wheel ---- */
 
 /* Moves the clients of a slot to the list *ret_due. Their back links stay valid, because the
  * callback of one client may end others, which then unlink themselves. */

@@ -13,8 +13,9 @@
 enum waiter_end {
     /* The deadline has passed, or the client has closed its side of the connection. */
     WAITER_TIME_OVER,
-    WAITER_STOPPING,  /* The server stops */
-    WAITER_NO_LEADER, /* waiting_has_leader() is false, so changes may be missing */
+    WAITER_STOPPING, /* The server stops */
+    /* This node has been leaderless or lagging for too long, so it may be missing changes. */
+    WAITER_NO_LEADER,
     WAITER_COMPACTED, /* The history no longer has the changes after the client's revision */
     WAITER_AHEAD,     /* This node has not applied the client's revision, but the leader may have */
     WAITER_FAILED,    /* The history cannot be read */
@@ -47,10 +48,11 @@ uint64_t waiting_lag_ms_max(const struct loop *loop);
 /* Returns false if this node has known no leader for leaderless_ms_max, or has lagged behind the
  * leader for too long. */
 bool waiting_has_leader(const struct loop *loop);
-/* Returns whether this node is cut off: no leader has confirmed its state for leaderless_ms_max,
- * and none is about to. That means that it knows no leader, the leader does not hear it, or its
- * disk hangs. If a new leader does not hear it, two thirds of that time suffice. A node that merely
- * lags is not cut off, and still serves lease renewals. */
+/* Returns whether this node is cut off from the cluster. That is so if no leader has confirmed for
+ * leaderless_ms_max that the node is up to date, and no confirmation can be expected: the node
+ * knows no leader, its messages do not reach the leader, or its disk hangs. If a leader exists but
+ * does not receive its messages, two thirds of that time suffice. A node that merely lags is not
+ * cut off, and still serves lease renewals. */
 bool waiting_is_cut_off(const struct loop *loop, uint64_t now_ms);
 /* Returns whether this node has been cut off for longer than an election takes. Streams that
  * require a leader then end. */

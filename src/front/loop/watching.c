@@ -16,7 +16,7 @@
 #define BEGIN_AGAIN_MS 100
 #define SWEEP_MS       1000
 
-/* ---- The feed and the replica ---- */
+/* ---- Receiving changes from the feed, and querying the replica ---- */
 
 /* Subscribes this loop to the feed, or unsubscribes it. The feed runs as long as any loop is
  * subscribed. */
@@ -134,7 +134,7 @@ static void inboxes_take(struct watching *watching, bool has_replies)
     }
 }
 
-/* ---- The loop ---- */
+/* ---- Functions with which the event loop drives its watches ---- */
 
 static void leader_check(struct watching *watching)
 {

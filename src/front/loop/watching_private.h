@@ -30,14 +30,16 @@ struct watching {
     bool is_closed;    /* watching_close() was called */
     uint64_t begin_ms; /* When to retry the `begin` query; 0 if no retry is needed */
     uint64_t idle_ms;  /* When a subscriber was last removed */
-    uint64_t sweep_ms; /* When `swept` is next updated */
+    uint64_t sweep_ms; /* When the next sample of the applied revision is stored in `swept` */
     uint64_t swept[2]; /* The last two samples of the applied revision, newest first */
 
     /* Used by waiting_client.c: */
     uint64_t tick; /* The last tick that the timer wheel has processed */
     unsigned spread;
     uint64_t led_until_ms; /* Until this time, waiting_has_leader() returns true without checking */
-    uint64_t cut_off_look_ms; /* When the cached is_cut_off and is_hopeless expire */
+    /* When to recompute the two flags below, which cache whether this node has lost contact with
+     * the leader. */
+    uint64_t cut_off_look_ms;
     bool is_cut_off, is_hopeless;
     struct waiting_client *slots[WATCHING_SLOTS];
 
@@ -46,12 +48,14 @@ struct watching {
     const struct watch_page *told;
     /* The previous version for each event of `told`; NULL if not requested. */
     const struct watch_event *previous;
-    /* Memory is already reserved for the first subscriber that encodes the events in `told`. */
+    /* Memory for encoding the events in `told` as a response is already reserved. The first watch
+     * that encodes them uses this reservation. */
     bool has_text_room;
     h2o_linklist_t formers; /* Pending history queries for previous versions */
     unsigned n_formers_sent;
-    /* Waits until subscribers have seen all applied changes (catch_up_new()). A wait is listed here
-     * once the replica has reported the applied revision. */
+    /* The list of struct catch_up (subscriber.c). Each entry waits until some watches have been
+     * sent all changes that this node has applied. It joins this list once the replica has reported
+     * the applied revision. */
     h2o_linklist_t catch_ups;
 };
 
@@ -73,11 +77,12 @@ void waiting_clients_end(struct watching *watching, enum waiter_end end);
 /* Returns whether the watcher is a subscriber that wants the key's previous version with each
  * event. */
 bool watcher_wants_previous(const struct watcher *watcher);
-/* Hides earlier secret values, and passes the page to the subscriber's owner. If there is no memory
- * to encode the page, it is delivered later. */
+/* Delivers a batch of events (`page`) to the protocol code of one watch, after hiding the earlier
+ * values of secret keys. If there is no memory to encode the events, they are delivered later. */
 void subscriber_deliver(struct subscriber *subscriber, struct watch_page *page,
                         const struct watch_event *previous);
-/* Calls the `look` callback of each entry in `catch_ups`. Call this after hub_run(). */
+/* Lets each entry of `catch_ups` check, in its callback `look`, whether its watches have caught up.
+ * Call this after the hub has delivered changes with hub_run(). */
 void catch_ups_look(struct watching *watching);
 
 /* Handles the hub's query for past changes, if it starts before the revision at which this
@@ -100,8 +105,9 @@ void history_read(struct watching *watching, struct hub_reading *reading);
 /* Returns whether any event of the page changes or deletes an existing key, and so has a previous
  * version. */
 bool former_is_needed(const struct watch_page *page);
-/* Rejects the page, and queues a history query that delivers it again with previous versions. Call
- * this inside the hub's `deliver` callback. */
+/* Postpones a batch of events (`page`) that lacks the keys' previous versions. Queues a history
+ * query, which delivers the batch again with those versions. Call this inside the hub's `deliver`
+ * callback. */
 void former_ask(struct subscriber *subscriber, const struct watch_page *page);
 /* Sends queued queries for previous versions. Call this in each loop iteration. */
 void formers_send(struct watching *watching);

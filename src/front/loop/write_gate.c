@@ -1,18 +1,19 @@
-/* Holds a client's write back until it has passed the rules, and keeps the writes of a connection
- * in order.
+/* Holds a client's write back until it has passed the "rules": the formats, schemas and quotas that
+ * are configured for key prefixes. Also keeps the writes of a connection in order.
  *
  * Most writes go straight to the replica: they need no check or only a quick one, and no earlier
  * write of their connection is waiting. Any other write gets a struct passage, which tracks it
  * through these stages:
  *
- *   stage     the write                               next
- *   CHECKED   is with the checker thread              READY
- *   READY     waits for its connection's earlier      proposed, refused, TRIED or RECALLED
- *             writes
- *   TRIED     is a dry run, and the leader checks     its guards (conditions) are proposed,
- *             the quotas                              or it is refused
- *   RECALLED  broke a rule, and the replica looks     the earlier result, or it is refused
- *             for an earlier result of its id
+ * - CHECKED: the thread of form_checker.c is validating the write's values. The next stage is
+ *   READY.
+ * - READY: the write waits for the earlier writes of its connection. It is then proposed to Raft,
+ *   is refused, or enters one of the last two stages.
+ * - TRIED: the write is a dry run, and the leader checks the quotas. Then only the write's
+ *   conditions ("guards") are proposed, or the write is refused.
+ * - RECALLED: the write broke a rule, but may be the retry of a write that was applied. The replica
+ *   looks for an earlier result with the same request id. The client gets that result, or else the
+ *   refusal.
  *
  * Results always return through the loop's inbox, so no function here calls back into an API.
  */
@@ -37,8 +38,9 @@ struct passage {
     struct form_job job;
     struct replica_operation *guards; /* For a dry run: a write with only its conditions */
     struct rule_refusal *refusal;     /* In stage RECALLED: why the rule refused the write */
-    /* In stage RECALLED: if the lookup is refused and its operation->refused_at equals this number,
-     * then the request id has no earlier result. */
+    /* Used in stage RECALLED, while the replica looks for an earlier result with the write's
+     * request id. If there is none, the replica refuses the lookup, and operation->refused_at
+     * equals this number. */
     uint32_t unknown_at;
 };
 

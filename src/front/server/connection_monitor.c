@@ -60,7 +60,7 @@ static size_t subtract_or_zero(size_t whole, size_t part)
     return whole > part ? whole - part : 0;
 }
 
-/* ---- Measuring ---- */
+/* ---- Measuring the memory that each connection holds ---- */
 
 /* Returns the full size of the response, or 0 if it is unknown. Bytes that were already sent count
  * too, because they are freed only with the rest. */
@@ -246,7 +246,7 @@ void connection_monitor_look(struct loop *loop, uint64_t now)
     loop->buffers.looked_ms = now;
 }
 
-/* ---- Progress ---- */
+/* ---- Detecting slow, stalled and idle clients ---- */
 
 /* Samples how many bytes the connection has received, and how many its peer has acknowledged.
  * Returns false if the kernel does not report them. libh2o's counters are no use here, because it

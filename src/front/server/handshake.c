@@ -27,9 +27,10 @@
 #define WAIT_MS_MAX      2000
 /* At most 1/WAITING_SHARE of connections_max may wait for the rate limit. */
 #define WAITING_SHARE 16
-#define FAILURE_COST  4           /* A failed handshake counts as this many additional handshakes */
-#define HELD_BYTES    (64u << 10) /* Estimate for OpenSSL's buffers and state */
-#define WARN_MS       60000
+/* For the rate limit, a failed handshake counts as this many additional handshakes. */
+#define FAILURE_COST 4
+#define HELD_BYTES   (64u << 10) /* Estimate for OpenSSL's buffers and state */
+#define WARN_MS      60000
 
 struct handshake {
     struct tls_socket *tls; /* NULL until the rate limit lets the handshake start */
@@ -159,7 +160,7 @@ static void handshake_finish(struct connection *connection)
     connection_serve(connection, h2o_memis(protocol, protocol_len, H2O_STRLIT("h2")));
 }
 
-/* ---- TLS ---- */
+/* ---- Running the handshake when the rate limit allows it ---- */
 
 /* Continues the handshake when the socket is ready, and acts on the result. */
 static void on_ready(h2o_socket_t *socket, const char *error)
@@ -247,7 +248,7 @@ static void turn_ask(struct connection *connection)
     h2o_socket_read_stop(connection->socket);
 }
 
-/* ---- The first byte ---- */
+/* ---- Telling TLS from plain HTTP by the first byte ---- */
 
 static void plain_take(struct connection *connection)
 {

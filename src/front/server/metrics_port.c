@@ -66,7 +66,7 @@ struct metrics_port {
     struct client clients[CLIENTS_MAX];
 };
 
-/* ---- Requests ---- */
+/* ---- Parsing a request, and preparing its response ---- */
 
 static const char *reason_of(int status)
 {
@@ -190,7 +190,7 @@ static bool request_answer(const struct metrics_port_pages *pages, struct client
     return true;
 }
 
-/* ---- Connections ---- */
+/* ---- Accepting, serving and closing connections ---- */
 
 static void client_close(struct client *client)
 {

@@ -25,7 +25,7 @@
 
 #define LISTEN_BACKLOG 1024
 
-/* ---- Listening ---- */
+/* ---- Binding the listen addresses, and creating the event loops ---- */
 
 /* Binds the optional second address, and appends its sockets to `reserved`. Returns 0, or -1 with
  * error_text. */

@@ -45,7 +45,7 @@
 #define ACCEPTS_MAX 16
 /* The longest sleep in one loop iteration. Timeouts fire late by at most this time. */
 #define ROUND_MS_MAX 50
-/* The longest sleep while a reservation waits for memory. */
+/* The longest sleep in one loop iteration while a request waits for room in the memory budget. */
 #define ROOMS_MS 2
 /* At shutdown, connections get at least this time to deliver their last responses, even beyond
  * drain_timeout. */
@@ -61,7 +61,7 @@
 #define ACCEPT_PAUSE_MS 100
 #define ACCEPT_WARN_MS  60000
 
-/* ---- Connections ---- */
+/* ---- Accepting connections, and limiting their number ---- */
 
 static void connection_closed(void *pointer)
 {
@@ -288,7 +288,7 @@ static void accept_resume(struct loop *loop)
     }
 }
 
-/* ---- Wake-ups ---- */
+/* ---- Callbacks for the results and questions that other threads send to this loop ---- */
 
 static void on_inbox(h2o_socket_t *socket, const char *error)
 {
@@ -316,7 +316,7 @@ static void on_reader(h2o_socket_t *socket, const char *error)
     tiers_reader_complete(loop->reader);
 }
 
-/* ---- The thread ---- */
+/* ---- Running the event loop, and shutting it down gracefully ---- */
 
 /* Runs one loop iteration: waits for socket events unless work is pending, and then lets each
  * component do its work. */
@@ -503,7 +503,8 @@ static void connections_drain(struct loop *loop)
     for (const struct connection *left = loop->connections; left != NULL; left = left->next) {
         n_left++;
     }
-    /* The remaining connections may include the unfinished ones, which were already counted. */
+    /* Count the connections that are still open as aborted. They may include the connections with
+     * unfinished HTTP/2 responses, which were already counted above. */
     n_cut += n_left > unfinished.n ? n_left - unfinished.n : 0;
     while (loop->connections != NULL) {
         connections_cut(loop);
@@ -530,7 +531,7 @@ static void loop_run(void *argument)
     linger_end_all(loop);
 }
 
-/* ---- Opening and closing ---- */
+/* ---- Creating and destroying an event loop ---- */
 
 static void listeners_add(struct loop *loop, const struct listeners *listeners)
 {

@@ -46,7 +46,9 @@ struct access_file {
 
     struct access_store store, noted_store;
     uint64_t last_us;
-    uint64_t n_lost; /* Lost accesses that the file does not mention yet */
+    /* Number of accesses that could not be traced, and that no comment line in the file reports
+     * yet. */
+    uint64_t n_lost;
     /* The earliest times at which each warning may be logged again. */
     uint64_t loss_warning_ms, failure_warning_ms, rotation_warning_ms;
     size_t piece_bytes;
@@ -63,7 +65,7 @@ static bool warning_is_due(uint64_t *next_ms)
     return true;
 }
 
-/* ---- Opening. Functions that return a string return the cause of a failure, or NULL. ---- */
+/* ---- Opening the file. A returned string is the cause of a failure; NULL means success. ---- */
 
 /* Removes a last line that a crash has cut off. */
 static const char *tail_mend(int fd, off_t size)
@@ -111,8 +113,8 @@ static const char *content_check(const char *head, int fd, bool *ret_has_other_s
     return tail_mend(fd, size);
 }
 
-/* Opens a file, pipe or terminal for appending. The opening does not wait for a pipe's reader, but
- * later writes do block. */
+/* Opens a file, pipe or terminal for appending. This call does not wait until a pipe has a reader,
+ * but later writes do block. */
 static const char *path_open(const char *path, int *ret_fd)
 {
     struct stat status;
@@ -174,7 +176,7 @@ done:
     return cause;
 }
 
-/* ---- Writing ---- */
+/* ---- Writing lines, and following rotations of the file ---- */
 
 /* Detects a rotation by logrotate, which either renames the file, or copies and empties it. The
  * trace then starts again with a header. */
@@ -214,8 +216,8 @@ static const char *bytes_write(struct access_file *file, const char *bytes, size
             return strerror(error);
         }
     }
-    /* If the file was emptied just before this write, it now begins without a header. Empty it
-     * again. */
+    /* A log rotation may have emptied the file just before this write. The file then begins without
+     * the trace's header, so empty it again. */
     if (n > 0 && file->bytes > 0 && file->path != NULL &&
         lseek(file->fd, 0, SEEK_CUR) == (off_t)n) {
         return file_truncate(file->fd, 0) == 0 ? "the file was emptied" : strerror(errno);
@@ -224,7 +226,8 @@ static const char *bytes_write(struct access_file *file, const char *bytes, size
     return NULL;
 }
 
-/* Writes as many whole lines as the limit allows, and counts their bytes in *written. */
+/* Writes as many whole lines as the file's size limit allows, and counts their bytes in *written.
+ */
 static const char *lines_write(struct access_file *file, const char *lines, size_t n,
                                size_t *written)
 {
@@ -387,7 +390,7 @@ void access_file_flush(struct access_file *file, uint64_t n_lost)
     }
 }
 
-/* ---- Opening and closing ---- */
+/* ---- Creating and freeing a struct access_file ---- */
 
 static uint64_t epoch_us(void)
 {

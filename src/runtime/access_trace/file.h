@@ -24,9 +24,10 @@ void access_file_close(struct access_file *file);
  * Does not block. */
 void access_file_describe(struct access_file *file, struct access_store store);
 
-/* access_file_add() buffers one line. access_file_flush() writes the buffered lines, and then notes
- * that `n_lost` more accesses were lost; the caller has counted those in the metric. Both may wait
- * for the disk or the pipe. */
+/* access_file_add() buffers the line for one access to a key. access_file_flush() writes the
+ * buffered lines, and then notes in the trace that `n_lost` more accesses could not be recorded.
+ * The caller has already added `n_lost` to the metric of lost accesses. Both functions may wait for
+ * the disk or the pipe. */
 void access_file_add(struct access_file *file, const struct access_event *event);
 void access_file_flush(struct access_file *file, uint64_t n_lost);
 

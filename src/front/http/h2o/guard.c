@@ -57,7 +57,7 @@ static _Atomic(h2o_socket_cb) library_on_read;
 static _Thread_local bool accepting;
 static _Thread_local struct parsing *parsing;
 
-/* ---- Cancelled and refused requests ---- */
+/* ---- Rate-limiting the requests that the client cancels or libh2o refuses ---- */
 
 /* Returns how many streams the library has ended because of protocol errors of their clients. */
 static uint64_t streams_refused(const h2o_context_t *context)
@@ -97,7 +97,7 @@ static void cancelled_count(h2o_http2_conn_t *http2, uint64_t n, uint64_t began_
     }
 }
 
-/* ---- The state of a connection ---- */
+/* ---- Checking and adjusting libh2o's state of a connection ---- */
 
 /* Keeps the send windows of finished streams above zero.
  *
@@ -131,7 +131,7 @@ static bool is_open(h2o_socket_t *socket)
     return false;
 }
 
-/* ---- Reading ---- */
+/* ---- Finding harmless frames, and passing them to libh2o ---- */
 
 /* Frames at the start of the input that the library may get together. */
 struct harmless {
@@ -139,7 +139,9 @@ struct harmless {
     /* Number of requests that were begun and cancelled within the same read of the socket. */
     unsigned cancels;
     bool opens; /* The frames may open flow-control windows: call settle_windows() first */
-    struct guard_unit next; /* The unit after these frames; GUARD_WAIT if there is none */
+    /* The frame or header block that follows these frames. Its kind is GUARD_WAIT if there is none.
+     */
+    struct guard_unit next;
 };
 
 /* Whether this unit must be dropped on a connection that accepts no new requests. */
@@ -236,7 +238,7 @@ const h2o_socket_t *guard_parsing(void)
     return parsing->socket;
 }
 
-/* ---- Frames that need preparation ---- */
+/* ---- Dropping or rewriting frames that libh2o must not get unchanged ---- */
 
 /* Discards `bytes` at the start of the input. For a DATA frame, sends a WINDOW_UPDATE, because the
  * client has counted the payload against the connection's flow-control window. */

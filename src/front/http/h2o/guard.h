@@ -31,8 +31,9 @@ struct guard {
     bool past_preface;
     bool takes_no_more; /* Requests on streams after `last_stream` are refused */
     uint32_t last_stream;
-    uint32_t cancelled;    /* Wasted requests that still count against the rate limit */
-    uint64_t forgotten_ms; /* When `cancelled` was last reduced */
+    uint32_t cancelled; /* Wasted requests that still count against the rate limit */
+    /* When the count `cancelled`, which decays over time, was last reduced. */
+    uint64_t forgotten_ms;
 };
 
 /* Whether libh2o calls this program's overrides instead of its own functions. If not, the server

@@ -61,7 +61,7 @@ static void buffer_fit(h2o_http2_stream_t *stream, const h2o_http2_frame_t *fram
     }
 }
 
-/* ---- Flow control ---- */
+/* ---- Holding a large body back by flow control until memory is reserved for it ---- */
 
 /* A request body's reservation in the memory budget. Allocated in the request's pool. */
 struct body {

@@ -51,7 +51,7 @@ static struct guard_unit frames_refuse(const char *refusal)
     return (struct guard_unit){.kind = GUARD_REFUSE, .refusal = refusal};
 }
 
-/* ---- Header blocks ---- */
+/* ---- Parsing and rewriting header blocks ---- */
 
 struct piece {
     uint8_t *priority; /* The frame's priority fields, or NULL if it has none */
@@ -150,7 +150,8 @@ static const uint8_t *field_skip(const uint8_t *at, const uint8_t *end)
     return text_skip(at, end);
 }
 
-/* Counts fields up to the first malformed one. libh2o stops there, too. */
+/* Counts the headers in an HPACK block, up to the first malformed header, at which libh2o stops
+ * too. */
 static size_t fields_count(const uint8_t *at, size_t n)
 {
     size_t fields = 0;
@@ -292,7 +293,7 @@ size_t guard_stand_in(uint8_t *block, size_t n)
     return frame_place(block, n, GUARD_FIELDS_MAX);
 }
 
-/* ---- Frames ---- */
+/* ---- Classifying the next frame of the input ---- */
 
 struct guard_unit guard_look(uint8_t *bytes, size_t n)
 {

@@ -56,7 +56,7 @@ static void write_continue(h2o_http2_conn_t *http2, uint32_t stream_id)
     h2o_http2_conn_request_write(http2);
 }
 
-/* ---- Malformed headers ---- */
+/* ---- Keeping the connection usable after malformed or discarded headers ---- */
 
 static const char table_is_lost[] = "the header fields of a request are malformed";
 

@@ -61,7 +61,7 @@ parse_request phr_parse_request;
 
 static parse_request *library_parse;
 
-/* ---- Requests ---- */
+/* ---- Checking the headers of a parsed request ---- */
 
 static bool is_blank(char c)
 {
@@ -83,7 +83,7 @@ static bool headers_tidy(struct phr_header *headers, size_t n)
     return true;
 }
 
-/* ---- Chunks ---- */
+/* ---- Decoding a chunked body ---- */
 
 static int after_length(const struct phr_chunked_decoder *decoder, char c)
 {

@@ -111,7 +111,7 @@ void guard_stop_go_on(struct loop *loop)
     connections_visit(loop, true);
 }
 
-/* ---- Slow clients ---- */
+/* ---- Resetting the streams, or closing the connection, of a client that is too slow ---- */
 
 /* Returns the stream in this slot of the hash table if it waits for its client, either for the
  * request body or for flow-control window to send data. Otherwise returns NULL. */

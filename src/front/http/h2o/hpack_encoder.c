@@ -47,7 +47,7 @@ h2o_iovec_t answer_field_names[HPACK_ENCODER_OWN_N] = {
     [ANSWER_FIELD_POLICY] = {policy_name, sizeof(policy_name) - 1},
 };
 
-/* ---- The dynamic table ---- */
+/* ---- Tracking which headers are in the client's dynamic table ---- */
 
 static uint32_t table_bytes_max(const struct hpack_encoder *fields)
 {
@@ -132,7 +132,7 @@ static bool table_add(struct hpack_encoder *fields, struct answer_field_kept *ke
     return true;
 }
 
-/* ---- Writing ---- */
+/* ---- Encoding headers, and wrapping them in frames ---- */
 
 /* Writes an HPACK integer into the low `bits` bits of the byte `first` and, if needed, into further
  * bytes. Returns the end of the output. */

@@ -31,8 +31,9 @@ enum answer_field {
  * a header by the address of its name. */
 extern h2o_iovec_t answer_field_names[HPACK_ENCODER_OWN_N];
 
-#define HPACK_ENCODER_KEPT_N   10
-#define ANSWER_FIELD_BYTES_MAX 47 /* Longer values do not go into the table */
+#define HPACK_ENCODER_KEPT_N 10
+/* A header with a longer value is not added to HPACK's dynamic table. */
+#define ANSWER_FIELD_BYTES_MAX 47
 
 /* The encoder's model of the dynamic table that one connection's client keeps. Initialize it with
  * zeros. */
