@@ -102,7 +102,7 @@ int dirty_view_open(struct dirty *dirty, struct dirty_view **ret_view)
     return 0;
 }
 
-/* ---- The heap ---- */
+/* ---- The min-heap of cursors, which merges the sorted arrays ---- */
 
 static bool is_before(const struct place *a, const struct place *b)
 {
@@ -143,7 +143,7 @@ static void heap_advance(struct dirty_view *view)
     heap_sink(view, 0);
 }
 
-/* ---- Reading ---- */
+/* ---- Seeking to a key, and iterating from there ---- */
 
 /* The first of the sorted records that is not below the key. */
 static const struct tiers_record *const *records_find(const struct tiers_record *const *records,
@@ -163,7 +163,7 @@ static const struct tiers_record *const *records_find(const struct tiers_record 
 }
 
 /* Sorts the view's generations and runs, and merges the newest runs. This is not done in
- * dirty_view_open, because the applier is blocked during that call. */
+ * dirty_view_open, because the thread that applies writes is blocked during that call. */
 static void view_sort(struct dirty_view *view)
 {
     for (size_t i = 0; i < view->n_frozen; i++) {

@@ -73,8 +73,8 @@ static void instance_close(struct hot_policy_instance *instance)
     *instance = (struct hot_policy_instance){0};
 }
 
-/* Recomputes policy->late, the age below which a hit need not be reported. Call it after `n` or the
- * current instance has changed. */
+/* Recomputes policy->late. A hit on an entry that was used less than `late` ticks of policy->time
+ * ago need not be reported to the policy. Call this after policy->n or policy->now has changed. */
 static void late_set(struct hot_policy *policy)
 {
     size_t late = policy->n / POLICY_LATE_HITS_DIVISOR;
@@ -163,8 +163,8 @@ size_t hot_policy_bytes(const struct hot_policy *policy)
     return instance_bytes(&policy->now) + instance_bytes(&policy->before);
 }
 
-/* Resizes only the current instance. The old instance of a switch takes no more entries, so it
- * keeps its capacity. */
+/* Sets the capacity of the current eviction policy. During a switch, the old policy takes no more
+ * entries, so it keeps its capacity. */
 void hot_policy_resize(struct hot_policy *policy, uint64_t capacity)
 {
     hot_policy_tell_hits(policy);

@@ -29,7 +29,7 @@ struct hot_policy {
     uint8_t n_hits;     /* The number of unreported hits in `hits`, which has the oldest first */
     size_t n;           /* Entries in both instances */
     struct hot_entry *hits[HOT_POLICY_HITS_MAX];
-    struct heat *heat; /* The access statistics from hot_options.heat, or NULL */
+    struct heat *heat; /* The estimator of how often each key is read, or NULL */
     size_t n_read;     /* How many entries of the shard, clean or dirty, have `was_read` set */
 };
 

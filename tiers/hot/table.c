@@ -12,7 +12,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-/* ---- Slots ---- */
+/* ---- Encoding and decoding the slots of a bucket ---- */
 
 static void slot_set(struct hot_bucket *bucket, unsigned i, uint64_t slot)
 {
@@ -43,7 +43,7 @@ static void last_set(struct hot_bucket *bucket, const struct hot_entry *last)
     slot_set(bucket, HOT_BUCKET_LAST, slot_of(last) | (last->chain != NULL ? HOT_CHAINED : 0));
 }
 
-/* ---- Buckets ---- */
+/* ---- Changing buckets, and allocating their memory ---- */
 
 static struct hot_bucket *bucket_at(const struct hot_table *table, size_t i)
 {
@@ -205,7 +205,7 @@ static void segments_free(struct hot_table *table)
     *table = (struct hot_table){.n = 0};
 }
 
-/* ---- Table ---- */
+/* ---- Operations on the whole table ---- */
 
 int hot_table_open(struct hot_table *table)
 {

@@ -79,8 +79,9 @@ void mover_copies_forget(struct mover *mover, uint64_t segment)
     copies->n_pending = n;
 }
 
-/* Handles a failed append or sync. Stops the engine if an fsync has failed on an unmonitored disk.
- * Otherwise abandons the unsynced records, and pauses the work. */
+/* Handles a failed append or sync. Stops the engine if an fsync has failed and the program does not
+ * monitor the cold disk. Otherwise discards the unsynced records, and pauses demotion for RETRY_MS.
+ */
 static void copying_failed(struct mover *mover, const struct copies *copies, const char *what)
 {
     struct tiers *tiers = mover->tiers;

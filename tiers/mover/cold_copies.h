@@ -44,7 +44,8 @@ struct copies {
     struct cold_known touched[COLD_TOUCHED_MAX]; /* Segments that grew */
     size_t n_touched;
     uint64_t appended_bytes; /* Value of cold_appended_bytes() after the batch */
-    /* 0, or the error of `step`. After an error, the index must not be pointed to the copies. */
+    /* 0, or the error with which preparing has failed; `step` then says in which step. After an
+     * error, the index must not be pointed to the copies. */
     int error;
     enum copies_step step;
 };
@@ -54,7 +55,8 @@ struct copies {
 void copies_sync(struct copies *copies, struct cold *cold, bool any);
 
 void mover_copies_open(struct mover *mover);
-/* Whether demotion must pause, after a failure or because the cold disk is suspended. */
+/* Whether demotion (moving values to the cold tier) must pause: shortly after a failure, or while
+ * use of the cold disk is suspended. */
 bool mover_copies_paused(const struct mover *mover, uint64_t now_ms);
 /* Returns the milliseconds until the rate limit allows further copies. */
 uint64_t mover_copies_wait_ms(struct mover *mover, uint64_t now_ms);
@@ -77,7 +79,8 @@ int mover_copies_commit(struct mover *mover, struct warm_write *write, int error
 /* Records the result of moving a batch's pointers. If `error` is not 0, reports it with the message
  * `what`, and returns false. */
 bool mover_copies_pointed(struct mover *mover, int error, const char *what);
-/* Drops the uncommitted size of a segment that was deleted or shortened. */
+/* Removes a segment from mover_copies.pending, so that its outdated size is not written to the
+ * index. Call it after the segment was deleted or shortened. */
 void mover_copies_forget(struct mover *mover, uint64_t segment);
 
 /* Handles an error of the index in background work, with the message `what`. A temporary error or

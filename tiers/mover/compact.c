@@ -47,8 +47,8 @@
 #define BATCHES_AHEAD   2
 #define BATCHES_AT_ONCE (BATCHES_AHEAD + 1)
 
-/* The most batches in one step, before other work gets its turn. The lower limit applies if a flush
- * is due. */
+/* The most batches in one step, before other work gets its turn. BATCHES_FLUSH_MAX applies if
+ * recent writes are due to be flushed to the warm tier. */
 #define BATCHES_MAX       16
 #define BATCHES_FLUSH_MAX 3
 
@@ -73,7 +73,7 @@ static bool is_partial(const struct compaction *compaction)
     return compaction->room_bytes < compaction->live_bytes;
 }
 
-/* ---- Failures ---- */
+/* ---- Recording a failure, and pausing after it ---- */
 
 static void failure_note(struct mover *mover, int error)
 {
@@ -283,8 +283,9 @@ static void compaction_end(struct mover *mover)
     }
 }
 
-/* Finishes a partial compaction whose scan has met no damage, by cutting off the copied tail. If no
- * tail fitted on the disk, asks the fetcher to promote the segment's values instead. */
+/* Finishes a compaction that had disk space only for a tail of the segment, and has met no damage:
+ * truncates the file before the copied tail. If no tail fitted on the disk, asks for the segment's
+ * values to be moved to the warm tier instead. */
 static void tail_end(struct mover *mover)
 {
     const struct compaction *compaction = mover->compaction.current;
@@ -344,8 +345,8 @@ static bool compaction_is_allowed(struct mover *mover)
            mover_copies_wait_ms(mover, now_ms) == 0;
 }
 
-/* Whether no rate limit applies to compaction. Only then may batches be prepared ahead, because a
- * batch is charged to the limits only when the mover takes it. */
+/* Whether no rate limit applies to compaction. Only then may the producer thread prepare batches in
+ * advance, because a batch is charged to the limits only later, on the mover thread. */
 bool mover_compact_is_unlimited(const struct mover *mover)
 {
     return mover->compaction.rate.bytes_per_second_max == 0 &&
@@ -517,9 +518,9 @@ static bool segments_step(struct mover *mover)
     return has_worked;
 }
 
-/* Does one step of compaction. Freeing space normally goes before merging segments by key. If a
- * caller waits for the merge, both get a step, so that new writes cannot delay that caller for
- * ever. */
+/* Does one step of compaction. Freeing the space of dead records normally has priority over
+ * rewriting segments in key order (compact_order.c). If that rewrite was explicitly requested, both
+ * jobs get a step, so that new writes cannot delay the request for ever. */
 bool mover_compact_step(struct mover *mover)
 {
     if (mover->compaction.order.is_asked) {

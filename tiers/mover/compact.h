@@ -22,8 +22,9 @@ struct compact_thorough {
     unsigned n_failures;
 };
 
-/* Describes the last attempt for which the disk was too full to copy even a tail of the segment.
- * The attempt is repeated only after these figures have changed. */
+/* Describes the last compaction for which the disk was too full to copy even the last records of
+ * its segment. It is retried only after the segment's live bytes or the free space (`room_bytes`)
+ * have changed. */
 struct compact_cramped {
     uint64_t until_ms; /* Earliest time for a retry; 0 if the last attempt had room */
     uint64_t segment, live_bytes, room_bytes;
@@ -36,11 +37,13 @@ struct compact_order {
     /* How many passes this merge may still make, including the running pass. */
     unsigned passes_left;
     bool is_asked;
-    bool has_begun;         /* A merge has begun since the engine was opened */
-    uint64_t demoted_bytes; /* Total demoted bytes when the last merge began */
-    uint64_t check_ms;      /* Earliest start of an automatic merge */
-    uint64_t rest_ms; /* The merge pauses between its steps; the current pause ends at this time */
-    int failure;      /* The last error of this merge, or 0 */
+    bool has_begun; /* A merge has begun since the engine was opened */
+    /* The counter of bytes moved from the warm to the cold tier, as it stood when the last merge
+     * began. */
+    uint64_t demoted_bytes;
+    uint64_t check_ms; /* Earliest start of an automatic merge */
+    uint64_t rest_ms;  /* The merge pauses between its steps; the current pause ends at this time */
+    int failure;       /* The last error of this merge, or 0 */
 };
 
 struct mover_compaction {
@@ -49,7 +52,9 @@ struct mover_compaction {
     uint64_t check_ms;          /* Earliest time to search for a segment again */
     uint64_t retry_ms;          /* After a failure, the time when work resumes */
     bool tail_is_dropped;       /* A segment was shortened, and the space may not be free yet */
-    uint64_t wanted;            /* Id of the segment set by mover_compact_want, or 0 */
+    /* Id of a segment that must be rewritten however little of it is dead (mover_compact_want), or
+     * 0. */
+    uint64_t wanted;
     struct compact_thorough thorough;
     struct compact_cramped cramped;
     struct compact_order order;

@@ -22,8 +22,9 @@
 
 #define KEY_ARENA_BYTES (2u << 20)
 
-/* Sizes for compact_batch_gather. A sync costs about three seeks, so large batches are cheaper. A
- * batch grows by one part at a time, up to the maximum, while no other work waits. */
+/* Sizes of the batches that compact_batch_gather copies in key order. Each batch ends with a sync,
+ * which costs about three disk seeks, so large batches are cheaper. While no other work waits, a
+ * batch grows in *parts* of GATHERED_PART_BYTES, up to GATHERED_BYTES_MAX. */
 #define GATHERED_PART_BYTES (4u << 20)
 #define GATHERED_BYTES_MAX  (64u << 20)
 
@@ -145,8 +146,9 @@ static int record_next(struct compact_batch *batch, struct cold_scan *scan, bool
     return status == 0 ? live : 0;
 }
 
-/* Whether the record belongs to the tail that will be cut off. Call it for each record in order.
- * The tail begins once enough live bytes were skipped, and at a block boundary, so that the
+/* If the disk lacks room for all live records of a segment, only the *tail* of the file is copied
+ * and then cut off. Returns whether this record belongs to that tail. Call it for each record in
+ * order. The tail begins once enough live bytes were skipped, and at a block boundary, so that the
  * truncated file is a valid segment. */
 static bool tail_has(struct compact_tail *tail, const struct cold_location *location, bool is_live)
 {

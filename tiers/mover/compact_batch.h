@@ -26,7 +26,9 @@ struct compact_moved {
     struct cold_location to;
 };
 
-/* The search for the longest tail of a segment whose live records fit on the disk. */
+/* If the disk lacks room to copy all live records of a segment, only the end of the file (its
+ * *tail*) is compacted. This is the state of the search for the longest tail whose live records
+ * fit. */
 struct compact_tail {
     uint64_t excess_bytes; /* Live bytes that the scan must still skip before the tail may begin */
     uint64_t offset;       /* Where the tail begins; 0: not found yet */

@@ -169,8 +169,8 @@ size_t mover_compact_next(struct mover *mover, const struct warm_segment *segmen
         return asked;
     }
     thorough->id_end = 0;
-    /* On a full disk, the segment requested by mover_compact_want comes last, because the other
-     * candidates free more space. */
+    /* `wanted` is a segment whose rewrite was requested by id (mover_compact_want). On a full disk
+     * it is chosen last, because the other candidates free more space. */
     const size_t wanted = wanted_choose(segments, n, &choice);
     if (chosen < n) {
         return chosen;

@@ -64,7 +64,7 @@ struct compact_pass {
     bool is_at_end;
 };
 
-/* ---- Passes and groups ---- */
+/* ---- Beginning and ending a pass, and choosing its next group of segments ---- */
 
 static void memory_borrow(struct tiers *tiers, uint64_t bytes)
 {
@@ -154,8 +154,8 @@ static void group_next(struct mover *mover, struct compact_pass *pass)
         pass_end(mover);
         return;
     }
-    /* Seal the active segment, so that no record is copied into a segment that is about to be
-     * merged too. */
+    /* Close the segment that currently takes new records, so that no record is copied into a
+     * segment that is about to be merged too. */
     mover_cold_enter(mover);
     cold_seal(tiers->cold);
     mover_cold_leave(mover);
@@ -174,7 +174,7 @@ static void group_next(struct mover *mover, struct compact_pass *pass)
     }
 }
 
-/* ---- Steps ---- */
+/* ---- One step of work for each stage of a pass ---- */
 
 /* Visits up to STEP_KEYS further keys. Passes their cold locations to the plan (SURVEY), or notes
  * them for reading (COLLECT). Returns TIERS_NOT_FOUND at the end of the current key space. */
@@ -302,7 +302,7 @@ static void drop_step(struct mover *mover, struct compact_pass *pass)
     }
 }
 
-/* ---- Scheduling ---- */
+/* ---- Deciding when a pass begins, and when it pauses ---- */
 
 static void order_begin(struct mover *mover, bool is_asked)
 {

@@ -23,8 +23,8 @@
 #define STRETCH_BYTES    (4u << 20)
 #define STRETCH_KEYS_MAX 8192
 /* A stretch that needs more than SEEKS_MAX seeks counts as scattered: a list request pays these
- * seeks again for each page of results. A pass aims at SEEKS_WANTED, so that a few new values do
- * not trigger another pass. */
+ * seeks again for each page of results. Merging aims at the lower SEEKS_WANTED, so that a few new
+ * values do not make the stretch scattered again. */
 #define SEEKS_MAX    3
 #define SEEKS_WANTED 2
 #define PIECE_BYTES  (STRETCH_BYTES / SEEKS_MAX)

@@ -58,8 +58,9 @@ bool mover_dictionary_train(struct mover *mover)
 bool mover_sweep_step(struct mover *mover)
 {
     struct tiers *tiers = mover->tiers;
-    /* The sweep waits while a checkpoint is open (`exports`). Its snapshot keeps LMDB from reusing
-     * pages, so the file would grow. */
+    /* The sweep waits while a checkpoint (a snapshot of the store, counted in `exports`) is open. A
+     * checkpoint keeps LMDB from reusing pages, so rewriting values would make the warm tier's file
+     * grow. */
     if (!warm_sweep_due(tiers->warm) || atomic_load(&tiers->exports) > 0 ||
         engine_now_ms(tiers) < mover->compression.retry_ms || mover_flush_due(mover)) {
         return false;

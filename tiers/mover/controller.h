@@ -59,8 +59,8 @@ struct controller_input {
     uint64_t warm_free_bytes; /* Unused bytes of the LMDB map */
     struct controller_histogram histogram;
     bool first_round; /* First round since startup: the histogram may cover only the first keys */
-    /* The warm tier frees the space of demoted values at once, by merging, so that this dead space
-     * does not take it over its budget. */
+    /* True if the warm tier rewrites its data right after a demotion, so that the space which
+     * demoted values leave behind does not take the tier over its budget. */
     bool merges_at_once;
     /* Writes far outnumber reads, so first try a round that demotes only unread values. */
     bool writes_alone;
@@ -141,11 +141,13 @@ struct controller_state {
     double reads_cold;
     unsigned extra_heat; /* Extra rank that promotion requires while cold reads are rare */
     unsigned calm_windows;
-    unsigned admit_extra_heat; /* Heat that a full hot tier requires beyond the minimum of 2 */
+    /* Recent reads that a key needs to enter a full hot tier, beyond the minimum of 2. */
+    unsigned admit_extra_heat;
     unsigned quiet_windows;
     unsigned cut_heat; /* Highest rank that demotion took recently */
-    /* While nothing is demoted, cut_heat falls as the access statistics age
-     * (controller_window.aged). This many such windows are skipped before each fall. */
+    /* While nothing is demoted, cut_heat falls in windows in which the access statistics were aged
+     * (controller_window.aged). cut_patience is the number of these windows to skip before each
+     * fall. */
     unsigned cut_patience;
     unsigned cut_waited;
 };
@@ -168,7 +170,8 @@ struct controller_window {
 
 struct controller_thresholds {
     unsigned promote_heat_min; /* Lowest rank with which a cold value is promoted */
-    unsigned admit_heat_min;   /* Lowest heat of keys that enter a full hot tier */
+    /* Lowest count of recent reads with which a key enters a full hot tier. */
+    unsigned admit_heat_min;
     /* Lowest rank with which a cold value enters a full hot tier; 0 admits any. */
     unsigned deserving_rank;
     uint64_t promote_us_max; /* Disk time for promotions until the next window */

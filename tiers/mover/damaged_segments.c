@@ -21,7 +21,7 @@ static struct mover_trouble *trouble_find(struct mover_troubles *troubles, uint6
     return NULL;
 }
 
-/* Returns a copy of the segment's entry, or all zeros if the segment is not listed. */
+/* Returns a copy of the segment's entry, or all zeros if the segment is not in the table. */
 static struct mover_trouble trouble_get(struct mover *mover, uint64_t segment)
 {
     thread_lock(&mover->thread);

@@ -68,13 +68,14 @@ void mover_trouble_forget(struct mover *mover, uint64_t segment);
 bool mover_trouble_waits(struct mover *mover, uint64_t segment, uint64_t now_ms);
 /* Returns the id of a segment that is due for an attempt, or 0. */
 uint64_t mover_trouble_due(struct mover *mover, uint64_t now_ms);
-/* Asks the next search to mark the segment's damaged records as lost, so that a purge can delete
- * the file. In state TROUBLE_GONE, this affects only old versions that the history has yet to copy,
- * and only if the file held no current value. Returns true if the state is TROUBLE_DAMAGED;
- * otherwise the segment may have to stay. */
+/* Asks the next search to mark the segment's damaged records as lost, so that a purge (which erases
+ * all traces of old values) can delete the file. In state TROUBLE_GONE, only replaced versions that
+ * still wait to be copied into the key history are marked, and only if the file held no current
+ * value. Returns true if the state is TROUBLE_DAMAGED; otherwise the segment may have to stay. */
 bool mover_trouble_condemn(struct mover *mover, uint64_t segment);
-/* Stops the running search from giving up further records of the segment for a purge. Call it when
- * the search meets a record that must stay, since the segment then cannot be deleted anyway. */
+/* Cancels mover_trouble_condemn for the rest of the running search. Call it when the search meets a
+ * record of the segment that must not be marked as lost, since the segment then cannot be deleted
+ * anyway. */
 void mover_trouble_spare(struct mover *mover, uint64_t segment);
 
 /* Begins a search for the segments that have requested one, or with `all` for every kept segment.

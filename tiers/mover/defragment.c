@@ -79,7 +79,7 @@ int tiers_defragment_status(struct tiers *tiers, uint64_t ticket)
     return status;
 }
 
-/* ---- The phases ---- */
+/* ---- One step of work for each phase ---- */
 
 static int flush_step(struct mover *mover)
 {
@@ -114,7 +114,8 @@ static int cold_step(struct mover *mover)
     return more ? PHASE_GOES_ON : PHASE_RESTS;
 }
 
-/* Reports the progress of the WARM phase. The mover's ordinary merge steps do the work. */
+/* Returns the status of the WARM phase. This function only polls: mover/merge.c merges the warm
+ * tier's sorted runs, and frees its pages. */
 static int warm_step(struct mover *mover)
 {
     const int status = mover_merge_all_status(mover);
@@ -135,7 +136,7 @@ static int phase_step(struct mover *mover)
     return cold_step(mover);
 }
 
-/* ---- Rounds ---- */
+/* ---- Beginning a round, advancing through its phases, and answering the request ---- */
 
 /* Notes that the mover is alive, and begins a round if a request waits. Returns whether a round is
  * under way. */

@@ -28,7 +28,9 @@ struct mover_defragment {
 
     /* Only the mover thread uses the fields below. */
     enum defragment_phase phase;
-    /* Log index to flush up to, and the durable index at the last step. */
+    /* DEFRAGMENT_FLUSH waits until the changes up to the log index flush_goal are on disk.
+     * durable_seen is the log index that was on disk at the previous step, and serves to detect
+     * progress. */
     uint64_t flush_goal, durable_seen;
     uint64_t free_ms; /* Last time at which the round was not blocked */
     int failure;      /* First error of the round, or 0 */

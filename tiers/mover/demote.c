@@ -35,8 +35,8 @@
  * keys are being collected. */
 #define BATCHES_AT_ONCE (BATCHES_AHEAD + 2)
 
-/* The most batches in a row, before other work gets its turn. The lower limit applies if a flush is
- * due. */
+/* The most batches in a row, before other work gets its turn. BATCHES_FLUSH_MAX applies if recent
+ * writes are due to be flushed to the warm tier. */
 #define BATCHES_MAX       40
 #define BATCHES_FLUSH_MAX 3
 
@@ -61,9 +61,9 @@ uint64_t mover_warm_load(struct mover *mover, const struct warm_usage *usage)
 {
     const uint64_t tolerated = mover_garbage_tolerated(usage);
     const uint64_t index_room = engine_index_room(mover_warm_budget(mover));
-    /* The index, and the garbage that is too little to be worth a merge (`tolerated`), together
-     * count only up to `index_room`. Both grow with the number of keys, and must leave part of the
-     * budget to the values. */
+    /* Demotion cannot free the index of the keys, nor the first `tolerated` bytes of garbage, which
+     * are not worth removing. Count at most `index_room` bytes for these two together. Both grow
+     * with the number of keys, and must leave part of the budget to the values. */
     const uint64_t staying =
         usage->index_bytes + (usage->garbage_bytes < tolerated ? usage->garbage_bytes : tolerated);
     return usage->used_bytes - usage->garbage_bytes - usage->index_bytes +
@@ -97,8 +97,8 @@ bool mover_demote_due(struct mover *mover)
          * frees little. */
         demotion->joined_round = mover->hand.key_len > 0 || demotion->rounds == 0;
     }
-    /* Forget the unsuccessful rounds after tiers_resize. That call may have changed the keep-warm
-     * prefixes, so that more values can be demoted. */
+    /* Forget the unsuccessful rounds after tiers_resize has changed the engine's settings. These
+     * include the key prefixes whose values must stay warm, so more values may be eligible now. */
     if (atomic_exchange(&mover->tiers->resized, false)) {
         demotion->rounds_in_vain = 0;
         demotion->exhausted_bytes = 0;
@@ -138,7 +138,7 @@ bool mover_demote_window_next(struct mover *mover)
     return demoted;
 }
 
-/* ---- One batch ---- */
+/* ---- Finishing a batch: updating the index and the counters ---- */
 
 /* Ends a round: resets the hand to the first key, and judges whether the round has freed enough. If
  * no value can be demoted any more, warns and suspends demotion. */
@@ -221,7 +221,7 @@ static bool values_point(struct mover *mover, const struct demote_batch *batch)
     return true;
 }
 
-/* ---- Runs of batches ---- */
+/* ---- Demoting several batches in a row, with a producer thread ---- */
 
 /* Batches that follow each other without a pause. Batch `n` (from 0) lies in batches[n %
  * BATCHES_AT_ONCE]. */
@@ -238,8 +238,8 @@ static struct demote_batch *batch_at(const struct run *run, unsigned n)
     return run->batches[n % BATCHES_AT_ONCE];
 }
 
-/* Returns the buffer into which batch `n` is collected ahead, or NULL if `n` exceeds the limit for
- * one run. */
+/* Returns the struct in which the keys of batch `n` are collected while the previous batch is still
+ * being written. Returns NULL if `n` has reached BATCHES_MAX. */
 static struct demote_batch *batch_ahead(const struct run *run, unsigned n)
 {
     return n < BATCHES_MAX ? batch_at(run, n) : NULL;
@@ -270,7 +270,8 @@ static bool batch_is_wanted(const struct run *run, const struct demote_batch *cu
            mover_demote_urgent(mover, leaving_bytes);
 }
 
-/* Lets the producer prepare the batches that follow batch `n`, whose pointers are about to move. */
+/* Lets the producer thread prepare the batches after batch `n`. Called just before the mover
+ * updates the index for batch `n`, which is `current`. */
 static void next_allow(struct run *run, const struct demote_batch *current, unsigned n)
 {
     if (current->copies.error == 0 && !current->last) {

@@ -15,7 +15,7 @@ struct mover_demotion {
      * its settings changed in mid-round, and for the first round after startup. */
     bool joined_round;
     uint64_t rounds;
-    bool in_window; /* Values were demoted in the controller's current time window */
+    bool in_window; /* Values were demoted since the last call of mover_demote_window_next. */
     /* The highest rank (priority for staying warm) among the values of the last batch that demoted
      * any. */
     unsigned rank_taken;
@@ -25,14 +25,16 @@ struct mover_demotion {
      * small. */
     uint64_t round_can_leave;
     unsigned rounds_in_vain; /* Number of recent rounds that freed little */
-    /* mover_warm_load() when a round found nothing left to demote; otherwise 0. */
+    /* If a whole round has found nothing to demote: the warm tier's used bytes at that time, from
+     * mover_warm_load. Otherwise 0. */
     uint64_t exhausted_bytes;
 };
 
 /* Returns the bytes that the warm tier may use: warm_bytes, but at most half of the LMDB map. */
 uint64_t mover_warm_budget(struct mover *mover);
-/* Returns the used bytes that count against the budget. Excludes garbage that a merge will remove,
- * and the part of the index beyond three quarters of the budget. So neither causes demotion. */
+/* Returns the used bytes of the warm tier that count against its budget. Two things do not count,
+ * and so cause no demotion: replaced or deleted entries whose space will be reclaimed anyway, and
+ * the part of the key index beyond three quarters of the budget. */
 uint64_t mover_warm_load(struct mover *mover, const struct warm_usage *usage);
 /* Whether the warm tier is so far over its budget that demotion ignores its rate limit.
  * `leaving_bytes` is the space that prepared batches are about to free. */

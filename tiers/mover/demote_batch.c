@@ -181,9 +181,9 @@ static void update_decision(const struct demote_batch *batch)
     struct warm_usage usage;
     warm_usage(mover->tiers->warm, &usage);
     uint64_t budget = mover_warm_budget(mover);
-    /* Demoted values stay in the warm tier as garbage, and merges do not remove the first
-     * `tolerated` bytes of it. So compute the tier's usage as if at least that much garbage existed
-     * already. */
+    /* A demoted value leaves its old bytes in the warm tier as garbage. Up to `tolerated` bytes of
+     * garbage are not worth reclaiming, and stay. So compute the tier's usage as if at least that
+     * much garbage existed already. */
     const uint64_t tolerated = mover_garbage_tolerated(&usage);
     struct warm_usage filled = usage;
     filled.garbage_bytes = number_most(usage.garbage_bytes, tolerated);

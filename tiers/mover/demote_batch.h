@@ -37,8 +37,10 @@ struct demote_candidate {
     size_t key_len;
     struct warm_item item;
     uint64_t room; /* Bytes of the warm tier that demoting the value would free */
-    unsigned rank; /* Result of placer_rank. The lowest ranks are demoted first */
-    bool kept;     /* The key is under a keep-warm prefix; `rank` is then not set */
+    /* The value's priority for staying in the warm tier. The lowest ranks are demoted first. */
+    unsigned rank;
+    /* The key has a prefix whose values are configured to stay warm. `rank` is then not set. */
+    bool kept;
     bool chosen;
     struct cold_location location;
 };

@@ -204,7 +204,8 @@ int mover_flush_run(struct mover *mover, bool force)
     struct tiers_position goal;
     struct tiers_position durable;
     tiers_position_applied(tiers, &goal);
-    /* If closing the open generation fails, the closed ones are flushed anyway. */
+    /* Close the generation that takes new writes, if that is due or forced, so that it can be
+     * flushed. If that fails, still flush the generations that were closed earlier. */
     int closing = engine_freeze(tiers, force);
     for (struct dirty_generation *generation; (generation = dirty_oldest(tiers->dirty)) != NULL;) {
         struct flushed flushed = {0};
@@ -257,8 +258,8 @@ bool mover_flush_due(struct mover *mover)
     if (!urgent && now_ms - mover->flushes.last_ms < tiers->options.flush_interval_ms) {
         return false;
     }
-    /* Closes the open generation if it is old enough, or if it is empty and only the log index has
-     * moved. */
+    /* Close the generation that takes new writes, so that it can be flushed. That happens if it is
+     * old enough, or if it has no records and only the applied log index has advanced. */
     engine_freeze(tiers, urgent);
     return dirty_oldest(tiers->dirty) != NULL;
 }

@@ -355,9 +355,10 @@ static void erasure_end(struct kept *kept)
     free(erasure);
 }
 
-/* Does one step of a bulk removal: either of versions that are given up, or of the key range of the
- * oldest purge. Both use the same cursor, so one removal ends before the next begins. Returns 0
- * after a step, TIERS_NOT_FOUND if there is nothing to do, or an error. */
+/* Does one step of removing many kept versions. They are either versions that are given up, or the
+ * versions in the key range of the oldest unfinished purge request. Both kinds of removal use the
+ * cursor state->hand, so one ends before the next begins. Returns 0 after a step, TIERS_NOT_FOUND
+ * if there is nothing to do, or an error. */
 static int ranges_step(struct mover *mover)
 {
     struct kept *kept = mover->tiers->kept;

@@ -390,8 +390,9 @@ void mover_merge_catch_up(struct mover *mover, uint64_t flush_bytes)
         mover->merges.flood_until_ms = engine_now_ms(mover->tiers) + FLOOD_MS;
         mover->merges.has_lists = lists > flush_bytes / FLOOD_BYTES_PER_LIST;
     }
-    /* Use the flood's garbage limit here even if clients list keys. A limit that fell when lists
-     * arrive would stall the writers. */
+    /* During a flood, use the raised garbage limit here even if clients send list requests. This
+     * loop delays the next flush, so a limit that fell when such requests arrive would stall the
+     * writers. */
     for (uint64_t bytes = 0; bytes <= CATCH_UP_FACTOR * flush_bytes &&
                              engine_now_ms(mover->tiers) >= mover->merges.retry_ms;
          bytes += step_bytes_max(mover, &usage)) {

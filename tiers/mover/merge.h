@@ -21,7 +21,9 @@ struct mover_merges {
     uint64_t flushed_seen;
     /* After a large flush, more garbage and runs are allowed until this time. */
     uint64_t flood_until_ms;
-    bool has_lists;      /* Many list requests came before the last large flush */
+    /* Many list requests came before the last large flush. Extra runs and garbage would slow lists
+     * down, so background merges then keep to the usual limits. */
+    bool has_lists;
     bool is_calm;        /* The write load was low at the last step */
     unsigned steps;      /* Counter by which minor and major merges alternate */
     bool has_met_damage; /* A merge has met damage, so major merges are disabled */
@@ -30,13 +32,14 @@ struct mover_merges {
     uint64_t holes_hand;
     /* Bytes of free pages that the last hole punching could not release. */
     uint64_t free_bytes_left;
-    /* The key up to which demotion or compaction has last left garbage (mover_merge_follow). */
+    /* Moving values to or within the cold tier rewrites their index entries in key order, which
+     * leaves garbage. This is the last key of the latest such batch (mover_merge_follow). */
     unsigned char moved_key[TIERS_LONG_KEY_BYTES_MAX];
     size_t moved_key_len;
     /* The fields below track a request by mover_merge_all. */
     unsigned rounds_asked;
     bool are_holes_asked;
-    /* The current hole punching began after the requested merge had ended. */
+    /* The running hole punching began after the merge that mover_merge_all requested had ended. */
     bool is_punching_asked;
     int asked_error;
 };

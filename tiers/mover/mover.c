@@ -51,7 +51,8 @@ int mover_open(struct tiers *tiers, struct mover **ret_mover)
     return 0;
 }
 
-/* Whether a closing engine may spend writes and room on promotions. */
+/* Whether the warm tier is healthy and has room, so that cached cold values may still be copied
+ * into it at shutdown. */
 static bool warm_takes_promotions(struct tiers *tiers)
 {
     return atomic_load(&tiers->stopped) == 0 && !tiers_no_space(tiers) &&
@@ -76,8 +77,9 @@ void mover_close(struct mover *mover)
     free(mover);
 }
 
-/* Whether demotion goes before a due flush. If demotion cannot keep up, it goes first a few times,
- * so that the warm tier keeps its budget. Dirty bytes then grow until the applier must wait. */
+/* Whether demotion (moving values to the cold tier) runs before a flush that is due. If demotion
+ * cannot keep up, it goes first a few times, so that the warm tier stays within its budget.
+ * Unflushed writes then pile up in memory until new writes must wait. */
 static bool demotion_first(struct mover *mover)
 {
     return mover_demote_urgent(mover, 0) && mover->batches_since_flush < BATCHES_PER_FLUSH &&

@@ -21,14 +21,15 @@
  * for the mere chance of a second read. */
 #define MEAN_SIZES_MAX 16
 
-/* Passing values may replace 1/UNJUSTIFIED_SHARE of the hot tier's keys. Beyond that, the first hit
- * on a passing value lets PASSES_PER_HIT more values pass, from the next window on. The values of a
- * scan get no hits, so a scan leaves the rest of memory alone, however long it takes. */
+/* Limits for the number of passing values. Without any hits, they may replace 1/UNJUSTIFIED_SHARE
+ * of the hot tier's keys. The first hit on a passing value raises that limit by PASSES_PER_HIT
+ * values, from the next window on. A client that reads many keys once each (a *scan*) causes no
+ * hits, so it cannot evict the rest of the hot tier. */
 #define UNJUSTIFIED_SHARE 4
 #define PASSES_PER_HIT    16
-/* A second cold read of a value lets this many more values pass. That restarts passing after a scan
- * has used up the limit. The number is small, since a scan also meets values that others have just
- * read. */
+/* If a value is read from the cold tier a second time, the limit on passing values rises by this
+ * number. So values can pass again after a scan of many keys has used up the limit. The number is
+ * small, since a scan also meets values that other clients have just read. */
 #define PASSES_PER_MISSED_HIT 2
 /* If this many values pass in a row without a hit, a scan is assumed to be running. */
 #define SCAN_PASSES_MIN 64
@@ -48,7 +49,7 @@
 #define FINISH_BUDGET_SHARE 8
 #define FINISH_BATCHES_MAX  32
 
-/* ---- Marks ---- */
+/* ---- Encoding marks, and queueing marked values for promotion ---- */
 
 static uint8_t mark_of(const struct tiers_record *record, uint32_t stored_bytes)
 {
@@ -72,7 +73,7 @@ static uint64_t key_hash_of(const struct tiers_record *record)
     return hot_entry_of(record)->node.key_hash;
 }
 
-/* Whether the rank of a passing value is high enough for the SSD. */
+/* Whether the access statistics of a passing value justify moving it to the warm tier. */
 static bool has_earned_promotion(struct mover *mover, const struct tiers_record *record,
                                  unsigned mark)
 {
@@ -212,7 +213,7 @@ void mover_passing_close(struct mover *mover)
     hot_passing_watch(mover->tiers->hot, NULL, NULL);
 }
 
-/* ---- The review ---- */
+/* ---- The review: walking through the hot tier to promote marked values early ---- */
 
 /* The passing records of one bucket, each with a reference. */
 struct bucket_records {

@@ -27,7 +27,9 @@
 #include <stdatomic.h>
 
 /* The parts of a mark (hot_entry.passing). */
-#define PASSING_SIZE    0x3Fu /* The size after compression, in 63rds of the plain size. Never 0 */
+/* Mask for the value's size after compression, in units of 1/63 of its uncompressed size. These
+ * bits are never all 0 in a mark. */
+#define PASSING_SIZE    0x3Fu
 #define PASSING_DEMOTED 0x40u /* The value has left the SSD while it was in memory */
 #define PASSING_HIT     0x80u /* A read has found the value in memory */
 
@@ -41,7 +43,8 @@ struct mover_passing {
      * (controller.h). */
     _Atomic uint64_t entered;     /* Total number of values admitted with a mark */
     _Atomic uint64_t entered_max; /* The limit for `entered` until the window ends */
-    /* How many more values may pass because of repeated reads in this window. */
+    /* Credit that repeated reads have earned in this window: the number of additional values that
+     * may be admitted with a mark from the next window on. */
     _Atomic uint64_t earned;
     /* Values admitted since a passing value last got its first hit. A high number indicates a scan.
      */

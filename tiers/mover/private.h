@@ -39,7 +39,8 @@ struct mover {
 
     /* Scheduling state, which mover.c maintains. */
     bool threaded;
-    unsigned batches_since_flush; /* Batches demoted since the last flush */
+    /* Batches of values moved to the cold tier since writes were last flushed to the warm tier. */
+    unsigned batches_since_flush;
     unsigned batches_since_compaction;
     unsigned steps_since_scrub;
     /* End of the simulated sleep in mover_simulate; 0 outside simulations. */

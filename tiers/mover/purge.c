@@ -115,7 +115,7 @@ void mover_purge_keys(struct mover *mover, struct key_ranges *ret_keys)
     key_ranges_take(ret_keys, &keys);
 }
 
-/* ---- The phases ---- */
+/* ---- One step of work for each phase of a pass ---- */
 
 /* Returns PURGE_RESTS until all changes applied before the purge request are durable, and then 0.
  * Calls mover_flush_soon again whenever the durable index has moved, because any flush clears that
@@ -140,8 +140,9 @@ static int kept_step(struct mover *mover)
     return mover_kept_erases(mover, mover->purge.pass.serial) ? PURGE_RESTS : 0;
 }
 
-/* Discards the samples gathered for training dictionaries; later samples cannot contain the erased
- * values. Then begins to retire the dictionaries that the purged keys may have trained. */
+/* Discards the sample values that were gathered for training compression dictionaries; later
+ * samples cannot contain the erased values. Then begins to take out of use the dictionaries that
+ * may have been trained on values of the purged keys. */
 static int sample_keys_step(struct mover *mover)
 {
     struct tiers *tiers = mover->tiers;
@@ -267,8 +268,8 @@ static int slack_step(struct mover *mover)
         mover->tiers->cause = TIERS_FOUND_READ_ERROR;
     }
     if ((error == TIERS_CORRUPT && !damage_tolerate(mover->tiers, error)) || error == TIERS_IO) {
-        /* Keep engine_fail from appending which check has found the damage. The error text says
-         * that already. */
+        /* Clear this thread's note of which check has found damage, so that engine_fail does not
+         * append it to the log message. The error text below says that already. */
         damage_site_clear();
         engine_fail(mover->tiers, error, warm_scrub_error_text(purge->wiper));
     }
@@ -313,7 +314,7 @@ static int (*const steps[PURGE_PHASES])(struct mover *mover) = {
     [PURGE_RECORD] = record_step,
 };
 
-/* ---- Passes ---- */
+/* ---- Beginning a pass, advancing through its phases, and handling failures ---- */
 
 void mover_purge_open(struct mover *mover)
 {

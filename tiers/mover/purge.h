@@ -20,16 +20,20 @@ enum purge_phase {
     /* Make all earlier changes durable in the warm tier, so that it knows which versions were
      * replaced or deleted. */
     PURGE_FLUSH,
-    PURGE_KEPT,        /* Wait for the removal of the erased versions kept for the history */
+    /* Replaced versions stay in the index until they are copied into the key history. Wait until
+     * those that this purge erases are removed. */
+    PURGE_KEPT,
     PURGE_SAMPLE_KEYS, /* Identify the tainted dictionaries, and stop compressing with them */
     PURGE_SWEEP,       /* Rewrite the current warm values that need a tainted dictionary */
     PURGE_MERGE,       /* Merge the runs of the index, to drop the dead versions */
     PURGE_RETIRE,      /* Remove the tainted dictionaries from the index */
     PURGE_SLACK,       /* Zero the unused bytes inside used pages */
     PURGE_HOLES,       /* Wipe the free pages */
-    PURGE_SEAL,        /* Seal the active cold segment, so that later segments are clean */
-    PURGE_COLD,        /* Rewrite the cold segments that may contain erased values */
-    PURGE_RECORD,      /* Store the serial number as done, if all segments are clean */
+    /* Close the cold segment that takes new records, so that later segments contain no erased
+     * values. */
+    PURGE_SEAL,
+    PURGE_COLD,   /* Rewrite the cold segments that may contain erased values */
+    PURGE_RECORD, /* Store the serial number as done, if all segments are clean */
     PURGE_PHASES
 };
 

@@ -69,7 +69,7 @@ int mover_purge_seal(struct mover *mover)
     return 0;
 }
 
-/* ---- One segment ---- */
+/* ---- Checking one segment for erased values, and having it rewritten ---- */
 
 enum verdict { VERDICT_OPEN, VERDICT_CLEAN, VERDICT_REWRITE, VERDICT_KEPT, VERDICT_CHANGED };
 
@@ -234,7 +234,7 @@ static int rewrite_step(struct mover *mover)
     return PURGE_GOES_ON;
 }
 
-/* ---- All segments ---- */
+/* ---- Going through all segments ---- */
 
 /* Retries the deletions and truncations of segment files that have failed earlier. Otherwise these
  * bytes would stay until the next start. */

@@ -111,7 +111,7 @@ static bool copies_step(struct mover *mover)
     return error == 0;
 }
 
-/* ---- Replaced and lost values ---- */
+/* ---- Tidying the list of damaged values, and logging those that are lost ---- */
 
 static int replaced_remove(struct tiers *tiers, size_t *ret_n_left)
 {

@@ -9,10 +9,14 @@
 struct mover;
 
 struct mover_repair {
-    uint64_t retry_ms;     /* After a failure, the time when work resumes */
-    uint64_t tidy_ms;      /* When to check next whether damaged values were overwritten */
-    uint64_t tidied_index; /* The durable log index at the last such check */
-    size_t n_tidied;       /* Number of damaged values left after the last such check */
+    uint64_t retry_ms; /* After a failure, the time when work resumes */
+    uint64_t tidy_ms;  /* When to check next whether damaged values were overwritten */
+    /* The log index up to which changes were on disk at the last check for overwritten damaged
+     * values. */
+    uint64_t tidied_index;
+    /* Number of values that were still listed as damaged after the last check for overwritten
+     * values. */
+    size_t n_tidied;
 
     bool searches;
     bool checks_inline;     /* The search also checks the values of the warm tier */

@@ -79,8 +79,8 @@ bool mover_ready_or_notify(struct mover *mover)
 {
     struct mover_requests *requests = &mover->requests;
     thread_lock(&mover->thread);
-    /* Check readiness under the mutex that mover_flush_answer holds, so that no notification is
-     * lost. */
+    /* Check whether the engine can take more writes. Do so under the mutex that mover_flush_answer
+     * also holds, so that its notification after a flush is not lost. */
     bool ready = engine_ready(mover->tiers);
     if (!ready && !requests->ready_wanted) {
         requests->ready_wanted = true;
@@ -107,8 +107,8 @@ void mover_report_damage(struct mover *mover, const struct cold_location *locati
 
 /* ---- Called from the mover thread ---- */
 
-/* Whether a caller waits for a flush that tiers_flush_limit does not block. The mover's mutex must
- * be held. */
+/* Whether a caller waits for a flush that may run now. A flush may not go beyond the log index that
+ * the program has set with tiers_flush_limit. The mover's mutex must be held. */
 static bool flush_is_wanted(const struct mover_requests *requests)
 {
     return requests->flush_done < requests->flush_wanted && !requests->flush_held_back;
@@ -167,8 +167,8 @@ bool mover_flush_held_back(struct mover *mover)
     struct tiers_position durable;
     tiers_position_durable(mover->tiers, &durable);
     thread_lock(&mover->thread);
-    /* Check the flush limit under the mutex, so that a concurrent tiers_flush_limit is not missed.
-     */
+    /* tiers_flush_limit sets the highest log index that may be flushed. Check that limit under the
+     * mutex, so that a concurrent change is not missed. */
     bool is_short = durable.index < mover->requests.flush_goal;
     mover->requests.flush_held_back = is_short && dirty_held_back(mover->tiers->dirty);
     if (mover->requests.limit_abandoned) {

@@ -15,15 +15,17 @@ struct mover;
 struct mover_requests {
     bool woken;
     bool ready_wanted;
-    bool flush_soon; /* Set by mover_flush_soon; cleared by a successful flush */
+    /* A flush was requested without waiting for it (mover_flush_soon). A successful flush clears
+     * this flag. */
+    bool flush_soon;
     /* Each call of mover_flush takes a numbered ticket. flush_wanted is the last ticket taken, and
      * flush_done the last ticket answered. */
     uint64_t flush_wanted;
     uint64_t flush_done;
     uint64_t flush_goal; /* Log index that must be durable for the last ticket */
     bool limit_abandoned;
-    /* The callers of mover_flush need a log index beyond the limit that tiers_flush_limit has set.
-     */
+    /* The callers of mover_flush must wait, because the program does not yet allow flushing up to
+     * flush_goal (see tiers_flush_limit). */
     bool flush_held_back;
     int flush_status;
     /* Number of reads that have met damage and are not logged yet. damaged_location belongs to the

@@ -22,8 +22,9 @@
 
 /* Bytes read in one step, page by page. */
 #define STEP_BYTES (256u << 10)
-/* The pause between the extra passes that reports of damage trigger. It doubles each time, because
- * readers report the same damage again and again. */
+/* If other code reports damage in the index, an extra pass starts early. This is the first pause
+ * between such extra passes. It doubles each time, because readers report the same damage again and
+ * again. */
 #define HURRY_PAUSE_MS      1000
 #define HURRY_PAUSE_MS_MAX  600000
 #define READ_RETRIES        5
@@ -140,8 +141,8 @@ bool mover_scrub_warm_step(struct mover *mover)
         warm_scrub_tolerate(scrub->pass, hidden_found);
     }
     error = warm_scrub_step(scrub->pass, STEP_BYTES, &pages);
-    /* Keep later log messages from appending which check has found damage. The scrubber's error
-     * text says that already. */
+    /* Clear this thread's note of which check has found damage, so that later log messages do not
+     * append it. The scrubber's error text says that already. */
     damage_site_clear();
     pages_tell(mover, &pages);
     if (error == TIERS_NO_MEMORY) {

@@ -20,9 +20,10 @@ struct mover_standby {
     struct thread thread;
 };
 
-/* mover_cold_enter releases `turn`, and mover_cold_leave takes it again. The mover calls them
- * around everything that may block on the cold disk. In between it must not use the dirty records
- * or a write transaction, and the warm tier may change. */
+/* mover_cold_enter releases the mutex `turn`, and mover_cold_leave takes it again. The mover thread
+ * calls them around everything that may block on the cold disk. In between, the standby may flush
+ * and so change the warm tier. So the mover must not use the unflushed records or a write
+ * transaction then. */
 void mover_cold_enter(struct mover *mover);
 void mover_cold_leave(struct mover *mover);
 

@@ -27,12 +27,13 @@
 
 /* A prior guess of a rate has the weight of this many observed reads. */
 #define GUESS_READS 4
-/* This many observed reads halve the weight of the guess in rates_guess. The guess may be a hundred
- * times too low, and with a fixed weight it would then outweigh hundreds of reads. */
+/* rates_guess mixes a guessed read rate with the observed reads. This many observed reads halve the
+ * weight of the guess. A fixed weight would not do: the guess may be a hundred times too low, and
+ * would then outweigh hundreds of reads. */
 #define GUESS_HALF_READS 8
 
-/* A value stays warm for about this many ticks in any case, until demotion's scan reaches its key.
- */
+/* A value stays on the SSD for about this many ticks even if its rank is low. The background scan
+ * that moves values to the cold tier takes that long to reach its key. */
 #define STAY_TICKS_MIN 2
 
 /* The scale of ranks: one expected read per turnover gives RANK_OF_ONE_READ, and each doubling of
@@ -72,8 +73,9 @@ uint8_t density_of(float state_rank, struct tiers_key_use use)
         rank += RANKS_PER_DOUBLING * log2f(((float)use.mean_bytes + ITEM_BYTES) /
                                            ((float)use.stored_bytes + ITEM_BYTES));
     }
-    /* Size alone never pushes a repeatedly read value below the rank for promotion. So even a large
-     * value may take room that nothing else needs. */
+    /* If a value was read repeatedly, its size alone does not lower its rank below DENSITY_RETURNS,
+     * the minimum for a move from the cold tier to the SSD. So even a large value may take room
+     * that nothing else needs. */
     const float least = use.count > 1 && state_rank >= DENSITY_RETURNS ? DENSITY_RETURNS : 0;
     /* Stay below TIERS_RANK_MAX, which is reserved for values that are also in the hot tier. */
     return (uint8_t)(rank < least ? least : rank < TIERS_RANK_MAX ? rank : TIERS_RANK_MAX - 1);
@@ -170,8 +172,8 @@ void density_ranks(const struct density *density, float ret_ranks[DENSITY_STATES
             ages_rank(&density->of[first], guesses[level], &ret_ranks[first]);
         }
     }
-    /* Recompute the ranks of the keys that were only written. Their prior must not depend on the
-     * keys that were read. */
+    /* Recompute the ranks of the keys that were written but never read. Use the fixed rate_assumed
+     * as their prior guess, because that guess must not depend on the keys that were read. */
     for (size_t age = 0; age < DENSITY_AGES; age++) {
         guesses[0][age] = rate_assumed(0, age);
     }

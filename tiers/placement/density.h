@@ -15,8 +15,9 @@
 
 #include "tiers/placement.h"
 
-/* Time is measured in ticks. A turnover is the time in which all values of the SSD could have been
- * replaced. */
+/* Time is measured in *ticks*, which advance with the reads from the cold tier and not with the
+ * clock. A *turnover* is the time in which these reads could have replaced all values on the SSD.
+ */
 #define TICKS_PER_TURNOVER 12
 
 /* A key's recency is a number from 0 to 15, which an access sets to 15. It falls by one in each
@@ -25,7 +26,8 @@
 #define RECENCY_SLOW        5
 #define TICKS_PER_SLOW_STEP 6
 
-/* The lowest density with which a cold value can be promoted. */
+/* The lowest density (as returned by density_of) with which a value can move from the cold tier
+ * back to the SSD. */
 #define DENSITY_RETURNS 2
 
 #define DENSITY_LEVELS 8 /* Number of classes into which read counts are grouped */

@@ -29,8 +29,9 @@ static inline unsigned placement_rank_needed(bool eager, bool exact, unsigned cu
     return cut + 2 + cut / 3;
 }
 
-/* Returns demotion's threshold `cut` after the ranks have aged. It falls by only one, because keys
- * that are still in use soon regain their ranks. */
+/* `cut` is the highest rank that is moved to the cold tier. Returns its new value after the access
+ * statistics have aged, which lowers the ranks. It falls by only one, because keys that are still
+ * in use soon regain their ranks. */
 static inline unsigned placement_cut_aged(unsigned cut)
 {
     return cut - (cut > 0);

@@ -158,5 +158,6 @@ const struct policy_type policy_arc = {
     .prepare = arc_prepare,
     .resize = arc_resize,
     .bytes = arc_bytes,
-    .bytes_per_entry = 40, /* One ghost-list entry per cached entry */
+    /* Estimated memory of the ghost lists, which have one key for each cached entry. */
+    .bytes_per_entry = 40,
 };

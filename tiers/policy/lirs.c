@@ -31,7 +31,8 @@ struct policy {
     uint64_t evicted_capacity;
     double hir_share;
     double ghost_share;
-    bool returns; /* lirs_prepare found the key of the next insertion in the stack */
+    /* The key that is about to be inserted was still in the stack. Set by lirs_prepare. */
+    bool returns;
 };
 
 /* Removes a key from the stack and from `evicted`. Returns whether it was in the stack. */

@@ -6,7 +6,8 @@
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
-/* The engine simulates each of these all the time, and the option "auto" chooses among them. */
+/* The main built-in policies. The engine's profiler predicts the hit rate of each by simulation,
+ * and the policy setting "auto" chooses among them. */
 static const struct policy_type *const types[] = {
     &policy_lru, &policy_clock,  &policy_slru,  &policy_twoq,
     &policy_arc, &policy_s3fifo, &policy_sieve, &policy_wtinylfu,

@@ -23,7 +23,9 @@ struct policy {
     double small_share;
     double ghost_share;
     uint8_t hits_to_move;
-    bool returns; /* s3fifo_prepare found the key of the next insertion in the ghost list */
+    /* The key that is about to be inserted was in the ghost FIFO, so it was evicted recently. Set
+     * by s3fifo_prepare. */
+    bool returns;
 };
 
 static void size_queues(struct policy *s3fifo, uint64_t capacity)
@@ -176,5 +178,6 @@ const struct policy_type policy_s3fifo = {
     .admits = s3fifo_admits,
     .resize = s3fifo_resize,
     .bytes = s3fifo_bytes,
-    .bytes_per_entry = 36, /* 0.9 ghost-list entries per cached entry */
+    /* Estimated memory of the ghost FIFO, which has 0.9 keys for each cached entry. */
+    .bytes_per_entry = 36,
 };

@@ -26,7 +26,8 @@ struct shadow {
     struct entry **buckets;
     uint64_t n_buckets; /* A power of two */
     struct entry *free;
-    void (*evicted)(void *context, uint64_t key_hash); /* The callback of shadow_watch, or NULL */
+    /* Called for each evicted key; may be NULL. Set by shadow_watch. */
+    void (*evicted)(void *context, uint64_t key_hash);
     void *context;
     struct entry *slabs[SLABS_MAX];
     unsigned n_slabs;

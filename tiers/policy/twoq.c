@@ -19,7 +19,8 @@ struct policy {
     uint64_t a1in_capacity;
     double in_share;
     double out_share;
-    bool returns; /* twoq_prepare found the key of the next insertion in A1out */
+    /* The key that is about to be inserted was in A1out, so it enters Am. Set by twoq_prepare. */
+    bool returns;
 };
 
 static struct policy *twoq_create_tuned(uint64_t capacity, const double *values)
@@ -122,5 +123,6 @@ const struct policy_type policy_twoq = {
     .admits = twoq_admits,
     .resize = twoq_resize,
     .bytes = twoq_bytes,
-    .bytes_per_entry = 20, /* 0.5 ghost-list entries per cached entry */
+    /* Estimated memory of the ghost list A1out, which has 0.5 keys for each cached entry. */
+    .bytes_per_entry = 20,
 };

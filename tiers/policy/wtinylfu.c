@@ -29,7 +29,8 @@ enum { WINDOW = 1, PROBATION = 2, PROTECTED = 3 };
 #define RESTART_CHANGE   0.05
 #define PERIOD_PER_ENTRY 10 /* A period lasts this many accesses per cached entry */
 #define PERIOD_LEAST     1000
-/* The sketch's counts are halved after this many counted accesses per cached entry. */
+/* The *sketch* (sketch.h) estimates how often each key was seen. Its counts are halved after this
+ * many counted accesses per cached entry. */
 #define AGE_PER_ENTRY 10
 #define AGE_LEAST     1000
 

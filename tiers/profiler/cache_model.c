@@ -151,7 +151,7 @@ void cache_model_free(struct cache_model *model)
     free(model);
 }
 
-/* ---- Sampling rates ---- */
+/* ---- Lowering and raising the sampling rate of a simulated size ---- */
 
 static uint64_t point_keys(const struct cache_model *model, const struct point *point)
 {
@@ -297,7 +297,7 @@ void cache_model_feed(struct cache_model *model, const struct sample *samples, s
     model->step_samples += n;
 }
 
-/* ---- Steps ---- */
+/* ---- Periodic work at the end of each step and window ---- */
 
 /* Excludes the keys that have more than 1/HEAVY_PART of the step's samples from sampling. Returns
  * whether any key was excluded. */
@@ -389,7 +389,7 @@ bool cache_model_step(struct cache_model *model, const struct cache_model_step *
     return window_end_if_due(model, step->now_ms);
 }
 
-/* ---- Results ---- */
+/* ---- Reporting the keys to sample, and the predicted hit rates ---- */
 
 uint64_t cache_model_threshold(const struct cache_model *model)
 {

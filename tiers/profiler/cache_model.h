@@ -36,8 +36,9 @@ struct cache_model_options {
 
 struct cache_model_step {
     uint64_t now_ms;
-    uint64_t reads;   /* Reads of existing keys since the last step */
-    uint64_t dropped; /* Samples lost since the last step */
+    uint64_t reads; /* Reads of existing keys since the last call of cache_model_step. */
+    /* Samples lost since the last call of cache_model_step, because their queue was full. */
+    uint64_t dropped;
 };
 
 /* Creates a model. Returns NULL if out of memory. */

@@ -26,7 +26,8 @@
 #define LEAF_PER_BYTE   1.45
 #define PER_BYTE_MAX    2.1
 #define HALF_PAGE_BYTES 2048.0
-/* Demotion empties the warm tier down to this share of warm_bytes. */
+/* When the warm tier exceeds its budget (the setting warm_bytes), values move to the cold tier
+ * until only this share of the budget is used. */
 #define WARM_FILL     (15.0 / 16)
 #define HOT_BYTES_MIN (1u << 20)
 /* The measured share of cold reads is used only after this many reads, because it is unreliable
@@ -66,8 +67,8 @@ static void sizes_measure(struct tiers *tiers, const struct tiers_placement *pla
     input->index_bytes = (used - stored * per_byte) / WARM_FILL;
     measured->warm_bytes = stored * per_byte / WARM_FILL;
     measured->hot_bytes = (double)placement->hot.budget_bytes;
-    /* Estimate the SSD space of the cold values. Their promotion would split pages, even pages that
-     * sorted writes have filled. */
+    /* Estimate the space that the cold values would take on the SSD. Inserting them would split
+     * LMDB pages, so assume partly empty pages even if the present pages are full. */
     double split = fmin(cold * LEAF_PER_BYTE, cold + (double)stats.cold_keys * HALF_PAGE_BYTES);
     double cold_on_ssd = fmax(cold * per_byte, split) / WARM_FILL;
     input->data_bytes = measured->warm_bytes + cold_on_ssd;

@@ -32,7 +32,8 @@ struct profiler {
     uint64_t samples_before;
     uint64_t reads_seen;
     uint64_t dropped_seen;
-    uint64_t due_ms; /* When profiler_simulate makes its next step */
+    /* In simulations, which run without the profiler thread: the time of the next step. */
+    uint64_t due_ms;
 
     /* Reads by scans, for each tier. Any thread may add to them. */
     _Atomic uint64_t scanned[TIERS_TIER_COLD + 1];
@@ -122,7 +123,7 @@ void profiler_close(struct profiler *profiler)
     free(profiler);
 }
 
-/* ---- A step ---- */
+/* ---- One step: processing the samples, and choosing the eviction policy ---- */
 
 /* Replaces the cache model if the hot tier's size has changed, because the simulated sizes are
  * multiples of that size. Keeps the old model if out of memory. */
@@ -175,8 +176,9 @@ static bool simulation_step(struct profiler *profiler, uint64_t now_ms, uint64_t
     return ended;
 }
 
-/* Decides whether to switch the eviction policy, unless a switch is already pending. Returns true
- * if the mover should make a switch. The caller holds the lock. */
+/* Decides whether to switch the hot tier's eviction policy, unless a switch is already pending.
+ * Returns true if the engine's background thread (the mover) should now make a switch. The caller
+ * holds the lock of profiler->thread. */
 static bool policy_choose(struct profiler *profiler, uint64_t now_ms)
 {
     const struct tiers_curve *curve = &profiler->curve;
@@ -249,7 +251,7 @@ void profiler_simulate(struct profiler *profiler)
     }
 }
 
-/* ---- The thread ---- */
+/* ---- Running the steps periodically on the profiler thread ---- */
 
 static void profiler_run(void *argument)
 {
@@ -269,7 +271,7 @@ int profiler_start(struct profiler *profiler)
     return 0;
 }
 
-/* ---- For other threads ---- */
+/* ---- Functions through which other threads get the results ---- */
 
 void profiler_curve(struct profiler *profiler, struct tiers_curve *ret_curve)
 {

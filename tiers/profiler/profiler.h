@@ -42,8 +42,8 @@ void profiler_curve(struct profiler *profiler, struct tiers_curve *ret_curve);
 /* Fills in the hit counts and the eviction policy in `placement`. Any thread. */
 void profiler_placement(struct profiler *profiler, struct tiers_placement *placement);
 
-/* Counts `n` reads that a scan has made from `tier`. They appear in the reported hits, but not in
- * engine_counters_sum, so they do not affect placement decisions. Any thread. */
+/* Counts `n` reads that a scan of keys has made from `tier`. They appear in the reported hit
+ * statistics, but do not affect which tier a value is stored in. Any thread. */
 void profiler_scanned(struct profiler *profiler, enum tiers_tier tier, uint64_t n);
 
 /* Fills in the profiler's counters in `stats`, and adds the reads of scans to the hits. Any thread.

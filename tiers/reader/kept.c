@@ -112,7 +112,7 @@ bool tiers_kept_is_away(struct tiers *tiers, const struct tiers_kept *version)
            cold_place_is_away(tiers->cold, &place);
 }
 
-/* ---- Values ---- */
+/* ---- Reading the values of kept versions ---- */
 
 struct reading {
     struct tiers *tiers;
@@ -141,9 +141,9 @@ static int item_take(struct reading *reading, const struct tiers_kept *version,
                      struct warm_item *ret_item, const struct tiers_record **ret_record)
 {
     const void *value = NULL;
-    /* Check whether a purge is erasing this version. Do so before taking the snapshot: the mover
-     * drops the purge's request once it has deleted the versions, so a later check could miss it
-     * while the snapshot still has the version. */
+    /* Check whether a purge (a request to erase old values) covers this version. Do so before
+     * taking the snapshot. The request is forgotten once its versions are deleted, so a later check
+     * could miss it while the snapshot still has the version. */
     if (kept_is_erased(reading->tiers->kept, version->key, version->key_len, version->until)) {
         return TIERS_NOT_FOUND;
     }

@@ -95,7 +95,7 @@ static void operation_complete(struct operation *operation)
     reader->completed_tail = &operation->next;
 }
 
-/* ---- Starting ---- */
+/* ---- Submitting the steps of an operation ---- */
 
 /* Looks the operation's key up in the warm tier. Runs on a thread of the pool. */
 static void warm_run(struct reader_job *job, struct warm_read *snapshot)
@@ -272,7 +272,7 @@ int reader_operation_begin(struct tiers_reader *reader, const struct query *quer
     return error;
 }
 
-/* ---- Completing ---- */
+/* ---- Handling completed steps, and answering the caller ---- */
 
 /* Handles a completed step. Returns TIERS_PENDING if another one was started, else the final
  * status. */

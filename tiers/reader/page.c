@@ -25,15 +25,15 @@
 #define MEMORY_BYTES_FIRST (16u << 10)
 #define MEMORY_BYTES_MAX   (256u << 10)
 #define SEARCH_BYTES       4096
-/* In estimates, each SEEK_BYTES of a cold value count as one more seek. Reading this much of
- * scattered values takes about as long as a seek. */
+/* When the disk seeks for a page are estimated, each SEEK_BYTES of a cold value count as one more
+ * seek. Reading this much of scattered values takes about as long as a seek. */
 #define SEEK_BYTES (256u << 10)
 /* A compressed warm value is first looked up in the hot tier, where it needs no decompression.
  * After HOT_MISSES_MAX consecutive misses, this is tried only for one row in HOT_STRIDE. */
 #define HOT_MISSES_MAX 2
 #define HOT_STRIDE     16
 
-/* ---- Memory ---- */
+/* ---- Allocating memory for a page's rows, keys and values ---- */
 
 /* One block of the arena that holds a page's keys and values. The blocks form a list, newest first,
  * and their content never moves. */
@@ -112,7 +112,7 @@ size_t page_clear(struct page *page)
     return kept.n_max * sizeof(*kept.rows) + (kept.memory != NULL ? kept.memory->size : 0);
 }
 
-/* ---- Options ---- */
+/* ---- List options: text search, details of keys, and grouping into folders ---- */
 
 static void lower_copy(unsigned char *to, const unsigned char *from, size_t n)
 {
@@ -199,7 +199,7 @@ static int folder_leave(struct rows *rows, const unsigned char *name, size_t len
     return rows_begin(rows, (struct tiers_key){room, len});
 }
 
-/* ---- Rows ---- */
+/* ---- Copying keys and values into the page ---- */
 
 static void value_set(const struct page_query *query, struct tiers_row *row, const void *value)
 {
@@ -221,7 +221,8 @@ int page_value_repair(struct page *page, const struct page_query *query,
     page->n_damaged++;
     mover_report_damage(query->tiers->mover, &cold->location);
     if (page->n_awaited == DAMAGE_PENDING_MANY) {
-        /* Request no more repairs now. The page is filled again after the pending ones. */
+        /* Do not request a repair of this value yet. The page is filled again when the repairs that
+         * it already waits for have ended. */
         return 0;
     }
     const int status =
@@ -450,11 +451,11 @@ static int rows_copy(struct dirty_view *view, struct warm_read *snapshot,
     return error == TIERS_NOT_FOUND ? 0 : error;
 }
 
-/* ---- The page ---- */
+/* ---- Filling a whole page from a consistent snapshot ---- */
 
-/* Opens a view of the dirty records and a snapshot of the warm index, while the applier is between
- * two log entries. The mover may flush between these two steps. Then some records are in both,
- * which is harmless. */
+/* Opens a view of the dirty records and a snapshot of the warm index. Holds apply_mutex meanwhile,
+ * so that no log entry is half applied. A background flush may commit between these two steps. Then
+ * some records are in both, which is harmless. */
 static int state_begin(const struct page_query *query, struct warm_read *snapshot,
                        struct dirty_view **ret_view, struct vacancy_start *ret_start,
                        struct tiers_position *ret_position)

@@ -54,13 +54,16 @@ struct page {
     struct page_cold *cold;
     size_t n_cold;
     size_t n_cold_max;
-    /* After TIERS_PENDING: the estimated seeks of the cold disk that the page would need. */
+    /* If page_fill has returned TIERS_PENDING: the estimated number of seeks on the cold disk that
+     * reading the page's values would take. */
     size_t seeks;
     struct page_memory *memory; /* The arena that holds the rows' keys and values */
     size_t hot_misses;          /* Consecutive look-ups in the hot tier that have missed */
-    size_t n_damaged;           /* Values that failed their check */
-    size_t n_awaited;        /* Damaged values that are being repaired. Their rows have no value */
-    uint64_t awaited_digest; /* Digest of the last value that is being repaired */
+    size_t n_damaged;           /* Number of values that were found damaged */
+    size_t n_awaited; /* Damaged values that are being repaired. Their rows have no value */
+    /* Identifies the last damaged value whose repair the page waits for, by the hash of its key,
+     * value and metadata. */
+    uint64_t awaited_digest;
 };
 
 /* Copies the options into the query. */

@@ -25,8 +25,8 @@
 
 #define PAGES_AT_ONCE 16
 _Static_assert(PAGES_AT_ONCE <= WARM_DIRECT_PAGES_MAX, "they are read at once");
-/* A job with `may_follow` normally waits for a busy thread. One in this many such jobs wakes
- * another thread anyway. */
+/* A job with the flag `may_follow` normally wakes no idle thread, but waits until a busy thread
+ * takes it. One in this many such jobs wakes another thread anyway. */
 #define FOLLOWERS_MAX 16
 
 struct worker {
@@ -59,7 +59,7 @@ struct reader_pool {
     struct worker workers[];
 };
 
-/* ---- Inbox ---- */
+/* ---- The inbox, through which finished jobs return to their submitter ---- */
 
 void reader_inbox_open(struct reader_inbox *inbox, int event_fd)
 {
@@ -132,7 +132,7 @@ struct reader_job *reader_inbox_wait(struct reader_inbox *inbox)
     return jobs;
 }
 
-/* ---- Threads ---- */
+/* ---- Queueing jobs, and running them on the worker threads ---- */
 
 static struct job_queue *queue_of(struct reader_pool *pool, const struct reader_job *job)
 {

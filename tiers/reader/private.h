@@ -28,13 +28,14 @@ struct query {
     uint64_t ticket;
     bool skips_hot; /* Do not look in the hot tier. Allowed only while tiers_reader.quiet is set */
     bool awaits_repair;
-    /* The access that tiers_reader_touch is counting, else NULL. All look-ups of that call share
-     * one snapshot. access->value may belong to another version of the key */
+    /* Set only for a touch: the access that is being counted. Otherwise NULL. All look-ups of one
+     * tiers_reader_touch call share a snapshot of the warm tier. access->value may belong to
+     * another version of the key. */
     const struct tiers_access *access;
 };
 
-/* What an operation waits for: a look-up in the warm tier, cold_segment_prepare, the cold disk, or
- * a repair. */
+/* What a read in progress waits for: a look-up in the warm tier, a pool thread that makes a file of
+ * the cold tier ready for reading, the read from that file, or the repair of a damaged value. */
 enum stage { STAGE_WARM, STAGE_PREPARE, STAGE_COLD, STAGE_REPAIR };
 
 /* A read in progress. The reader owns the memory. `read` is NULL after a cancel. While a thread of
@@ -75,12 +76,15 @@ struct tiers_reader {
     /* A read of a damaged value waits for its repair. Other threads read this flag under
      * registry_mutex. */
     bool awaits_repairs;
-    /* The background fetcher's reader: its reads move values between tiers, but are left out of the
-     * hit statistics. */
+    /* This reader serves no client, but fetches values in the background. Its reads move values
+     * between tiers, but are left out of the hit statistics. */
     bool unlisted;
-    /* State of the random number generator that selects which hits in the hot tier add heat. */
+    /* State of the random number generator that selects which hits in the hot tier are counted in
+     * the access statistics. */
     uint64_t sample;
-    unsigned sample_in; /* Countdown to the next selected hit; 1 selects the very next hit */
+    /* Hits in the hot tier until the next one is counted in the access statistics; 1 means the very
+     * next hit. */
+    unsigned sample_in;
     unsigned n_heat_hits;
     uint64_t heat_hits[READER_HEAT_HITS]; /* Key hashes of selected hits that are not counted yet */
     unsigned residency_turn;
@@ -97,7 +101,9 @@ struct tiers_reader {
     /* Operations that wait for the SSD, and for the cold disk. Each number is at most
      * read_depth_max */
     size_t n_warm, n_cold;
-    struct operation *completed; /* Operations whose step has completed, oldest first */
+    /* Operations whose disk read or other wait has ended, and whose result is not yet handled.
+     * Oldest first. */
+    struct operation *completed;
     struct operation **completed_tail;
     struct operation *parked; /* Operations that wait for a repair. They count in n_cold */
     struct reader_ranges ranges;
@@ -140,7 +146,7 @@ static inline bool reader_is_damage(const struct tiers_reader *reader, int statu
             !atomic_load(&cold_health_of(reader->tiers->cold)->suspended));
 }
 
-/* ---- reader/lookup.c ---- */
+/* ---- Look-ups on the reader's own thread (reader/lookup.c) ---- */
 
 /* Looks the key up in hot, then in warm.
  *
@@ -196,7 +202,7 @@ void reader_cold_answered(struct tiers_reader *reader, const struct query *query
 int reader_record_make(const struct query *query, const struct warm_item *item, const void *value,
                        size_t value_len, struct tiers_record **ret_record);
 
-/* ---- reader/operation.c ---- */
+/* ---- Reads that wait for a disk (reader/operation.c) ---- */
 
 int reader_operations_make(struct tiers_reader *reader);
 /* Waits for all operations in progress, without answering them. */

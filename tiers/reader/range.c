@@ -78,7 +78,7 @@ struct range_read {
     struct page_query query; /* Must be last, because range_new does not clear its key buffers */
 };
 
-/* ---- Work in the thread pool ---- */
+/* ---- Filling a page on a thread of the pool ---- */
 
 static int places_compare(const void *left, const void *right)
 {
@@ -303,7 +303,7 @@ static void repair_advance(struct range_read *read)
     }
 }
 
-/* ---- The reader's thread ---- */
+/* ---- Starting, cancelling and finishing pages, on the reader's thread ---- */
 
 static void range_free(struct range_read *read)
 {

@@ -21,7 +21,9 @@ struct reader_ranges {
     size_t n_runs; /* Disk reads for these values; adjacent values share one read */
     uint64_t cold_bytes;
     uint64_t runs_begun;
-    size_t seeks; /* Estimated seeks of the cold disk for the page whose callback is running */
+    /* A page that may not read the cold disk fails if it needs that disk. While its callback runs,
+     * this is the estimated number of seeks that the page would have needed. */
+    size_t seeks;
 };
 
 struct tiers_reader;

@@ -176,7 +176,7 @@ void engine_counters_sum(struct tiers *tiers, struct tiers_stats *stats)
     pthread_mutex_unlock(&tiers->registry_mutex);
 }
 
-/* ---- The reader's functions ---- */
+/* ---- Public functions on an open reader ---- */
 
 enum tiers_tier tiers_reader_tier(const struct tiers_reader *reader)
 {

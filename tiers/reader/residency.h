@@ -31,7 +31,8 @@ struct residency {
     uint64_t available_bytes; /* The available memory at the last step. Mover thread only */
 };
 
-/* Initialise struct residency with zeros. */
+/* Whether readers may assume that the pages are in memory. False for a zeroed struct residency,
+ * which is the initial state. */
 
 static inline bool residency_assumed(const struct residency *residency)
 {

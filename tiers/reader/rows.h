@@ -44,10 +44,10 @@ struct rows {
 int rows_begin(struct rows *rows, struct tiers_key from);
 /* Returns the next key in *ret_row, or TIERS_NOT_FOUND if there are no more keys below `to`. */
 int rows_next(struct rows *rows, const struct row **ret_row);
-/* Calls rows_begin and rows_next, to get the first row of a list that begins at `from`. `start`
- * comes from vacancies_pass, and may skip a range that is known to be empty. If many deleted keys
- * precede the first row, notes that range for later lists (reader/vacancies.h). Set `is_applier` if
- * the caller already holds tiers->apply_mutex. */
+/* Calls rows_begin and rows_next, to get the first key from `from` on. `start`, the result of
+ * vacancies_pass (reader/vacancies.h), may move the beginning past a range that is known to have
+ * only deleted keys. If many deleted keys precede the first row, remembers their range, so that
+ * later iterations can skip it. Set `is_applier` if the caller already holds tiers->apply_mutex. */
 int rows_begin_first(struct rows *rows, struct tiers *tiers, bool is_applier, struct tiers_key from,
                      const struct vacancy_start *start, const struct row **ret_row);
 /* Converts a row to the public struct tiers_row, without copying key or value. ret_row->value is

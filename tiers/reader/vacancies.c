@@ -75,8 +75,9 @@ void vacancies_note(struct vacancies *vacancies, enum tiers_space space, struct 
         bound_set(&vacancy->from, from);
         bound_set(&vacancy->until, from);
     } else if (vacancy->noted > start->serial) {
-        /* Ignore this list: another list has noted the vacancy since this one took its snapshot.
-         * That has reset `limit`, so a key created between the two moments would be overlooked. */
+        /* Ignore the caller's result, because another list has noted this vacancy after the caller
+         * took its snapshot. That note has reset `limit`, which tracks the lowest newly created
+         * key. So a key created between the snapshot and that note would be overlooked. */
         return;
     } else if (!is_watched(vacancy, first)) {
         vacancy->until = vacancy->limit;

@@ -91,8 +91,9 @@ static inline struct record_note *record_note(const struct tiers_record *record)
     return record->has_note_ ? (struct record_note *)end : NULL;
 }
 
-/* Sets the record_former of `record` from the note of `clean`, the record that it replaces. Does
- * nothing if that note is missing or empty. */
+/* `record` overwrites `clean`, a flushed record of the same key. Copies the description of the
+ * key's index item from the struct record_note of `clean` to the struct record_former of `record`.
+ * Does nothing if that note is missing or empty. */
 void record_former_inherit(const struct tiers_record *record, const struct tiers_record *clean);
 
 /* Returns the digest: a hash of key, value and metadata. The state hash is the sum of all digests.

@@ -102,7 +102,7 @@ static void load_page(struct warm_raw_reader *reader, uint64_t number, unsigned 
     }
 }
 
-/* ---- Rows ---- */
+/* ---- Passing the rows of one page to the visitor ---- */
 
 static uint64_t pages_for(const struct warm_raw_reader *reader, uint64_t row_bytes)
 {
@@ -185,7 +185,7 @@ static int visit_leaf(struct warm_raw_reader *reader, const struct warm_raw_visi
     return 0;
 }
 
-/* ---- Walks ---- */
+/* ---- Walking down a tree, and checking its pages ---- */
 
 int warm_raw_ignore_span(void *context, const MDB_val *low, const MDB_val *high)
 {
@@ -296,7 +296,7 @@ uint64_t warm_raw_row_count(const struct warm_raw_reader *reader, const char *tr
     return found != NULL ? found->entries : 0;
 }
 
-/* ---- Strays ---- */
+/* ---- Searching the pages that no walk has reached (strays) ---- */
 
 /* Corrects a single flipped bit in a page's header or node offsets, in memory. Header and offsets
  * can be checked against the nodes, so the function flips each bit in turn until the page is sound.
@@ -385,7 +385,7 @@ int warm_raw_visit_stray_leaves(struct warm_raw_reader *reader,
     return visit_strays(reader, visitor, true);
 }
 
-/* ---- Opening ---- */
+/* ---- Opening the file: reading the meta page, the free list and the roots ---- */
 
 /* This callback and the next make warm_raw_open fail at a damaged page. They are separate because
  * DAMAGE_FOUND records the source line, which then tells which tree is damaged. */

@@ -48,7 +48,8 @@ struct warm_readable {
     struct warm_copy *copy;
     struct warm_view *view;
     struct tiers_position position;
-    /* One iterator for the rows of an earlier format, then one for each run, oldest first. */
+    /* The iterators that a pass merges. sources[0] reads keys that are still stored in the old
+     * format of one LMDB row per key. One iterator for each run follows, oldest run first. */
     struct warm_source sources[1 + WARM_RUNS_MAX];
     struct hole *holes;
     size_t n_holes, holes_capacity;
@@ -56,8 +57,8 @@ struct warm_readable {
     bool is_inexact, is_reporting;
     warm_readable_keep keep; /* Receives the items. NULL in the passes that only look for losses */
     void *context;
-    /* The system key `options->mark`, which the salvage adds to the index, while the pass has yet
-     * to emit it. Otherwise empty. */
+    /* The salvage adds one system key, `options->mark`, to the index. This field holds that key
+     * until the current pass has emitted it, and is empty otherwise. */
     struct warm_name mark;
     uint64_t state_hash;        /* The sum of the digests in the current pass */
     uint64_t n_unknown_digests; /* The number of keys in the current pass whose digest is unknown */
@@ -76,7 +77,7 @@ static int source_step(struct warm_source *source, struct warm_view *view, bool 
     return warm_source_next(source, view);
 }
 
-/* ---- Holes ---- */
+/* ---- Finding and reporting the key ranges of damaged blocks (holes) ---- */
 
 /* Shortens the hole, so that it ends right after the name (the last key) of its last damaged block.
  * Leaves the hole unchanged if a name in it cannot be trusted. */
@@ -230,7 +231,7 @@ static void report_hole(struct warm_readable *readable, const struct hole *hole,
     report_loss(readable, &loss);
 }
 
-/* ---- Keys ---- */
+/* ---- Passes: deciding for each key whether it survives ---- */
 
 /* Adds the item's digest to the hash of the pass, and gives the item to the callback, if there is
  * one. */
@@ -356,8 +357,9 @@ static int visit_entry(struct warm_readable *readable, size_t source)
     const MDB_val key = warm_key_plain(&entry->key);
     struct warm_item item;
     const int error = warm_find_item(readable->view, entry, &item);
-    /* A damaged row of an earlier format fails the pass: only the item's checksum covers its key,
-     * so the lost key is unknown. */
+    /* `is_row` marks the old format of one LMDB row per key. Damage in such a row fails the whole
+     * pass. Only the item's checksum covers the row's key, so the key itself may be wrong, and it
+     * is unknown which key was lost. */
     if ((error == TIERS_CORRUPT && !entry->is_row) ||
         (error == 0 && may_be_outdated(readable, source, &entry->key))) {
         readable->n_unknown_digests += space != WARM_SPACE_KEPT;
@@ -437,8 +439,9 @@ static bool matches_state_hash(const struct warm_readable *readable)
            readable->state_hash == readable->position.state_hash;
 }
 
-/* Makes a pass that ignores the holes. If the digests still add up, the holes held only replaced
- * entries or kept versions. Then only their parts among the kept versions remain holes. */
+/* Makes a pass that ignores the holes. If the digests still add up to the state hash, the holes
+ * hide no current key. They may still hide kept versions, which that hash does not cover. So each
+ * hole is then reduced to its part in the key space of the kept versions. */
 static int drop_harmless_holes(struct warm_readable *readable)
 {
     assert(readable->n_holes > 0);

@@ -68,7 +68,7 @@ struct attempt {
     bool lacks_segment_rows;
 };
 
-/* ---- Transactions ---- */
+/* ---- Writing to the new index, in transactions of limited size ---- */
 
 int warm_reindex_commit(struct warm_reindex *reindex)
 {
@@ -111,7 +111,7 @@ int warm_reindex_put(struct warm_reindex *reindex, enum warm_tree tree, const MD
     return 0;
 }
 
-/* ---- The rows of "meta" ---- */
+/* ---- Creating the new index, and copying the LMDB tree "meta" ---- */
 
 struct meta_copy {
     MDB_txn *txn;
@@ -184,10 +184,10 @@ static void close_new_index(struct warm_reindex *reindex)
     reindex->warm = NULL;
 }
 
-/* Prepares the totals of the new index for the copying, and computes how many long keys of an
- * earlier format to expect. A format before WARM_FORMAT_RUNS stores no totals, so opening the new
- * index has counted its trees, which are still empty. The counts then come from the old file's
- * trees. */
+/* Prepares the new index's counts of keys and rows for the copying. Also computes how many keys
+ * above LMDB's length limit are expected in the old format of one row per key. Formats before
+ * WARM_FORMAT_RUNS store no counts, and counting the new index's empty trees has given 0. So in
+ * that case the counts are taken from the old file's trees. */
 static void prepare_totals(struct warm_reindex *reindex)
 {
     assert(reindex->write == NULL);
@@ -238,7 +238,7 @@ static int open_new_index(struct attempt *attempt)
     return warm_reindex_begin(reindex);
 }
 
-/* ---- Large values ---- */
+/* ---- Copying the large values, which have rows in the tree "values" ---- */
 
 /* Returns the revision of a row of "values" plus 1, or 0 if the row fails its check. */
 static uint64_t value_revision(const MDB_val *row)
@@ -322,7 +322,7 @@ static int copy_values(struct warm_reindex *reindex)
     return warm_reindex_commit(reindex);
 }
 
-/* ---- Segments ---- */
+/* ---- Rebuilding the rows that describe the cold tier's segment files ---- */
 
 /* Returns the segment with this id, and adds it if it is new. Returns NULL if out of memory. */
 static struct segment *find_or_add_segment(struct attempt *attempt, uint64_t id)
@@ -386,8 +386,9 @@ static int count_record(struct attempt *attempt, const struct cold_location *pla
     return 0;
 }
 
-/* Sets the size for the segment's new row. Uses the size of the file if the old row is lost or too
- * small, because the engine's opening truncates each file to the size in its row. */
+/* Sets the file size in the segment's new row. If the old row is lost or its size is too small,
+ * uses the real size of the file, because at startup the engine truncates each segment file to the
+ * size in its row. */
 static int find_segment_size(const struct attempt *attempt, struct segment *segment)
 {
     assert(attempt->is_whole);
@@ -427,8 +428,8 @@ static int put_segment(struct attempt *attempt, struct segment *segment)
 }
 
 /* Writes the rows of the cold segments. If all keys are readable, the rows are recomputed from the
- * items. Otherwise the records of unreadable keys cannot be counted, so all old rows must be
- * intact: the engine's opening deletes a segment that has no row. */
+ * locations of their values. Otherwise the records of unreadable keys cannot be counted, so all old
+ * rows must be intact: at startup the engine deletes a segment that has no row. */
 static int put_segments(struct attempt *attempt)
 {
     struct warm_reindex *reindex = &attempt->reindex;
@@ -447,7 +448,7 @@ static int put_segments(struct attempt *attempt)
     return error;
 }
 
-/* ---- Attempts ---- */
+/* ---- Running attempts, and checking their results ---- */
 
 struct sums {
     uint64_t digests, short_keys;
@@ -509,7 +510,8 @@ static int check_keys(struct attempt *attempt)
     return 0;
 }
 
-/* The assumptions of one attempt. The first two are arguments of warm_raw_open. */
+/* The assumptions of one attempt. `age` 0 reads the old file's last transaction, and 1 the
+ * transaction before. With `trusts_free_list`, a page in LMDB's free list belongs to no tree. */
 struct strategy {
     unsigned age;
     bool trusts_free_list;
@@ -617,7 +619,9 @@ static int recheck_failed_reads(const struct attempt *attempt, int fd)
 /* The failed check that the error text of a reindex names. */
 struct cause {
     struct damage_site site;
-    bool has_found_trees; /* Copied from the attempt that failed there */
+    /* The attempt that failed at `site` could read the old file's meta page and the roots of its
+     * trees. */
+    bool has_found_trees;
 };
 
 /* Stores the check at which an attempt has just failed in `cause`, if it is the best explanation so
@@ -722,7 +726,9 @@ static int reindex_run(const char *warm_dir, const char *cold_dir, size_t system
         error_text_print(error_text, error_text_size, "cannot reindex %s: %s", path,
                          tiers_strerror(error));
     }
-    damage_site_clear(); /* A later error must not name damage that the reindex has passed over */
+    /* Clear this thread's note of where damage was found, so that a later error message does not
+     * name damage that the reindex has skipped. */
+    damage_site_clear();
     if (lock_fd >= 0) {
         (void)close(lock_fd);
     }

@@ -19,15 +19,16 @@
 #include "warm/block.h"
 #include "warm/private.h"
 
-/* The limit on stopgaps, and on each list of damaged places. A salvage cannot handle more. */
+/* The limit on stopgaps, and on each list of damaged places. A salvage (tiers/salvage.h), which
+ * later removes the unreadable keys, cannot handle more. */
 #define WARM_REINDEX_PLACES_MAX 1024
 
 struct warm_reindex {
     struct warm_raw_reader *reader;
     struct warm *warm;        /* The new index. Its tree "meta" is copied from the old index */
     struct warm_write *write; /* NULL between transactions */
-    /* The number of long keys in an earlier format: first the expected number, later the number
-     * copied. */
+    /* The number of long keys that are stored in the format without runs. It is the expected number
+     * until warm_reindex_long_rows has run, and then the number copied. */
     uint64_t n_long_rows;
     size_t n_stopgaps;
     bool lacks_blocks;

@@ -59,7 +59,7 @@ static int name_compare(const struct warm_name *a, const struct warm_name *b)
     return warm_val_compare(&left, &right);
 }
 
-/* ---- Copying ---- */
+/* ---- Copying the intact rows, and noting the losses ---- */
 
 /* Cuts `bytes` to the row's length, and decodes its item. Returns false if the row is damaged. */
 static bool row_is_sound(const MDB_val *key, size_t len, MDB_val *bytes, struct warm_item *ret_item)
@@ -236,7 +236,7 @@ static int copy_rows(struct rows *rows)
     return copy_strays(rows);
 }
 
-/* ---- Losses ---- */
+/* ---- Adding the losses of long keys, and sorting and checking all losses ---- */
 
 /* Adds a loss for a span of lost long keys. The bounds of the loss lie just outside the span, and
  * need not be existing keys. */
@@ -296,7 +296,7 @@ static int check_losses(struct rows *rows)
     return error;
 }
 
-/* ---- Merging ---- */
+/* ---- Moving the copied rows into runs ---- */
 
 /* Moves the rows from `from` up to `last` (NULL: to the end) into the run with the index
  * `run_index`, and finishes its last block. */

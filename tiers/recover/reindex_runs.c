@@ -66,7 +66,7 @@ static bool block_exists(struct warm_reindex *reindex, const MDB_val *name)
     return warm_table_get(&reindex->write->view, WARM_TREE_BLOCKS, name, &data) == 0;
 }
 
-/* ---- Blocks that are there ---- */
+/* ---- Copying the intact blocks, and noting the damaged ones ---- */
 
 /* Copies the block at the start of `data`, counts its entries, and cuts `data` to its size. Returns
  * TIERS_NOT_FOUND if no intact block starts there. */
@@ -105,7 +105,9 @@ static int note_other_row(struct copy *copy, MDB_val key, size_t len, const MDB_
             key = leaf.key;
         } else if (!warm_spans_resolve_name(&copy->spans, &key, &room) ||
                    !warm_key_is_long(key.mv_size)) {
-            /* The name is unknown, but the span of the lost link that led here covers it. */
+            /* The block's name cannot be reconstructed, because a link on its path through the trie
+             * of long names is lost. The span that was noted for that link already covers the name.
+             */
             return TIERS_NOT_FOUND;
         }
     }
@@ -173,7 +175,7 @@ static int restore_from_second_copies(struct copy *copy, uint8_t run)
     }
 }
 
-/* ---- Blocks that are missing ---- */
+/* ---- Adding stopgaps where blocks are missing ---- */
 
 /* Adds a stopgap with this name, unless a row has the name already. */
 static int put_stopgap(struct warm_reindex *reindex, const struct warm_name *name)

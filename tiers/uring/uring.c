@@ -20,7 +20,8 @@
 #include <stdio.h>
 #include <sys/eventfd.h>
 
-/* The most rounds that uring_wait tries, as while the kernel lacks memory, before it gives up. */
+/* uring_wait retries if waiting has brought no completed operation, for example while the kernel
+ * lacks memory. It gives up after this many tries. */
 #define WAIT_YIELDS_MAX 100000
 
 #define NS_PER_SECOND 1000000000u
@@ -114,7 +115,7 @@ bool uring_memory_register(struct uring *ring, void *memory, size_t n_bytes)
            ring->backend->memory_register(ring, memory, n_bytes);
 }
 
-/* ---- Operations ---- */
+/* ---- Submitting operations, and handling their completions ---- */
 
 void uring_wake_owner(const struct uring *ring)
 {

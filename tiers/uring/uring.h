@@ -49,7 +49,9 @@ struct uring_op {
     struct __kernel_timespec completes_at; /* On CLOCK_MONOTONIC */
     /* For tests: the operation is delayed until this descriptor is readable; -1 for no delay. */
     int gate;
-    bool late; /* The test delays the beginning of the operation, not its end */
+    /* For tests: `gate` delays the start of the operation. If false, it delays only the completion.
+     */
+    bool late;
     /* io_uring completions still expected; starts at two if a timer or a test delays the operation.
      */
     uint8_t completions_left;

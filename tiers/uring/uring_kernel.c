@@ -133,7 +133,7 @@ static bool kernel_memory_register(struct uring *ring, void *memory, size_t n_by
     return true;
 }
 
-/* ---- Operations ---- */
+/* ---- Submitting operations to the kernel, and taking their completions ---- */
 
 static bool is_registered(const struct kernel_ring *kernel, const struct uring_op *op)
 {

@@ -38,7 +38,7 @@ struct uring {
     unsigned depth;
     unsigned under_way;
     int event_fd;
-    bool modelled; /* A disk model delays the operations */
+    bool modelled; /* A simulated slow disk (uring_model.h) delays the operations */
     bool gated;    /* A test may delay the operations */
     int failure;   /* -errno of the call that showed that the ring cannot be used any more, or 0 */
 };
@@ -55,7 +55,7 @@ int uring_kernel_open(const struct uring *common, struct uring **ret_ring, char 
 int uring_threads_open(struct uring_threads *threads, const struct uring *common,
                        const char *reason, struct uring **ret_ring);
 
-/* ---- uring_threads.c ---- */
+/* ---- The worker threads that replace io_uring (uring_threads.c) ---- */
 
 /* Notes why threads are needed, if this is the first ring that needs them. */
 void uring_threads_explain(struct uring_threads *threads, const char *reason);
@@ -70,7 +70,7 @@ struct uring_op *uring_threads_take_back(struct uring_threads *threads, const st
  * ring as completed. The ring's thread may then free the operation at any time. */
 void uring_op_run(struct uring_op *op);
 
-/* ---- uring_aio.c: on the owner's thread ---- */
+/* ---- Direct reads through Linux AIO (uring_aio.c), on the ring's own thread ---- */
 
 struct uring_aio;
 

@@ -48,7 +48,7 @@ struct uring_threads {
     char reason[URING_REASON_BYTES];
 };
 
-/* ---- A thread's life ---- */
+/* ---- Starting a worker thread, and its loop of working and waiting ---- */
 
 static void uring_worker_idle_remove(struct uring_threads *threads, const struct worker *worker)
 {
@@ -129,7 +129,7 @@ static bool uring_worker_add(struct uring_threads *threads)
     return made;
 }
 
-/* ---- The queue ---- */
+/* ---- Queueing operations, and waking threads for them ---- */
 
 /* Moves idle threads into `called` until there is a thread for each queued operation, and returns
  * their number. The caller holds the lock. It must wake the threads after unlocking, so that they

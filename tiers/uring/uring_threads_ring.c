@@ -53,7 +53,7 @@ static struct threads_ring *threads_ring(struct uring *ring)
     return (struct threads_ring *)ring;
 }
 
-/* ---- Operations, on any thread ---- */
+/* ---- Carrying out an operation, on a worker or on the owner's thread ---- */
 
 /* Whether the operation has no artificial delay from a test or a disk model. */
 static bool has_no_delay(const struct uring_op *op)
@@ -134,7 +134,7 @@ void uring_op_run(struct uring_op *op)
     give_back(op, true);
 }
 
-/* ---- The owner's side ---- */
+/* ---- Starting operations and collecting their results, on the owner's thread ---- */
 
 static void threads_prepare(struct uring *common, struct uring_op *op)
 {

@@ -129,8 +129,9 @@ static unsigned newest_of(uint64_t selected)
     return 63 - (unsigned)__builtin_clzll(selected);
 }
 
-/* Searches the block that the lane has reached. Notes the entry, or deselects the run if the block
- * proves that the run lacks the key. */
+/* Searches the block that the lane has reached, and stores the key's entry in lane->found. If the
+ * block proves that its run lacks the key, removes that run from the runs that are left to search.
+ */
 static void block_search(struct lane *lane)
 {
     const MDB_val block = warm_val(lane->page + PAGE_HEADER_BYTES, lane->block_bytes);

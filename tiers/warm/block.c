@@ -35,7 +35,7 @@ static uint64_t block_check(const MDB_val *name, const unsigned char *block, siz
                                 XXH3_64bits(name->mv_data, name->mv_size) + size);
 }
 
-/* ---- Reading ---- */
+/* ---- Decoding and searching a block ---- */
 
 int warm_block_open(const MDB_val *name, const MDB_val *data, struct warm_block *ret_block)
 {
@@ -299,7 +299,7 @@ int warm_block_seek(struct warm_block *block, const MDB_val *key, struct warm_na
     return warm_block_next(block, name, ret_entry);
 }
 
-/* ---- Building ---- */
+/* ---- Building a block from entries in key order ---- */
 
 void warm_builder_begin(struct warm_builder *builder, uint8_t run)
 {

@@ -48,7 +48,8 @@
 /* The largest item in a wide block: enough for a value of 8 KiB. */
 #define WARM_WIDE_ITEM_BYTES_MAX 8400
 
-/* One byte with the id of a run, one byte with a space, and then a key. */
+/* The name of a block, or a position to search for: one byte with the id of a run, one byte with
+ * the key space (enum tiers_space), and then a key. */
 struct warm_name {
     size_t len;
     unsigned char bytes[WARM_NAME_BYTES_MAX];
@@ -91,12 +92,16 @@ static inline MDB_val warm_key_plain(const MDB_val *key)
 
 struct warm_entry {
     MDB_val key;
-    MDB_val item;      /* The encoded item. Empty: the key is deleted */
-    bool is_elsewhere; /* `item` only has the key of a row in the tree "values" */
-    /* This is the key's oldest entry: no older run, and no row of an earlier format, has the key.
-     */
+    MDB_val item; /* The encoded item. Empty: the key is deleted */
+    /* The item is stored outside the block, in a row of the LMDB tree "values". `item` holds only
+     * the key of that row. */
+    bool is_elsewhere;
+    /* This is the key's oldest entry. No older run has the key, and it is not stored in the format
+     * before runs either. */
     bool is_first;
-    bool is_row; /* The entry is a row of an earlier format, not part of a block */
+    /* The entry is not part of a block. It comes from an index format before runs, which had one
+     * LMDB row for each key. */
+    bool is_row;
 };
 
 /* Estimates the bytes that an entry takes. The result does not depend on the entry's block, so sums

@@ -46,7 +46,7 @@ struct tree_state {
     bool is_cut; /* The walk has skipped pages of long keys, so its counts are incomplete */
 };
 
-/* ---- Pages ---- */
+/* ---- Checking that pages are used only once, and that keys ascend ---- */
 
 /* Marks `n` pages as used. Reports damage if one of them does not exist, or is marked already. */
 static int page_use(struct walk *walk, uint64_t page, uint64_t n)
@@ -88,7 +88,7 @@ static bool key_in_order(struct tree_state *tree_state, const MDB_val *key, bool
     return true;
 }
 
-/* ---- Content of the nodes ---- */
+/* ---- Checking the data in leaf nodes ---- */
 
 static int tree_walk(struct walk *walk, const struct tree *tree, enum content content);
 
@@ -227,7 +227,7 @@ static int leaf_check(struct walk *walk, struct tree_state *tree_state, uint64_t
     return error;
 }
 
-/* ---- Trees ---- */
+/* ---- Walking through the pages of a tree ---- */
 
 /* Checks a branch or leaf page, and all pages below it. The root has level 1.
  * NOLINTNEXTLINE(misc-no-recursion): bounded by WARM_PAGES_DEPTH_MAX */
@@ -316,7 +316,7 @@ done:
     return error;
 }
 
-/* ---- The file ---- */
+/* ---- Checking the meta pages, and starting the walk ---- */
 
 /* Reads both meta pages, and chooses the current one. Returns 0 with *ret_known false if the file
  * is no LMDB file of the known version. */

@@ -31,7 +31,8 @@
 
 struct warm_copy {
     struct warm_read *read;
-    /* Speeds up look-ups in key order, the order in which demotion appends cold records. */
+    /* Remembers where the last look-up ended, which speeds up look-ups in ascending key order. That
+     * is the order in which values are appended to the cold tier. */
     struct warm_finger finger;
     /* Reads the current table. NULL for the tables of user and system keys, which warm_next reads.
      */
@@ -94,7 +95,8 @@ static int position_load(struct warm_copy *copy, const struct warm_view *view)
     MDB_val found;
     int rc = mdb_get(view->txn, view->warm->meta, &key, &found);
     if (rc == MDB_NOTFOUND) {
-        return 0; /* The warm tier has never had a flush */
+        /* No log position is stored, because no write has ever been flushed to this index. */
+        return 0;
     }
     if (rc != 0) {
         return warm_error(rc);
@@ -298,7 +300,7 @@ struct warm_read *warm_copy_read(struct warm_copy *copy)
     return copy->read;
 }
 
-/* ---- Filling ---- */
+/* ---- Writing the copied rows to a new index ---- */
 
 struct warm_fill {
     struct warm *warm;
@@ -306,7 +308,8 @@ struct warm_fill {
     struct warm_name last;    /* The last key of the previous transaction */
     size_t bytes;             /* Bytes of rows in the current transaction */
     uint64_t segment_last;
-    /* Number of coming keys to skip, because an earlier fill has committed them. */
+    /* If an interrupted fill is resumed: how many of the next keys to skip, because they were
+     * committed before the interruption. */
     uint64_t n_ahead;
     struct warm_read *read; /* The snapshot of warm_fill_read, or NULL */
     struct warm_finger finger;
@@ -391,8 +394,8 @@ int warm_fill_commit(struct warm_fill *fill)
     return fill_commit(fill);
 }
 
-/* Writes placeholder rows for the next segment id and the position. Without these rows, an index
- * with keys and segments cannot be opened again. */
+/* Writes placeholder rows for the id of the next cold segment and for the log position. Without
+ * these rows, an index with keys and segments cannot be opened again. */
 static int placeholders_put(struct warm_write *write)
 {
     unsigned char next[WARM_NEXT_SEGMENT_ROW_BYTES];

@@ -30,9 +30,9 @@ struct warm_dictionaries;
 int warm_copy_row_decode(enum warm_copy_table table, struct warm_copy_row *row,
                          struct warm_dictionaries *dictionaries);
 
-/* ---- Reading: one thread ---- */
+/* ---- Reading all rows from a snapshot (a *copy*); for one thread ---- */
 
-struct warm_copy; /* A pinned snapshot */
+struct warm_copy; /* Reads the rows of one snapshot, which stays open until warm_copy_close. */
 
 int warm_copy_open(struct warm *warm, struct warm_copy **ret_copy);
 void warm_copy_close(struct warm_copy *copy);
@@ -43,8 +43,8 @@ enum warm_copy_needs {
     WARM_COPY_CLAIMS,
     WARM_COPY_FRAMES,
     WARM_COPY_LONG_KEYS,
-    /* The next two do not change the copied rows, but earlier releases cannot open the new index.
-     */
+    /* WARM_COPY_RUNS and WARM_COPY_WIDE do not change the copied rows. They select a newer storage
+     * format for the new index, which earlier releases cannot open. */
     WARM_COPY_RUNS,
     WARM_COPY_WIDE
 };
@@ -57,7 +57,7 @@ int warm_copy_next(struct warm_copy *copy, struct warm_copy_row *ret_row);
 /* Returns the copy's snapshot, for reading keys and values. */
 struct warm_read *warm_copy_read(struct warm_copy *copy);
 
-/* ---- Filling: one thread ---- */
+/* ---- Writing such rows to a new index (a *fill*); for one thread ---- */
 
 struct warm_fill;
 

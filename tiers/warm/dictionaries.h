@@ -26,8 +26,8 @@ struct warm_dictionaries {
     uint32_t ids[WARM_DICTIONARIES_MAX];
     /* Only the thread of the write transaction uses the following fields. */
     uint64_t checksums[WARM_DICTIONARIES_MAX];
-    /* The dictionaries are to be removed, so new frames use none: see
-     * warm_dictionaries_retire_if_needed. */
+    /* The dictionaries are about to be removed, because they may contain pieces of erased values.
+     * Values are compressed without a dictionary meanwhile. */
     bool are_retiring;
     struct cold_dictionary *newest;  /* NULL if the set is empty */
     struct ZSTD_CDict_s *compressor; /* Compresses with the newest dictionary */

@@ -37,7 +37,7 @@ static MDB_val value_key(uint64_t id, unsigned char room[WARM_VALUE_KEY_BYTES])
     return warm_val(room, WARM_VALUE_KEY_BYTES);
 }
 
-/* ---- Reading ---- */
+/* ---- Choosing between a row and its duplicate when reading ---- */
 
 /* Whether the item passes its checksum and, for a system key, its value matches the digest. Values
  * of system keys are never compressed. */
@@ -116,7 +116,7 @@ bool warm_duplicate_exists(struct warm_view *view, const MDB_val *name)
     return warm_table_get(view, WARM_TREE_BLOCKS, &other, &data) == 0;
 }
 
-/* ---- Writing ---- */
+/* ---- Adding and deleting duplicates ---- */
 
 /* Copies an existing row to the heap, because a put may move any row in the map. The copy has room
  * to be padded. The caller frees it. */
@@ -163,8 +163,8 @@ static int value_duplicate_add(struct warm_write *write, const MDB_val *id)
     unsigned char room[WARM_VALUE_KEY_BYTES];
     const MDB_val key = value_key(warm_segment_id(id) | WARM_DUPLICATE_VALUE, room);
     MDB_val copy = {0};
-    /* Skip the row if it has a duplicate already, or if it was deleted because its entry is
-     * replaced. */
+    /* Skip this row of the tree "values" if it has a duplicate already. Also skip it if it no
+     * longer exists, because its key has been overwritten or deleted. */
     if (!row_is_absent(write, WARM_TREE_VALUES, &key) ||
         row_is_absent(write, WARM_TREE_VALUES, id)) {
         return 0;

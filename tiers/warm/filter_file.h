@@ -22,8 +22,9 @@ int warm_filter_files_row_put(const struct warm_view *view);
 /* Writes the files of new runs, and removes those of runs that are gone. Call it after a commit;
  * `before` is the previous list of runs. */
 void warm_filter_files_save(const struct warm *warm, const struct warm_runs *before);
-/* Loads the filters at opening, before another thread sees the list of runs. Does nothing unless
- * the row "filters" was written by the LMDB transaction with the id `transaction`. */
+/* Loads the filters from their files. Call it while the index is being opened, before another
+ * thread sees the list of runs. Does nothing unless the row "filters" was written by the LMDB
+ * transaction with the id `transaction`. */
 void warm_filter_files_load(const struct warm *warm, MDB_txn *txn, const char *directory,
                             uint64_t transaction);
 

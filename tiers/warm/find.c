@@ -62,8 +62,8 @@ int warm_find_in_block(const struct warm_name *name, const MDB_val *block_name, 
     return error;
 }
 
-/* Looks for the key in the rest of the block where the last look-up ended. Returns false if the key
- * is not there. */
+/* `finger` remembers the place in a block where the last look-up ended. Looks for the key in the
+ * rest of that block, and returns false if the key is not there. */
 static bool finger_advance(struct warm_finger *finger, const struct warm_name *name,
                            struct warm_entry *ret_entry)
 {

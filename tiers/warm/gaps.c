@@ -30,7 +30,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-/* ---- The pages ---- */
+/* ---- Checking the LMDB pages from the root down to a leaf ---- */
 
 static _Thread_local bool read_failed;
 
@@ -216,7 +216,7 @@ done:
     return error;
 }
 
-/* ---- The rows ---- */
+/* ---- Checking the rows on both sides of the searched name ---- */
 
 /* Moves the cursor, and reads the row there. Beyond either end of the tree, zeroes `row` and
  * returns 0. */
@@ -249,8 +249,8 @@ static bool ascend(const struct warm_gap_row *first, const struct warm_gap_row *
            warm_val_compare(&first->name, &second->name) < 0;
 }
 
-/* A name that ends with a zero byte is not trusted, because the check of the pages would not notice
- * that its end was zeroed. */
+/* Whether the name of a damaged block seems intact. A name that ends with a zero byte is not
+ * trusted, because the check of the pages would not notice that its end was zeroed. */
 bool warm_gap_name_is_sound(const MDB_val *name, const MDB_val *data)
 {
     return ((const char *)name->mv_data)[name->mv_size - 1] != 0 &&
@@ -369,8 +369,9 @@ static int rows_check(struct warm_view *view, const MDB_val *from, bool strictly
             return error;
         }
     }
-    /* A row of one byte is the placeholder of a reindex for lost blocks (recover/reindex_runs.c).
-     * It hides no key of another run, so it is no error here. */
+    /* A row of one byte is a placeholder for lost blocks, written when a damaged index was
+     * recovered (recover/reindex_runs.c). It affects only keys of its own run. So it is no error if
+     * that is not the searched run. */
     if (is_there(&gap.after) && gap.after.data.mv_size == 1 && !is_of_run(&gap.after.name, from)) {
         needs_page_check = true;
     } else if (is_there(&gap.after) && gap.after.name.mv_data != found->mv_data) {

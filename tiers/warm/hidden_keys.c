@@ -25,8 +25,9 @@ static void report_keys(const struct warm_hidden_keys *finder, const MDB_val *af
     struct tiers_hidden hidden = {.is_range = after != NULL,
                                   .last_len = number_least(last->mv_size, TIERS_HIDDEN_KEY_BYTES)};
     memcpy(hidden.last, last->mv_data, hidden.last_len);
-    /* The placeholder of a reindex for lost blocks may have a name that ends with bytes 0xFF. Round
-     * such a bound up to the next shorter key, which is easier to read. */
+    /* The recovery of a damaged index writes placeholder rows for lost blocks
+     * (recover/reindex_runs.c), whose names may end with many bytes 0xFF. Round such a bound up to
+     * the next shorter key, which is easier to read. */
     for (bool carries = after != NULL && hidden.last_len == TIERS_HIDDEN_KEY_BYTES &&
                         hidden.last[hidden.last_len - 1] == UINT8_MAX;
          carries && hidden.last_len > 0; hidden.last_len -= carries) {
@@ -56,9 +57,10 @@ static bool lookup_fails(const struct warm_hidden_keys *finder, const MDB_val *k
     return fails;
 }
 
-/* Looks up a block shortly before the long name `name`, and notes it as the last sound block. This
- * is needed because the scrubber does not visit long names in key order. The two names must differ
- * within the bytes that a report shows. */
+/* Looks up a block shortly before `name`, and notes it as the last sound block. This is for names
+ * above LMDB's limit on key length, which the background check of the index does not visit in key
+ * order. The two names must differ within the TIERS_HIDDEN_KEY_BYTES key bytes that a report shows.
+ */
 static void last_sound_find(struct warm_hidden_keys *finder, const MDB_val *name)
 {
     enum { STEPS_MAX = 256 };

@@ -12,7 +12,8 @@
 #include "warm/block.h"
 #include "warm/warm.h"
 
-/* The owner sets the first three fields. The others begin as zeros. */
+/* The state of one pass over the blocks. The caller sets `warm`, `report` and `context`, and zeroes
+ * the other fields. */
 struct warm_hidden_keys {
     struct warm *warm;
     /* Receives each unreadable key or range. NULL: nothing is reported. */
@@ -20,12 +21,12 @@ struct warm_hidden_keys {
     void *context;
     /* The previous block is damaged, and also hides the keys up to the next block. */
     bool hides_gap;
-    unsigned char hidden_run;    /* The run id of that damaged block */
+    unsigned char hidden_run;    /* If `hides_gap`: the id of the damaged block's run */
     struct warm_name last_sound; /* The name of the last sound block */
 };
 
-/* Call it for each entry of a sound block. The first entry ends a hidden range that is still open.
- */
+/* Call this for each entry of an intact block. If the previous block was damaged and the end of its
+ * unreadable key range was unknown, the first entry ends that range. */
 void warm_hidden_keys_on_entry(struct warm_hidden_keys *finder, const struct warm_name *name);
 /* Remembers a sound block. Call it after the block's entries. */
 void warm_hidden_keys_on_sound_block(struct warm_hidden_keys *finder, const MDB_val *name);

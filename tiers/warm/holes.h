@@ -5,8 +5,8 @@
 
 #include "warm/warm.h"
 
-/* Whether a snapshot, such as that of a checkpoint, has kept LMDB from using pages again for
- * several commits. */
+/* Whether a long-lived read transaction has kept LMDB from reusing freed pages for several commits.
+ */
 bool warm_is_pinned(struct warm *warm);
 
 /* Commits an empty transaction, because LMDB reuses the pages that a commit has freed only after

@@ -57,7 +57,7 @@ int warm_long_decode(const MDB_val *row_key, const MDB_val *data, struct warm_lo
     return 0;
 }
 
-/* ---- Reading ---- */
+/* ---- Looking keys up, and seeking in key order ---- */
 
 void warm_long_row_first(enum tiers_space space, const MDB_val *key, struct warm_long_row *ret_row)
 {
@@ -238,7 +238,7 @@ bool warm_long_any(MDB_txn *txn, MDB_dbi tree)
     return node_last(txn, tree, &node) != MDB_NOTFOUND;
 }
 
-/* ---- Writing ---- */
+/* ---- Inserting and deleting keys ---- */
 
 /* Writes `row` as a link to a new node, and advances `row` into that node. The new node's number
  * must exceed all numbers in use. Every node has rows, except perhaps the node that gets this link.

@@ -63,7 +63,7 @@ static inline bool warm_long_is_row(const MDB_val *row_key)
     return row_key->mv_size > WARM_LONG_NODE_BYTES && *(unsigned char *)row_key->mv_data == 0xFF;
 }
 
-/* Returns the number of a row's node. It is encoded like the id of a segment. */
+/* Returns the number of a row's node: the big-endian u64 at the start of the row's key. */
 static inline uint64_t warm_long_node(const MDB_val *row_key)
 {
     return warm_segment_id(&(MDB_val){WARM_LONG_NODE_BYTES, row_key->mv_data});

@@ -67,7 +67,7 @@ static int range_step(struct warm_write *write, struct warm_range *range)
     return warm_write_commit(write);
 }
 
-/* ---- Minor merges ---- */
+/* ---- Minor merges: joining the newest runs ---- */
 
 /* Returns the index of the oldest run that a minor merge may take. */
 static size_t first_unfrozen(const struct warm *warm)
@@ -177,7 +177,7 @@ int warm_minor_step(struct warm *warm, size_t runs_max, uint64_t bytes)
     return range_step(write, &range);
 }
 
-/* ---- Major merges ---- */
+/* ---- Major merges: moving keys from all runs into the oldest run ---- */
 
 static int major_step(struct warm *warm, struct warm_range *range)
 {
@@ -291,7 +291,7 @@ uint64_t warm_lists_take(struct warm *warm)
     return atomic_exchange_explicit(&warm->lists, 0, memory_order_relaxed);
 }
 
-/* ---- Filters ---- */
+/* ---- Recomputing the Bloom filters of the runs ---- */
 
 /* Returns the index of the newest run whose filter is incomplete, or 0 if there is none. */
 static size_t unfiltered_find(const struct warm_runs *runs)

@@ -39,14 +39,16 @@
  * next key. Each jump leaves a block partly empty. */
 #define UNCHANGED_BLOCKS_MAX 8
 
-/* The writing side of one run, and the buffer for its source's current block. */
+/* The buffers for one run of the merge: the appender that writes to the run, and a copy of the
+ * block that is being read from it. */
 struct side {
     struct warm_appender appender;
     unsigned char block[WARM_WIDE_BYTES_MAX];
 };
 
-/* Indexes of the sources, oldest first: the rows of an earlier format, the target, and from NEWER
- * on the newer runs. */
+/* Indexes of the sources, oldest first. ROWS reads the keys that are still in the format before
+ * runs, with one LMDB row for each key. TARGET reads the target, and the sources from NEWER on read
+ * the newer runs. */
 enum { ROWS, TARGET, NEWER };
 
 struct merge {
@@ -150,7 +152,8 @@ static int fence_keep(struct merge *merge, size_t i)
     return entry_leave(merge, i);
 }
 
-/* Deletes the current row of an earlier format, and advances to the next row. */
+/* Deletes the LMDB row at which the source ROWS stands (a key in the format before runs), and
+ * advances to the next row. */
 static int row_delete_and_advance(struct merge *merge)
 {
     const struct warm_entry *entry = &merge->sources[ROWS].entry;
@@ -185,7 +188,8 @@ static int source_advance(struct merge *merge, size_t i)
     return source_enter(merge, i, &source->entry.key, true);
 }
 
-/* Appends a row of an earlier format to the target. A large item goes into the tree "values". */
+/* Appends a key that was stored in the format before runs, as an LMDB row of its own, to the
+ * target. A large item goes into the tree "values". */
 static int row_take(struct merge *merge, struct warm_entry entry)
 {
     assert(entry.is_row);
@@ -309,9 +313,9 @@ static int keys_move(struct merge *merge, struct warm_range *range)
                 return error;
             }
         }
-        /* A spill writes the transaction's changed pages out early, and frees their memory. So
-         * spill only when no rows of an earlier format are left: blocks are read from copies, but a
-         * row may lie in such a page. */
+        /* To bound memory, *spill*: write the transaction's changed pages to the file early, and
+         * free them. Do so only once the source ROWS is done. Its current row may lie in such a
+         * page, whereas the other sources read copies of their blocks. */
         if (range->bytes > 2 * (uint64_t)WARM_SPILL_BYTES && merge->sources[ROWS].is_done) {
             error = warm_spill_if_due(merge->write);
             if (error) {

@@ -7,10 +7,12 @@
 #include "warm/warm.h"
 
 struct warm_range {
-    size_t target;   /* Index of the run that receives the entries */
-    size_t end;      /* The entries come from the runs target + 1 to end - 1 */
-    bool takes_rows; /* The rows of an earlier format are merged too */
-    uint64_t bytes;  /* The merge stops after reading this many bytes, even within the range */
+    size_t target; /* Index of the run that receives the entries */
+    size_t end;    /* The entries come from the runs target + 1 to end - 1 */
+    /* Also merge the keys that are still in the format before runs, with one LMDB row for each key.
+     */
+    bool takes_rows;
+    uint64_t bytes; /* The merge stops after reading this many bytes, even within the range */
     /* The merge also stops after this key, whose first byte is its key space. May be NULL. */
     const MDB_val *pause;
     /* The last key of the range; its first byte is its key space. NULL: no end. */

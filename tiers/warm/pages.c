@@ -14,8 +14,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
-/* The last page number in a meta page may exceed twice the file's length by at most this many
- * pages. */
+/* Limit for a plausibility check. A meta page is taken as damaged if its last page number exceeds
+ * twice the number of pages in the file by more than this. */
 #define PAGES_AHEAD_MAX (1u << 20)
 
 int warm_pages_damaged_at(const char *file, int line, struct warm_pages *pages, uint64_t page,
@@ -56,7 +56,7 @@ int warm_pages_read(struct warm_pages *pages, void *bytes, size_t n, uint64_t of
     return TIERS_IO;
 }
 
-/* ---- The file ---- */
+/* ---- Checking the meta pages and the length of the file ---- */
 
 int warm_pages_meta_choose(struct warm_pages *pages, const struct meta metas[2])
 {
@@ -101,7 +101,7 @@ int warm_pages_tree_check(struct warm_pages *pages, const struct tree *tree, boo
     return 0;
 }
 
-/* ---- Pages and nodes ---- */
+/* ---- Reading and checking one page, and decoding its nodes (LMDB's entries) ---- */
 
 int warm_page_read(struct warm_pages *pages, uint64_t number, unsigned flags, unsigned char *bytes)
 {

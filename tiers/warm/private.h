@@ -58,31 +58,40 @@ struct warm {
     MDB_dbi meta;
     int lock_fd;
     _Atomic int
-        direct_fd;   /* The O_DIRECT descriptor of warm/direct_read.c; WARM_NOT_OPENED at first */
-    bool is_checked; /* The whole file was checked at opening: see warm_checked */
-    bool adds_up;    /* The digests matched the state hash at opening: see warm_adds_up */
-    /* Headers of overflow pages are damaged: the file has passed warm_check only with `is_lenient`.
-     */
+        direct_fd; /* The O_DIRECT descriptor of warm/direct_read.c; WARM_NOT_OPENED at first */
+    /* The whole file was checked when the index was opened, or the file was new. */
+    bool is_checked;
+    /* False if opening the index has found that the hashes of all items do not add up to their
+     * stored sum, which means that keys are lost. */
+    bool adds_up;
+    /* Some headers of LMDB's overflow pages are damaged. The file has passed only the lenient form
+     * of its check (warm/check.h), which ignores these headers. */
     bool has_damaged_pages;
-    struct warm_scrub *scrub; /* The scrubber, which the mover thread owns, or NULL */
+    /* The background check of the file (warm/scrub.h), or NULL. Only the writing thread uses it. */
+    struct warm_scrub *scrub;
     uint64_t page_bytes;
     uint64_t map_bytes;
-    _Atomic uint64_t commits;  /* Commits since the opening: see warm_read_refresh */
+    /* Number of commits since the index was opened. Readers use it to tell whether their snapshot
+     * is still current. */
+    _Atomic uint64_t commits;
     atomic_bool compresses;    /* Values may be stored compressed; set by warm_compression_begin */
     atomic_bool may_have_runs; /* The index may use the format with runs; set by warm_runs_begin */
     atomic_bool may_be_wide;   /* Blocks may take several pages; set by warm_wide_begin */
     atomic_bool may_overwrite; /* Unreadable keys may be overwritten: see warm_overwrite_allow */
-    /* Other nodes have a copy of the state: warm_overwrite_allow was last called with false. */
+    /* Other nodes are known to have a copy of the data. Set by warm_overwrite_allow(warm, false).
+     */
     atomic_bool has_peers;
-    /* The state hash may be wrong, as after an unreadable item was overwritten: see
-     * warm_is_inexact. */
+    /* The stored sum of all items' hashes (the state hash) may be wrong. That happens, for example,
+     * when an unreadable item is overwritten, because its hash cannot be subtracted. */
     atomic_bool is_inexact;
-    atomic_bool is_cached; /* The pages seem to be in memory: see warm_cached_set */
-    /* Set before a tree's first long key is committed, and never cleared. */
+    /* The file seems to be in the page cache, so scans need not read ahead. */
+    atomic_bool is_cached;
+    /* For each tree: it may have keys above LMDB's length limit (warm/long_keys.h). Set before the
+     * first such key is committed, and never cleared. */
     atomic_bool has_long_keys[WARM_TREES];
     struct warm_dictionaries dictionaries;
     /* Only the thread of the write transaction uses the fields from here to the mutex. */
-    bool dictionaries_due; /* The next commit must write the row of the dictionaries */
+    bool dictionaries_due; /* The next commit must store the compression dictionaries */
     /* The file with backup copies of LMDB's most important pages (warm/vital.h) may exist. */
     bool has_vital;
     struct warm_encoder encoder;
@@ -91,12 +100,17 @@ struct warm {
      * transaction that changed one of its keys other than by a flush. warm/put.c uses it to tell
      * whether a cached summary of an item is still valid. */
     uint32_t *last_changes;
-    size_t n_frozen; /* Number of oldest runs that minor merges skip: see warm_runs_freeze */
-    /* Id of the run in which the last merge or filter step met damage. 0: unknown. */
+    /* After damage was met in a run, this many of the oldest runs are left out when runs are merged
+     * with each other (warm_runs_freeze). */
+    size_t n_frozen;
+    /* Id of the run in which damage was last met while merging or while computing a Bloom filter. 0
+     * if unknown. */
     uint8_t unreadable_run;
-    struct warm_name last_filtered; /* The run and the key that warm_filters_step has added last */
-    /* The last block that warm_duplicates_step has handled. With a length of 0, only the run id is
-     * valid. */
+    /* Progress of recomputing the Bloom filters: the id of the run, and the last key added to its
+     * filter. */
+    struct warm_name last_filtered;
+    /* Progress of the pass that adds second copies of important blocks (warm/duplicates.h): the
+     * name of the last block handled. With a length of 0, only the run id is valid. */
     struct warm_name last_duplicated;
     /* The mutex guards the following fields, which describe the last committed transaction. Only
      * the writing thread changes them, except that readers report a range of tombstones. */
@@ -104,19 +118,23 @@ struct warm {
     struct warm_runs *runs;
     struct warm_runs *runs_coming; /* The list of runs of a commit that is under way, or NULL */
     struct tiers_position position;
-    struct warm_usage usage; /* Here `cold_keys` includes kept versions */
+    /* Sizes and counts. Unlike the result of warm_usage(), this `cold_keys` includes kept versions.
+     */
+    struct warm_usage usage;
     struct warm_kept kept;
     uint64_t next_segment;
     uint64_t format;
     struct warm_written written;
-    _Atomic uint64_t lists; /* Counts range reads for warm_lists_take. Needs no mutex */
+    /* Number of reads of key ranges since the last warm_lists_take. Needs no mutex. */
+    _Atomic uint64_t lists;
     struct {
         bool is_noted;
         struct warm_span span;
     } tombstones;
 };
 
-/* Changes to a segment's live records that are not yet in its row. */
+/* Buffered changes to the number and size of the live records in one segment (a file of the cold
+ * tier). They are not yet written to the segment's row in the index. */
 struct warm_segment_change {
     uint64_t id;
     int64_t bytes;
@@ -142,22 +160,25 @@ struct warm_write {
     uint64_t next_segment;
     uint64_t format;
     struct warm_sweep_state sweep_state;
-    /* The change of the checksum over all rows (warm_totals.sum), in rows that the scrubber has
-     * already passed. The commit adds it to the scrubber's own sum. */
+    /* The background check (warm/scrub.h) recomputes the checksum over all rows, warm_totals.sum.
+     * This is how much the transaction has changed that checksum in rows which the check has
+     * already visited. The commit adds it to the check's running sum. */
     uint64_t passed_sum;
     /* Estimated bytes changed since the last spill, an early write of changed pages (warm/spill.h).
      */
     uint64_t changed_bytes;
-    uint64_t spilled_bytes; /* Estimated bytes changed before the last spill */
+    /* Estimated bytes of this transaction's changes that were already written to the file, ahead of
+     * the commit. */
+    uint64_t spilled_bytes;
     enum warm_cause cause;
     /* The disk was nearly full when the transaction began. By the time of a failure, space may be
      * free again. */
     bool disk_short;
 };
 
-/* Whether no peer has a copy of the state, so that the index keeps duplicates of important rows
- * (warm/duplicates.h). This also needs warm_wide_begin, because earlier releases would not update
- * the duplicates. */
+/* Whether the index keeps duplicates of important rows (warm/duplicates.h). It does if no other
+ * node has a copy of the data. The format WARM_FORMAT_WIDE must be allowed too, because releases
+ * from before that format would not update the duplicates. */
 static inline bool warm_is_alone(const struct warm *warm)
 {
     return warm->may_overwrite && warm->may_be_wide;
@@ -203,7 +224,8 @@ int warm_long_count_put(const struct warm *warm, MDB_txn *txn, uint64_t n);
 /* Opens the trees "blocks" and "values". Returns an error of LMDB. */
 int warm_run_trees_open(struct warm *warm, MDB_txn *txn, unsigned flags);
 
-/* Returns the view of the snapshot. Call it between warm_read_begin and warm_read_end. */
+/* Returns the snapshot's LMDB transaction, cursors and list of runs, as a struct warm_view. Call it
+ * between warm_read_begin and warm_read_end. */
 struct warm_view *warm_read_view(struct warm_read *read);
 /* Removes the pages of a value in LMDB's map from the process's resident set. The page cache keeps
  * them, and pointers into them stay valid. */

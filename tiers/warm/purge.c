@@ -1,5 +1,6 @@
-/* Stores the number of the last finished purge, and the keys whose values have trained each
- * dictionary. See warm/purge.h. */
+/* Stores the rows that *purges* need. A purge erases all traces of some keys' old values. One row
+ * has the serial number of the last finished purge. Further rows have the *sample keys* of each
+ * compression dictionary: the keys whose values have trained it. See warm/purge.h. */
 #include "warm/purge.h"
 
 #include "base/bytes.h"
@@ -40,7 +41,7 @@ static int transaction_end(struct warm_write *write, int lmdb_error)
     return warm_write_commit(write);
 }
 
-/* ---- The last finished purge ---- */
+/* ---- Reading and storing the serial number of the last finished purge ---- */
 
 uint64_t warm_purged_get(struct warm *warm)
 {
@@ -69,7 +70,7 @@ int warm_purged_put(struct warm *warm, uint64_t serial)
     return transaction_end(write, mdb_put(write->view.txn, warm->meta, &key, &row, 0));
 }
 
-/* ---- Sample keys of dictionaries ---- */
+/* ---- Storing and searching the keys whose values have trained each dictionary ---- */
 
 static MDB_val row_key_of(uint64_t checksum, unsigned char bytes[ROW_KEY_BYTES])
 {

@@ -51,7 +51,8 @@ static bool goes_elsewhere(const struct warm *warm, size_t key_len, size_t size)
 }
 
 /* Estimates the bytes that an entry takes in the file, including its share of the unused rest of
- * its page. Without that share, demotion would free up to twice as much as it has to. */
+ * its page. The estimate decides how many values move to the cold tier. Without that share, up to
+ * twice as much space as necessary would be freed. */
 static uint64_t entry_bytes(const struct warm_entry *entry)
 {
     const uint32_t weight = (uint32_t)warm_entry_weight(entry); /* A 32-bit division is faster */
@@ -134,9 +135,9 @@ static int last_change_note(struct warm_write *write, const MDB_val *key)
     return 0;
 }
 
-/* Whether `former` still describes the key's item. The 32-bit transaction ids may wrap around, and
- * a summary lasts as long as its record is in memory. So summaries are trusted only during the
- * first 2^31 transactions after the opening. */
+/* Whether the summary `former` still describes the key's item. The test compares 32-bit transaction
+ * ids, which may wrap around, and a summary lasts as long as its record is in memory. So summaries
+ * are trusted only during the first 2^31 transactions after the index was opened. */
 static bool former_is_valid(const struct warm *warm, const MDB_val *key,
                             const struct record_former *former)
 {
@@ -286,7 +287,9 @@ static int entry_change(struct warm_write *write, const MDB_val *key, const stru
     }
     if (note != NULL && item != NULL) {
         note->transaction = (uint32_t)mdb_txn_id(write->view.txn);
-        note->item_len = entry.is_elsewhere ? 0 : (uint16_t)entry.item.mv_size; /* 0: unknown */
+        /* A length of 0 means unknown. It is used for an item that is stored in the tree "values".
+         */
+        note->item_len = entry.is_elsewhere ? 0 : (uint16_t)entry.item.mv_size;
         note->stored_len = (uint16_t)warm_stored_len(item);
     }
     if (hides) {

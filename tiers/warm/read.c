@@ -23,7 +23,8 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Values of at least this size are unmapped after use: see item_take. */
+/* The pages of a value of at least this size are unmapped after use, so that a scan does not
+ * inflate the process's resident memory (item_take). */
 #define LONG_VALUE_BYTES (256u << 10)
 #define BEGIN_TRIES_MAX  1000
 

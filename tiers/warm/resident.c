@@ -26,7 +26,8 @@
 #define FOLIO_BYTES_MAX (2u << 20)
 /* The kernel is asked about this many pages at a time. */
 #define BLOCK_PAGES 64
-/* Flag in an element of warm_residency.blocks: the whole block is in memory. */
+/* Flag in an element of warm_residency.blocks: all BLOCK_PAGES adjacent pages that the element
+ * describes are in memory. */
 #define BLOCK_WHOLE ((uint64_t)1 << 16)
 
 /* Packs a page number and the current epoch into one word. 48 bits for the page are enough for 2^60

@@ -18,9 +18,11 @@
 #define WARM_META_FORMAT       "format"
 #define WARM_META_POSITION     "position"
 #define WARM_META_NEXT_SEGMENT "next_segment"
-/* An empty row; if present, the state hash may be wrong: see warm_is_inexact. */
-#define WARM_META_INEXACT   "inexact"
-#define WARM_META_LONG_KEYS "long_keys" /* The number of long keys */
+/* Key of an empty row. If the row exists, the state hash (the stored sum of all keys' hashes) may
+ * be wrong, because an unreadable key was overwritten. */
+#define WARM_META_INEXACT "inexact"
+/* Key of the row that counts the keys above LMDB's length limit. */
+#define WARM_META_LONG_KEYS "long_keys"
 
 #define WARM_NUMBER_ROW_BYTES       16
 #define WARM_POSITION_ROW_BYTES     32

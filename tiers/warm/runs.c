@@ -99,9 +99,9 @@ static uint64_t passes(const struct warm_merge_progress *progress, const MDB_val
     return progress->rounds + (progress->next.len > 0 && warm_val_compare(key, &next) < 0);
 }
 
-/* Tests the Bloom filters of all runs. No test depends on another, so the CPU overlaps their cache
- * misses. Then deselects each run from which the major merge has since moved the key into the base.
- */
+/* Returns a bit for each run that may contain `key`. First tests the Bloom filters of all runs. No
+ * test depends on another, so the CPU overlaps their cache misses. Then clears the bit of each run
+ * from which a merge has moved the key into the oldest run after the filter was made. */
 uint64_t warm_runs_select(const struct warm_runs *runs, const MDB_val *key)
 {
     const uint64_t hash = runs->n > 1 ? warm_filter_hash(key) : 0;

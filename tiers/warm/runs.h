@@ -41,12 +41,18 @@ struct warm_run {
 };
 
 struct warm_totals {
-    uint64_t keys, long_keys, system_keys; /* Numbers of keys, as in struct warm_usage */
-    uint64_t rows;                         /* Number of rows of an earlier format */
-    uint64_t live_weight;                  /* Weight of the entries in runs that are not garbage */
+    /* Numbers of keys: all user and system keys, those longer than TIERS_KEY_BYTES_MAX, and the
+     * system keys that are not that long. */
+    uint64_t keys, long_keys, system_keys;
+    /* Number of keys that are not in runs, but still have an LMDB row each, as in earlier formats.
+     */
+    uint64_t rows;
+    uint64_t live_weight; /* Estimated bytes of all entries that are not garbage */
     /* Bytes that moving the values of all non-garbage entries to the cold tier would free. */
     uint64_t movable_bytes;
-    uint64_t next_value; /* Counter for the keys of the tree "values": the last key used */
+    /* Large values are stored in the LMDB tree "values", under serial numbers. This is the last
+     * number used. */
+    uint64_t next_value;
     /* The sum of the digests of earlier-format rows, the checksums of all blocks, and the keys of
      * the tree "values". A full check recomputes it to detect lost rows. */
     uint64_t sum;

@@ -78,10 +78,12 @@ struct warm_scrub {
     unsigned tree;                                   /* The current tree */
     unsigned char last_checked[TIERS_KEY_BYTES_MAX]; /* The last key that was checked */
     size_t last_checked_len;                         /* 0: no key of this tree was checked yet */
-    uint64_t sum; /* Sum over the rows checked so far, as of the last commit */
+    /* The running sum: a checksum over the rows checked so far, corrected at each commit. At the
+     * end of a pass it must equal the sum that the index stores. */
+    uint64_t sum;
 };
 
-/* ---- Opening ---- */
+/* ---- Creating and freeing a scrubber ---- */
 
 int warm_uncached_open(const char *path, void *page, size_t page_bytes)
 {
@@ -177,7 +179,7 @@ const char *warm_scrub_error_text(const struct warm_scrub *scrub)
     return scrub->error_text;
 }
 
-/* ---- Keys ---- */
+/* ---- Comparing keys, and checking their order within a page ---- */
 
 static int tree_keys_compare(unsigned tree, const MDB_val *a, const MDB_val *b)
 {
@@ -204,8 +206,8 @@ static bool is_passed(const struct warm_scrub *scrub, unsigned tree, const void 
                                   tree_keys_compare(tree, &this, &last_checked) <= 0);
 }
 
-/* Compares the row with the scrubber's position. A long key counts as checked once its leaf row
- * (warm/long_keys.h) is. */
+/* Whether the current pass has already checked the row `key` of `tree`. A key above LMDB's length
+ * limit is stored in several rows (warm/long_keys.h); the row with its data decides. */
 bool warm_scrub_passed(const struct warm_scrub *scrub, const struct warm_view *view,
                        enum warm_tree tree, const MDB_val *key)
 {
@@ -265,7 +267,7 @@ static int keys_check(struct warm_scrub *scrub, unsigned level, uint64_t number,
     return 0;
 }
 
-/* ---- Content of the nodes ---- */
+/* ---- Checking the data of each row ---- */
 
 /* Checks a list of free pages: their number, then the page numbers in descending order. */
 static int scrubbed_free_list_check(struct warm_scrub *scrub, uint64_t number, const MDB_val *data)
@@ -616,7 +618,7 @@ static int scrubbed_leaf_check(struct warm_scrub *scrub, uint64_t bytes)
     return 0;
 }
 
-/* ---- Trees ---- */
+/* ---- Walking through the pages of a tree ---- */
 
 /* Reads a branch or leaf into the buffer of `level`, and checks its nodes and keys. A wiper also
  * zeroes its unused bytes. */
@@ -776,7 +778,7 @@ static int trees_find(struct warm_scrub *scrub, struct tree trees[N_TREES])
     return 0;
 }
 
-/* ---- The pass ---- */
+/* ---- Doing one step, and ending a pass over all trees ---- */
 
 /* Ends a pass, and prepares the next. Returns TIERS_NOT_FOUND, or TIERS_CORRUPT if the sum shows
  * that rows are lost. */

@@ -34,7 +34,8 @@ struct warm_scrub;
 /* The result of one step. */
 struct warm_scrub_piece {
     uint64_t bytes_read;
-    uint64_t values_damaged;   /* Inline values that do not fit their digest. */
+    /* Number of values stored in this file that do not match their stored hash. */
+    uint64_t values_damaged;
     uint64_t values_hidden;    /* Damaged values that a newer run has replaced. They do no harm */
     uint64_t damaged_revision; /* Revision of the first damaged value that is not replaced */
     bool index_damaged;        /* A damaged block or item was tolerated: see warm_scrub_tolerate */

@@ -103,7 +103,7 @@ int warm_slack_begin(struct warm *warm)
     return tail_cut(warm);
 }
 
-/* ---- Pages in the file ---- */
+/* ---- Zeroing the unused bytes of pages in the file ---- */
 
 /* Zeroes `n` bytes of the file at `offset`, unless they are zero already. `present` has their
  * current content. */

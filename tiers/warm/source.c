@@ -124,8 +124,9 @@ static int block_enter(struct warm_source *source, struct warm_view *view, bool 
     return error;
 }
 
-/* Moves to the row of an earlier format for the key in source->name. The system keys follow the
- * user keys. */
+/* Positions a source that reads the format before runs, which has one LMDB row for each key. Moves
+ * to the first row at or, with `strictly_after`, after the key in source->name. The system keys
+ * follow the user keys. */
 static int row_enter(struct warm_source *source, struct warm_view *view, bool strictly_after)
 {
     const MDB_val from = warm_name_key(&source->name);

@@ -10,12 +10,14 @@
 
 #include "warm/find.h"
 
-/* Given in place of a run id, this selects the rows of an earlier format. */
+/* Given in place of a run id, this selects the keys that are still in the format before runs, with
+ * one LMDB row for each key. */
 #define WARM_SOURCE_ROWS UINT8_MAX
 
 struct warm_source {
     bool is_done; /* The source has no current entry */
-    /* A damaged block was skipped, in a view with `skips_damage`. The caller resets this flag. */
+    /* The source has skipped a damaged block, which it does only if warm_view.skips_damage is set.
+     * The caller resets this flag. */
     bool has_passed;
     struct warm_entry entry; /* The current entry */
     struct warm_block block;

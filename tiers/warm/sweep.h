@@ -12,8 +12,8 @@
 #include "cold/dictionary.h"
 #include "warm/warm.h"
 
-/* Turns compression on for all later transactions, also after the next opening. Any thread may call
- * it. */
+/* Turns compression on for all later transactions. The setting is stored, so it survives a restart.
+ * Any thread may call it. */
 void warm_compression_begin(struct warm *warm);
 
 /* Whether there are enough samples to train a dictionary. */
@@ -28,12 +28,13 @@ int warm_dictionary_add(struct warm *warm, struct cold_dictionary *dictionary);
  * training. */
 struct cold_dictionary *warm_dictionary_newest(const struct warm *warm);
 
-/* Drops the values that were gathered for a training. */
+/* Drops the sample values that were gathered for training the next dictionary. */
 void warm_samples_forget(struct warm *warm);
-/* Starts to *retire* all dictionaries if one of them may hold pieces of purged values: it has no
- * row that lists the keys that trained it (warm/purge.h). New values are then compressed without a
- * dictionary, and a pass is scheduled to rewrite the values that use one. A restart forgets this
- * state. The errors are those of warm_read_begin. */
+/* A dictionary contains pieces of the values that have trained it. If it has no stored list of
+ * their keys (warm/purge.h), it may contain erased values. If any dictionary lacks that list, this
+ * function starts to *retire* all dictionaries: new values are compressed without a dictionary, and
+ * a pass is scheduled to rewrite the values that use one. A restart forgets this state. The errors
+ * are those of warm_read_begin. */
 int warm_dictionaries_retire_if_needed(struct warm *warm);
 bool warm_dictionaries_are_retiring(const struct warm *warm);
 /* Removes all dictionaries. Call it only when no run of any snapshot needs them. The next pass

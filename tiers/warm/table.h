@@ -11,7 +11,8 @@
 
 #include "warm/long_keys.h"
 
-/* WARM_TREE_USER and WARM_TREE_SYSTEM hold the rows of earlier formats. Their values equal those of
+/* The LMDB trees that hold items. WARM_TREE_USER and WARM_TREE_SYSTEM belong to earlier formats of
+ * the index, and have one row for each key. These two constants equal the matching constants of
  * enum tiers_space. */
 enum warm_tree { WARM_TREE_USER, WARM_TREE_SYSTEM, WARM_TREE_BLOCKS, WARM_TREE_VALUES, WARM_TREES };
 
@@ -24,7 +25,8 @@ struct warm_view {
     MDB_txn *txn;
     struct warm_runs *runs;
     MDB_cursor *cursors[WARM_TREES]; /* Opened on demand */
-    bool is_fresh[WARM_TREES];       /* The cursor belongs to the present snapshot */
+    /* For each cursor: it was opened or renewed in the current transaction. */
+    bool is_fresh[WARM_TREES];
     struct warm_direct_pages
         *direct; /* Blocks read without the page cache (warm/direct_read.h), or NULL */
     /* Where the last look-up ended, to speed up the next one (warm/find.h), or NULL. */
@@ -36,8 +38,11 @@ struct warm_view {
      * they may return outdated items. A salvage, for example, sets this flag and detects the losses
      * itself (recover/readable.h). */
     bool skips_damage;
-    bool duplicates_differ; /* A row that was read differs from its duplicate (warm/duplicates.h) */
-    /* The pairs of leaves that warm/gaps.c has checked, each hashed with the transaction id. */
+    /* A read has found that an important row differs from its second copy (warm/duplicates.h). */
+    bool duplicates_differ;
+    /* warm/gaps.c checks that damage hides no rows between two neighbouring LMDB leaf pages. This
+     * cache remembers the pairs that have passed, each as a hash of both pages and the transaction
+     * id. */
     uint64_t leaves_checked[WARM_LEAVES_CHECKED];
     /* An optional cache for one transaction, so that warm/gaps.c need not check a page twice. It
      * has WARM_CHECKED_PAGES pages, zeroed at first. */

@@ -36,7 +36,9 @@
 #define SLOTS_MAX  1020
 
 struct slot {
-    uint64_t page; /* NO_PAGE: the slot is free */
+    /* Number of the index page whose copy is in this slot of the file, or NO_PAGE if the slot is
+     * free. */
+    uint64_t page;
     uint64_t slack_from, slack_to;
     uint64_t check;
 };
@@ -86,7 +88,7 @@ static int named_open(const char *directory, const char *name, int flags)
     return file_open(AT_FDCWD, path, flags, WARM_FILE_MODE);
 }
 
-/* ---- The list and the slots ---- */
+/* ---- Reading the file's list of slots, the page copies, and the index's pages ---- */
 
 static size_t numbers_in(const struct list *list)
 {
@@ -150,7 +152,7 @@ static bool meta_read(struct vital *vital, uint64_t page, struct meta *ret_meta)
            meta_get(vital->page, ret_meta);
 }
 
-/* ---- Finding the pages ---- */
+/* ---- Finding the pages of the index that need a copy ---- */
 
 /* Adds a page to those that need a copy. Returns false if the page does not exist, or if all slots
  * are taken. */
@@ -259,7 +261,7 @@ static void pages_want(struct vital *vital)
     }
 }
 
-/* ---- Saving ---- */
+/* ---- Writing the copies to the file "vital" ---- */
 
 /* Loads the file's list, and reads the current meta page. Keeps the list only if it belongs to this
  * transaction or the previous one, and its meta page is still in the index. Otherwise empties the
@@ -370,7 +372,7 @@ bool warm_vital_exists(const char *directory)
     return fd >= 0 && close(fd) == 0;
 }
 
-/* ---- Restoring ---- */
+/* ---- Restoring damaged pages of the index from their copies ---- */
 
 /* Whether the copies belong to this index. If any of its meta pages is readable, one must match its
  * copy, and none may be from the commit after the copies. */

@@ -28,8 +28,8 @@ void warm_walk_free(struct warm_walk *walk)
     free(walk->sources);
 }
 
-/* Sets up one source for each run, and one for any rows of an earlier format, just after the key in
- * walk->name. */
+/* Sets up one source for each run, positioned just after the key in walk->name. Adds another source
+ * if some keys are still in the format before runs, with one LMDB row for each key. */
 static int sources_seek(struct warm_walk *walk, struct warm_view *view)
 {
     const struct warm_runs *runs = view->runs;

@@ -12,14 +12,17 @@
 
 /* The state of an iteration. It starts zeroed. */
 struct warm_walk {
-    /* One iterator for each run, oldest first, after one for any rows of an earlier format. */
+    /* The sources, oldest first: one for each run. If some keys are still in the format before runs
+     * (one LMDB row for each key), a source for them comes first. */
     struct warm_source *sources;
     size_t n, n_max;
     uint64_t present;      /* A bit for each source that is at `name`. 0: the next call must seek */
     struct warm_name name; /* The key that was returned last */
     const struct warm_source *failed; /* The source that failed in the last call, or NULL */
-    MDB_val to;                       /* End of the caller's range: see warm_next_limit */
-    size_t passed;                    /* Number of deleted keys skipped */
+    /* End of the key range that the caller scans, or empty for no end. The walk need not skip
+     * deleted keys beyond it. */
+    MDB_val to;
+    size_t passed; /* Number of deleted keys skipped */
 };
 
 void warm_walk_free(struct warm_walk *walk);

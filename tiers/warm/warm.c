@@ -158,7 +158,7 @@ int warm_usage_measure(const struct warm_view *view, struct warm_usage *usage)
     return error;
 }
 
-/* ---- Opening ---- */
+/* ---- Opening the index: creating, checking and loading its file ---- */
 
 static int named_open(const char *directory, const char *name, char *error_text,
                       size_t error_text_size, int *ret_fd)
@@ -506,8 +506,9 @@ static int runs_load(struct warm *warm, MDB_txn *txn)
     return warm_runs_load(warm->runs, txn, warm->meta);
 }
 
-/* Loads the position, the flag "inexact" and the next segment id. The position may be missing only
- * if there are no keys, and the segment id only if there are no segments. */
+/* Loads three rows of the tree "meta": the log position that the index has reached, the flag that
+ * the state hash may be wrong, and the id for the next cold segment. The position may be missing
+ * only if there are no keys, and the id only if there are no segments. */
 static int meta_load(struct warm *warm, MDB_txn *txn)
 {
     MDB_val key = warm_val(WARM_META_POSITION, strlen(WARM_META_POSITION));
@@ -538,8 +539,9 @@ static int meta_load(struct warm *warm, MDB_txn *txn)
     return 0;
 }
 
-/* Makes the file names durable: LMDB syncs only the files. Every opening does it, since the one
- * that created the files may have crashed before this point. */
+/* Syncs the directory, to make the file names durable: LMDB syncs only the files. This is done each
+ * time the index is opened, since the process that created the files may have crashed before this
+ * point. */
 static int names_sync(const char *directory, char *error_text, size_t error_text_size)
 {
     int fd = file_open(AT_FDCWD, directory, O_RDONLY | O_DIRECTORY, 0);
@@ -778,8 +780,8 @@ static int scrub_whole_index(struct warm *warm, bool *ret_has_damaged_blocks, ch
     return 0;
 }
 
-/* How much damage an opening accepts: none; damaged blocks and items; or the same, without reading
- * any block. */
+/* How much damage is accepted when the index is opened. OPEN_SOUND accepts none. OPEN_TOLERANT
+ * accepts damaged blocks and items. OPEN_UNREAD does too, and reads no block at all. */
 enum opening { OPEN_SOUND, OPEN_TOLERANT, OPEN_UNREAD };
 
 /* Accepts an index with damaged blocks or items. Returns TIERS_CORRUPT if it still has rows of an
@@ -885,8 +887,9 @@ int warm_open_damaged(const char *directory, struct warm **ret_warm, char *error
 {
     const int error =
         index_open(directory, 0, UINT64_MAX, OPEN_UNREAD, ret_warm, error_text, error_text_size);
-    /* Append the source location of the failed check. Without an error text, leave it for the
-     * caller's damage_site_take. */
+    /* Append the source location of the check that found the damage to the error text. If there is
+     * no error text, the location stays in this thread's note, where the caller can get it with
+     * damage_site_take. */
     if (error == TIERS_CORRUPT && error_text != NULL) {
         (void)warm_damage_site_append(error_text, error_text_size);
     }
@@ -1042,5 +1045,6 @@ void warm_cached_set(struct warm *warm, bool is_cached)
 
 void warm_sync_skip(struct warm *warm)
 {
-    (void)mdb_env_set_flags(warm->env, MDB_NOSYNC, 1); /* Fails only for other flags */
+    /* This call fails only for flags that cannot be changed at run time. */
+    (void)mdb_env_set_flags(warm->env, MDB_NOSYNC, 1);
 }

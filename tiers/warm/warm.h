@@ -20,12 +20,13 @@
 #include "tiers/tiers.h"
 
 #define WARM_MAP_BYTES_DEFAULT (1ull << 40)
-/* The shortest value that is worth demoting. A pointer to the cold tier takes nearly as many bytes.
- */
+/* The shortest value that is worth moving to the cold tier. The pointer that replaces it takes
+ * nearly as many bytes. */
 #define WARM_MOVABLE_BYTES_MIN 16
 
-/* A third key space, for *kept versions*: replaced versions of user keys that the program has yet
- * to fetch (tiers/kept.h). Only runs have this space. Its digests are computed as for the user
+/* A third key space beside those of user and system keys. It holds *kept versions*: replaced
+ * versions of user keys that the program has yet to fetch (tiers/kept.h). Only the format with runs
+ * has this space. warm_item.digest of a kept version is computed as if its key were in the user
  * space. */
 #define WARM_SPACE_KEPT ((enum tiers_space)2)
 
@@ -36,7 +37,8 @@ struct warm_write; /* The write transaction */
 
 struct warm_item {
     bool cold;
-    uint8_t dictionary; /* Number of the dictionary that `frame` needs, or 0 */
+    /* Number of the zstd dictionary that `frame` was compressed with, or 0 for none. */
+    uint8_t dictionary;
     struct tiers_meta meta;
     struct tiers_claims claims; /* The key's lease and lock. All zeros: none */
     uint64_t digest;
@@ -87,15 +89,17 @@ struct warm_usage {
     uint64_t system_keys;     /* System keys that are not long */
     uint64_t cold_keys;       /* Keys with a cold value */
     uint64_t cold_live_bytes; /* Size of the cold records that keys and kept versions point to */
-    uint64_t index_bytes; /* used_bytes without garbage, and without values that could be demoted */
-    uint64_t block_bytes; /* The part of used_bytes in the blocks of all runs */
-    uint64_t newer_bytes; /* Estimated part of block_bytes in all runs except the oldest */
+    /* used_bytes without garbage_bytes, and without the values that could move to the cold tier. */
+    uint64_t index_bytes;
+    uint64_t block_bytes;   /* The part of used_bytes in the blocks of all runs */
+    uint64_t newer_bytes;   /* Estimated part of block_bytes in all runs except the oldest */
     uint64_t garbage_bytes; /* Estimated part of block_bytes in replaced and deleted entries */
     uint64_t filter_bytes;  /* Memory of the Bloom filters */
-    uint64_t rows;          /* Keys in an earlier format */
-    size_t runs;            /* Number of runs. 0: the index has only an earlier format */
-    /* In an index of an earlier release, too low until a background pass (warm/sweep.h) has counted
-     * all values. */
+    /* Keys that are not in runs, but still have an LMDB row each, as in earlier formats. */
+    uint64_t rows;
+    size_t runs; /* Number of runs. 0: the index has only an earlier format */
+    /* Total sizes of the values. If an earlier release wrote the index, they are too low until a
+     * background pass (warm/sweep.h) has counted all values. */
     struct warm_sums sums;
 };
 
@@ -123,21 +127,23 @@ struct damage_site warm_damage_site_append(char *error_text, size_t error_text_s
 int warm_open_tolerant(const char *directory, uint64_t map_bytes, uint64_t check_bytes_max,
                        struct warm **ret_warm);
 void warm_close(struct warm *warm);
-/* Whether the digests of all items added up to the state hash at opening. If not, keys are lost.
- * Also true if they were not compared: the file was too large, or is known to be damaged or
- * inexact. */
+/* Whether the hashes of all items added up to their stored sum (the state hash) when the index was
+ * opened. If not, keys are lost. Also true if they were not compared: the file was too large, is
+ * known to be damaged, or warm_is_inexact is true. */
 bool warm_adds_up(const struct warm *warm);
 /* Sets whether a user key may be changed although its old item is unreadable, as on a node without
  * peers. The index then also keeps duplicates of important rows (warm/duplicates.h). Any thread may
  * call it. */
 void warm_overwrite_allow(struct warm *warm, bool is_allowed);
-/* Decides whether a change may go on after the look-up of its old item has failed with `error`. If
- * so, marks the index as inexact. Any thread may call it. */
+/* Decides whether a key may be overwritten or deleted after the look-up of its old item has failed
+ * with `error`. If so, notes that the index's totals may be wrong from now on (warm_is_inexact).
+ * Any thread may call it. */
 bool warm_overwrites(struct warm *warm, enum tiers_space space, int error);
-/* Whether an unreadable item was overwritten, so that the state hash and the counts still include
- * it. This flag is stored, and only a salvage clears it. */
+/* Whether an unreadable item was overwritten. That item could not be subtracted, so the counts and
+ * the sum of all items' hashes still include it. This flag is stored. Only rewriting the index
+ * (tiers/salvage.h) clears it. */
 bool warm_is_inexact(const struct warm *warm);
-/* Whether the whole file was checked at opening, or was new. */
+/* Whether warm_open has checked the whole file, or has just created it. */
 bool warm_checked(const struct warm *warm);
 
 /* Gets the position (log index, revision and state hash) as of the last commit. Any thread may call
@@ -152,9 +158,9 @@ uint64_t warm_free_bytes(struct warm *warm);
 /* Returns the space that this process may still use on the index's disk, or UINT64_MAX if that is
  * unknown. Any thread may call it. */
 uint64_t warm_disk_free_bytes(const struct warm *warm);
-/* Makes all later transactions write runs, also after the next opening. Releases up to 0.3 then
- * refuse the index. Major merges move the existing rows into the runs: see warm/merge.h. Any thread
- * may call it. */
+/* Switches the index to the format with runs, for all later transactions and across restarts.
+ * Releases up to 0.3 then refuse the index. Background merges move the existing rows into the runs:
+ * see warm/merge.h. Any thread may call it. */
 void warm_runs_begin(struct warm *warm);
 /* Allows *wide* blocks, which take several pages (warm/block.h), in later runs. Once one is
  * written, releases up to 0.4 refuse the index. Any thread may call it. */
@@ -201,13 +207,15 @@ void *warm_page_missing(struct warm_read *read, enum tiers_space space, const vo
 #define WARM_RESIDENCY_BLOCKS 8192
 struct warm_residency {
     uint16_t epoch;
-    /* Set by the owner: ask about whole blocks of pages first, because most are in memory. */
+    /* Set by the caller of warm_resident if most pages are in memory. The kernel is then first
+     * asked about many adjacent pages at once. */
     bool whole_blocks;
-    /* Set by the owner if it reads only the headers of items, not their values. */
+    /* Set by the caller of warm_resident if it will read only the metadata of items, and not their
+     * values. */
     bool without_values;
     /* The page that the last warm_resident found absent. NULL if no single page was the cause. */
     void *missing;
-    bool is_block_missing; /* The absent page holds a block of a run */
+    bool is_block_missing; /* The page `missing` holds a block of entries (warm/block.h) */
     uint64_t pages[WARM_RESIDENCY_PAGES];
     uint64_t blocks[WARM_RESIDENCY_BLOCKS];
     /* For each element of `blocks`, a bit for each page that is in memory. */
@@ -284,9 +292,10 @@ int warm_put(struct warm_write *write, enum tiers_space space, const void *key, 
 /* Puts an inline item with the content of the record, which is no tombstone. May compress a user's
  * value: see warm/sweep.h. */
 int warm_put_record(struct warm_write *write, const struct tiers_record *record);
-/* Flushes a record: puts it, or deletes its key if it is a tombstone. Stores the sizes of the new
- * item in the record (struct record_note). If the record has a summary of the old item (struct
- * record_former), that must come from a snapshot that included the key's previous flush. */
+/* Writes a changed record from memory to the index: puts it, or deletes its key if it is a
+ * tombstone. Stores the sizes of the new item in the record (struct record_note). The record may
+ * carry a summary of the key's old item (struct record_former). That summary must come from a
+ * snapshot that included the previous such write of the key. */
 int warm_flush_record(struct warm_write *write, const struct tiers_record *record);
 /* Starts to read the page that warm_flush_record will look at. */
 void warm_flush_fetch(struct warm_write *write, const struct tiers_record *record);
