@@ -47,7 +47,8 @@
 #define ERROR_TEXT_BYTES 512
 #define DAMAGED_DRAIN_MS 200
 
-/* The services that run on top of the storage and the replica, which struct node holds. */
+/* The process's services. They run on top of the storage engine and the Raft replica; these two are
+ * kept in struct node. */
 static struct {
     struct triage triage;
     struct stand_by stand_by;
@@ -61,7 +62,7 @@ static struct {
     struct tiers_cost_tiers tier_prices, tier_latencies;
 } program;
 
-/* ---- Callbacks ---- */
+/* ---- Callbacks that the node's parts and the main loop call ---- */
 
 static void on_changes(void *context, const struct tiers_record *const *records, size_t n,
                        uint64_t revision, const struct tiers_record *const *formers,
@@ -107,7 +108,7 @@ static bool is_ready(void *context)
     return true;
 }
 
-/* ---- Starting ---- */
+/* ---- Opening the node's parts ---- */
 
 /* Chooses the numbers of event loops and connections, and divides the memory among the node's
  * parts. */
@@ -326,7 +327,7 @@ static enum triage_result node_open(struct node *node)
     return TRIAGE_OPEN;
 }
 
-/* ---- Stopping ---- */
+/* ---- Closing the node's parts ---- */
 
 /* Closes all open parts, from the network down to the disk. Returns -1 if the last flush failed. */
 static int node_close(struct node *node, bool is_final)
@@ -407,7 +408,8 @@ static int node_run(struct node *node, int argc, char **argv)
     }
 }
 
-/* Runs huge_pages_open before the constructors of libraries, which allocate memory before main. */
+/* Sets up the use of huge memory pages at the very start of the process. An entry in .preinit_array
+ * runs even before the constructors of libraries, which already allocate memory. */
 __attribute__((section(".preinit_array"),
                used)) static void (*const first_step)(void) = huge_pages_open;
 

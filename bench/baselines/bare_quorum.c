@@ -101,7 +101,9 @@ static _Noreturn void follower_run(const char *folder, unsigned number, int lead
     struct journal journal;
     journal_open(&journal, folder, number);
     for (;;) {
-        message_send(leader); /* The first message says that the file is ready */
+        /* The first message tells the leader that the journal file is ready. Each later message
+         * acknowledges a write. */
+        message_send(leader);
         message_await(leader);
         journal_write(&journal);
     }

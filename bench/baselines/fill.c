@@ -75,7 +75,8 @@ static void value_write(struct fill *fill, unsigned char *out)
     }
 }
 
-/* Writes {"key":"value",…}. */
+/* Writes the JSON body {"key":"value",…} for `n` keys, from key number `first` on. Returns its
+ * size. */
 static size_t body_json(struct fill *fill, char *body, uint64_t first, uint64_t n)
 {
     char *out = body;

@@ -25,8 +25,8 @@
 #define CLOCK_STRIDE         64 /* Look-ups between two readings of the clock */
 #define PAGE_KEYS            1000
 #define FILE_MODE            0644
-/* Room in LMDB's map for each key, besides its value: a half-filled page, and the branch pages
- * above it. */
+/* Bytes reserved in LMDB's memory map for each key, besides its value. They allow for a half-filled
+ * B-tree leaf page, and for the branch pages above that leaf. */
 #define OVERHEAD_BYTES 8192
 
 struct load {

@@ -1,5 +1,5 @@
-/* The event loop for the HTTP/2 connections of folder_load. A connection that has input or output
- * joins the list `crowd.due`, and only those connections are processed. */
+/* The event loop for the HTTP/2 connections of the load generator in folder_load.c. A connection
+ * that has input or output joins the list `crowd.due`, and only those connections are processed. */
 #include "compare/crowd_connections.h"
 
 #include "compare/tls_transport.h"

@@ -1,5 +1,6 @@
-/* Generates the values and gRPC range requests of folder_load, and finds values and their
- * timestamps in responses. */
+/* Test data for the load generator in folder_load.c, which reads "folders": groups of keys with a
+ * common prefix. Generates the values, each with the timestamp of its write, and the gRPC requests
+ * for a folder. Also finds values and timestamps in responses. */
 #include "compare/folder_data.h"
 
 #include "compare/crowd_connections.h"

@@ -100,7 +100,7 @@ static struct {
     struct latency latency;
 } load;
 
-/* ---- Writes ---- */
+/* ---- Writing the keys of folders ---- */
 
 static void on_written(struct h2_request *request)
 {
@@ -183,7 +183,7 @@ static void fill_all(void)
     crowd_await(&load.writing);
 }
 
-/* ---- Reads ---- */
+/* ---- Reading folders and verifying the responses ---- */
 
 /* Finds a key's name in [from, end), and returns the position after it. Exits if the key is
  * missing. */
@@ -278,7 +278,7 @@ static void read_begin(size_t i, uint64_t began_ns)
     crowd_submit(1 + i % load.options.connections, &reader->request);
 }
 
-/* ---- Measuring ---- */
+/* ---- Running the measurements and printing their results ---- */
 
 /* Sends reads and writes at the configured rates for `duration_ns`. Returns the elapsed seconds. A
  * request is delayed while its writer or reader is still busy. */
@@ -415,8 +415,9 @@ static uint64_t wake(void)
             crowd_fail("the queries do not wait");
         }
     }
-    /* Let the queries settle. A query that the server has counted may still be checking whether its
-     * index is current. */
+    /* Wait 100 ms, so that all queries are really blocked. For a query that its metric already
+     * counts, the server may still be checking whether the `index` parameter is the current
+     * revision. */
     loads_run(NS_PER_SECOND / 10);
     began_ns = clock_now_ns();
     write_begin(0, 0, false);

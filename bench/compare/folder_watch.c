@@ -1,5 +1,7 @@
-/* Opens and verifies the watches of folder_load. Each stream counts its events and adds up the
- * timestamps in their values. Count and sum must match the writes to the stream's folders. */
+/* Opens and verifies watches for the load generator in folder_load.c. Each HTTP/2 stream watches
+ * one or more "folders": groups of keys with a common prefix. A stream counts its events and adds
+ * up the timestamps in their values. Count and sum must match the writes to the stream's folders.
+ */
 #include "compare/folder_watch.h"
 
 #include "compare/crowd_connections.h"

@@ -87,7 +87,7 @@ static void give_up(const char *what)
     exit(1);
 }
 
-/* ---- Connections ---- */
+/* ---- Opening TCP connections and sending bytes ---- */
 
 static int connect_to(const char *address)
 {
@@ -122,7 +122,7 @@ static void send_text(int fd, const char *text)
     send_all(fd, text, strlen(text));
 }
 
-/* ---- Frames ---- */
+/* ---- Encoding and parsing HTTP/2 frames ---- */
 
 static unsigned char *frame_write(unsigned char *out, unsigned type, unsigned flags,
                                   uint32_t stream, const void *payload, size_t n)
@@ -226,7 +226,7 @@ static size_t messages_count(struct connection *connection, const unsigned char 
     return found;
 }
 
-/* ---- Events ---- */
+/* ---- Writing keys and receiving their watch events ---- */
 
 static void connection_read(struct connection *connection)
 {
@@ -307,7 +307,7 @@ static void write_one(uint64_t number)
     events_wait(load.options.watchers, true);
 }
 
-/* ---- Measuring ---- */
+/* ---- Measuring event delay, processor time and memory ---- */
 
 static void watchers_open(void)
 {

@@ -42,7 +42,8 @@
 #define CONNECT_MS_MAX  1000
 #define END_NS_MAX      (30 * NS_PER_SECOND) /* How long to wait for unfinished calls at the end */
 #define KEY_PREFIX      "/key/"
-/* Fits a key of document_key() or the shorter one of WRITES_KEY_FORMAT, with its NUL. */
+/* Buffer size for a key and its NUL. Fits both kinds of keys that key_write() formats; those for
+ * JSON documents are the longer ones. */
 #define KEY_BYTES       (DOCUMENT_KEY_BYTES + 1)
 #define KEY_PATH_BYTES  (sizeof(KEY_PREFIX) + KEY_BYTES)
 #define BATCH_KEYS_MAX  100 /* Keys in one transaction of --fill; etcd's limit is 128 */
@@ -103,7 +104,9 @@ struct call {
     struct load *load;
     struct call *next; /* Link in the list `load->idle` or `load->waiting` */
     struct node *node; /* The node that the request was last sent to */
-    size_t connection; /* Index into any node's connections; fixed, to spread the calls evenly */
+    /* Which of a node's connections this call uses. The index is the same for all nodes and never
+     * changes, so that the calls are spread evenly. */
+    size_t connection;
     uint64_t began_ns; /* When the call began; with --rate, when it was due */
     uint64_t key;
     char path[KEY_PATH_BYTES];
@@ -123,7 +126,7 @@ struct load {
     size_t n_under_way;
     unsigned char *bodies; /* One allocation for the request bodies of all calls */
     uint64_t *revisions;   /* With --cas, the last known revision of each key; 0 if unknown */
-    uint64_t *unfilled;    /* With --fill, the keys that no call has taken */
+    uint64_t *unfilled;    /* With --fill, the numbers of the keys whose write has not begun yet */
     uint64_t n_unfilled;
     size_t batch_keys; /* Keys that one call writes */
     enum api api;
@@ -150,7 +153,7 @@ static void on_signal(int number)
     told_to_end = 1;
 }
 
-/* ---- Calls ---- */
+/* ---- Building, sending and retrying writes ---- */
 
 static void count_acknowledged(struct load *load, const struct call *call)
 {
@@ -198,9 +201,9 @@ static void pause_node(struct load *load, struct node *node)
     }
 }
 
-/* Stores the key's revision from the response. A failed condition stores 0: the key was written
- * before this run, or by a call whose response was lost. The key's next write is then
- * unconditional. */
+/* With --cas, stores the key's new revision from the response, as the condition for the key's next
+ * write. Stores 0 if the compare-and-swap failed: the key was written before this run, or by a call
+ * whose response was lost. The key's next write is then unconditional. */
 static void revision_keep(struct load *load, const struct call *call)
 {
     size_t n = call->request.answer_bytes < ANSWER_MAX ? call->request.answer_bytes : ANSWER_MAX;
@@ -451,7 +454,7 @@ static void begin_due(struct load *load)
     }
 }
 
-/* ---- The loop ---- */
+/* ---- Polling the connections and running the measurement ---- */
 
 static bool is_silent(const struct load *load, const struct node *node, size_t i)
 {
@@ -510,8 +513,8 @@ static void exchange(struct load *load, uint64_t until_ns)
     }
 }
 
-/* Begins calls when they are due, until `end_ns` or a signal. Returns false if an answer makes it
- * useless to go on. */
+/* Begins calls when they are due, until `end_ns`, SIGTERM or the last key of --fill. Returns false
+ * after an error response that no retry can fix. */
 static bool run_until(struct load *load, uint64_t end_ns)
 {
     while (!told_to_end && !load->refused && !is_filled(load)) {

@@ -99,7 +99,7 @@ static void head_flush(struct disk *disk)
     }
 }
 
-/* ---- A file system of one file ---- */
+/* ---- Serving the disk image as a FUSE file system with a single file ---- */
 
 static void reply(const struct disk *disk, const struct fuse_in_header *request, int error,
                   void *body, size_t bytes)
@@ -210,7 +210,7 @@ static void server_run(struct disk *disk)
     }
 }
 
-/* ---- Mounting ---- */
+/* ---- Starting the FUSE server, and mounting its file through a loop device ---- */
 
 /* Forks the FUSE server, and returns a descriptor of the file that it serves. That file is mounted
  * over `image` only until it has been opened. */

@@ -217,8 +217,7 @@ int tierkv_history(struct tierkv_client *client, const void *key, size_t key_len
 void tierkv_versions_free(struct tierkv_versions *versions);
 
 struct tierkv_erasure {
-    /* Sequence number of this tierkv_erase() or tierkv_erase_prefix() in the cluster, starting at
-     * 1. */
+    /* Sequence number of this erasure. The cluster numbers all its erasures, starting at 1. */
     uint64_t serial;
     uint64_t revision; /* Versions that were replaced or deleted up to this revision are erased */
     /* Names of the members that have not confirmed the erasure. They erase when they catch up. */
@@ -251,7 +250,7 @@ struct tierkv_row {
     uint64_t expires_ms; /* Unix time in milliseconds at which the key expires; 0: never */
     uint64_t lease;      /* The key is deleted when this lease ends; 0: no lease */
     uint64_t holder;     /* The lease that holds the key as a lock; 0: none */
-    uint64_t token;      /* Fencing token of the lock */
+    uint64_t token;      /* Fencing token of the lock: a number that grows with each new holder */
     int deleted;         /* Only in tierkv_watch(): the key was deleted */
     /* The following fields are set only by tierkv_list() with `details`. They describe the key on
      * the node that answered. */
@@ -355,7 +354,7 @@ int tierkv_txn(struct tierkv_client *client, const struct tierkv_condition *cond
  * have been executed. *ret_json is the NUL-terminated response. The caller must free() it. */
 int tierkv_txn_json(struct tierkv_client *client, const char *body, char **ret_json);
 
-/* Leases and locks. */
+/* ---- Leases, which expire unless they are renewed, and locks that are held by leases ---- */
 
 /* Creates a lease, which expires if it is not renewed for `ttl_ms`. */
 int tierkv_lease_grant(struct tierkv_client *client, uint64_t ttl_ms, uint64_t *ret_lease);
@@ -392,14 +391,15 @@ int tierkv_lock(struct tierkv_client *client, const void *key, size_t key_len,
 int tierkv_unlock(struct tierkv_client *client, const void *key, size_t key_len,
                   const struct tierkv_holding *lock);
 
-/* Watches. */
+/* ---- Watching a key or a prefix for changes ---- */
 
 struct tierkv_watch_options {
     const void *key;
     size_t key_len;
-    int is_prefix;     /* 1: all keys that begin with `key`, which may be empty */
-    uint64_t after;    /* Only changes after this revision; 0: from now on */
-    uint32_t quiet_ms; /* `changed` is called after this time even if there is no change; 0: 30 s */
+    int is_prefix;  /* 1: all keys that begin with `key`, which may be empty */
+    uint64_t after; /* Only changes after this revision; 0: from now on */
+    /* The watch's callback is called after this time even if there is no change; 0: 30 s. */
+    uint32_t quiet_ms;
 };
 
 /* Callback of a watch. It receives the changes in the order in which they happened. All changes of

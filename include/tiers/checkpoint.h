@@ -25,11 +25,14 @@ extern "C" {
 
 struct tiers_checkpoint;
 
-/* Takes a snapshot of the durable state. Any thread. Only one thread at a time may use the
- * checkpoint. TIERS_BUSY: the engine is saving what is left of a damaged file; try again soon. */
+/* Takes a snapshot of the durable state. Any thread may call this, but only one thread at a time
+ * may use the checkpoint. Returns TIERS_BUSY while the engine copies the intact values out of a
+ * damaged file; try again soon. */
 int tiers_checkpoint_open(struct tiers *tiers, struct tiers_checkpoint **ret_checkpoint);
-/* Flushes, and then works like tiers_checkpoint_open. The stream contains no part of any value that
- * an earlier tiers_purge has asked to remove. Does not wait for that purge.
+/* Makes all applied changes durable, and then works like tiers_checkpoint_open. tiers_purge
+ * (tiers/purge.h) requests that old values be erased from the engine's files. The stream contains
+ * no part of a value that an earlier such request covers, although this call does not wait for the
+ * purge.
  *
  * Returns TIERS_PENDING if a compression dictionary may contain parts of such a value. Then try
  * again after the next purge has finished.
@@ -37,7 +40,7 @@ int tiers_checkpoint_open(struct tiers *tiers, struct tiers_checkpoint **ret_che
 int tiers_checkpoint_open_purged(struct tiers *tiers, struct tiers_checkpoint **ret_checkpoint);
 void tiers_checkpoint_close(struct tiers_checkpoint *checkpoint);
 
-/* The position of the state in the snapshot. */
+/* Gets the position (log index, revision and state hash) at which the snapshot was taken. */
 void tiers_checkpoint_position(const struct tiers_checkpoint *checkpoint,
                                struct tiers_position *ret_position);
 
@@ -50,8 +53,9 @@ void tiers_checkpoint_position(const struct tiers_checkpoint *checkpoint,
  */
 void tiers_checkpoint_allow_lost(struct tiers_checkpoint *checkpoint);
 
-/* Makes the stream leave out the keys that a damaged index cannot read. The stream then has the
- * state and state hash that tiers_salvage would produce. The engine's own state does not change.
+/* Makes the stream leave out the keys that are unreadable because the engine's key index is
+ * damaged. The stream then has the same state and state hash as if tiers_salvage (tiers/salvage.h)
+ * had rebuilt the index without those keys. The engine's own state does not change.
  *
  * Call this before the stream is first written. It reads the whole index, reports each loss, and
  * borrows `options`. Returns the same codes as tiers_salvage.
@@ -171,7 +175,9 @@ int tiers_checkpoint_salvage(const char *warm_dir, const char *cold_dir,
 
 /* Callbacks through which tiers_checkpoint_verify reports bad values. Each may be NULL. */
 struct tiers_checkpoint_findings {
-    tiers_checkpoint_report lost; /* Called for each marker of a lost value */
+    /* Called for each key that the stream carries without its value, because the sender had lost
+     * the value. */
+    tiers_checkpoint_report lost;
     /* Called for each value that is missing, or does not match its digest. */
     tiers_checkpoint_report damaged;
     void *context;

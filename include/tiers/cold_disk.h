@@ -15,11 +15,11 @@ extern "C" {
 
 /* Tells the engine that the program checks the cold disk from now on. This changes two things:
  *
- * - A failed sync of the cold tier does not stop the engine. The engine drops the copies that it
- *   has written since the last sync, and never writes to that file again. The index does not point
- *   to these copies yet.
- * - Segments are opened and dictionaries are loaded by a thread of the engine, and no longer by the
- *   reader's own thread.
+ * - A failed sync of a cold-tier file does not stop the engine. The engine discards the values that
+ *   it has copied to the cold tier since the last sync, and never writes to that file again.
+ *   Nothing is lost, because the key index still points to the originals.
+ * - A thread of the engine opens the cold tier's segment files and loads their compression
+ *   dictionaries. The thread that reads a key no longer does that itself.
  */
 void tiers_cold_watch(struct tiers *tiers);
 

@@ -43,7 +43,7 @@ struct tiers_cost_curve {
     struct tiers_cost_point points[TIERS_COST_POINTS_MAX];
 };
 
-struct tiers_cost_tiers { /* One figure for each medium */
+struct tiers_cost_tiers { /* One price or latency for each storage medium */
     double memory;
     double ssd;
     double hdd;
@@ -71,7 +71,9 @@ struct tiers_cost_split {
     double warm_bytes; /* Values only, without the index */
     double cold_bytes;
     double cost;
-    double latency_us; /* The mean or the quantile, as asked */
+    /* Read latency with this split: the mean, or the quantile that tiers_cost_input.quantile
+     * selects. */
+    double latency_us;
     double share_hot;
     double share_warm;
     double share_cold;
@@ -108,8 +110,9 @@ struct tiers_cost_measured {
 int tiers_cost_measure(struct tiers *tiers, struct tiers_cost_input *input,
                        struct tiers_cost_measured *ret_measured);
 
-/* Replaces the hot_curve of a measured input by that of another eviction policy. Any thread.
- * Returns 0, or TIERS_NOT_FOUND if tiers_curve has no policy of this name. */
+/* Replaces input->hot_curve, which tiers_cost_measure has filled in, by the curve that the engine
+ * predicts for the eviction policy `policy`. Any thread may call this. Returns 0, or
+ * TIERS_NOT_FOUND if the engine makes no prediction for a policy of this name. */
 int tiers_cost_measure_policy(struct tiers *tiers, const char *policy,
                               struct tiers_cost_input *input);
 

@@ -13,12 +13,15 @@
 extern "C" {
 #endif
 
-/* Asks for a round of defragmentation, and returns its ticket, which is never 0. The round covers
- * all changes applied before the call. Callers share a round that has not begun yet.
+/* Requests a round of defragmentation. Returns a ticket for tiers_defragment_status: a number that
+ * is never 0. The round covers all changes applied before the call. Callers share a round that has
+ * not begun yet.
  *
- * A round flushes, and brings scattered cold values into key order as far as the disk has room. It
- * rewrites each cold segment of which a tenth or more is dead, and then packs the warm tier. It
- * keeps the limits on bandwidth of tiers_options. Later writes do not prolong it. */
+ * A round makes the applied changes durable, and brings scattered cold values into key order as far
+ * as the disk has room. It rewrites each segment file of the cold tier of which a tenth or more is
+ * no longer in use. Then it compacts the warm tier. It obeys the bandwidth limits in tiers_options.
+ * Later writes do not prolong it.
+ */
 uint64_t tiers_defragment(struct tiers *tiers);
 
 /* The result of the ticket's round, or of a later one that has ended. After a failure the data is

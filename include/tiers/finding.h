@@ -14,7 +14,8 @@ extern "C" {
 
 enum tiers_finding {
     TIERS_FOUND_NOTHING,
-    TIERS_FOUND_READ_ERROR, /* The index cannot be read now, but may be intact */
+    /* The key index in the warm directory cannot be read now, but may be intact. */
+    TIERS_FOUND_READ_ERROR,
     /* A page of the index cannot be read, although the disk reads other pages. */
     TIERS_FOUND_UNREADABLE_PAGE,
     /* The index file is missing or empty. tiers_open would create a new one. */

@@ -17,15 +17,16 @@ struct tiers_fit {
     /* The fastest tier with room for all data. Memory only holds copies, so TIERS_TIER_HOT implies
      * that the warm tier has room too. TIERS_TIER_COLD: some values are cold, or will be. */
     enum tiers_tier tier;
-    /* The hot tier. `bytes` is an estimate while some values are not in memory, as after opening.
-     * `moves_from_bytes` is a statistical estimate, because each shard evicts as soon as its own
-     * part of the memory is full. */
+    /* The hot tier. `bytes` is an estimate while some values are not in memory, for example just
+     * after tiers_open. `moves_from_bytes` is a statistical estimate: the hot tier is divided into
+     * shards, and each shard evicts as soon as its own part of the memory is full. */
     struct tiers_fit_tier hot;
     /* The warm tier. `bytes` does not count cold values, unflushed writes, and obsolete entries
      * that the engine will remove later. */
     struct tiers_fit_tier warm;
-    /* True if the disk of warm_dir fills up before values move to the cold tier: its space, minus
-     * the reserve set with tiers_room_keep, is less than `warm.moves_from_bytes`. */
+    /* True if the warm tier's disk would fill up before values begin to move to the cold tier. That
+     * is the case if the disk's space, minus the reserve to be left free (tiers/room.h), is less
+     * than `warm.moves_from_bytes`. */
     bool disk_fills_first;
 };
 

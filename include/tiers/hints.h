@@ -17,7 +17,8 @@
 extern "C" {
 #endif
 
-/* Limits for the size of a batch. */
+/* The smallest buffer that tiers_hints_take accepts, and the largest size of an encoded batch of
+ * hints, in bytes. */
 #define TIERS_HINTS_ROOM_MIN  (4u << 10)
 #define TIERS_HINTS_BYTES_MAX (64u << 10)
 

@@ -23,9 +23,10 @@
 extern "C" {
 #endif
 
-/* Enables kept versions; until then none is kept or found. Call it on the thread that changes keys,
- * after each tiers_open, once the unfinished purges have been requested again with tiers_purge.
- * Releases up to 0.4 refuse an index that has ever kept a version. */
+/* Enables kept versions; until then none is kept or found. Call it after each tiers_open, on the
+ * thread that changes keys. Before that, repeat all unfinished requests to erase old versions
+ * (tiers_purge in tiers/purge.h). Releases up to 0.4 cannot open an index that has ever kept a
+ * version. */
 void tiers_keep_begin(struct tiers *tiers);
 /* Keeps the version that is being replaced. Call it only inside a tiers_replaced callback. Returns
  * false if tiers_keep_begin was not called. */
@@ -33,18 +34,18 @@ bool tiers_keep(struct tiers *tiers);
 /* Limits the stored bytes of all kept versions. By default there is no limit; 0 drops all kept
  * versions.
  *
- * Only revisions that replace few keys may exceed the limit, by up to a quarter. The same rule
- * applies to a second, fixed limit on the space in the index: an eighth of warm_bytes, but at least
- * 64 MiB.
+ * A write that replaces only a few keys still gets its old versions kept, until the limit is
+ * exceeded by a quarter. The same allowance applies to a second, fixed limit on the space that kept
+ * versions take in the index: an eighth of tiers_options.warm_bytes, but at least 64 MiB.
  */
 void tiers_keep_limit(struct tiers *tiers, uint64_t bytes_max);
 
 struct tiers_kept_status {
     uint64_t n;         /* Number of kept versions, including those not yet flushed */
-    uint64_t bytes;     /* Stored size of the flushed versions */
+    uint64_t bytes;     /* Size on disk of the kept versions that are already flushed */
     uint64_t until_max; /* No kept version was replaced after this revision */
-    /* Among the versions that the engine has dropped: the latest revision at which one was
-     * replaced. Survives restarts. */
+    /* Every version that the engine has dropped, instead of keeping it, was replaced at or before
+     * this revision. The number survives restarts. */
     uint64_t lost_until;
     uint64_t n_lost;      /* Versions dropped since the engine was opened */
     uint64_t n_releasing; /* Versions that are released, but not yet removed from the index */
@@ -55,8 +56,10 @@ struct tiers_kept {
     const void *key;
     size_t key_len;
     uint64_t revision, until; /* The version's revision, and the revision that replaced it */
-    uint64_t segment, offset; /* Location of the value when it was found; segment 0 means the SSD */
-    uint32_t bytes;           /* Size on disk */
+    /* The cold-tier file and the offset that held the value at the time of the look-up; segment 0
+     * means that the value was on the SSD. */
+    uint64_t segment, offset;
+    uint32_t bytes; /* Size on disk */
 };
 
 /* tiers_kept_find and tiers_kept_each may wait for the SSD, but never for the cold disk. */
@@ -82,9 +85,9 @@ size_t tiers_kept_read(struct tiers *tiers, const struct tiers_kept *versions, s
                        void (*take)(void *context, size_t i, int status,
                                     const struct tiers_record *record),
                        void *context);
-/* Returns true if the engine has found the version's segment file missing or too short, and the
- * file is still so. The version stays kept, and reading it gives TIERS_IO. Accesses the cold disk
- * only for a segment that is known to be damaged. */
+/* Returns true if the cold-tier file that holds the version's value is known to be missing or
+ * truncated, and has not come back. The version stays kept, and reading it gives TIERS_IO. Accesses
+ * the cold disk only for a file that is known to be damaged. */
 bool tiers_kept_is_away(struct tiers *tiers, const struct tiers_kept *version);
 /* Compares two versions by their location on disk. The result is as for memcmp. */
 int tiers_kept_compare(const struct tiers_kept *a, const struct tiers_kept *b);

@@ -27,8 +27,9 @@ extern "C" {
  * Returns a handle of dlopen(3), or NULL. */
 void *tiers_library_open(const char *path, char *error_text, size_t error_text_size);
 
-/* Returns the placement policy that the library exports, or NULL. A returned policy has a rank
- * function and a valid name. It can be used while the library stays loaded. */
+/* Returns the placement policy (tiers/placement.h) that the library exports, or NULL on failure.
+ * Checks that the policy has its `rank` callback and a valid name. The policy can be used while the
+ * library stays loaded. */
 const struct tiers_rule *tiers_library_rule(void *handle, char *error_text, size_t error_text_size);
 
 /* Checks that `name` is a valid name for a policy, so that reports can show it. NULL is invalid.

@@ -16,18 +16,21 @@ extern "C" {
 /* The present budget of the hot or the warm tier, in bytes. */
 uint64_t tiers_reader_budget(const struct tiers_reader *reader, enum tiers_tier tier);
 
-/* Counts `n` reads of a scan in the hit statistics of a tier. They do not affect placement. */
+/* Adds `n` keys that were read by listing a range to the hit statistics of `tier`. These reads do
+ * not affect which tier holds a value. */
 void tiers_reader_scanned(struct tiers_reader *reader, enum tiers_tier tier, size_t n);
 
-/* Counts an access to user keys that were read from the hot or the warm tier, more cheaply than
- * tiers_reader_touch. Counts the hits and raises the keys' heat, which helps their values to stay
- * on the SSD. Copies warm values into the hot tier only while that has free room. */
+/* Records an access to each of `n` user keys that the caller has read from the hot or the warm
+ * tier. This is cheaper than tiers_reader_touch (tiers/tiers.h), which treats each key like a
+ * single read. Counts the hits and raises the keys' heat, which helps their values to stay on the
+ * SSD. Copies warm values into the hot tier only while the hot tier has free room. */
 void tiers_reader_heat_add(struct tiers_reader *reader, enum tiers_tier tier,
                            const struct tiers_access *accesses, size_t n);
 
-/* Estimates how many disk seeks the first `keys_max` keys of a range need at most, ignoring
- * `bytes_max`. Call it only inside a range's `done` callback that has got TIERS_PENDING.
- * range->more tells whether further keys follow. */
+/* Estimates how many seeks on the cold disk a page of range->keys_max keys needs at most, ignoring
+ * range->bytes_max. Call it only inside the `done` callback of a struct tiers_range, when the
+ * status TIERS_PENDING says that the page needs cold values. range->more tells whether further keys
+ * follow. */
 size_t tiers_reader_range_seeks(const struct tiers_reader *reader);
 
 /* Puts a cold value that the caller has read into the hot tier, so that a retry finds it there.
@@ -35,12 +38,16 @@ size_t tiers_reader_range_seeks(const struct tiers_reader *reader);
  * within the budget *evict_bytes, which it reduces. Never blocks. */
 void tiers_reader_stash(struct tiers_reader *reader, enum tiers_space space,
                         const struct tiers_access *access, uint64_t *evict_bytes);
-/* Like tiers_reader_range_cancel, but passes the cold values that the page has read, or is still
- * reading, to tiers_reader_stash. */
+/* Cancels the read of a page, like tiers_reader_range_cancel. Values that were already requested
+ * from the cold disk are not wasted: tiers_reader_stash puts them into the hot tier, evicting at
+ * most `evict_bytes`. */
 void tiers_reader_range_abandon(struct tiers_reader *reader, struct tiers_range *range,
                                 uint64_t evict_bytes);
 
-/* ---- Support for a single cache of lists in the caller. Any thread may call these ---- */
+/* ---- Invalidation and memory for a cache of list results that the caller keeps ----
+ *
+ * The engine supports one such cache. Any thread may call these functions.
+ */
 
 /* Sets a callback that the applier calls for each change of a user key; NULL removes it. The
  * callback runs before tiers_revision_applied or a range read shows the change, and must not use

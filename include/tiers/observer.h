@@ -22,8 +22,9 @@ struct tiers_observed {
 /* Callback for a sampled read. It runs inside the read, and must not use the reader. */
 typedef void tiers_observer(void *context, const struct tiers_observed *read);
 
-/* Sets the reader's observer; NULL removes it. The observer gets a sample of the hits on user keys,
- * including those of tiers_reader_touch. Peeks and reads of absent keys are not sampled. */
+/* Sets the reader's observer; NULL removes it. The observer gets a sample of the successful reads
+ * of user keys, including accesses that the caller reports with tiers_reader_touch. Reads of absent
+ * keys are not sampled, nor are reads that count as no access (tiers_reader_peek). */
 void tiers_reader_observe(struct tiers_reader *reader, tiers_observer *observer, void *context);
 
 /* Decides whether to sample a read that the caller's own cache has answered

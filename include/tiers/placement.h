@@ -40,8 +40,8 @@ struct tiers_key_use {
      * history. The scale is logarithmic: 10 means one read in twelve ticks of a value of
      * `mean_bytes`, and each doubling adds 2. The default policy ranks by this field alone. */
     uint8_t density;
-    /* The key's only known read came from listing a range of keys, or was a hit in memory after the
-     * key's creation. */
+    /* True if only one read of the key is known, and that read was of one of two kinds: part of
+     * listing a range of keys, or answered from memory after the key was created. */
     bool listed;
     uint8_t reserved[2];
     uint32_t stored_bytes; /* Size of the value after compression */
@@ -52,19 +52,20 @@ struct tiers_rule {
     const char *name;
     /* Returns the key's rank, 0 to TIERS_RANK_MAX. A higher result counts as TIERS_RANK_MAX. */
     unsigned (*rank)(const struct tiers_key_use *use);
-    /* If true, reading a cold value promotes it, unless its rank is 0. If false, the value must
-     * clearly outrank the values that are being demoted. */
+    /* If true, a value on the hard disk moves to the SSD when it is read, unless its rank is 0. If
+     * false, its rank must be clearly higher than that of the values that are leaving the SSD. */
     bool eager;
-    /* If true, and `eager` is false, a cold value is promoted even if it is only one rank above the
-     * values that are being demoted. Leave it false if the ranks are read counts, which differ by
-     * chance. */
+    /* If true, and `eager` is false, a value moves from the hard disk to the SSD even if it is only
+     * one rank above the values that are leaving the SSD. Leave it false if the ranks are read
+     * counts, which differ by chance. */
     bool exact;
 };
 
 /* The built-in policy of this name, or NULL. tiers_placement_rule_at lists the names. */
 const struct tiers_rule *tiers_rule_find(const char *name);
 
-/* Grows whenever a library that was built with an older header would no longer work. */
+/* Version of the binary interface for policies in shared libraries. It is incremented whenever a
+ * library that was built with an older header would no longer work. */
 #define TIERS_RULE_INTERFACE_VERSION 1
 
 /* The type of the symbol `tiers_rule_exported`, which a shared library defines. */

@@ -77,8 +77,8 @@ struct policy_type {
     struct policy *(*create)(uint64_t capacity);
     /* Frees the instance. Does not touch the entries that it still holds. */
     void (*destroy)(struct policy *policy);
-    /* The owner has admitted a new entry. Depending on the policy it may be evicted before older
-     * ones. */
+    /* Called when the cache has added a new entry. Depending on the policy, the entry may be
+     * evicted before older ones. */
     void (*insert)(struct policy *policy, struct policy_node *node);
     /* An entry was read, or rewritten in place. */
     void (*hit)(struct policy *policy, struct policy_node *node);
@@ -117,17 +117,18 @@ const struct policy_type *tiers_policy_find(const char *name);
 const struct policy_type *tiers_policy_at(size_t i);
 
 /* Like tiers_policy_at, for the built-in policies that serve only for comparisons: fifo, lfu and
- * lirs. tiers_policy_find knows them. tiers_curve, the option "auto" and the ensemble below leave
- * them out. */
+ * lirs. tiers_policy_find knows them. The engine predicts no hit rates for them and never chooses
+ * them automatically, and tiers_policy_auto does not run them. */
 const struct policy_type *tiers_policy_extra_at(size_t i);
 
-/* An ensemble: runs the policies of tiers_policy_at side by side as simulated caches, and keeps the
- * entries that the best one would keep. It takes about 500 bytes per entry. So tiers_policy_find
- * and tiers_policy_at do not offer it: it serves as a yardstick in simulations. The engine's option
- * "auto" is another algorithm. */
+/* A policy that combines the others. It runs the policies of tiers_policy_at side by side as
+ * simulated caches, and keeps the entries that the best of them would keep. It takes about 500
+ * bytes per entry, so it serves only as a reference in simulations: tiers_policy_find and
+ * tiers_policy_at do not return it. Setting tiers_options.policy to "auto" selects a different
+ * algorithm. */
 extern const struct policy_type tiers_policy_auto;
 
-/* ---- Parameters ---- */
+/* ---- Tunable parameters of a policy ---- */
 
 #define TIERS_POLICY_PARAMETERS_MAX 8
 
@@ -169,7 +170,8 @@ const struct tiers_policy_tuning *tiers_policy_tuning_of(const struct policy_typ
  */
 bool tiers_policy_register(const struct policy_type *type);
 
-/* Grows whenever a library that was built with an older header would no longer work. */
+/* Version of the binary interface for policies in shared libraries. It is incremented whenever a
+ * library that was built with an older header would no longer work. */
 #define TIERS_POLICY_INTERFACE_VERSION 1
 
 /* The type of the symbol `tiers_policy_exported`, which a shared library defines. */

@@ -20,7 +20,8 @@ extern "C" {
 
 struct tiers_preload;
 
-/* Creates a preload, which must be closed before the engine. Returns 0 or TIERS_NO_MEMORY. */
+/* Creates a preload: the object that collects the announced keys and ranges, and reads them ahead.
+ * Close it before the engine. Returns 0 or TIERS_NO_MEMORY. */
 int tiers_preload_open(struct tiers *tiers, struct tiers_preload **ret_preload);
 /* Cancels the preload's reads, waits for those already sent to the disk, and frees the preload.
  * Accepts NULL. */
@@ -44,9 +45,10 @@ bool tiers_preload_key(struct tiers_preload *preload, enum tiers_space space, co
 bool tiers_preload_range(struct tiers_preload *preload, enum tiers_space space, const void *from,
                          size_t from_len, const void *to, size_t to_len, uint32_t keys_max);
 
-/* Starts the reads for the announcements so far. Returns true if there is nothing left to wait for.
- * Otherwise call it again after the on_ready callback, which runs on one of the reading threads. No
- * further range is begun once ranges have yielded 262144 keys. */
+/* Starts reading the keys and ranges announced so far. Returns true if there is nothing left to
+ * wait for. Otherwise call it again after the callback tiers_options.on_ready, which runs on one of
+ * the reading threads. Once 262144 keys have been read from ranges, the remaining ranges are
+ * skipped. */
 bool tiers_preload_run(struct tiers_preload *preload);
 /* Returns 0 if no read is under way, or else a counter that grows as long as the disk answers. */
 uint64_t tiers_preload_progress(const struct tiers_preload *preload);

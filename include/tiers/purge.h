@@ -31,21 +31,23 @@ extern "C" {
  * 0, TIERS_INVALID (serial 0, or NULL with a length), TIERS_STOPPED. */
 int tiers_purge(struct tiers *tiers, uint64_t serial, const void *from, size_t from_len,
                 const void *to, size_t to_len);
-/* Like tiers_purge, for a request that was made at an earlier `revision`. Kept versions
- * (tiers/kept.h) that were replaced after that revision are not removed. */
+/* Like tiers_purge, for a request that was made at an earlier `revision`. The engine may be keeping
+ * replaced versions for the program to read (tiers/kept.h). Such a version is not removed if it was
+ * replaced after `revision`. */
 int tiers_purge_at(struct tiers *tiers, uint64_t serial, uint64_t revision, const void *from,
                    size_t from_len, const void *to, size_t to_len);
 
-/* Returns the serial up to which all purges are durably done, or 0 if none is. Takes no lock; any
- * thread may call it.
+/* Returns the serial number up to which all purges are durably done, or 0 if none is. Takes no
+ * lock; any thread may call it.
  *
- * An engine that was installed from a checkpoint begins with the serial that its source had at the
- * snapshot. The program itself must delete the directories of the receiver's earlier engine.
+ * An engine may have been copied from a snapshot of another engine (tiers/checkpoint.h). It then
+ * begins with the number that the other engine had at the snapshot. If the copy replaces an older
+ * state, the program itself must delete the directories of that older state.
  */
 uint64_t tiers_purged(const struct tiers *tiers);
-/* Returns the highest serial that was requested or is done. Until that purge is done, a checkpoint
- * may contain the bytes to be purged: see tiers_checkpoint_open_purged. Any thread may call this.
- */
+/* Returns the highest serial number of any requested or finished purge. Until that purge is done, a
+ * snapshot of the engine may still contain the bytes to be removed; tiers_checkpoint_open_purged
+ * (tiers/checkpoint.h) avoids that. Any thread may call this. */
 uint64_t tiers_purge_last(struct tiers *tiers);
 /* Whether a purge waits for a disk that is full, suspended or failing. Any thread. */
 bool tiers_purge_is_stuck(struct tiers *tiers);

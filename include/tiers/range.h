@@ -21,15 +21,16 @@ struct tiers_row {
 
     /* The fields below are set only in a page whose tiers_range_options ask for them. Exception: in
      * a page, a row with a value always has `tier`, the tier from which the value was read. */
-    uint8_t tier;      /* enum tiers_tier: the fastest one that has the value */
-    uint8_t heat;      /* 0 to 15: about how often the key was accessed recently */
-    bool matches;      /* The row contains the search text, options.contains */
-    uint32_t match_at; /* Offset of the first match */
+    uint8_t tier; /* enum tiers_tier: the fastest one that has the value */
+    uint8_t heat; /* 0 to 15: about how often the key was accessed recently */
+    bool matches; /* The row contains the search text, options.contains */
+    /* If `matches` is set, the byte offset at which the search text first occurs. */
+    uint32_t match_at;
 };
 
-/* Calls `visit` for each key of a space in [from, to), in order. to_len 0 means no upper bound. The
- * scan sees all changes so far. Only the applier (see tiers/tiers.h) may call it, inside or outside
- * a group.
+/* Calls `visit` for each key of `space` (user keys or system keys) in [from, to), in order. to_len
+ * 0 means no upper bound. The scan sees all changes so far. Only the applier may call it, also
+ * between tiers_apply_begin and tiers_apply_end.
  *
  * Reads no value from the cold disk; rows of system keys always have their values. `visit` must not
  * change the store. If `visit` returns a value other than 0, the scan ends and returns that value.
@@ -82,7 +83,7 @@ struct tiers_range {
 
     struct tiers_row *rows; /* The engine returns its results in these four fields */
     size_t n;
-    bool more; /* There are further keys */
+    bool more; /* The range has further keys after this page */
     struct tiers_position position;
 
     void *operation_; /* Private to the engine */
@@ -96,9 +97,9 @@ struct tiers_range {
 int tiers_reader_range(struct tiers_reader *reader, struct tiers_range *range);
 /* Like tiers_reader_range, but applies range->options. */
 int tiers_reader_range_with_options(struct tiers_reader *reader, struct tiers_range *range);
-/* Like tiers_reader_range_with_options, but never waits for the cold disk, nor behind pages that
- * do. If the page needs a cold value, `done` gets TIERS_PENDING and no rows. Then retry with
- * tiers_reader_range_with_options. */
+/* Like tiers_reader_range_with_options, but never waits for the cold disk, and is not queued behind
+ * other reads that wait for it. If the page needs a cold value, `done` gets TIERS_PENDING and no
+ * rows. Then retry with tiers_reader_range_with_options. */
 int tiers_reader_range_warm(struct tiers_reader *reader, struct tiers_range *range);
 /* Cancels the read of a page. `done` will not run, and `range` may be freed after the call. */
 void tiers_reader_range_cancel(struct tiers_reader *reader, struct tiers_range *range);

@@ -89,14 +89,16 @@ size_t tiers_repair_waiting(const struct tiers *tiers, char ret_awaited[TIERS_AW
  * of them. */
 size_t tiers_repair_lost(struct tiers *tiers, struct tiers_damaged *ret_lost, size_t n_max);
 
-/* Returns true if the index itself is damaged. The only remedies are a new copy of the state, or a
- * salvage (tiers/salvage.h).
+/* Returns true if the key index itself is damaged. The only remedies are a new copy of the state,
+ * or a salvage, which rebuilds the index without the unreadable keys (tiers/salvage.h).
  *
- * With tiers_options.repairs the engine keeps running although blocks or items of the index fail
- * their checks. It opens, serves the other keys, flushes, demotes, and merges newer runs. Purges
- * wait. The damage *hides* the keys that it makes unreadable. A change of a hidden key fails its
- * group or its flush, unless tiers_index_allow_overwrites allows it. Other damage stops the engine
- * when its background work meets it.
+ * With tiers_options.repairs the engine keeps running although blocks or entries of the index fail
+ * their checks. It still opens, serves the other keys, writes changes to disk, moves values to the
+ * cold tier, and compacts the newer parts of the index. Requests to erase old versions
+ * (tiers/purge.h) wait. Other kinds of damage stop the engine when its background work meets them.
+ *
+ * The damage *hides* the keys that it makes unreadable. A change of a hidden key fails when it is
+ * applied or flushed, unless tiers_index_allow_overwrites allows it.
  */
 bool tiers_index_is_damaged(const struct tiers *tiers);
 /* Allows a put or a delete of a user key that damage in the index hides. This is meant for a
@@ -108,9 +110,9 @@ bool tiers_index_is_damaged(const struct tiers *tiers);
  */
 void tiers_index_allow_overwrites(struct tiers *tiers, bool are_allowed);
 
-/* Begins the first group of changes after tiers_salvage has removed the unreadable keys. Works like
- * tiers_apply_begin, but the log index does not advance. The group is durable no later than the
- * next group. */
+/* Begins an atomic group of changes like tiers_apply_begin, but without advancing the log index.
+ * Use it for the first changes after tiers_salvage (tiers/salvage.h) has removed the unreadable
+ * keys. The group becomes durable no later than the next group. */
 void tiers_amend_begin(struct tiers *tiers);
 
 /* Makes a user key unreadable, as damage would. Use it if the key must change, but its new content
@@ -144,8 +146,9 @@ struct tiers_hidden {
     unsigned char after[TIERS_HIDDEN_KEY_BYTES], last[TIERS_HIDDEN_KEY_BYTES];
 };
 
-/* Copies the first hidden keys and ranges that the scrubber has found, and returns their number.
- * The scrubber speeds up once the index is known to be damaged. */
+/* Copies up to TIERS_HIDDEN_MAX keys and ranges that damage in the index makes unreadable, and
+ * returns their number. They are found by the scrubber, the engine's background check of its files,
+ * which speeds up once the index is known to be damaged. */
 size_t tiers_index_hidden(struct tiers *tiers, struct tiers_hidden ret_hidden[TIERS_HIDDEN_MAX]);
 /* Whether damage in the index hides the user key `from`, or one of the next `keys_max` keys before
  * `to`. An empty `to` is no bound. It waits for the SSD, so ask only if the index is damaged. */

@@ -37,8 +37,9 @@ void tiers_apply_observe_former(struct tiers *tiers,
                                 void (*former)(void *context, const struct tiers_record *record),
                                 void *context);
 
-/* Sets whether preloads (tiers/preload.h) also read short warm values into memory, so that the
- * `former` callback gets them. Only the applier may call this. */
+/* Sets whether the read-ahead for keys that are about to change (tiers/preload.h) also loads their
+ * values into memory, if these are short and on the SSD. The callback of tiers_apply_observe_former
+ * then gets these versions too. Only the applier may call this. */
 void tiers_apply_want_formers(struct tiers *tiers, bool are_wanted);
 
 struct tiers_former {
@@ -52,13 +53,15 @@ struct tiers_former {
  */
 bool tiers_apply_former(const struct tiers *tiers, struct tiers_former *ret_former);
 
-/* As tiers_reader_peek, but finds the version that would survive a crash now. */
+/* Reads the version of a key that is durable on disk, and ignores newer changes that are not yet
+ * flushed. Otherwise works like tiers_reader_peek (tiers/tiers.h): the read counts as no access. */
 int tiers_reader_peek_durable(struct tiers_reader *reader, enum tiers_space space, const void *key,
                               size_t key_len, struct tiers_read *read,
                               const struct tiers_record **ret_record);
 
-/* Like tiers_reader_peek, but may block on the warm tier's disk. If only the cold disk has the
- * value, it returns TIERS_PENDING and starts no read. */
+/* Reads a key without counting an access, like tiers_reader_peek (tiers/tiers.h), but may block on
+ * the warm tier's disk. If only the cold disk has the value, it returns TIERS_PENDING and starts no
+ * read. */
 int tiers_reader_peek_warm(struct tiers_reader *reader, enum tiers_space space, const void *key,
                            size_t key_len, const struct tiers_record **ret_record);
 

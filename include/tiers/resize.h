@@ -1,4 +1,5 @@
-/* Changes the sizes of the tiers, and the prefixes that stay warm, while the engine works. */
+/* Changes settings of a running engine: the sizes of the tiers, and the key prefixes whose values
+ * must never move to the cold tier. */
 #ifndef TIERS_RESIZE_H
 #define TIERS_RESIZE_H
 

@@ -17,8 +17,9 @@ extern "C" {
  */
 void tiers_room_keep(struct tiers *tiers, uint64_t bytes);
 
-/* Returns true if the disk of warm_dir has less free space than twice the reserve of
- * tiers_room_keep. Note that deletes free no space while a checkpoint is open. */
+/* Returns true if the warm tier's disk has less free space than twice the reserve set with
+ * tiers_room_keep. Deleting keys frees no space while a snapshot of the engine (tiers/checkpoint.h)
+ * is open. */
 bool tiers_room_is_short(const struct tiers *tiers);
 
 /* Sets whether the engine moves cold values back to the warm tier in the background while a quarter

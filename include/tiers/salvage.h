@@ -28,8 +28,8 @@ extern "C" {
 enum tiers_salvage_role {
     TIERS_SALVAGE_VITAL, /* The state is not valid without this key: the salvage fails */
     TIERS_SALVAGE_SPARE, /* The key may be dropped */
-    /* The key may be dropped. Its value names a user key, and it is also dropped if that user key
-     * is given up. */
+    /* The system key may be dropped. Its value is the name of a user key. If the salvage gives up
+     * that user key, it drops this system key too. */
     TIERS_SALVAGE_REFERS,
     TIERS_SALVAGE_REPLACED, /* The key must exist, but may get a substitute value */
 };

@@ -20,8 +20,8 @@ typedef void (*tiers_resized)(void *context, const void *key, size_t key_len, si
 /* Sets a callback that runs inside each later change of a user key. NULL removes it. */
 void tiers_apply_observe_sizes(struct tiers *tiers, tiers_resized resized, void *context);
 
-/* Gets the current length of a user key's value, or TIERS_ABSENT if there is no such key. Otherwise
- * works like tiers_lookup_meta. */
+/* Gets the current length of a user key's value, or TIERS_ABSENT if there is no such key. Sees all
+ * changes so far, and may also be called between tiers_apply_begin and tiers_apply_end. */
 int tiers_lookup_size(struct tiers *tiers, const void *key, size_t key_len, size_t *ret_value_len);
 
 #ifdef __cplusplus

@@ -159,9 +159,10 @@ struct tiers_curve {
     size_t point_now; /* Index of the point for the engine's current hot_bytes */
     size_t n_policies;
     struct tiers_curve_policy policies[TIERS_CURVE_POLICIES_MAX];
-    uint64_t keys_tracked;    /* Total number of keys in all simulated caches */
-    uint64_t samples;         /* Accesses replayed so far */
-    uint64_t samples_dropped; /* Accesses lost because they came too fast */
+    uint64_t keys_tracked; /* Total number of keys in all simulated caches */
+    uint64_t samples; /* Sampled accesses that were replayed against the simulated caches so far */
+    /* Sampled accesses that were dropped, because they came faster than they could be replayed. */
+    uint64_t samples_dropped;
 };
 
 /* Gets the predicted hit rates. Reads of absent keys do not count. Any thread may call this. */
@@ -191,10 +192,13 @@ struct tiers_placement_hits {
 };
 
 struct tiers_placement_policy {
-    const char *name; /* The policy in use. All strings here are constants */
+    /* The hot tier's current eviction policy. All strings in this struct are constants. */
+    const char *name;
     bool automatic;
     const char *reason; /* Why the last decision chose this policy */
-    const char *best;   /* The policy with the best prediction at the last decision */
+    /* The eviction policy with the highest predicted hit rate, when the engine last compared the
+     * policies. */
+    const char *best;
     double gain; /* How much higher the hit rate of `best` was predicted to be, from 0 to 1 */
     uint64_t in_use_ms; /* Time since the engine was opened, or last switched the policy */
     uint64_t switches;
@@ -205,8 +209,9 @@ struct tiers_placement_policy {
 struct tiers_placement_control {
     /* Target for the cold reads, in thousandths of all reads; from tiers_options. */
     uint32_t cold_read_permille_max;
-    const char *reason;       /* Reason for promote_heat_min; a constant string */
-    const char *admit_reason; /* Reason for admit_heat_min; a constant string */
+    /* Why tiers_placement.promote_heat_min has its current value; a constant string. */
+    const char *reason;
+    const char *admit_reason; /* Why admit_heat_min has its current value; a constant string */
     uint64_t changed_ms;      /* Time since promote_heat_min or admit_heat_min last changed */
     unsigned admit_heat_min;  /* Heat that a key needs to enter a full hot tier */
     uint64_t promote_us_max;  /* Disk time that moves from cold to warm may take in a second */
@@ -242,7 +247,8 @@ struct tiers_placement {
     struct tiers_placement_policy policy;
     struct tiers_placement_control control;
     unsigned promote_heat_min; /* Heat that a cold value needs to return to the warm tier */
-    /* Heat up to which values leave the warm tier while it exceeds its target */
+    /* While the warm tier exceeds its target size, values with at most this heat move to the cold
+     * tier */
     unsigned demote_heat_max;
     bool demoting;     /* Values are leaving the warm tier because it exceeds its target */
     bool hot_has_room; /* The hot tier still accepts keys that were read only once */

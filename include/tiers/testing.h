@@ -29,9 +29,9 @@ void tiers_cold_model_set(const struct tiers_disk_model *model);
  * it. Threads then read and write their cold segments. */
 void tiers_io_uring_refuse(bool refuse);
 
-/* As tiers_open, for a simulation on one thread under the clock `now_ms` of the options. The engine
- * starts no background threads, so the same calls give the same placement. It does not sync its
- * index: a power cut may destroy the data. */
+/* Opens an engine like tiers_open, for a simulation on one thread. Time comes from the callback
+ * options->now_ms. The engine starts no background threads, so the same calls always leave the same
+ * values in each tier. It does not sync its index: a power cut may destroy the data. */
 int tiers_simulation_open(const struct tiers_options *options, struct tiers **ret_tiers,
                           char *error_text, size_t error_text_size);
 

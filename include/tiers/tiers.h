@@ -118,7 +118,8 @@ struct tiers_record {
 };
 
 struct tiers_record_tail {
-    uint64_t digest; /* The record's part of the state hash: see tiers_position */
+    /* Hash of this record. tiers_position.state_hash is the sum of these hashes over all keys. */
+    uint64_t digest;
     struct tiers_meta meta;
 };
 
@@ -201,8 +202,8 @@ struct tiers_options {
      * limited */
     uint64_t warm_map_bytes;
     uint64_t cold_segment_bytes; /* Size at which the engine begins a new segment. 0: 256 MiB */
-    /* A flush begins once this many bytes have gathered. 0: a sixteenth of hot_bytes, 256 KiB to 16
-     * MiB. */
+    /* A flush begins once the unflushed changes reach this many bytes. 0: a sixteenth of hot_bytes,
+     * but from 256 KiB to 16 MiB. */
     uint64_t flush_bytes;
     /* Unflushed bytes above which tiers_apply_ready is false. 0: half of hot_bytes */
     uint64_t dirty_bytes_max;
@@ -232,7 +233,8 @@ struct tiers_options {
      * cold_write_bytes_per_second_max covers demotion and compaction together. It is ignored while
      * the warm tier exceeds its target by an eighth. */
     uint64_t cold_write_bytes_per_second_max;
-    uint64_t compact_bytes_per_second_max; /* Reads and writes of compaction */
+    /* Limit on the bytes per second that compaction of cold segments reads and writes. */
+    uint64_t compact_bytes_per_second_max;
     uint64_t scrub_bytes_per_second_max;
     /* The engine verifies all cold segments and the LMDB file once in this time. 0: never */
     uint64_t scrub_interval_ms;
@@ -251,7 +253,8 @@ struct tiers_options {
     /* Called when all groups up to `index` are durable, so that the log may drop them. */
     void (*on_durable)(void *context, uint64_t index);
     /* Called when the applier may continue: tiers_apply_ready was false, and is true again. Also
-     * called when a preload has finished, on the preload's thread: see tiers/preload.h. */
+     * called when a read-ahead that the applier has requested (tiers/preload.h) is complete, on a
+     * thread that did the reading. */
     void (*on_ready)(void *context);
     /* The engine has stopped for good, after a failed fsync or because its index is damaged. The
      * process should end. Called at most once. */
@@ -282,14 +285,16 @@ struct tiers_options {
     bool long_keys;
 
     /* Keeps the warm tier in the layout of release 0.3 until tiers_runs_begin, so that release 0.3
-     * can read its file and its checkpoints. That layout takes more space and many more writes than
-     * the newer sorted runs. compression_deferred also keeps the old layout, until compression
-     * begins. Has no effect on a state that already has runs. */
+     * can read its file and its checkpoints. The newer layout stores keys in sorted runs, like an
+     * LSM tree, and takes less space and far fewer writes. compression_deferred also keeps the old
+     * layout, until compression begins. Has no effect on a state that already has the newer layout.
+     */
     bool runs_deferred;
 
-    /* Set this if the program will call tiers_repair_attend (tiers/repair.h). Damaged values then
-     * wait for that call instead of counting as lost. Also, tiers_open accepts a cold segment whose
-     * header is damaged, and the scrubber checks the warm values at once. */
+    /* Set this if the program will repair damaged values from other copies, which it announces with
+     * tiers_repair_attend (tiers/repair.h). Damaged values then wait for that call instead of
+     * counting as lost. Also, tiers_open accepts a cold segment whose header is damaged, and the
+     * background verification of the warm values starts at once. */
     bool repairs;
 
     /* A placement policy of your own (tiers/placement.h), instead of `placement`. It must stay
@@ -314,8 +319,9 @@ int tiers_open(const struct tiers_options *options, struct tiers **ret_tiers, ch
  * that are still referenced stay valid. */
 int tiers_close(struct tiers *tiers);
 
-/* Ends compression_deferred, for good. Values that are stored already are compressed in the
- * background. Any thread. */
+/* Permanently turns on the compression of the warm tier, which tiers_options.compression_deferred
+ * has held back. Values that are stored already are compressed in the background. Any thread may
+ * call this. */
 void tiers_compression_begin(struct tiers *tiers);
 /* Ends both compression_deferred and runs_deferred permanently. Stored keys are converted to the
  * new layout in the background. Any thread may call this. */
@@ -325,7 +331,7 @@ void tiers_runs_begin(struct tiers *tiers);
  * tier and its checkpoints. Any thread may call this. */
 void tiers_wide_begin(struct tiers *tiers);
 
-/* ---------------------------------------------------------------------------- applier functions */
+/* ---- The applier functions: changing keys, in log order ---- */
 
 /* Begin and end a group: the changes of one log entry. In between, call any of the functions below.
  * Each `index` must be higher than the one before. After a crash either all changes of a group are
@@ -395,7 +401,7 @@ bool tiers_apply_ready(struct tiers *tiers);
 /* True if the last flush found the disk or the LMDB file full. Any thread. */
 bool tiers_no_space(const struct tiers *tiers);
 
-/* ------------------------------------------------------------------------------------ prefetch */
+/* ---- Prefetching keys that will be used soon ---- */
 
 #define TIERS_PREFETCH_MAX 16
 
@@ -406,7 +412,7 @@ bool tiers_no_space(const struct tiers *tiers);
 void tiers_prefetch(struct tiers *tiers, enum tiers_space space, const struct tiers_key *keys,
                     size_t n);
 
-/* ------------------------------------------------------------------------------ position, flush */
+/* ---- Querying how far the log is applied, and making changes durable ---- */
 
 /* A state of the store. Two nodes that applied the same log up to the same index have equal
  * positions. */
@@ -450,7 +456,7 @@ void tiers_flush_limit(struct tiers *tiers, uint64_t index);
  * this. */
 void tiers_flush_limit_abandon(struct tiers *tiers);
 
-/* -------------------------------------------------------------------------------------- reading */
+/* ---- Reading keys ---- */
 
 /* The handle through which one thread reads. Each reader takes a slot of LMDB's reader table, an
  * io_uring and an eventfd. */

@@ -87,7 +87,7 @@ static const struct parameter_list
     of_unlock = LIST("lease", unlock_list),
     of_member = LIST("level, raw, max_stale and force", member_list);
 
-/* ---- The routes ---- */
+/* ---- The native API's routes: paths, methods, required rights and handlers ---- */
 
 #define READS      "GET, HEAD"
 #define TXN_RIGHTS (RIGHT_READ | RIGHT_WRITE | RIGHT_LOCK)
@@ -197,9 +197,9 @@ static bool target_has(const h2o_req_t *req, const char *text)
     return h2o_strstr(req->path.base, req->path.len, text, strlen(text)) != SIZE_MAX;
 }
 
-/* Whether the request goes to route->write. A route may also have route->report, a handler that can
- * answer for any chosen member (/defragment has both). That handler gets the requests with a `node`
- * or `ticket` parameter. */
+/* Whether the request goes to the handler route->write. A route such as /defragment also has the
+ * handler route->report, which answers on behalf of a cluster member that the client chooses.
+ * Requests with the query parameter `node` or `ticket` go to route->report instead. */
 static bool is_write(const h2o_req_t *req, const struct route *route)
 {
     return route->write != NULL &&
@@ -240,7 +240,7 @@ static void unknown(h2o_req_t *req, struct loop *loop)
 const struct route_table native_routes = {
     .rows = rows, .n = COUNT(rows), .by_method = true, .dispatch = dispatch, .unknown = unknown};
 
-/* ---- All APIs ---- */
+/* ---- Choosing between the native, Consul and etcd APIs ---- */
 
 static const struct route_table *table_of(const char *path, size_t length)
 {

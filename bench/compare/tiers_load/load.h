@@ -21,7 +21,7 @@ struct load {
     double seconds;
     double warmup;  /* Seconds of unmeasured load before the measurement */
     double theta;   /* Zipf exponent for the choice of keys to read; 0: uniform */
-    bool scattered; /* Documents are written in random order */
+    bool scattered; /* run_documents() writes its keys in random order */
     struct zipf zipf;
     struct tiers *tiers;
 };
@@ -42,13 +42,14 @@ void pause_ms(long ms);
 void load_open(struct load *load);
 struct tiers_stats load_stats(struct load *load);
 
-/* ---- write.c ---- */
+/* ---- Benchmarks of writing and of background work (write.c) ---- */
 
 /* Waits until the engine takes writes. */
 void load_await_ready(struct load *load);
 /* Puts all keys if `keep_every` is 0. Otherwise deletes all keys except each `keep_every`-th. */
 void load_apply_all(struct load *load, uint64_t keep_every);
-/* Writes all keys, waits until demotion has ended, and then calls run_memory(). */
+/* Writes all keys, waits until the engine stops moving values to the cold tier, and then calls
+ * run_memory(). */
 void run_fill(struct load *load);
 /* Prints the memory in use, and how many keys the tiers have. */
 void run_memory(struct load *load);
@@ -61,14 +62,14 @@ void run_compact(struct load *load);
 /* Prints how fast the engine writes to the cold tier while it gets no requests. */
 void run_stay(struct load *load);
 
-/* ---- read.c ---- */
+/* ---- Benchmarks of reading single keys (read.c) ---- */
 
 /* Reads random keys on all threads for the given time. */
 void run_read(struct load *load);
 /* Reads keys that all fit in memory, with one thread and then with two. */
 void run_hot(struct load *load);
 
-/* ---- space.c ---- */
+/* ---- Benchmarks with JSON values: disk space and hits per tier (space.c) ---- */
 
 /* Writes JSON documents into an empty engine. Prints their disk space, and the bytes written to
  * disk. */
@@ -77,7 +78,7 @@ void run_documents(struct load *load);
  * that the hot and the cold tier answer. */
 void run_shares(struct load *load);
 
-/* ---- list.c ---- */
+/* ---- Benchmark of listing keys (list.c) ---- */
 
 /* Reads all keys in pages, again and again, for the given time. */
 void run_list(struct load *load);

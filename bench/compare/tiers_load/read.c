@@ -52,8 +52,8 @@ static void read_done(struct tiers_read *read, int status, const struct tiers_re
     worker->done++;
 }
 
-/* Begins one read after the other until one has to wait. Returns the number of reads begun. Needs
- * one free slot. */
+/* Reads up to `n` keys in order, and stops after the first read that does not complete at once
+ * (TIERS_PENDING). Returns the number of reads begun. `worker->idle` must not be empty. */
 static unsigned read_keys(struct worker *worker, const char (*keys)[WORKLOAD_WIDE_KEY_BYTES],
                           unsigned n)
 {

@@ -9,8 +9,8 @@
 
 #define KEYS_PER_GROUP 500
 #define WAIT_SECONDS   600.0 /* Timeout of each wait for background work */
-#define STILL_SECONDS  3.0   /* Background work without progress for this time has ended */
-#define START_SECONDS  10.0  /* How long to wait for background work to begin */
+#define STILL_SECONDS  3.0 /* Background work counts as finished after this long without progress */
+#define START_SECONDS  10.0 /* How long to wait for background work to begin */
 
 void load_await_ready(struct load *load)
 {
@@ -69,7 +69,8 @@ void run_memory(struct load *load)
            (unsigned long long)now.cold_keys, (unsigned long long)now.warm_keys);
 }
 
-/* Returns a counter of moved bytes. Only its changes matter. */
+/* A function that derives a byte counter from the engine's statistics, to show the progress of a
+ * background job. Only differences between its results matter. */
 typedef uint64_t (*moved_bytes)(const struct tiers_stats *figures);
 
 static uint64_t demoted(const struct tiers_stats *figures)

@@ -1,4 +1,5 @@
-/* Reads command lines of the form --name VALUE or --name=VALUE, by tables. */
+/* Parses command-line options of the form --name VALUE or --name=VALUE into a struct. A table gives
+ * each option's name, type, default and range. */
 #ifndef TIERKV_BENCH_TIERBENCH_BASE_OPTIONS_H
 #define TIERKV_BENCH_TIERBENCH_BASE_OPTIONS_H
 

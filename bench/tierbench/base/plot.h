@@ -10,8 +10,8 @@ struct plot;
  * stderr. */
 int plot_check(const char *path);
 
-/* Starts gnuplot and lets it write to `path`. The ending of the name decides between SVG and PNG.
- * Returns NULL after one line on stderr. */
+/* Starts gnuplot, which will write the chart to `path`. The file extension selects SVG or PNG. On
+ * failure, prints an error on stderr and returns NULL. */
 struct plot *plot_open(const char *path);
 
 /* Returns the stream to which the caller writes gnuplot's commands. Use plot_text() for strings in

@@ -12,8 +12,8 @@
 
 #define LIST_BYTES 640
 
-/* Contenders with the same verdict: either clearly behind the best contender, or within its noise.
- * Sorted best first. */
+/* Contenders that compare alike with the best contender: either all are significantly worse, or all
+ * differ from it only by measurement noise. Sorted best first. */
 struct group {
     size_t n;
     const struct contender *members[RANKING_CONTENDERS_MAX];
@@ -89,8 +89,8 @@ static void tell_groups(json_t *findings, enum figure_id id, const struct conten
     }
 }
 
-/* Appends sentences that say who is best in one figure, who is clearly behind, and who is within
- * the noise. */
+/* Appends sentences about the metric `id` to `findings`: which contender is best, which are
+ * significantly worse, and which differ only by measurement noise. */
 static void tell_figure(json_t *findings, const struct contender *contenders, size_t n,
                         enum figure_id id)
 {
@@ -119,7 +119,8 @@ static void tell_figure(json_t *findings, const struct contender *contenders, si
     tell_groups(findings, id, order[0], &behind, &level);
 }
 
-/* Whether every contender has the figure from every round. */
+/* Whether every contender has a value of the metric `id` from each of the `rounds` repetitions of
+ * the measurement. */
 static bool complete(const struct contender *contenders, size_t n, size_t rounds, enum figure_id id)
 {
     for (size_t i = 0; i < n; i++) {

@@ -16,8 +16,9 @@ void results_begin(int argc, char **argv);
 /* Returns the number of cores that this process may use. */
 uint64_t results_cores(void);
 
-/* Builds the JSON object "about": command, version, command line, time, machine, and the seed of
- * each round. Returns NULL if out of memory, as do all functions here that return JSON. */
+/* Builds the JSON object "about": command, version, command line, time, machine, and the random
+ * seed of each repetition of the measurement ("round"). Returns NULL if out of memory, as do all
+ * functions here that return JSON. */
 json_t *results_about(const char *command, const uint64_t *seeds, size_t n_seeds);
 
 /* Like results_about(), for rounds with the seeds `seed`, `seed` + 1, and so on. Without `seeded`

@@ -4,8 +4,8 @@
 
 #include <limits.h>
 
-/* Makes a new folder in the first of the two paths that is not empty, or else in the folder for
- * temporary files. Returns 0, or -1 after a message on stderr. */
+/* Creates a temporary folder inside `first`. If `first` is "", uses `second`; if both are "", uses
+ * the system's folder for temporary files. Returns 0, or -1 after a message on stderr. */
 int scratch_make(const char *first, const char *second, char ret_path[PATH_MAX]);
 
 /* Removes the folder with its content. Reports a failure on stderr. */

@@ -20,8 +20,9 @@ struct interval statistics_interval(const double *values, size_t n);
 
 enum verdict {
     VERDICT_UNKNOWN, /* Too few rounds to tell */
-    VERDICT_NOISE,   /* The interval of the difference contains 0 */
-    VERDICT_LOWER,   /* Series b is significantly lower than series a */
+    /* No significant difference: the confidence interval of the difference contains 0. */
+    VERDICT_NOISE,
+    VERDICT_LOWER, /* Series b is significantly lower than series a */
     VERDICT_HIGHER,
 };
 

@@ -1,5 +1,6 @@
-/* `tierbench compare`: reads two files, judges their differences, and reports. The exit status is 0
- * whatever the verdicts are. One thread. */
+/* `tierbench compare`: reads two files of benchmark results, tests which differences are
+ * statistically significant, and prints a report. The exit status is 0 even if the second file's
+ * results are worse. Single-threaded. */
 #include "tierbench/compare/compare.h"
 
 #include "tierbench/base/options.h"
@@ -63,8 +64,8 @@ static int parse_options(struct compare_options *options, int argc, char **argv)
     return format < 0 ? -1 : 0;
 }
 
-/* Builds the JSON interval of a figure's values. All json_of_*() functions return NULL if out of
- * memory. */
+/* Builds a JSON object with the mean and the confidence interval of the measured values of metric
+ * `id`. All json_of_*() functions return NULL if out of memory. */
 static json_t *json_of_values(enum figure_id id, const struct figure_values *values)
 {
     if (figures[id].unit == UNIT_SHARE) {

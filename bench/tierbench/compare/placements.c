@@ -19,8 +19,8 @@ static const char *policy_of(const struct compare_entry *entry)
     return policy[0] != '\0' ? policy : "lru";
 }
 
-/* Whether the row is a configuration under test. Returns false for the reference rows lru and
- * belady, which are always present. */
+/* Whether the row is a configuration under test. Returns false for the two baselines that the
+ * results include for comparison: "lru", and "belady", which knows all future requests. */
 static bool is_under_test(const struct compare_entry *entry)
 {
     return placement_row_of_engine(entry->json) || json_object_get(entry->json, "policy") != NULL;

@@ -30,7 +30,8 @@ struct compare_row {
 struct comparison {
     const struct compare_side *a, *b;
     const struct compare_entry *first_a, *first_b; /* The first pair of matched entries */
-    /* For `tierbench tiers`: mask of the settings that vary within a file; see placements.h. */
+    /* For results of `tierbench tiers`: bit mask of the settings (trace, tier sizes, policies) that
+     * differ between the entries of one file. Matching entries must agree in these settings. */
     unsigned varied;
     struct compare_row *rows; /* The caller of compare_rows() frees this array */
     size_t n_rows;

@@ -38,8 +38,8 @@ static double number_of(const json_t *object, const char *name)
     return json_is_number(member) ? json_number_value(member) : NAN;
 }
 
-/* Whether a trace's name is that of a generator. Results of release 0.1.0 have no other sign of a
- * generated trace. */
+/* Whether `trace` names a synthetic workload (zipf, shift or scan) instead of a trace file. In
+ * results of release 0.1.0, only the name shows this. */
 static bool names_generator(const char *trace)
 {
     static const char *const generators[] = {"zipf", "shift", "scan"};

@@ -20,7 +20,8 @@ struct compare_entry {
     const json_t *conditions;
     const char *load;
     const char *policy;
-    /* Cache size, absolute and relative to the trace; 0 except for `simulate`. */
+    /* The cache size, and its ratio to the size of all data in the trace. Both are 0 except in
+     * results of `simulate`. */
     double capacity, share;
 };
 
@@ -41,8 +42,8 @@ struct compare_side {
 int compare_side_open(struct compare_side *side, const char *file);
 void compare_side_close(struct compare_side *side);
 
-/* Gets an entry's values of one figure, one for each round. `ret_values->n` is 0 if the file lacks
- * the figure. */
+/* Gets an entry's values of the metric `id`, one for each repetition of the measurement.
+ * `ret_values->n` is 0 if the file lacks the metric. */
 void compare_side_values(const struct compare_side *side, const struct compare_entry *entry,
                          enum figure_id id, struct figure_values *ret_values);
 

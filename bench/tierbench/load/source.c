@@ -19,8 +19,8 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Warn if the trace's keys exceed --requests by more than this, because loading the unused keys
- * takes seconds. */
+/* A warning is printed if the number of keys in the trace exceeds --requests by more than this.
+ * Storing the keys that no request will use takes seconds. */
 #define KEYS_WARNED         500000
 #define VALUE_BYTES_DEFAULT "256"
 
@@ -88,8 +88,8 @@ done:
     return error;
 }
 
-/* Extracts the value sizes and applies the TTLs of the trace. Then frees the columns that the
- * cursors do not read. */
+/* Extracts the value sizes from the trace, and turns its TTLs into deletes. Then frees the
+ * per-request data of the trace that is not needed for sending the requests. */
 static int digest_trace(struct source *source, const struct source_options *options)
 {
     struct trace *trace = &source->trace;

@@ -38,7 +38,8 @@ struct source_options {
     bool cuts_trace;   /* Load only the first `requests` requests of the trace, and their keys */
 };
 
-#define SOURCE_SHARE 64 /* Requests that a cursor takes at a time */
+/* Number of requests that a thread takes from the shared source in one batch. */
+#define SOURCE_SHARE 64
 
 struct source {
     uint64_t keys;
@@ -51,7 +52,7 @@ struct source {
     struct zipf zipf;    /* Chooses the keys if there is no trace */
     uint32_t *key_sizes; /* Value size of each key; NULL unless the sizes come from the trace */
     uint32_t value_bytes_least, value_bytes_most;
-    _Atomic uint64_t taken; /* Requests given to cursors */
+    _Atomic uint64_t taken; /* Number of requests handed out to the threads so far */
 };
 
 /* One thread's position in the requests. The thread takes a batch of SOURCE_SHARE requests at a

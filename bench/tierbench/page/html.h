@@ -10,7 +10,7 @@
 struct page {
     FILE *out;
     unsigned n_figures; /* Number of <figure> elements begun so far */
-    bool out_of_memory; /* A part is missing, so that the page must not be used */
+    bool out_of_memory; /* An allocation failed, so the HTML is incomplete and must not be used */
 };
 
 /* Returns `n` zeroed elements, which the caller frees. On failure, sets `page->out_of_memory` and
@@ -42,7 +42,8 @@ void html_figure_begin(struct page *page, const char *title, const char *explana
 
 void html_figure_end(struct page *page);
 
-/* Writes a paragraph that says why something is missing. */
+/* Writes a paragraph in the style of a side remark, such as the reason why a chart could not be
+ * drawn. */
 void html_remark(struct page *page, const char *text);
 
 /* Begins a group of panels, which are small charts of one figure. Panels stand side by side if the

@@ -21,7 +21,8 @@ double member_number(const json_t *object, const char *name);
 /* Converts a JSON object {"mean", "low", "high"} to an estimate. */
 struct estimate member_interval(const json_t *interval);
 
-/* Returns the interval object.intervals.name, or else `fallback` without an interval. */
+/* Returns the mean and confidence interval stored at object["intervals"][name]. If that member is
+ * missing, returns `fallback` as the mean, without an interval. */
 struct estimate member_estimate(const json_t *object, const char *name, double fallback);
 
 /* Writes `term` and the numeric member `name` into an open <dl>. Writes nothing if the member is

@@ -30,7 +30,9 @@ struct command {
     /* JSON member that says what was measured; NULL for a comparison of two files. */
     const char *subject;
     void (*write)(struct page *page, const json_t *results);
-    bool named; /* about.command must match too, because another command has the same `member` */
+    /* The command name saved in the results (JSON field about.command) must also equal `name`,
+     * because `member` occurs in another command's results too. */
+    bool named;
 };
 
 /* The order matters: command_of() takes the first entry that matches the results. */

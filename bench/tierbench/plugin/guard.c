@@ -45,7 +45,7 @@ struct policy {
 static struct guard guards[GUARDS_MAX];
 static size_t n_guards;
 
-/* ---- Checks of the contract ---- */
+/* ---- Checking that the user's policy obeys the rules of tiers/policy.h ---- */
 
 static void check_unchanged(const struct watch_site *site, const struct policy_node *node,
                             uint64_t key_hash, uint32_t size)
@@ -71,7 +71,7 @@ static void check_intact(const struct watch_site *site, enum node_set_state stat
     }
 }
 
-/* ---- The functions of a policy ---- */
+/* ---- Wrappers that forward each call to the user's policy and check the result ---- */
 
 static struct policy *guard_create(const struct guard *guard, uint64_t capacity)
 {
@@ -202,8 +202,8 @@ static void guard_resize(struct policy *policy, uint64_t capacity)
     watch_leave();
 }
 
-/* Returns the memory of the wrapped policy. The guard's own memory is not counted, so that the
- * policy has as much room as a built-in policy. */
+/* Returns the memory use that the user's policy reports. The guard's own memory is not added, so
+ * that the policy is not at a disadvantage against built-in policies, which have no guard. */
 static size_t guard_bytes(const struct policy *policy)
 {
     watch_enter(&policy->guard->bytes);

@@ -100,7 +100,8 @@ enum node_set_state node_set_remove(struct node_set *held, const struct policy_n
     if (state == NODE_SET_ABSENT) {
         return state;
     }
-    /* A search stops at an empty slot. So later nodes whose search passes the gap move into it. */
+    /* Close the gap that the removed node leaves, because a search stops at an empty slot. Move
+     * back each later node whose probe sequence crosses the gap. */
     for (size_t i = (gap + 1) & held->mask; held->slots[i] != 0; i = (i + 1) & held->mask) {
         size_t home = home_of(held, held->slots[i] & ADDRESS_MASK);
         if (((i - home) & held->mask) >= ((i - gap) & held->mask)) {

@@ -61,7 +61,7 @@ static const struct policy_type *register_policy(const char *word, const struct 
     return type;
 }
 
-/* ---- The policy of a library ---- */
+/* ---- Validating and registering the policy that a shared library exports ---- */
 
 /* Returns the policy's bit in `extras_named`, or 0 if tiers_policy_extra_at() does not list the
  * policy. */

@@ -32,9 +32,9 @@ const char *plugin_policy_file(const struct policy_type *type);
 /* Returns an error text if the word names neither a policy nor a file, and NULL otherwise. */
 const char *plugin_unknown(const char *word);
 
-/* Tells whether a word is for plugin_policy() rather than plugin_rule(). Loads its library, if it
- * names one. A library that exports both counts as a rule. Returns 0, or -1 after one line on
- * stderr. */
+/* Sets *ret_is_policy to whether a command-line word names an eviction policy, as opposed to a
+ * placement rule. If the word is the path of a library, loads the library to find out. A library
+ * that exports both counts as a rule. Returns 0, or -1 after printing an error on stderr. */
 int plugin_is_policy(const char *word, bool *ret_is_policy);
 
 /* Lists the built-in policies and their parameters, for --help. The text `other` is appended to the

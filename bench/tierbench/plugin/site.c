@@ -19,7 +19,7 @@ void watch_end_with(const char *const texts[])
     while (atomic_flag_test_and_set(&ending)) {
         pause();
     }
-    /* On a terminal, the line takes the place of a progress bar. */
+    /* On a terminal, first erase the current line, which may show a progress bar. */
     char *end = stpcpy(line, isatty(STDERR_FILENO) ? "\r\033[Ktierbench: " : "tierbench: ");
     for (size_t i = 0; texts[i] != NULL; i++) {
         end = mempcpy(end, texts[i], strnlen(texts[i], (size_t)(line + sizeof(line) - 1 - end)));

@@ -94,8 +94,8 @@ static void on_crash(int number, siginfo_t *info, void *context)
             end_with_suspects(crashes[i].text);
         }
     }
-    /* No policy caused the signal, so restore the previous handler. A faulting instruction runs
-     * again and triggers that handler. Other signals must be raised again. */
+    /* The user's code did not cause the signal, so restore the previous handler. A faulting
+     * instruction runs again and triggers that handler. Other signals must be raised again. */
     sigaction(number, &actions_before[i], NULL);
     if (is_sent || number == SIGTRAP) {
         raise(number);
@@ -122,7 +122,7 @@ static void on_thread_exit(void *value)
     watch_thread_end();
 }
 
-/* ---- Threads ---- */
+/* ---- Starting and ending the monitoring of a thread ---- */
 
 static uintptr_t stack_end_find(void)
 {

@@ -40,12 +40,13 @@ static inline void watch_leave(void)
     atomic_store_explicit(&watch_calls.site, NULL, memory_order_relaxed);
 }
 
-/* Stops watching the calling thread until its next call. If no other thread is watched, the
- * watchdog's thread ends too, so that the process can fork safely. */
+/* Stops watching the calling thread until its next watch_enter(). If no other thread is watched,
+ * the background thread that detects hangs ends too, so that the process can fork safely. */
 void watch_thread_end(void);
 
-/* Registers the policy or rule `subject` as a possible cause of memory damage. The message about a
- * later crash outside the user's code then names it. */
+/* Records that code from a user's library, described by the text `subject`, is in use and might
+ * corrupt memory. If tierbench later crashes in its own code, the error message names `subject` as
+ * a possible cause. */
 void watch_suspect(const char *subject);
 
 #endif

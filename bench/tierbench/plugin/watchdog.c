@@ -18,8 +18,9 @@
 
 #define NS_PER_SECOND 1000000000L
 #define TICK_NS       50000000L
-/* A call may sleep this many times as long as it may compute. Even a correct policy may sleep for a
- * while, because malloc() waits for locks that slow threads hold. */
+/* A call into the user's code may sleep for this many times its CPU time limit, `limit_seconds`.
+ * Even correct code may sleep for a while, because malloc() waits for locks that slow threads hold.
+ */
 #define SLEEP_FACTOR 4
 
 static double limit_seconds;

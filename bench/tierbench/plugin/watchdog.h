@@ -19,8 +19,10 @@ struct watchdog_thread {
     struct watchdog_thread *next;
     struct watch_calls *calls;
     pid_t id;
-    clockid_t clock;      /* The thread's CPU-time clock */
-    uint64_t call;        /* The number of the call that the watchdog saw last */
+    clockid_t clock; /* The thread's CPU-time clock */
+    /* Sequence number (calls->n) of the thread's latest call into the library, at the watchdog's
+     * last check. */
+    uint64_t call;
     double seen_seconds;  /* Value of `clock` when the watchdog first saw `call` */
     double slept_seconds; /* Time that the thread has slept during `call` */
 };

@@ -14,8 +14,10 @@ struct replay_counts {
     /* Final responses by HTTP status; index 0 counts calls without a response. */
     uint64_t statuses[REPLAY_STATUS_MAX];
     uint64_t redirects;
-    uint64_t absent;     /* Reads that got 404 under a trace that deletes keys; not errors */
-    uint64_t wrong;      /* Values that do not belong to their key */
+    /* Reads that got 404 while the replayed trace contains deletes; these are expected, and are not
+     * errors. */
+    uint64_t absent;
+    uint64_t wrong; /* Reads that returned a value that was not written for the requested key */
     uint64_t unfinished; /* Calls still unanswered when the measurement ended; not errors */
 };
 

@@ -1,6 +1,6 @@
-/* Converts the results of `tierbench replay` to JSON. A count is the mean of the rounds, rounded up
- * so that no error disappears. Latencies cover all rounds together. All functions return NULL if
- * out of memory. */
+/* Converts the results of `tierbench replay` to JSON. A round is one repetition of the measurement.
+ * Most counts are given as the mean per round, rounded up so that a single error does not become 0.
+ * Latencies cover all rounds together. All functions return NULL if out of memory. */
 #include "tierbench/replay/export.h"
 
 #include "tierbench/base/results.h"

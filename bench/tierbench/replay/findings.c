@@ -76,7 +76,8 @@ static void tell_figures(const struct replay_report *report, json_t *findings)
     size_t rounds_read = report->figures[FIGURE_read_p99_us].n;
 
     if (rounds_read > 0 && rounds_read < rounds) {
-        /* Some rounds had no reads: ranking_tell() would describe the writes instead. */
+        /* Some repetitions of the measurement had no reads. State the read rate here, because the
+         * usual summary, ranking_tell(), would then describe only the writes. */
         enum figure_id id = FIGURE_reads_per_second;
         results_say(findings, "The read rate of the cluster is %s.",
                     figure_text_interval(id, figure_interval(id, &report->figures[id])).text);

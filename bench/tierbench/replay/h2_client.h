@@ -31,7 +31,7 @@ struct h2_request {
     void (*done)(struct h2_request *request);
     void *owner;
 
-    /* Set before `done` runs: */
+    /* The client fills in the next three fields from the response, before it calls `done`. */
     int status; /* HTTP status; 0 if the connection or the stream broke before the response ended */
     size_t answer_bytes;             /* Size of the whole body, even if only a part was kept */
     char location[H2_ADDRESS_BYTES]; /* "host:port" of the redirect; empty if none */

@@ -10,8 +10,11 @@
 #include <math.h>
 #include <string.h>
 
-#define TOLD_SECONDS 3 /* Time without progress until a warning; longer than an election */
-/* Minimum time to retry in the first round, in which the cluster may still be starting. */
+/* A warning is printed after this long without a successful write; longer than a leader election
+ * takes. */
+#define TOLD_SECONDS 3
+/* Minimum time for which failed writes are retried when the keys are loaded for the first time. The
+ * cluster may then still be starting. */
 #define FIRST_PATIENCE_SECONDS 20
 
 void replay_loading_advance(struct replay_loading *loading)

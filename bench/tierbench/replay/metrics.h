@@ -18,7 +18,8 @@ struct replay_histogram {
 };
 
 struct replay_hits {
-    uint64_t hot, warm, cold, misses; /* Reads since the node started */
+    /* Reads since the node started: those answered by each tier, and those of absent keys. */
+    uint64_t hot, warm, cold, misses;
     uint64_t flushed_bytes, demoted_bytes, compacted_bytes;
     struct replay_histogram latencies[REPLAY_TIERS];
 };

@@ -146,7 +146,9 @@ static void measure_cluster(struct replay *replay, struct replay_counts *counts,
     atomic_store(&replay->phase, REPLAY_STOP);
     *ret_seconds = seconds_since(began_ns);
     join_workers(replay, workers, counts);
-    if (requests > 0) { /* Use the workers' end time: this thread notices the end late */
+    if (requests > 0) {
+        /* With a fixed number of requests, measure up to the time at which a worker finished the
+         * last one. This thread only polls, and so notices the end late. */
         *ret_seconds = (double)(replay->ended_ns - began_ns) / NS_PER_SECOND;
     }
 }
@@ -327,8 +329,9 @@ static int run_replay(const struct replay_options *options, struct source *sourc
     report->options = options;
     report->keys = source->keys;
     report->trace = &source->trace;
-    /* With --load 0, all rounds reuse one generated trace. A new trace would have other keys, which
-     * the cluster lacks. */
+    /* Note whether all rounds send the same requests. They do with a trace file. With --load 0 (the
+     * keys are already in the cluster), a generated trace is reused too: a newly generated one
+     * would have keys that the cluster lacks. */
     report->same_requests = options->source.trace != NULL ||
                             (source->from_trace && options->load == 0 && options->rounds > 1);
     report->seed = source_seed(source, &options->source);

@@ -21,10 +21,12 @@ struct replay_report {
     bool same_requests; /* All rounds send the same requests */
     uint64_t seed;      /* Seed of the first round, unless `same_requests` */
     bool interrupted; /* The replay ended early; options->rounds counts only the finished rounds. */
-    const char *failure;            /* Cause of the interruption; NULL for a signal */
-    uint64_t rounds_unanswered;     /* Rounds that had requests, of which none succeeded */
-    uint64_t rounds_idle;           /* Rounds without a request in the measured time */
-    const struct trace *trace;      /* All zeros if the load has no trace */
+    /* If `interrupted`, the error that ended the replay; NULL if a signal ended it. */
+    const char *failure;
+    uint64_t rounds_unanswered; /* Rounds that had requests, of which none succeeded */
+    uint64_t rounds_idle;       /* Rounds without a request in the measured time */
+    /* The replayed trace of requests; points to a zeroed struct if the workload has none. */
+    const struct trace *trace;
     uint64_t sent_least, sent_most; /* Fewest and most requests in one round */
     double silence_seconds;         /* Longest time without a successful response */
     struct replay_counts counts;
@@ -33,7 +35,8 @@ struct replay_report {
     /* Increase of the nodes' tier counters (/metrics) while the requests ran. */
     struct replay_hits hits;
     const char *hits_unknown; /* Short reason why `hits` is unknown; NULL if it is known */
-    size_t nodes_counted;     /* Fewest nodes that sent their counters in any round */
+    /* Number of nodes that answered /metrics, in the round in which the fewest did. */
+    size_t nodes_counted;
     struct replay_node nodes[REPLAY_TARGETS_MAX];
     struct figure_values figures[FIGURES_N];
     struct replay_series series; /* Samples over time, from the first round */

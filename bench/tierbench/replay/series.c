@@ -62,7 +62,8 @@ static void add_sample(struct replay_series *series, const struct replay_reading
     series->samples[series->n++] = series->sums;
 }
 
-/* Waits for the next whole interval. Returns false if the series has been stopped. */
+/* Sleeps until the next sample is due, at a multiple of series->interval after the start of the
+ * requests. Returns false if the sampling has been stopped. */
 static bool wait_for_turn(struct replay_series *series)
 {
     uint64_t began_ns = series->replay->began_ns;

@@ -24,12 +24,16 @@ struct replay_sample {
 struct replay_series {
     struct replay_sample samples[REPLAY_SAMPLES_MAX];
     size_t n;
-    bool restarted[REPLAY_TARGETS_MAX]; /* By node: a counter fell, so the node restarted */
+    /* For each node: a counter in its /metrics has decreased, which means that the node restarted.
+     */
+    bool restarted[REPLAY_TARGETS_MAX];
 
     /* For series.c only: */
     struct replay *replay;
     struct replay_sample sums;
-    struct replay_reading last; /* Each node's last status, and the last counters that it sent */
+    /* For each node, the HTTP status of the last request for /metrics, and the last counters
+     * received. */
+    struct replay_reading last;
     double interval;
     pthread_t thread;
     pthread_mutex_t lock;
@@ -37,9 +41,9 @@ struct replay_series {
     bool runs;
 };
 
-/* Starts the sampling thread. `before` has the counters from before the requests. An interval is a
- * gap if no node answers, or if a node leaves, returns or restarts in it. Calls replay_fail() if
- * the thread cannot be created. */
+/* Starts the sampling thread. `before` has the nodes' counters from before the first request. An
+ * interval is counted in replay_sample.gaps if no node answers, or if a node leaves, returns or
+ * restarts in it. If the thread cannot be created, ends the replay with replay_fail(). */
 void replay_series_start(struct replay_series *series, struct replay *replay,
                          const struct replay_reading *before);
 

@@ -40,7 +40,9 @@
 struct target {
     char address[H2_ADDRESS_BYTES];
     struct h2_client *client; /* NULL if not connected */
-    uint64_t answered_ns;     /* Time of the last response, or the start of the current wait */
+    /* Start of the timeout: when the node last responded, or when the worker began to wait for it.
+     */
+    uint64_t answered_ns;
     uint64_t rests_until_ns;
 };
 
@@ -71,7 +73,7 @@ struct replay_worker {
     bool ended;     /* The worker is being freed; calls that end now are not counted */
     bool exhausted; /* No requests are left */
     bool paced;     /* Requests wait for their planned time (--speed or --rate) */
-    bool holds;     /* `held` was taken from the source, and is not yet begun */
+    bool holds;     /* `held` contains the workload's next request, which has not been sent yet */
     struct source_request held;
     uint64_t due_ns; /* Planned time of `held`; 0 if not paced */
     struct call *calls;
@@ -168,7 +170,8 @@ static void call_finish(struct call *call, int status)
 {
     struct replay_worker *worker = call->worker;
     size_t kind = call->op == 'r' ? REPLAY_READ : REPLAY_WRITE;
-    /* Read the phase first: counting this call as completed may end the measurement. */
+    /* Check whether the measurement is still running before this call is counted as completed,
+     * because that count may end the measurement. */
     bool measured = measures(worker);
     bool absent = status == 404 && call->op == 'r' && worker->replay->source->deletes;
 

@@ -16,9 +16,10 @@ enum replay_phase { REPLAY_LOAD, REPLAY_WARMUP, REPLAY_MEASURE, REPLAY_STOP };
 struct replay {
     const struct replay_options *options;
     struct source *source;
-    uint64_t round;    /* The current round, counted from 0 */
-    uint64_t seed;     /* Random seed of the current round */
-    uint64_t began_ns; /* When the round's requests began; the start of the trace's clock */
+    uint64_t round; /* The current round, counted from 0 */
+    uint64_t seed;  /* Random seed of the current round */
+    /* When the round's requests began. The timestamps of a replayed trace count from this time. */
+    uint64_t began_ns;
     /* With --requests: when the last call ended. Read it only after joining the workers. */
     uint64_t ended_ns;
     _Atomic uint64_t load; /* Next key to load */
@@ -30,7 +31,7 @@ struct replay {
     /* The first message of replay_fail(). Read it only after joining the workers. */
     char failure[REPLAY_FAILURE_BYTES];
 
-    /* For the main thread: */
+    /* Only the main thread uses the following fields, to detect outages of the cluster. */
     uint64_t answered;   /* `completed` minus `failures`, when the main thread last looked */
     uint64_t silent_ns;  /* Time without a successful call, not counting pauses between rounds */
     uint64_t silence_ns; /* Maximum of `silent_ns` during a measurement */
@@ -38,8 +39,9 @@ struct replay {
 
 struct replay_worker;
 
-/* Starts a thread. In REPLAY_LOAD it loads keys until none are left. Else it sends requests until
- * REPLAY_STOP or until none are left. Returns NULL if the replay has failed. */
+/* Starts a worker thread. If replay->phase is REPLAY_LOAD, the thread writes keys until all are
+ * written. Otherwise it sends the workload's requests until the phase is REPLAY_STOP or no request
+ * is left. Returns NULL if the replay has failed. */
 struct replay_worker *replay_worker_start(struct replay *replay, uint64_t number);
 
 /* Waits for the worker's end, adds its counts, and frees it. `worker` may be NULL. */

@@ -10,7 +10,8 @@
 #include <string.h>
 
 #define GB_BYTES 1e9
-/* The model and the measurement may differ by this factor without a warning. */
+/* The cost model's prediction may differ from the measured value by this factor, before the report
+ * warns about it. */
 #define FACTOR_TOLERATED 1.25
 #define SHARE_TOLERATED  0.002 /* Additional absolute tolerance for the share of cold reads. */
 
@@ -161,8 +162,8 @@ static void tell_costs(json_t *findings, const struct run_outcome *outcome,
     }
 }
 
-/* Reports each policy's measured mean read latency. A user who checks a recommended split needs it
- * even if the run allows no new estimate. */
+/* Appends each policy's measured mean read latency to `findings`. A user who repeats the benchmark
+ * with the recommended tier sizes needs this number, even if no new recommendation can be made. */
 static void tell_means(json_t *findings, const struct run_report *report)
 {
     for (size_t i = 0; i < report->n_outcomes; i++) {

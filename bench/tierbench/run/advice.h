@@ -10,8 +10,9 @@
  * split, or the fastest policy if there is no target latency. */
 void run_advice_tell(json_t *findings, const struct run_report *report);
 
-/* Appends how far the model differs from the measurement, and the options for a run that checks the
- * cheapest split. splits->unknown must be NULL. */
+/* Appends how far the cost model's prediction differs from the measurement. Also appends the
+ * command-line options with which the user can measure the recommended tier sizes. `splits` must
+ * hold a valid estimate: splits->unknown must be NULL. */
 void run_advice_doubts(json_t *sentences, const struct run_outcome *outcome,
                        const struct run_splits *splits);
 

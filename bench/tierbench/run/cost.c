@@ -26,8 +26,8 @@ _Static_assert(SAMPLES_MAX <= TRACE_MEMORY_REQUESTS, "A sample must lie in memor
 _Static_assert(SAMPLES_MAX < 1u << (TIERS_COST_POINTS_MAX - 2),
                "Each doubling of keys has a point");
 
-/* Overhead of a key and its value in memory: the rest of the record, its slot in the table, and the
- * node of the policy. */
+/* Bytes that the hot tier needs for each key besides the key and the value: the record's header and
+ * metadata, its slot in the hash table, and the eviction policy's list node. */
 #define MEMORY_OVERHEAD_BYTES (sizeof(struct tiers_record) + sizeof(struct tiers_record_tail) + 48)
 
 /* Minimum bytes in LMDB for each key: the key, its metadata and the pointer to its value. */
@@ -102,9 +102,10 @@ static double hit_rate_of_second_half(const struct trace *trace,
     return accesses > 0 ? 1 - (double)misses / (double)accesses : 0;
 }
 
-/* Builds the hot tier's curve: simulates the policy's hit rate with half of `memory_bytes`, a
- * quarter, and so on. The engine's setting "auto" is approximated by policy_auto, an ensemble of
- * policies. Like that setting, the ensemble comes near the best single policy. */
+/* Builds the hot tier's curve: simulates the eviction policy's hit rate with half of
+ * `memory_bytes`, a quarter, and so on. With the name "auto", the engine switches between policies.
+ * The simulation approximates that by policy_auto, which runs several policies side by side and
+ * follows the best. */
 static int hot_curve(const struct trace *trace, const char *policy, double memory_bytes,
                      struct tiers_cost_curve *curve)
 {

@@ -8,7 +8,9 @@ struct run_cost {
     double tiered; /* Cost of the memory, SSD and HDD that the run used */
     double memory; /* Cost if all data were in memory, with the hot tier's overhead for each key */
     double memory_bytes;
-    double fixed; /* The part of `tiered` for memory outside the hot tier; not in `memory` */
+    /* Cost of the memory that the engine uses outside the hot tier. It is included in `tiered`, but
+     * not in `memory`. */
+    double fixed;
     double fixed_bytes;
 };
 

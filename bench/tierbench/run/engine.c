@@ -225,7 +225,8 @@ static void measure_engine(struct run *run, struct run_result *result, size_t sa
         return;
     }
     source_rewind(run->source);
-    /* If the number of requests is fixed, all of them are measured. */
+    /* Skip the warm-up if --requests fixes the number of requests: all of them are then measured.
+     */
     bool warms_up = run->source->requests_max == 0 && options->warmup > 0;
     if (!warms_up) {
         atomic_store(&run->phase, RUN_MEASURE);
@@ -266,7 +267,8 @@ static void measure_engine(struct run *run, struct run_result *result, size_t sa
     free(workers);
 }
 
-/* Loads and measures an open engine. */
+/* Writes all keys into the opened engine, runs the workload, and stores the measurements in
+ * `result`. */
 static void use_engine(struct run *run, struct run_result *result, size_t samples_max,
                        const struct process_usage *at_start)
 {

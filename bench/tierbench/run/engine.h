@@ -16,7 +16,8 @@ struct run {
     struct tiers *tiers;
     _Atomic int phase;
     _Atomic bool failed;
-    uint64_t began_ns; /* When the requests began; the start of the trace's clock */
+    /* When the requests began. The timestamps of a replayed trace count from this time. */
+    uint64_t began_ns;
 
     pthread_mutex_t lock; /* Held while a thread applies writes to the engine */
     pthread_cond_t ready; /* Signalled when the engine accepts writes again */

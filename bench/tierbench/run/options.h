@@ -12,7 +12,8 @@
 
 #define RUN_POLICIES_MAX     16
 #define RUN_POLICY_BYTES_MAX PLUGIN_NAME_BYTES_MAX
-/* Room for samples beyond those that --seconds needs, for runs with --requests. Must be even. */
+/* Extra capacity of the array of periodic counter snapshots, beyond what --seconds needs. With
+ * --requests the duration of a run is not known in advance. Must be even. */
 #define RUN_SAMPLES_SPARE 1000
 
 /* The table of options, as X(type, field, default, minimum, maximum, help). source.h adds the

@@ -1,5 +1,6 @@
-/* Collects the results of all rounds of one policy. A round without reads adds no tier shares and
- * no read latencies. A round without writes adds no write latency and no write amplification. */
+/* Collects the results of one eviction policy over all rounds (repetitions of the measurement) of
+ * `tierbench run`. A round without reads adds no read latencies, and no shares of reads per tier. A
+ * round without writes adds no write latency and no write amplification. */
 #include "tierbench/run/outcome.h"
 
 #include <assert.h>

@@ -1,4 +1,5 @@
-/* The chart of `tierbench run`: two panels over time, a curve for each policy. */
+/* Draws the chart of `tierbench run`: the shares of reads that the hot and the cold tier answered
+ * over time, with a curve for each eviction policy. */
 #ifndef TIERKV_BENCH_TIERBENCH_RUN_PLOT_H
 #define TIERKV_BENCH_TIERBENCH_RUN_PLOT_H
 

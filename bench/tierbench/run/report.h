@@ -1,4 +1,5 @@
-/* The collected results of `tierbench run`, from which all report formats are written. */
+/* The collected results of `tierbench run`, from which all report formats are written. A round is
+ * one repetition of the measurement, for all eviction policies. */
 #ifndef TIERKV_BENCH_TIERBENCH_RUN_REPORT_H
 #define TIERKV_BENCH_TIERBENCH_RUN_REPORT_H
 
@@ -8,7 +9,8 @@ struct run_report {
     const struct run_options *options;
     const char *load; /* One-line description of the workload */
     uint64_t keys;
-    const struct trace *trace; /* All zeros if the load has no trace */
+    /* The replayed trace of requests; points to a zeroed struct if the workload has none. */
+    const struct trace *trace;
     /* The value of --rounds. After an interruption, options->rounds is smaller. */
     uint64_t rounds_asked;
     bool same_requests; /* All rounds send the same requests */

@@ -32,8 +32,10 @@ struct run_result {
     double sample_share;
     uint64_t absent;                  /* Reads of keys that the trace had deleted */
     struct tiers_stats before, after; /* The engine's counters before and after measuring */
-    struct run_written loading;       /* Written until all loaded keys were durable */
-    struct run_written running;       /* Written after loading, up to the final flush */
+    /* Bytes written during the initial loading of all keys, until these were durable. */
+    struct run_written loading;
+    /* Bytes written during warm-up and measurement, including the final flush. */
+    struct run_written running;
     /* disk_bytes uses the kernel's I/O accounting. If false, it comes from the engine's counters
      * alone, and omits the overhead of LMDB's pages. */
     bool written_by_kernel;

@@ -16,8 +16,11 @@ struct run_rates {
     double reads_per_second, writes_per_second;
     /* Each tier's share of the reads that found a value; 0 without such reads. */
     double share_hot, share_warm, share_cold;
-    double flushed_per_second, demoted_per_second, compacted_per_second; /* Bytes per second */
-    /* Number of values promoted per second. */
+    /* Bytes per second that were flushed to the warm tier, moved to the cold tier, and rewritten by
+     * compaction. */
+    double flushed_per_second, demoted_per_second, compacted_per_second;
+    /* Values per second that moved from the cold to the warm tier, and that reads added to the hot
+     * tier. */
     double promoted_warm_per_second, promoted_hot_per_second;
     uint64_t hot_bytes, warm_bytes, cold_bytes; /* Tier sizes at the end of the interval */
 };

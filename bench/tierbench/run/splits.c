@@ -22,8 +22,10 @@
 
 #define COST_STEP_MIN  1e-6 /* Splits whose costs differ by less than this share count as equal */
 #define WARM_BYTES_MIN 1048576.0
-#define WARM_FILL      (15.0 / 16) /* Demotion empties the warm tier down to this share */
-/* Disk bytes for each live byte: compaction waits until half of a segment is dead. */
+/* The engine moves values to the cold tier until the warm tier is at this share of its size. */
+#define WARM_FILL (15.0 / 16)
+/* Disk bytes that the cold tier needs for each byte of current data. A file of the cold tier is
+ * compacted only when half of its content is obsolete. */
 #define DISK_PER_LIVE 2
 
 /* What a cold record has beside its value: a header, the key, and padding. */
@@ -40,12 +42,15 @@
 #define SSD_PER_BYTE_MAX 2.1
 
 struct model {
-    /* Input of tiers_cost(), with prices scaled to bytes of values. */
+    /* Input of tiers_cost(). The SSD and disk prices are multiplied by the two factors below: the
+     * space that one byte of a value takes on that medium. */
     struct tiers_cost_input input;
     double ssd_per_byte, disk_per_byte;
     /* Quality of the warm tier's content, from 0 (random values) to 1 (the most popular values). */
     double sorted;
-    double scale; /* Factor from the sampled keys to all keys */
+    /* If the workload covers only a sample of the keys, the factor that scales sizes up to all
+     * keys; otherwise 1. */
+    double scale;
     /* The cold tier answered reads. If false, the model treats the cold tier as more SSD. */
     bool cold;
     bool raised; /* A measured latency was raised to the minimum in the options */
@@ -125,7 +130,7 @@ static void set_space(struct model *model, const struct tiers_cost_tiers *prices
 
     per_stored = fmin(fmax(per_stored, 1), SSD_PER_BYTE_MAX);
     double per_byte = per_stored * compression;
-    /* Used SSD space that the values do not account for is counted as index. */
+    /* Attribute to the key index all used SSD space that the values do not take. */
     input->index_bytes = fmax(input->index_bytes, used_bytes - per_stored * stored) / per_byte;
     model->ssd_per_byte = per_byte / WARM_FILL;
     model->disk_per_byte =
@@ -197,8 +202,10 @@ static void fit_memory(struct model *model, double hot_bytes, double share_hot)
     model->input = with_memory_factor(model->input, low);
 }
 
-/* Fits the load model of the round `first` to the measured `latencies`, and to the engine's `stats`
- * at the end of a round. On failure, stores the reason in model->unknown and returns false. */
+/* Fits the model to a measurement. `first` is the result of the benchmark's first repetition, which
+ * has the simulated hit-rate curves. `latencies` are the measured read latencies, and `stats` the
+ * engine's counters at the end of a repetition. On failure, stores the reason in model->unknown and
+ * returns false. */
 static bool fit(struct model *model, const struct run_options *options,
                 const struct run_result *first, const struct latency *latencies,
                 const struct tiers_stats *stats)
@@ -298,8 +305,8 @@ static void find_frontier(const struct model *model, struct run_splits *splits)
     }
 }
 
-/* Fits the model to each round alone, and records the smallest and largest tier sizes of the
- * cheapest splits. */
+/* Fits the model separately to each repetition of the measurement, and finds the cheapest split for
+ * each. Records the smallest and largest tier sizes among these splits. */
 static void find_range(const struct run_options *options, const struct run_outcome *outcome,
                        struct run_splits *splits)
 {

@@ -13,8 +13,8 @@
 
 #define RUN_FRONTIER_MAX 33
 
-/* The engine's default for cold_segment_bytes. The newest segment keeps its dead records until it
- * is full, however few values are cold. */
+/* The default size of a segment, which is one append-only file of the cold tier. The newest segment
+ * keeps its obsolete records until it is full, however few values are cold. */
 #define RUN_SEGMENT_BYTES (256.0 * 1048576)
 
 struct run_splits {
@@ -35,7 +35,8 @@ struct run_splits {
      */
     double share_cold_best;
     struct tiers_cost_split cheapest;
-    /* The range of the tier sizes of `cheapest` over the rounds. Only the sizes are valid. */
+    /* The smallest and largest tier sizes of the cheapest split, if it is estimated separately from
+     * each repetition of the measurement. Only the size fields are valid. */
     struct tiers_cost_split least, most;
     /* The cheapest splits for a series of target latencies, by rising cost. */
     struct tiers_cost_split frontier[RUN_FRONTIER_MAX];

@@ -38,7 +38,8 @@ struct run_worker {
     struct source_cursor cursor;
     struct slot *slots;
     struct slot *free;
-    struct slot *refused; /* Reads to be repeated */
+    /* Reads that the engine refused with TIERS_BUSY, and that wait for a retry. */
+    struct slot *refused;
     uint64_t under_way;
     uint64_t sent;
     uint64_t absent;
@@ -164,7 +165,8 @@ static bool goes_on(const struct run_worker *worker)
     return atomic_load_explicit(&worker->run->phase, memory_order_relaxed) != RUN_STOP;
 }
 
-/* Completes reads until the time of a request has come. Returns false if the run ends first. */
+/* With --speed, waits until the request with the trace timestamp `time_us` is due, and handles
+ * completed reads meanwhile. Returns false if the run ends first. */
 static bool wait_for_time(struct run_worker *worker, uint64_t time_us)
 {
     const struct run *run = worker->run;

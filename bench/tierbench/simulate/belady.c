@@ -105,8 +105,9 @@ int belady_misses(const uint32_t *keys, size_t n, size_t warmup, uint64_t capaci
         free(next);
         return -ENOMEM;
     }
-    /* A key without a next request would be evicted first, so it takes no room. Past positions stay
-     * in the set, because they are never the largest. */
+    /* Simulate the cache. A key that is never requested again would be evicted first, so it is not
+     * counted in `used`. Positions of past requests need not be removed from `cached`: they are
+     * never the largest, so no eviction picks them. */
     uint64_t used = 0, misses = 0;
     for (size_t i = 0; i < n; i++) {
         bool hit = positions_has(&cached, i);

@@ -11,8 +11,8 @@
 #define REQUESTS_MAX       5000000
 #define REQUESTS_NAMED_MAX 200000000
 
-/* Gives each key a number. A delete ends the life of a number: the key's next request gets a new
- * one, and so misses. Numbers begin at 1. */
+/* Maps key hashes to small integers, starting at 1. After a key is deleted, its next request gets a
+ * new number, so that Belady's algorithm counts that request as a miss. */
 struct numbering {
     /* Hash table of key numbers, with open addressing; 0 is a free slot. At most half full. */
     uint32_t *slots;

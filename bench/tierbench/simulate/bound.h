@@ -6,7 +6,7 @@
 
 #include "tierbench/simulate/study.h"
 
-/* Returns the largest number of requests for which the study has a bound. */
+/* Returns the length of the longest trace, in requests, for which the lower bound is calculated. */
 uint64_t bound_requests_max(const struct study *study);
 
 /* Stores the misses of Belady's algorithm on one round's `trace`, for each capacity of the study.

@@ -136,7 +136,8 @@ uint32_t entries_add(struct entries *entries, uint64_t key_hash, uint32_t size)
 void entries_remove(struct entries *entries, struct policy_node *node)
 {
     area_prefetch(entries_home(entries, node->key_hash));
-    /* Hide the node from searches: the inverted hash does not match the node's tag in the table. */
+    /* The node stays in the hash table until a later removal. Invert its hash, so that no search
+     * finds it meanwhile: the inverted hash does not match the hash byte stored in the bucket. */
     node->key_hash = ~node->key_hash;
     if (entries->n_removed - entries->n_released == ENTRIES_LEAVING) {
         uint32_t number = release_oldest(entries);

@@ -29,7 +29,8 @@ struct entries_bucket {
     uint32_t numbers[ENTRIES_PLACES];
 };
 
-/* A block of nodes. Nodes never move, because the policy keeps pointers to them. */
+/* One allocated block of nodes. A node is the eviction policy's record of a cache entry. Nodes
+ * never move, because the policy keeps pointers to them. */
 struct entries_slab {
     struct policy_node *nodes;
     uint64_t *expires_us; /* NULL unless the entries expire */
@@ -38,7 +39,7 @@ struct entries_slab {
 struct entries {
     struct entries_bucket *buckets;
     uint32_t n_buckets;
-    uint32_t n_made; /* Nodes that were ever used */
+    uint32_t n_made; /* Number of nodes allocated so far, including those on the free list */
     uint32_t free;   /* Head of the free list, which is linked through the nodes' `size` */
     bool expire;
     struct entries_slab *slabs;

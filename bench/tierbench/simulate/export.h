@@ -1,4 +1,5 @@
-/* The machine-readable results of `tierbench simulate`. Counts are means over the rounds. */
+/* Writes the results of `tierbench simulate` as JSON or CSV. If the simulation was repeated
+ * ("rounds"), each count is the mean of the repetitions. */
 #ifndef TIERKV_BENCH_TIERBENCH_SIMULATE_EXPORT_H
 #define TIERKV_BENCH_TIERBENCH_SIMULATE_EXPORT_H
 

@@ -106,9 +106,9 @@ static enum verdict judge_lead(const struct study *study, const struct study_cel
     return statistics_compare(a, n, b, ratios_by_part(other, b), true, &difference);
 }
 
-/* Whether policy `p` takes part in the ranking. The ensemble (policy_auto), which follows the best
- * of several policies, is only a reference that no server can run. So it takes part only if there
- * is at most one other policy. */
+/* Whether policy `p` takes part in the ranking. policy_auto, which runs several policies and
+ * follows the best of them, is only a reference that no server can use. So it is ranked only if
+ * there is at most one other policy. */
 static bool competes(const struct study *study, size_t p)
 {
     return study->options->policies[p].type != &policy_auto || study->options->n_policies <= 2;
@@ -229,7 +229,8 @@ static void tell_capacity(const struct study *study, size_t c, json_t *findings)
                 names_text(&winners), winners.n > 1 ? "" : "es", ratio, gain, lead, bytes);
 }
 
-/* Names the policy that stays nearest to the best one at all capacities. */
+/* Appends a sentence that names the best all-round policy: the one whose largest distance from the
+ * lowest miss ratio, over all cache capacities, is smallest. */
 static void tell_overall(const struct study *study, json_t *findings)
 {
     double nearest = 2, farthest = 0;

@@ -48,7 +48,7 @@ static void *run_jobs(void *argument)
     return NULL;
 }
 
-/* Waits for the workers, and updates the bar. */
+/* Waits until all workers have ended, and redraws the progress bar meanwhile. */
 static void watch_jobs(struct pool *pool)
 {
     uint64_t all = 0;

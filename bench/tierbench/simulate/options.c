@@ -15,8 +15,9 @@
 #include <string.h>
 #include <unistd.h>
 
-/* The ensemble is policy_auto, which follows the best of the engine's policies. It is not called
- * `auto` here, since the server's `policy: auto` is another algorithm. */
+/* The command-line name of policy_auto, an eviction policy that runs the engine's policies side by
+ * side and follows the best of them. The name is not `auto`, because the server's setting `policy:
+ * auto` selects another algorithm. */
 #define ENSEMBLE "ensemble"
 
 #define CAPACITIES_DEFAULT "0.1%,1%,5%,10%,20%"
@@ -78,7 +79,8 @@ static int add_policy(struct simulate_options *options, const char *name,
     return 0;
 }
 
-/* Adds the policies that the engine can choose from, and their ensemble. */
+/* Adds the eviction policies that the engine can choose from, and ENSEMBLE, which follows the best
+ * of them. */
 static int add_usual_policies(struct simulate_options *options)
 {
     for (size_t i = 0; policy_at(i) != NULL; i++) {
@@ -119,8 +121,8 @@ static int add_policy_named(struct simulate_options *options, const char *name)
         return add_policy(options, ENSEMBLE, &policy_auto);
     }
     if (strcmp(name, policy_auto.name) == 0) {
-        /* `auto` is the ensemble's name in release 0.1.0. Programs look for that name in the
-         * report. */
+        /* Release 0.1.0 called the policy `ensemble` by the name `auto`. Accept that name and keep
+         * it in the report, where users' scripts look for it. */
         return add_policy(options, policy_auto.name, &policy_auto);
     }
     const char *unknown = plugin_unknown(name);
@@ -364,7 +366,8 @@ int simulate_options_parse(struct simulate_options *options, int argc, char **ar
         {"generate", required_argument, NULL, 'g'},
         {"threads", required_argument, NULL, 't'},
         {"help", no_argument, NULL, 'h'},
-        /* Abbreviations that release 0.1.0 takes, and that later options make ambiguous. */
+        /* Release 0.1.0 accepted these abbreviations. They are listed explicitly, because options
+         * added since then would make them ambiguous for getopt_long(). */
         {"c", required_argument, NULL, 'c'},
         {"t", required_argument, NULL, 't'},
         {"po", required_argument, NULL, 'p'},

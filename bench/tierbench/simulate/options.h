@@ -28,7 +28,8 @@ struct simulate_policy {
     const struct policy_type *type;
 };
 
-/* One bit for each word of --ignore. */
+/* Features of a trace that --ignore can turn off, as bits: deletes, changes of a value's size, and
+ * TTLs. */
 enum { SIMULATE_DELETES = 1, SIMULATE_RESIZES = 2, SIMULATE_TTL = 4 };
 
 struct simulate_options {
@@ -56,8 +57,8 @@ struct simulate_options {
     unsigned ignores;
     size_t rounds;
     enum { SIMULATE_TABLE, SIMULATE_CSV, SIMULATE_JSON } format;
-    const char *output; /* Empty: standard output */
-    const char *plot;   /* NULL: no chart */
+    const char *output; /* Path of the file for the results; "" means standard output */
+    const char *plot;   /* Path of the file for the chart, or NULL for no chart */
     const char *report; /* File for the HTML report, or NULL */
     size_t threads;
 };

@@ -1,6 +1,6 @@
-/* `tierbench simulate`: checks the report files, runs the simulations, and writes the reports.
- * During the first round a signal ends the command at once. Later the command first reports the
- * completed rounds. */
+/* `tierbench simulate`: checks that the report files can be written, runs the simulations, and
+ * writes the reports. The simulations may be repeated in several rounds. During the first round a
+ * signal ends the command at once. Later the command first reports the completed rounds. */
 #include "tierbench/simulate/simulate.h"
 
 #include "tierbench/base/ending_signals.h"

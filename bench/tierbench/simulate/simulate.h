@@ -1,4 +1,5 @@
-/* `tierbench simulate`: eviction policies on a trace, without the engine. */
+/* `tierbench simulate`: compares the miss ratios of eviction policies. It replays a trace of
+ * requests through simulated caches, without the storage engine. */
 #ifndef TIERKV_BENCH_TIERBENCH_SIMULATE_SIMULATE_H
 #define TIERKV_BENCH_TIERBENCH_SIMULATE_SIMULATE_H
 

@@ -131,7 +131,8 @@ static int replay_view(struct cache *cache, const struct trace_view *view)
     return error;
 }
 
-/* Mixes the seed into each key hash of the view. Different hashes stay different. */
+/* Mixes settings.hash_seed into each key hash in `view`, a block of the trace's requests. Different
+ * hashes stay different. */
 static void rehash_view(struct cache *cache, struct trace_view *view)
 {
     for (size_t i = 0; i < view->n; i++) {

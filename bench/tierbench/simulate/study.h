@@ -8,9 +8,12 @@
 #include "tierbench/simulate/simulator.h"
 
 struct study_capacity {
-    uint64_t whole;     /* The capacity that the reports show */
-    uint64_t simulated; /* Less than `whole` if the trace samples the keys */
-    double share;       /* Fraction of all distinct keys, or of their bytes */
+    uint64_t whole; /* The capacity that the reports show */
+    /* The capacity that is really simulated: `whole`, scaled down if the trace has only a sample of
+     * the keys. */
+    uint64_t simulated;
+    /* The capacity as a fraction of the trace's distinct keys, or of their total size. */
+    double share;
 };
 
 enum study_ratio { STUDY_BY_OBJECTS, STUDY_BY_BYTES, STUDY_RATIOS };
@@ -51,7 +54,8 @@ const struct study_cell *study_cell(const struct study *study, size_t capacity, 
 struct interval study_miss_ratio(const struct study *study, const struct study_cell *cell,
                                  enum study_ratio ratio);
 
-/* The mean of a count in study_cell.sum, rounded. */
+/* Divides `sum`, a total from study_cell.sum, by the number of rounds. Returns the nearest integer.
+ */
 uint64_t study_mean(const struct study *study, uint64_t sum);
 
 #endif

@@ -22,8 +22,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The most that tierkvd takes for a tier without further settings: the default of warm-map-bytes.
- */
+/* The largest tier size to recommend. It equals the default of the server's setting warm-map-bytes,
+ * the hard size limit of the warm tier's file. */
 #define SERVER_BYTES_MAX (UINT64_C(1) << 40)
 
 struct candidate {

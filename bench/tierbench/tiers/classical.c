@@ -74,7 +74,9 @@ static uint64_t tier_evict(struct tier *tier)
     return key;
 }
 
-/* Whether the tier takes the value. If so, make room and call tier_insert(). */
+/* Returns whether a value of `bytes` fits into the tier's capacity `room`, and is admitted by its
+ * eviction policy. If so, announces the key to the policy. The caller must then evict enough values
+ * and call tier_insert(). */
 static bool tier_prepare(struct tier *tier, uint64_t key, uint32_t bytes, uint64_t room)
 {
     if (bytes > room || (tier->type->admits != NULL && !tier->type->admits(tier->policy, bytes))) {

@@ -1,6 +1,6 @@
-/* Replays a trace without the engine: an eviction policy manages the SSD. Memory and SSD have the
- * same usable space as in the engine (room.h). The load is the same too: a write of each key, then
- * the requests. */
+/* Simulates memory and SSD as two ordinary caches with eviction policies such as LRU, for
+ * comparison with the real storage engine. Both have the same usable space as in the engine
+ * (room.h). The workload is the same too: a write of each key, then the requests of a trace. */
 #ifndef TIERKV_BENCH_TIERBENCH_TIERS_CLASSICAL_H
 #define TIERKV_BENCH_TIERBENCH_TIERS_CLASSICAL_H
 

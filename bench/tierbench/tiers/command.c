@@ -78,7 +78,9 @@ static int trace_open(const struct placement_options *options, size_t i,
     trace->options.cuts_trace = true;
     trace->options.trace = i < options->n_files ? trace->name : NULL;
     trace->options.generate = i < options->n_files ? "" : trace->name;
-    if (options->n_files > 1 && i < options->n_files) { /* Name the file, because warnings do not */
+    if (options->n_files > 1 && i < options->n_files) {
+        /* With several trace files, print each name, because warnings about a trace do not say
+         * which file they mean. */
         fprintf(stderr, "tierbench: reading %s\n", trace->name);
     }
     if (source_open(source, &trace->options, text, sizeof(text)) != 0) {

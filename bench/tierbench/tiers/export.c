@@ -17,8 +17,9 @@
 
 #define LOAD_BYTES 1024
 #define GB_BYTES   1e9
-/* A row's score is how much it closes of the gap between LRU's share of cold reads and the optimum
- * (Belady). If that gap is below GAP_MIN, rows get no score, which would be mostly noise. */
+/* A row's score says where its share of cold reads lies between that of LRU (score 0) and that of
+ * Belady's optimal algorithm (score 1). If these two shares differ by less than GAP_MIN, no score
+ * is given, because it would be mostly noise. */
 #define GAP_MIN 0.001
 
 static uint64_t reads_of(const struct placement_figures *figures)
@@ -36,8 +37,9 @@ static double cold_share_of(const struct placement_row *row)
     return row->state == PLACEMENT_DONE ? share_of(&row->figures, row->figures.cold_reads) : NAN;
 }
 
-/* Whether the row has fewer cold reads than Belady's lower bound. This is possible because the
- * engine can exceed its tier sizes: for example, a value that waits for promotion serves reads. */
+/* Whether the row has fewer cold reads than the theoretical minimum for its tier sizes (Belady's
+ * algorithm). This is possible because the engine can hold more than these sizes. For example, a
+ * cold value that is queued for its move to the SSD already serves reads. */
 static bool beats_bound(const struct placement_result *result, const struct placement_case *of,
                         const struct placement_row *row)
 {

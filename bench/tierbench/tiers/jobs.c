@@ -33,7 +33,7 @@ struct job {
     _Atomic uint64_t steps; /* Progress: keys written plus requests replayed so far */
     struct placement_figures figures;
     bool complete;
-    pid_t process; /* 0: the job is free */
+    pid_t process; /* The child's process ID, or 0 if this slot is free */
     const struct placement_case *of;
     struct placement_row *row;
     char dir[PATH_MAX];

@@ -28,7 +28,8 @@ double placement_league_mean(const json_t *rows, const char *member)
     return n > 0 ? sum / n : NAN;
 }
 
-/* Builds one entry of the ranking. `rows` has one policy's row from each case. */
+/* Builds the ranking's entry for one policy. `rows` is a JSON array with that policy's result in
+ * each case. */
 static json_t *entry_of(const json_t *rows)
 {
     json_t *entry = json_pack("{ss}", "name", placement_row_name(json_array_get(rows, 0)));
@@ -42,8 +43,8 @@ static json_t *entry_of(const json_t *rows)
     for (size_t i = 0; i < json_array_size(rows); i++) {
         least = fmin(least, member_number(json_array_get(rows, i), "gap_closed"));
     }
-    /* Divide the means. In a mean of ratios, one trace with many writes and few reads would
-     * outweigh all others. */
+    /* Calculate the SSD bytes written per read as mean bytes divided by mean reads. In a mean of
+     * the cases' own ratios, one trace with many writes and few reads would outweigh all others. */
     const double bytes_per_read =
         placement_league_mean(rows, "warm_written_bytes") / placement_league_mean(rows, "reads");
     error |=

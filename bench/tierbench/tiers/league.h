@@ -13,8 +13,9 @@ int placement_league_add(json_t *results);
 /* Returns the mean of a JSON field over the rows that have it, or NAN if no row has it. */
 double placement_league_mean(const json_t *rows, const char *member);
 
-/* Returns the score for the ranking; higher is better. The score is `gap_closed`: how far a policy
- * gets from LRU's cold reads towards Belady's. If that is NAN, fewer cold reads score higher. */
+/* Returns a policy's score for the ranking; higher is better. The score is `gap_closed`, which is 0
+ * for as many reads of the cold tier as with LRU, and 1 for as few as with Belady's optimal
+ * algorithm. If `gap_closed` is NAN, a lower `cold_share` gives a higher score. */
 double placement_league_score(double gap_closed, double cold_share);
 
 #endif

@@ -33,7 +33,9 @@ struct future {
     /* The input of Belady's algorithm: first each key once, as a warm-up, then key.object of each
      * access. */
     uint32_t *objects;
-    double *costs;         /* For each read, the cost of a hit in PFOO-L */
+    /* For each read, what it costs to make it a cache hit: the value's size times the time since
+     * its last use. */
+    double *costs;
     uint32_t *hot_charges; /* Memory that a value takes, indexed by its size */
     uint32_t n_uses, n_reads;
     /* The most keys that are deleted at one time. Their index entries take no SSD space, which
@@ -104,8 +106,9 @@ static int future_bound(struct future *future, const struct placement_case *of,
 {
     const struct source *source = &of->trace->source;
     const uint64_t keys = placement_keys(of->trace);
-    double least = INFINITY, sum = 0,
-           worth = 0; /* The most SSD bytes that one byte of memory replaces */
+    /* `worth` converts memory into equivalent SSD space: it is the largest ratio of a value's size
+     * on the SSD to its size in memory. */
+    double least = INFINITY, sum = 0, worth = 0;
     uint64_t misses = 0;
 
     for (uint64_t key = 0; key < source->keys; key++) {

@@ -24,19 +24,22 @@ struct placement_sizes {
 };
 
 struct placement_options {
-    /* Options for all traces. `trace` is not set, and `generate` may list several generators. */
+    /* Workload options that apply to all traces. source.trace is not set: the files are in `traces`
+     * below. source.generate may list several synthetic workloads. */
     struct source_options source;
-    double rate; /* Requests per second; 0: by the trace's times */
+    double rate; /* Requests per second; 0 means that the trace's timestamps set the pace */
     uint64_t threads;
-    /* Value of --unread-keys. If empty, the number is derived from the store size that the trace
-     * records, if any. */
+    /* Value of --unread-keys: how many keys to store that no request uses. If empty, the number is
+     * derived from the trace's note on the size of the store in which it was recorded, if there is
+     * such a note. */
     const char *unread_keys;
     struct option_list policy, placement;
     const char *hot_bytes, *warm_bytes, *latencies, *prices;
     const char *dir, *format, *output, *report, *plot;
 
     /* Derived from the options above: */
-    uint64_t n_unread_keys;                 /* Keys that are never requested, per key of a trace */
+    /* For each key of a trace, this many additional keys are stored but never requested. */
+    uint64_t n_unread_keys;
     const char *traces[PLACEMENT_LIST_MAX]; /* The trace files, then the generated traces */
     size_t n_files, n_traces;
     char *generated; /* Owns the strings of the generated traces */

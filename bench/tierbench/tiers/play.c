@@ -183,7 +183,8 @@ static void sizes_add(const struct play *play, struct placement_figures *sums)
     sums->cold_used_bytes += stats.cold_bytes;
 }
 
-/* Replays the requests, and computes the figures of their second half. */
+/* Replays all requests of the trace. The first half is a warm-up; `figures` gets the measurements
+ * of the second half. */
 static int measure(struct play *play, struct placement_figures *figures)
 {
     const double rate = play->of->trace->rate;

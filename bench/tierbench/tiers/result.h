@@ -18,13 +18,14 @@ struct placement_trace {
     const char *title; /* The file's base name, or its path if two base names are equal */
     struct source_options options;
     struct source source;
-    double rate; /* Requests per second; 0: by the trace's times */
+    double rate; /* Requests per second; 0 means that the trace's timestamps set the pace */
     /* Number of keys that are stored but never requested. They are spread evenly between the
      * trace's keys. */
     uint64_t unread_keys;
     double stored_share; /* A value's compressed size divided by its full size */
-    /* SSD bytes of the key index in the store that the replay imitates, such as that of the node
-     * that recorded the trace. */
+    /* Assumed size of the key index on the SSD, in bytes. It is taken from the node that recorded
+     * the trace. With --unread-keys, or if the trace does not describe that node's store, it is
+     * estimated from the number of keys. */
     uint64_t index_bytes;
     /* The sizes of --hot-bytes and --warm-bytes, converted to bytes for this trace */
     uint64_t hot_bytes[PLACEMENT_LIST_MAX], warm_bytes[PLACEMENT_LIST_MAX];
@@ -47,8 +48,8 @@ static inline uint32_t placement_value_bytes(const struct placement_trace *trace
     return source_value_bytes(&trace->source, key * trace->source.keys / placement_keys(trace));
 }
 
-/* Counters that only rows with the engine have, apart from `warm_pages`. Each name is also a JSON
- * field of the row. */
+/* Counters of disk activity, which only rows measured with the real engine have. Each name becomes
+ * a field of struct placement_figures, and a JSON field of the row. */
 #define PLACEMENT_COUNTERS(X)                                                                      \
     X(seeks)                                                                                       \
     X(promoted_bytes)                                                                              \
@@ -89,8 +90,9 @@ struct placement_row {
 struct placement_case {
     struct placement_trace *trace;
     uint64_t hot_bytes, warm_bytes;
-    /* The warm size used in the replay. The replay's index may differ in size from
-     * trace->index_bytes. So `warm_bytes` is adjusted to leave the same space for values. */
+    /* The size of the warm tier that the replay really uses. The replay's own key index may differ
+     * in size from the assumed index, trace->index_bytes. This is `warm_bytes` corrected for that
+     * difference, so that values get the same space. */
     uint64_t played_warm_bytes;
     struct placement_row *rows;
 };

@@ -8,8 +8,11 @@
 
 #include <stdlib.h>
 
-#define BUCKET_BYTES 18   /* Hash table bytes per hot key; really 16 to 20 */
-#define SHARD_BYTES  3072 /* Fixed overhead of one hot shard. Further shards are negligible */
+/* Bytes that the hot tier's hash table takes for each key; the true number varies from 16 to 20. */
+#define BUCKET_BYTES 18
+/* Fixed overhead of the hot tier, counted for one shard (partition) of it. The overhead of further
+ * shards is negligible. */
+#define SHARD_BYTES 3072
 /* The part of an index entry that points to a cold value. A warm value needs no such pointer. */
 #define POINTER_BYTES   8
 #define PAGE_BYTES      4096
@@ -73,7 +76,7 @@ uint32_t room_warm_bytes(uint32_t value_bytes)
         uint32_t in_page = BLOCK_BYTES / (value_bytes + ROOM_INDEX_BYTES - POINTER_BYTES);
         uint32_t packed = PAGE_BYTES / in_page - ROOM_INDEX_BYTES;
         uint32_t bytes = loose < packed ? loose : packed;
-        return bytes + bytes / 20; /* Adds 5 % for garbage and LMDB's tree */
+        return bytes + bytes / 20; /* Add 5 % for obsolete entries and for LMDB's B-tree pages */
     }
     uint32_t row = ((value_bytes + ROW_BYTES) / PAGE_BYTES + 1) * PAGE_BYTES;
 

@@ -28,7 +28,8 @@ uint32_t room_warm_bytes(uint32_t value_bytes);
  * tier keeps it near that level. */
 uint64_t room_for_values(uint64_t warm_bytes, uint64_t keys, bool is_demoting);
 
-/* The inverse of room_for_values() while demoting: the SSD's size that has `room` for values. */
+/* Returns the size that the warm tier needs for an index of `keys` keys and `room` bytes of values.
+ * This is the inverse of room_for_values() with `is_demoting` set. */
 uint64_t room_budget_for(uint64_t room, uint64_t keys);
 
 #endif

@@ -10,9 +10,9 @@
 #include <inttypes.h>
 #include <math.h>
 
-/* Unread keys are stored in the replay, but never requested. A recording leads to at most this many
- * for each key of the trace. So the run time depends on the trace, and not on the size of the
- * recorded store. */
+/* A trace may cover only a part of the recording node's keys. The replay then also stores keys that
+ * it never requests, but by default at most this many for each key of the trace. So the run time
+ * depends on the trace, and not on the size of that node's store. */
 #define UNREAD_KEYS_MAX 4
 
 void shape_choose(const struct placement_options *options, struct placement_trace *trace)

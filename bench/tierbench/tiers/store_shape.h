@@ -16,8 +16,8 @@ void shape_choose(const struct placement_options *options, struct placement_trac
 /* The size of a value after compression. */
 uint32_t shape_stored_bytes(const struct placement_trace *trace, uint32_t value_bytes);
 
-/* Returns the warm size that gives the replay as much space for values as `warm_bytes` gives the
- * node. */
+/* Converts `warm_bytes`, a size of the warm tier on the node that recorded the trace, to the size
+ * that leaves the same space for values in the replay. */
 uint64_t shape_warm_bytes(const struct placement_trace *trace, uint64_t warm_bytes);
 
 /* Appends a sentence about the recorded store's keys, index and compression, if the trace has these

@@ -1,6 +1,7 @@
-/* Builds a trace. Requests are collected in a block. Each full block is appended to the trace's
- * columns, and its keys are counted (census.h). A second pass over the columns follows only if
- * requests need the number or the size of their key. After a failure the builder can only be freed.
+/* Builds a trace: a sequence of requests, stored as one array ("column") for each field. Requests
+ * are collected in a block. Each full block is appended to the columns, and its distinct keys are
+ * counted (census.h). A second pass follows only if requests still need their key's serial number
+ * or value size, which are known after the counting. After a failure the builder can only be freed.
  */
 #include "tierbench/trace/builder.h"
 

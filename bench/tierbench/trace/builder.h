@@ -1,4 +1,5 @@
-/* Makes a trace from a file, or request by request. One thread. */
+/* Builds a replayable trace of requests (struct trace), either from a file or from requests that
+ * the caller adds one by one. Single-threaded. */
 #ifndef TIERKV_BENCH_TIERBENCH_TRACE_BUILDER_H
 #define TIERKV_BENCH_TIERBENCH_TRACE_BUILDER_H
 

@@ -28,10 +28,10 @@
 struct key {
     uint64_t hash;
     uint32_t size;
-    uint32_t number : NUMBER_BITS; /* Numbers this table's keys from 0 */
+    uint32_t number : NUMBER_BITS; /* Serial number of the key within this table, from 0 */
     uint32_t present : 1;
     uint32_t accessed : 1; /* The key was read or written */
-    uint32_t sized : 1;    /* A read or write gave the key's size */
+    uint32_t sized : 1;    /* `size`, the size of the key's value, was taken from a read or write */
 };
 
 /* A hash table with open addressing, at most five eighths full. */
@@ -42,7 +42,7 @@ struct table {
     size_t keys_max;
 };
 
-/* A request on a pile. */
+/* One request in a pile, that is, in one hash partition of the temporary file. */
 struct entry {
     uint64_t hash;
     uint32_t size;

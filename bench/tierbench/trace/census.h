@@ -15,16 +15,18 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define CENSUS_NO_SIZE UINT32_MAX /* The request names no size */
+/* Passed as the size of a request for which the trace gives no value size. */
+#define CENSUS_NO_SIZE UINT32_MAX
 
 struct census_totals {
     uint64_t keys_all;
     uint64_t keys;      /* Distinct keys that are read or written, not only deleted */
     uint64_t bytes;     /* Total size of the keys counted in `keys` */
     uint64_t n_resized; /* Requests whose size differs from the size that their key already has */
-    bool sized;         /* Some request names a size */
+    bool sized;         /* At least one request has a value size */
     bool unsized;       /* Some request has no size */
-    bool resized;       /* Some request names another size than its key has */
+    /* At least one request has a value size that differs from the size recorded for its key. */
+    bool resized;
 };
 
 struct census;

@@ -24,11 +24,16 @@ struct recipe {
     double keys;
     double seed;
     double read_share;
-    double theta;     /* zipf, scan: weight of rank j is (j + 1)^-theta */
-    double hot_keys;  /* shift: number of consecutive hot ranks */
-    double hot_share; /* shift: share of the requests that go to hot keys */
-    /* Requests per period. In each period, shift replaces half of the hot keys, and scan begins a
-     * scan. */
+    /* For the generators zipf and scan: the key of rank j is chosen with the weight (j + 1)^-theta.
+     */
+    double theta;
+    /* For the generator shift, a moving hotspot: the number of popular keys, which have consecutive
+     * ranks. */
+    double hot_keys;
+    /* For the generator shift: the share of the requests that go to the popular keys. */
+    double hot_share;
+    /* Length of a period, in requests. Once in each period, the generator shift replaces half of
+     * the popular keys, and the generator scan begins a scan of new keys. */
     double period;
     /* scan: length of the scan phase, in requests. Every second request of that phase reads a new
      * key. */
@@ -75,7 +80,7 @@ static const struct generator {
 static const struct field {
     const char *name;
     size_t offset;
-    unsigned kinds; /* Generators with this field */
+    unsigned kinds; /* Bit mask of the generators (ZIPF, SHIFT, SCAN) that accept this parameter */
     double least, most;
     bool whole;
 } recipe_fields[] = {
@@ -105,7 +110,7 @@ static uint64_t mix(uint64_t z)
     return z ^ (z >> 31);
 }
 
-/* Returns the i-th draw for a seed, in [0, 1). i begins at 1. */
+/* Returns number `i` of the pseudo-random sequence for `seed`, in [0, 1). `i` begins at 1. */
 static double draw(uint64_t seed, uint64_t i)
 {
     return (double)(mix(seed + i * 0x9e3779b97f4a7c15u) >> 11) * 0x1p-53;

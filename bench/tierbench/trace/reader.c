@@ -115,8 +115,9 @@ static int reader_start(struct trace_reader *reader, const struct trace_reader_o
     if (input_open(input, parser->path) != 0) {
         return parser_fail(parser, "%s", input->why);
     }
-    /* Skip these checks for a binary trace: its first bytes may equal the magic number of another
-     * file type. */
+    /* Skip a byte order mark, and refuse archives and other wrapped data. Do neither for the binary
+     * format oracleGeneral: its first bytes may happen to equal the magic number of another file
+     * type. */
     if (reader->format != &format_oracle_general &&
         !format_oracle_general.recognises(parser_window(parser))) {
         input->at +=

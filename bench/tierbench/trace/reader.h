@@ -32,18 +32,26 @@ struct trace_store {
 /* The properties of a trace. They are known once the reader is open, unless noted otherwise. */
 struct trace_traits {
     const char *format; /* The format's name, a static string */
-    bool plain;         /* The format of release 0.1.0: KEY [SIZE [OP]], or a header with `key` */
-    bool guessed;       /* Neither a header nor the user has named the columns */
-    bool free_columns;  /* The format does not fix which column has the key */
+    /* The file has the plain format, that of release 0.1.0: lines of KEY [SIZE [OP]], or a table
+     * whose header has a column `key`. */
+    bool plain;
+    bool guessed;      /* Neither a header nor the user has named the columns */
+    bool free_columns; /* The format does not fix which column has the key */
     bool sizes, ops, times, ttls;
     double sample_share; /* Share of all keys that was recorded; 1 by default */
-    uint64_t n_gaps;     /* Notes in the trace that requests are missing; counted while reading. */
-    uint64_t n_rows_as_comments; /* Skipped lines with # that look like rows; grows while reading */
+    /* Number of comment lines in which the recording server reports missing requests; grows while
+     * reading. */
+    uint64_t n_gaps;
+    /* Lines that were skipped as comments because they begin with #, although they look like
+     * requests; grows while reading. */
+    uint64_t n_rows_as_comments;
     /* Number of the first line with more fields than the header, or 0; set while reading. */
     uint64_t wide_line;
     char unused_columns[128]; /* The names of the header's columns that the plain format ignores */
     bool unused_ttls;         /* A plain trace has a column of TTLs, and `plain_ttls` is off */
-    struct trace_store store; /* From the last "# store" line; set while reading */
+    /* The size of the recording node's data, from the trace's latest "# store" comment line; set
+     * while reading. */
+    struct trace_store store;
     /* A warning that the file may be truncated or not a plain trace; or empty. May be set while
      * reading. */
     char doubt[256];

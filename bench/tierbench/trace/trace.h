@@ -28,7 +28,9 @@ enum trace_column {
 /* Whether each request has its own value size, or the size from its key's first read or write (see
  * census.h). A request without a size always gets its key's size. */
 enum trace_sizing {
-    TRACE_SIZING_BY_FORMAT, /* By key for plain traces, by request for all others */
+    /* Use TRACE_SIZING_BY_KEY for files in the plain format (KEY [SIZE [OP]]), and
+     * TRACE_SIZING_BY_REQUEST for all others. */
+    TRACE_SIZING_BY_FORMAT,
     TRACE_SIZING_BY_REQUEST,
     TRACE_SIZING_BY_KEY,
 };
@@ -37,10 +39,13 @@ struct trace_options {
     struct trace_reader_options reader;
     enum trace_sizing sizing;
     bool numbered; /* Number the distinct keys from 0, and keep the column TRACE_NUMBERS */
-    bool timed;    /* Keep the times even if no TTL needs them */
+    /* Store the requests' timestamps even if the trace has no TTLs, for which they would be needed.
+     */
+    bool timed;
     /* Load only this many requests, and count only their keys. 0: no limit. */
     uint64_t requests_max;
-    /* Limits that tests lower. 0 selects TRACE_MEMORY_REQUESTS and TRACE_MEMORY_KEYS. */
+    /* How many requests and distinct keys stay in memory, before temporary files are used. Tests
+     * set small values. 0 selects TRACE_MEMORY_REQUESTS and TRACE_MEMORY_KEYS. */
     size_t memory_requests, memory_keys;
 };
 
@@ -81,7 +86,8 @@ struct trace_view {
     const uint64_t *ttls_us;  /* Time to live, TRACE_TTL_KEPT, or 0 for none */
 };
 
-/* Room for the requests of a view. */
+/* A buffer for one block of requests. trace_view() copies requests into it if they are not in
+ * memory. */
 struct trace_block {
     uint64_t hashes[TRACE_BLOCK_REQUESTS];
     uint64_t times_us[TRACE_BLOCK_REQUESTS];

@@ -13,7 +13,7 @@
     "allow, prefix, key, from, to, service, service_prefix, prefix_base64, key_base64, "           \
     "from_base64, to_base64"
 
-/* ---- Writing ---- */
+/* ---- Encoding a role as JSON ---- */
 
 json_t *role_json_write(const struct grants_role *role)
 {
@@ -23,7 +23,7 @@ json_t *role_json_write(const struct grants_role *role)
                      grant_json_list(role->grants, role->n_grants));
 }
 
-/* ---- Reading ---- */
+/* ---- Parsing a role from a request's JSON body ---- */
 
 /* Converts a JSON array of right names into a bit mask. A NULL list gives 0. Returns false if
  * `list` is not an array, or has an element that names no right in the mask `known`. */

@@ -14,7 +14,9 @@ struct axis {
     enum number_unit unit;
     /* Prefer a logarithmic scale; values that lie close together still get a linear scale. */
     bool logarithmic;
-    bool tight; /* A linear axis ends at its values instead of the next ticks */
+    /* If true, a linear axis ends at the smallest and largest value, and is not extended to the
+     * next ticks. */
+    bool tight;
     double least, most, least_positive;
     double from, to; /* Pixel positions of `least` and `most` */
     double ticks[AXIS_TICKS_MAX];

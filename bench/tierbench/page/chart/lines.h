@@ -43,7 +43,7 @@ struct lines {
     size_t n_callouts;
     const char *rule_name; /* Label of a horizontal line at `rule_y`; NULL for no line */
     double rule_y;
-    bool least_is_best; /* The table emphasizes the least y at each x */
+    bool least_is_best; /* In the table of the chart's data, emphasize the smallest y at each x */
 };
 
 /* Returns a chart without curves, which the caller frees; NULL if out of memory. */
@@ -61,7 +61,8 @@ bool lines_have_intervals(const struct lines *chart);
 
 void lines_draw(struct page *page, const struct lines *chart, bool panel);
 
-/* Writes the points as a table. Without a title it is the folded table of the current figure. */
+/* Writes the chart's points as an HTML table. Without a title, the table belongs to the current
+ * <figure>, and is collapsed until the reader opens it. */
 void lines_table(struct page *page, const struct lines *chart, const char *title);
 
 /* Writes a whole figure with its table; nothing if there are no points. If all points have the

@@ -9,8 +9,9 @@
 #define SVG_NARROW 376
 #define SVG_LINE   17 /* Height of a line of text */
 
-/* A chart across the page is drawn twice, wide and narrow, and the window's width chooses one. A
- * panel is narrow and stands beside other panels. */
+/* The widths at which a chart is drawn. A full-width chart is written twice, WIDE and NARROW, and
+ * the browser shows the version that suits its window. A PANEL is a small chart that stands beside
+ * others. */
 enum svg_size { SVG_SIZE_WIDE, SVG_SIZE_NARROW, SVG_SIZE_PANEL };
 
 enum svg_anchor { SVG_START, SVG_MIDDLE, SVG_END };
@@ -57,7 +58,8 @@ void svg_line(struct page *page, double x1, double y1, double x2, double y2, con
 void svg_mark(struct page *page, double x, double y, enum svg_shape shape, const char *classes,
               const char *title);
 
-/* A label's place along one direction. */
+/* A label's x or y coordinate: the ideal one (`wanted`), and the one that svg_spread() assigns to
+ * avoid overlaps (`given`). */
 struct svg_place {
     double wanted, given;
     size_t index; /* Lets the caller identify the label after sorting */

@@ -136,8 +136,8 @@ static void draw(struct page *page, const struct row *rows, size_t n, bool all)
     struct dots chart = {
         .axis = axis_make("Change from A to B", NUMBER_CHANGE, false), .rows = drawn, .n = n};
     bool one_subject = true, any_wide = false;
-    /* Intervals that extend beyond `reach` are not drawn, because they would squeeze all
-     * differences onto the zero line. */
+    /* The largest relative change to which a drawn confidence interval may extend. Wider intervals
+     * are omitted: they would stretch the axis until all differences look like zero. */
     double reach = 2;
     char explanation[400];
 

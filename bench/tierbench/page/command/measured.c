@@ -66,7 +66,8 @@ static double reads_of(const json_t *owner, const char *tier)
     return fmax(inner_number(owner, tier, "calls"), inner_number(owner, "hits", tier));
 }
 
-/* Derives a figure from the raw counts, for old results that have no "intervals". */
+/* Calculates a figure from the raw counts. This is for result files of old releases, which lack the
+ * JSON member "intervals" with the precomputed figures. */
 static double calculate(const json_t *owner, enum figure_id id)
 {
     double reads = reads_of(owner, "hot") + reads_of(owner, "warm") + reads_of(owner, "cold");
@@ -163,7 +164,8 @@ static const json_t *rounds_of(const json_t *owner, enum figure_id id)
                            "values");
 }
 
-/* Counts the rounds by their read rates, or by their write rates if the load had no reads. */
+/* Returns how often the measurement was repeated (its "rounds"). That is the number of saved read
+ * rates, or of write rates if the workload had no reads. */
 size_t measured_rounds(const json_t *owner)
 {
     size_t n = json_array_size(rounds_of(owner, FIGURE_reads_per_second));

@@ -17,8 +17,9 @@ struct number measured_name(enum figure_id id);
  * their figures are derived from the raw counts where possible. */
 struct estimate measured_estimate(const json_t *owner, enum figure_id id);
 
-/* Draws the main figures side by side: of several owners, or of the rounds of one. Writes nothing
- * for one owner with one round. `n` is at most LINES_MAX. */
+/* Draws charts of the main figures. With several owners, the charts compare the owners. With one
+ * owner, they compare the repetitions of its measurement; nothing is written if there was only one.
+ * `n` is at most LINES_MAX. */
 void measured_comparison(struct page *page, const json_t *const *owners, size_t n);
 
 /* Writes all figures as tables. */
@@ -37,7 +38,7 @@ struct measured_latency {
 void measured_latencies(struct page *page, const struct measured_latency *latencies, size_t n,
                         const char *title);
 
-/* Returns the number of measured rounds, or 0 if the results do not record it. */
+/* Returns how often the measurement was repeated, or 0 if the results do not record it. */
 size_t measured_rounds(const json_t *owner);
 
 #endif

@@ -11,8 +11,9 @@
 #include <math.h>
 #include <stdlib.h>
 
-#define TIERS     3
-#define STEPS_MAX 100 /* Points in a chart; a longer series is averaged down */
+#define TIERS 3
+/* Maximum number of points in a chart; in a longer series, neighbouring samples are averaged. */
+#define STEPS_MAX 100
 
 static const char *const tiers[TIERS] = {"hot", "warm", "cold"};
 

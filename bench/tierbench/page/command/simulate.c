@@ -1,5 +1,6 @@
-/* The page of `tierbench simulate`. The list of results is first put into a grid of policies and
- * capacities, from which all figures are drawn. */
+/* Writes the HTML report of `tierbench simulate`, which compares the miss ratios of eviction
+ * policies. The JSON results are first put into a grid by policy and cache capacity, from which all
+ * charts are drawn. A round is one repetition of the simulation. */
 #include "tierbench/page/command/command.h"
 
 #include "tierbench/base/statistics.h"
@@ -21,7 +22,8 @@ struct grid {
     const char *policies[LINES_MAX];
     double capacities[CAPACITIES_MAX];              /* In ascending order */
     const json_t *cells[LINES_MAX][CAPACITIES_MAX]; /* Result by policy and capacity, or NULL */
-    const json_t *bounds[CAPACITIES_MAX];           /* Result of Belady's algorithm, or NULL */
+    /* For each capacity, the result of optimal eviction (Belady's algorithm), or NULL. */
+    const json_t *bounds[CAPACITIES_MAX];
     size_t n_policies, n_capacities;
     bool incomplete; /* Some results did not fit into the grid */
 };

@@ -211,8 +211,8 @@ static void draw(struct page *page, struct lines *chart, const json_t *const *po
     html_figure_end(page);
 }
 
-/* Writes remarks that say why some policies have no splits. Policies with the same reason share one
- * remark. */
+/* For each eviction policy whose costs could not be estimated, writes the reason (JSON field
+ * "splits_unknown"). Policies with the same reason share one paragraph. */
 static void write_reasons(struct page *page, const json_t *const *policies, size_t n)
 {
     bool told[LINES_MAX] = {false};

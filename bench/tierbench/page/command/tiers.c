@@ -18,8 +18,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define ROWS_MAX   32 /* Rows in a chart; the tables show all rows */
-#define CASES_MAX  32 /* Cases that get charts; the table of all rows shows all cases */
+#define ROWS_MAX 32 /* Maximum number of policy results in one chart; tables have no such limit */
+/* Maximum number of cases that get charts; further cases appear only in a table. */
+#define CASES_MAX  32
 #define TIERS      3
 #define ROW_HEIGHT 30
 #define NAME_WIDTH 90 /* Minimum width of the column of names */
@@ -86,8 +87,9 @@ static bool has_reads(const json_t *rows)
     return false;
 }
 
-/* Whether the reference rows lru and belady had as much space as the placement policies. Up to
- * release 0.5 they had less. Results of those releases lack the field "unread_keys". */
+/* Whether the two baselines, LRU and Belady's optimal algorithm, were simulated with as much space
+ * as the placement policies under test. Up to release 0.5 the baselines had less. Results of those
+ * releases are recognised by lacking the field "unread_keys". */
 static bool has_equal_room(const json_t *results)
 {
     return json_object_get(results, "unread_keys") != NULL;
@@ -168,8 +170,8 @@ static void draw_shares(struct page *page, const json_t *rows, enum svg_size siz
     svg_end(page);
 }
 
-/* Draws a bar chart of one column of disk work. Rows that did not run on the engine have no such
- * values, and get no bar. */
+/* Draws a bar chart of one measure of disk I/O, `column`, with a bar for each row. A row that was
+ * only modelled, and not run on the storage engine, has no such value and gets no bar. */
 static void draw_work(struct page *page, const json_t *rows, const struct column *column)
 {
     struct dot_row bars[ROWS_MAX];

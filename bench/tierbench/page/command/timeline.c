@@ -13,8 +13,9 @@
 #include <math.h>
 #include <stdlib.h>
 
-#define TIERS        3
-#define STEPS_MAX    100 /* Steps in a chart; a longer series is averaged down */
+#define TIERS 3
+/* Maximum number of steps in a chart; in a longer series, neighbouring samples are averaged. */
+#define STEPS_MAX    100
 #define LEADER_WIDTH 25
 
 static const char *const tier_names[TIERS] = {"hot", "warm", "cold"};
@@ -53,8 +54,9 @@ struct series {
     bool has_unknown;
 };
 
-/* Averages the JSON samples of `owner` into at most STEPS_MAX steps. Shares are weighted by the
- * read rate, so that a pause does not count as misses. */
+/* Reads the samples in the JSON array owner["series"], and averages them into at most STEPS_MAX
+ * steps. The tiers' shares are weighted by the read rate, so that a sample without reads does not
+ * lower them. */
 static void read_series(const json_t *owner, const struct kind *kind, struct series *series)
 {
     const json_t *samples = json_object_get(owner, "series");

@@ -60,7 +60,8 @@ static enum codec_result gzip_step(void *opaque, struct codec_buffers *buffers)
     z_stream *stream = opaque;
 
     if (stream->total_in == 0) {
-        /* Like gzip, skip the zeros that pad a member. */
+        /* A gzip file may consist of several compressed streams. Skip zero bytes of padding after a
+         * stream, as the program gzip does. */
         while (buffers->in_at < buffers->in_end && *buffers->in_at == '\0') {
             buffers->in_at++;
         }

@@ -13,7 +13,8 @@ struct codec_buffers {
 };
 
 enum codec_result {
-    CODEC_INSIDE,   /* Inside a frame: more data must follow */
+    /* The decoder is in the middle of a compressed frame, so the input must not end here. */
+    CODEC_INSIDE,
     CODEC_COMPLETE, /* The data may end here, or another frame may follow */
     CODEC_DAMAGED,
     CODEC_NO_MEMORY,

@@ -1,5 +1,7 @@
-/* Reads --columns, and matches it with the first lines of a file. Titles and comments may precede
- * the header. What the user leaves open is guessed from these lines. */
+/* Finds out which column of a CSV trace holds the key, size, operation, time and TTL. The option
+ * --columns names or numbers the columns; what it leaves open is guessed from the file's first
+ * lines. Titles and comments may precede the header. Without --columns, the header must use
+ * standard names such as `key` and `size`; this is called the plain format. */
 #include "tierbench/trace/formats/columns.h"
 
 #include "tierbench/trace/formats/table.h"
@@ -120,7 +122,8 @@ static bool find_plain_names(struct text line, char separator, struct columns *c
     columns->n_fields = fields.n;
     bool may_be_key = separator == ';' || separator == '|';
     columns->bare = !may_be_key && has_bare_key(line);
-    /* A first request such as key|1, user;key or "key" 5 is no header. */
+    /* Do not mistake a data line that contains the word "key" for a header. Examples: `key|1`,
+     * `user;key` and `"key" 5`. */
     return columns->at[COLUMN_KEY] != COLUMN_ABSENT &&
            (columns->bare || (!has_number && (has_other_name || !may_be_key)));
 }
@@ -152,9 +155,9 @@ bool line_is_phrase(struct text line)
     return second.length > 0 && !text_is_number(second) && !text_begins(second, "#");
 }
 
-/* Whether the header has one column, and each whole line below it is one key. If that header is an
- * unquoted `key`, release 0.1.0 parses the lines as KEY SIZE OP. This stays so, unless a line looks
- * like a key of several words. */
+/* Whether the header has one column, so that each whole line below it is one key. There is an
+ * exception for compatibility with release 0.1.0: below the unquoted header `key`, lines are split
+ * into KEY SIZE OP, unless some line looks like a key of several words. */
 static bool has_one_column(const struct columns *columns, const struct sample *sample)
 {
     bool one = !columns->bare;

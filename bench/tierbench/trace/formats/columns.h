@@ -20,7 +20,8 @@ enum column {
 
 #define COLUMNS_WORDS_MAX 16
 
-/* The user's own word for an operation. */
+/* A word that the user has defined in --columns as the name of an operation, with its meaning: 'r'
+ * (read), 'w' (write) or 'd' (delete). */
 struct op_word {
     char text[24];
     char op;
@@ -50,7 +51,8 @@ bool columns_of_header(struct text head, struct columns *ret_columns);
 /* Finds the columns from the --columns option. Returns 0 or -1. */
 int columns_of_option(struct parser *parser, struct columns *ret_columns);
 
-/* Returns r, w or d if the field is one of the user's words, or else 0. */
+/* Returns 'r' (read), 'w' (write) or 'd' (delete) if `field` is an operation name that the user has
+ * defined in --columns. Otherwise returns 0. */
 char columns_op_of(const struct columns *columns, struct text field);
 
 /* Whether the line looks like one key of several words, rather than one word or KEY SIZE OP. Used

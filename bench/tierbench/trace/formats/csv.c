@@ -70,7 +70,8 @@ static void unescape_key(struct csv *csv, struct text line)
     *key = (struct text){csv->key, n};
 }
 
-/* Gives the key back the quotes that it has in the line. */
+/* If the key was quoted in the line, widens the key's field to include the two quotes, which
+ * splitting the line has stripped. */
 static void requote_key(struct csv *csv, struct text line)
 {
     if (!has(csv, COLUMN_KEY)) {

@@ -1,6 +1,7 @@
-/* Detects files that users mistake for traces, by their magic numbers or by their first lines.
- * Detection by lines is a guess, which --trace-format plain overrides. If a valid plain trace could
- * have these lines, the guess gives only a warning. */
+/* Detects files that users mistake for request traces, by their magic numbers or by their first
+ * lines. Almost any text parses as a "plain" trace, whose lines are KEY [SIZE [OP]]. Detection by
+ * lines is a guess, which --trace-format plain overrides. If a valid plain trace could have these
+ * lines, the guess gives only a warning. */
 #include "tierbench/trace/formats/foreign.h"
 
 #include "tierbench/trace/formats/codec.h"
@@ -134,7 +135,8 @@ static bool is_markup_document(struct text line, struct text head)
     return false;
 }
 
-/* Does the first line name a column of sizes or times, and have all others a number there? */
+/* Whether the first line is a header: it names a column of sizes or times, and all other sampled
+ * lines have a number in that column. */
 static bool has_header(const struct sample *sample, char separator)
 {
     struct fields fields;

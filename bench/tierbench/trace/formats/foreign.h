@@ -11,12 +11,13 @@
 /* Refuses archives, unsupported compression, and text that another program has to convert. */
 int foreign_refuse_wrapped(struct parser *parser);
 
-/* Refuses files that are certainly not traces, such as JSON or HTML. The plain format would accept
- * them, because any word can be a key. */
+/* Refuses files that are certainly not traces, such as JSON or HTML. The fallback format, "plain"
+ * (lines of KEY [SIZE [OP]]), would accept them, because any word can be a key. */
 int foreign_refuse_lookalike(struct parser *parser);
 
-/* Warns by parser_doubt() about a file that looks like something else, but may be a plain trace
- * with unusual keys. Returns the warning if the file looks like JSON, HTML or XML, or else NULL. */
+/* Records a warning in the parser if the file looks like another kind of data, but could also be a
+ * list of requests with unusual keys. Returns the warning if the file looks like JSON, HTML or XML,
+ * or else NULL. */
 const char *foreign_doubt_lookalike(struct parser *parser);
 
 #endif

@@ -1,5 +1,5 @@
-/* Tells the user why a trace is refused or doubted. A quoted line is cut and has only printable
- * ASCII, so that it cannot disturb a terminal. */
+/* Builds the error messages and warnings of the trace parsers. A line that is quoted from the file
+ * is shortened and reduced to printable ASCII, so that it cannot disturb a terminal. */
 #include "tierbench/trace/formats/format.h"
 
 #include <inttypes.h>

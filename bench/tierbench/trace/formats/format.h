@@ -13,11 +13,14 @@ struct text {
     size_t length;
 };
 
-/* One line can stand for many requests. This struct holds those that are not yet returned. */
+/* One line of a trace can stand for many requests, through a repeat count or a range of blocks.
+ * This struct describes the line's requests that were not yet returned to the caller. */
 struct expansion {
     struct trace_record record;
     uint64_t left;
-    bool counts;  /* The keys are consecutive numbers, instead of the key of `record` */
+    /* If true, the requests have consecutive numbers as keys. If false, all repeat the key of
+     * `record`. */
+    bool counts;
     uint64_t key; /* The next key number, if `counts` is set */
 };
 
@@ -31,7 +34,8 @@ struct parser {
     /* The user gave --trace-format, so checks that the file resembles the format are skipped. */
     bool named;
     const char *columns; /* Value of --columns, or NULL; valid only during start() */
-    bool plain_ttls;     /* Use the column `ttl` of a plain trace */
+    /* Use the column `ttl` of a CSV file that is read by its header alone, without --columns. */
+    bool plain_ttls;
 
     struct text line; /* The line being parsed, without its newline */
     uint64_t line_number;

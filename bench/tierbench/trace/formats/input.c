@@ -19,7 +19,9 @@ struct input_source {
     const struct codec *codec; /* NULL if the file is not compressed */
     void *stream;
     struct codec_buffers buffers;
-    bool complete; /* The compressed data may end here */
+    /* The decoder is at the end of a compressed frame, so the file may end here without being
+     * truncated. */
+    bool complete;
     char compressed[INPUT_PIECE_BYTES];
     char window[INPUT_KEPT_BYTES_MAX + INPUT_PIECE_BYTES + INPUT_PADDING_BYTES];
 };

@@ -136,8 +136,9 @@ struct text text_take_line(struct text *rest)
 
 void sample_take(struct text head, struct sample *ret_sample)
 {
-    /* `head` is the whole file if it is shorter than one read. Allow for a byte order mark and a
-     * sep= line that were already consumed. */
+    /* `head`, the buffered start of the file, is the whole file if it is shorter than one read.
+     * Allow for a byte order mark and a spreadsheet's "sep=;" line, which may have been consumed
+     * already. */
     bool whole = head.length < INPUT_PIECE_BYTES - strlen(BYTE_ORDER_MARK "sep=;\r\n");
 
     ret_sample->n = 0;

@@ -8,8 +8,9 @@ static bool is_mark(struct text line)
     return line.length == 1 && line.bytes[0] == '*';
 }
 
-/* Whether the file has only numbers and * lines. In a plain trace * is a key, so all of `head` must
- * match, not only its first lines. */
+/* Whether each line of `head`, the start of the file, is a number or a *. The plain format
+ * (plain.c) would read * as a key. To avoid misreading such a file, all of `head` must match, not
+ * only its first lines. */
 static bool lirs_recognises(struct text head)
 {
     size_t n = 0, n_marks = 0;

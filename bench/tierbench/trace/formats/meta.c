@@ -234,8 +234,9 @@ static bool find_columns(struct meta *meta, const struct family *family, struct 
                             (family == &key_value && guess_header(meta, sample.lines[0])));
 }
 
-/* Whether the file is a trace of this family. A plain trace's header has `key` too, so a key-value
- * trace must also have `key_size` and Meta's operations. */
+/* Whether the file is a Meta trace of this `family`: key-value, CDN or storage. Generic CSV traces
+ * have a column `key` too, so a key-value trace must also have the column `key_size` and Meta's
+ * operation names. */
 static bool recognises_family(const struct family *family, struct text head)
 {
     struct meta meta = {0};

@@ -15,8 +15,8 @@
 #include <string.h>
 
 #define RECORD_BYTES 24
-/* The limit for a plausible position. The longest published traces have fewer than 2^36 requests.
- */
+/* Upper limit for a plausible value of a record's last field, the position of the next request. The
+ * longest published traces have fewer than 2^36 requests. */
 #define POSITION_MAX ((uint64_t)1 << 40)
 
 struct oracle_general {

@@ -19,17 +19,19 @@ struct plain {
     /* All lines so far are single numbers. So this may be a trace in the LIRS format (lirs.c), in
      * which a line "*" is no request. */
     bool only_numbers;
-    const char *no_table; /* A hint such as "it looks like JSON", or NULL */
-    uint64_t n_requests;  /* Requests read so far */
-    size_t n_fields_min;  /* The fewest fields of any request so far */
+    /* A hint for error messages if the file seems not to be a table at all, such as "it looks like
+     * JSON"; or NULL. */
+    const char *no_table;
+    uint64_t n_requests; /* Requests read so far */
+    size_t n_fields_min; /* The fewest fields of any request so far */
     uint64_t n_rows_as_comments;
     struct row_shape shape; /* The field layout of the first request */
     struct op_memo ops;
     struct fields fields;
 };
 
-/* Returns r, w or d for an operation's name, or else 0. Numeric codes are refused, because they are
- * valid only in a named column. */
+/* Returns r, w or d for an operation's name, or else 0. Numeric codes, such as SCSI opcodes, are
+ * refused: they are accepted only where a header or --columns identifies the operation's column. */
 static char plain_op(struct text text)
 {
     return begins_with_digit(text) ? 0 : op_of_word(text);

@@ -29,13 +29,15 @@ struct argument {
 };
 
 struct redis {
-    /* The current line: */
+    /* The following fields describe the line that is being parsed. */
     bool in_line;
     char prefix[PREFIX_BYTES_MAX]; /* The start of the line, for error messages */
     uint64_t time_us, database;
     const struct redis_shape *shape;
-    const char *role;   /* The next argument's role; see redis_commands.h */
-    char option_role;   /* Overrides `role` for one argument; or 0 */
+    const char *role; /* The next argument's role; see redis_commands.h */
+    /* Role of the next argument if an option such as EX has announced it; overrides `role`.
+     * Otherwise 0. */
+    char option_role;
     uint64_t keys_left; /* How many more keys the line may have */
     bool in_streams;
     /* The request for the last key. Later arguments may add its size or TTL. */
@@ -45,7 +47,8 @@ struct redis {
     struct op_memo shapes;
 };
 
-/* Reads `TIME [DATABASE CLIENT] `, and returns the quote behind it, or NULL. */
+/* Parses `TIME [DATABASE CLIENT] ` at the start of a line. Returns a pointer to the opening quote
+ * of the command name, or NULL if the line has another form. */
 static const char *prefix_parse(struct text text, uint64_t *ret_time_us, uint64_t *ret_database)
 {
     text.length = text.length < PREFIX_BYTES_MAX ? text.length : PREFIX_BYTES_MAX;
@@ -90,8 +93,8 @@ static bool redis_recognises(struct text head)
     if (sample.n == 0) {
         return false;
     }
-    /* Also accept a monitor that saw no command, or whose first command is too long for the sample.
-     */
+    /* Also accept output that is only "OK", because Redis got no command, and output whose first
+     * command is too long to be among the sampled lines. */
     struct text rest = text_from(head, sample.lines[sample.n - 1].bytes);
     bool begun = text_begins(text_take_line(&rest), "OK");
     return begun &&
@@ -148,7 +151,7 @@ static int pass_long_argument(struct parser *parser, const char *start, struct a
     return 0;
 }
 
-/* Reads the argument at the front of the window, and the blank or the end of line behind it.
+/* Consumes the next quoted argument from the input, and the blank or the end of line after it.
  * Returns 0 or -1. */
 ALWAYS_INLINE int argument_read(struct parser *parser, struct argument *argument)
 {
@@ -181,7 +184,8 @@ ALWAYS_INLINE int argument_read(struct parser *parser, struct argument *argument
     return 0;
 }
 
-/* Reads a line that is no command, or the byte order mark of a joined file. Returns 1 or -1. */
+/* Skips a line that is not a command, such as "OK", or the byte order mark at the start of a
+ * concatenated file. Returns 1, or -1 on error. */
 static int skip_chatter(struct parser *parser)
 {
     if (text_begins(parser_window(parser), BYTE_ORDER_MARK)) {
@@ -330,8 +334,9 @@ ALWAYS_INLINE char take_argument(struct redis *redis, const struct argument *arg
     }
 }
 
-/* Stores the pending request in *record, and returns 1; or returns 0 if there is none. The role x
- * gives a read, and leaves a delete pending. */
+/* Moves the request for the last key, redis->pending, to *record and returns 1. Returns 0 if there
+ * is none. The operation 'x' (read, then delete) yields the read, and leaves the delete for the
+ * next call. */
 ALWAYS_INLINE size_t pending_take(struct redis *redis, struct trace_record *record)
 {
     if (!redis->has_pending) {

@@ -74,7 +74,8 @@ const char *table_split(struct text text, char separator, struct fields *ret_fie
     }
 }
 
-/* Counts the rows of a sample by their number of fields. Returns how many there are. */
+/* Splits the sampled first lines of a file at `separator`, and counts the rows with n fields in
+ * counts[n]. Returns the total number of rows. */
 static size_t count_rows(const struct sample *sample, char separator, size_t counts[FIELDS_MAX + 1])
 {
     const char *end = sample->lines[0].bytes;
@@ -84,7 +85,8 @@ static size_t count_rows(const struct sample *sample, char separator, size_t cou
     for (size_t i = 0; i < sample->n; i++) {
         const char *start = sample->lines[i].bytes;
         if (start >= end) {
-            /* A row may have several lines. */
+            /* Split up to the end of the sample, because a quoted field may continue on later
+             * lines. */
             end = table_split(text_from(sample->lines[sample->n - 1], start), separator, &fields);
             end = end == NULL ? start : end;
             counts[fields.n]++;

@@ -28,7 +28,7 @@ enum time_unit time_unit_guess(struct text time)
     return number < 100000000000000 ? UNIT_MS : number < 100000000000000000 ? UNIT_US : UNIT_NS;
 }
 
-/* Takes the first byte off the text if it is among `bytes`. */
+/* Consumes the first byte of *text if it is one of `bytes`. Returns whether it was. */
 ALWAYS_INLINE bool take_one_of(struct text *text, const char *bytes)
 {
     for (; text->length > 0 && *bytes != '\0'; bytes++) {
@@ -40,8 +40,8 @@ ALWAYS_INLINE bool take_one_of(struct text *text, const char *bytes)
     return false;
 }
 
-/* Takes all digits off the text and appends those that fit to *number. Returns how many fitted, and
- * in *ret_dropped how many did not. */
+/* Consumes the leading digits of *text, and appends them to *number as long as it cannot overflow.
+ * Returns the count of appended digits; *ret_dropped gets the count of the others. */
 static long take_digits(struct text *text, uint64_t *number, long *ret_dropped)
 {
     long n = 0;
@@ -110,7 +110,8 @@ bool duration_parse(struct text text, enum time_unit unit, uint64_t *ret_us)
     return n_digits > 0;
 }
 
-/* Takes exactly `n` digits off the text, if their number is at most `max`. */
+/* Parses and consumes exactly `n` digits at the start of *text. Returns false if they are missing,
+ * or if their value exceeds `max`. */
 static bool take_number(struct text *text, size_t n, uint64_t max, uint64_t *ret_number)
 {
     if (text->length < n || !digits_parse(text->bytes, n, ret_number) || *ret_number > max) {
@@ -120,7 +121,7 @@ static bool take_number(struct text *text, size_t n, uint64_t max, uint64_t *ret
     return true;
 }
 
-/* Takes a date off the text, as days since 1970. */
+/* Parses and consumes a date such as 2024-01-31 at the start of *text, as days since 1970. */
 static bool take_day(struct text *text, uint64_t *ret_days)
 {
     static const uint16_t days_before[] = {0, 31, 59, 90, 120, 151, 181, 212, 243, 273, 304, 334};
@@ -137,7 +138,7 @@ static bool take_day(struct text *text, uint64_t *ret_days)
     return true;
 }
 
-/* Takes a time of day off the text. */
+/* Parses and consumes a time of day at the start of *text, as microseconds since midnight. */
 static bool take_clock(struct text *text, uint64_t *ret_us)
 {
     uint64_t hours, minutes, seconds = 0, us = 0;

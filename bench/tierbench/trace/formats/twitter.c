@@ -72,7 +72,8 @@ static bool twitter_recognises(struct text head)
     if (sample.n == 0 || twitter_convert(&twitter, sample.lines[first], &record) != NULL) {
         return false;
     }
-    /* A file whose header has a field `key` is a plain trace. */
+    /* A file whose header has a field `key` belongs to the generic CSV format (format_csv), not to
+     * Twitter's. */
     if (first > 0 && format_csv.recognises(head)) {
         return false;
     }

@@ -1,4 +1,4 @@
-/* What other formats need to know of Twitter's cache traces. */
+/* Recognises the header line of Twitter's cache traces, for the parsers of other trace formats. */
 #ifndef TIERKV_BENCH_TIERBENCH_TRACE_FORMATS_TWITTER_H
 #define TIERKV_BENCH_TIERBENCH_TRACE_FORMATS_TWITTER_H
 

@@ -1,5 +1,6 @@
-/* Reads the value of one field: a number, a key, an operation. The common cases are inline. Each
- * text must be followed by 8 bytes that may be loaded. */
+/* Parses one field of a line in a request trace: a number, a key or an operation. The common cases
+ * are inline. The functions load 8 bytes at a time, so each text must be followed by 8 bytes of
+ * readable memory. */
 #ifndef TIERKV_BENCH_TIERBENCH_TRACE_FORMATS_VALUES_H
 #define TIERKV_BENCH_TIERBENCH_TRACE_FORMATS_VALUES_H
 
@@ -81,8 +82,8 @@ ALWAYS_INLINE uint64_t hash_of_text(struct text text)
     return XXH3_64bits(text.bytes, text.length);
 }
 
-/* A cache from words to operations, so that few requests search a list. A zeroed struct is empty.
- */
+/* Caches the operation code for each operation name in a trace, such as 'r' for "get", to avoid
+ * searching the list of names for each line. A zeroed struct is an empty cache. */
 struct op_memo {
     struct op_memo_entry {
         uint64_t word;
