@@ -118,8 +118,8 @@ struct tierkv_security {
  * - fields of `security` that this release of the library does not know.
  *
  * With an authority or a certificate, an endpoint without a scheme means https. If a node redirects
- * to the leader, the client sends the token or password there too. The client never follows a
- * redirect from https to plain HTTP.
+ * to the leader, the client sends the token or password there too. After https it keeps using
+ * TLS, even if the redirect names plain HTTP.
  *
  * A call returns TIERKV_REFUSED at once if the credentials are missing or wrong
  * (tierkv_client_status() is 401), if the user lacks the right (403), or after too many wrong
@@ -416,7 +416,7 @@ typedef int (*tierkv_changed)(void *context, const struct tierkv_row *rows, size
  * - The client was cancelled.
  * - TIERKV_GONE: the server no longer has the changes after the last reported revision. Read the
  *   keys again.
- * - TIERKV_REFUSED or TIERKV_TLS, for example because the user has lost the right to watch.
+ * - An error that is not retried, such as TIERKV_TLS, or TIERKV_REFUSED after the loss of a right.
  * - No node has ever answered. The result is an error such as TIERKV_UNREACHABLE.
  */
 int tierkv_watch(struct tierkv_client *client, const struct tierkv_watch_options *options,

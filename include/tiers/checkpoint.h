@@ -53,9 +53,9 @@ void tiers_checkpoint_position(const struct tiers_checkpoint *checkpoint,
  */
 void tiers_checkpoint_allow_lost(struct tiers_checkpoint *checkpoint);
 
-/* Makes the stream leave out the keys that are unreadable because the engine's key index is
+/* Makes the stream give up the keys that are unreadable because the engine's key index is
  * damaged. The stream then has the same state and state hash as if tiers_salvage (tiers/salvage.h)
- * had rebuilt the index without those keys. The engine's own state does not change.
+ * had rebuilt the index, with markers for lost values. The engine's own state does not change.
  *
  * Call this before the stream is first written. It reads the whole index, reports each loss, and
  * borrows `options`. Returns the same codes as tiers_salvage.

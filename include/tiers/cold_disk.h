@@ -39,7 +39,7 @@ void tiers_cold_progress(const struct tiers *tiers, uint64_t *ret_reads, uint64_
 
 /* tiers_cold_is_away returns true if `version` (tiers/repair.h) is stored in a segment file that is
  * missing or too short. Reads of the version then fail with TIERS_CORRUPT, but the file may come
- * back. It also returns true if the index cannot be read now. May block on both disks. */
+ * back. Also true if the index look-up fails, except for damage. May block on both disks. */
 struct tiers_damaged;
 bool tiers_cold_is_away(struct tiers *tiers, const struct tiers_damaged *version);
 

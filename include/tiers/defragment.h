@@ -1,6 +1,6 @@
 /* Returns unused disk space to the file system, while the engine goes on reading and writing.
  *
- * The engine defragments by itself after large deletes. These functions start a round at once, even
+ * The engine defragments by itself after large deletes. These functions request a round now, even
  * for a smaller gain. Any thread may call them, but not concurrently with tiers_close. Neither
  * waits for a disk.
  */

@@ -45,7 +45,7 @@ struct tiers_kept_status {
     uint64_t bytes;     /* Size on disk of the kept versions that are already flushed */
     uint64_t until_max; /* No kept version was replaced after this revision */
     /* Every version that the engine has dropped, instead of keeping it, was replaced at or before
-     * this revision. The number survives restarts. */
+     * this revision. The number survives restarts, but may lag until the next flush. */
     uint64_t lost_until;
     uint64_t n_lost;      /* Versions dropped since the engine was opened */
     uint64_t n_releasing; /* Versions that are released, but not yet removed from the index */

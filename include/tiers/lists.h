@@ -39,8 +39,8 @@ size_t tiers_reader_range_seeks(const struct tiers_reader *reader);
 void tiers_reader_stash(struct tiers_reader *reader, enum tiers_space space,
                         const struct tiers_access *access, uint64_t *evict_bytes);
 /* Cancels the read of a page, like tiers_reader_range_cancel. Values that were already requested
- * from the cold disk are not wasted: tiers_reader_stash puts them into the hot tier, evicting at
- * most `evict_bytes`. */
+ * from the cold disk are not wasted: tiers_reader_stash puts them into the hot tier, with
+ * `evict_bytes` as its budget. */
 void tiers_reader_range_abandon(struct tiers_reader *reader, struct tiers_range *range,
                                 uint64_t evict_bytes);
 

@@ -13,8 +13,8 @@
  * - Rows, too: their keys are unreadable, as with any damaged block (tiers/repair.h). The old file
  *   stays as data.mdb.damaged, until a salvage (tiers/salvage.h).
  *
- * With tiers_index_allow_overwrites, the index stores no block inside a leaf page. In other
- * indexes, a damaged leaf page may also destroy the small blocks that it contains.
+ * With tiers_index_allow_overwrites and wide blocks (tiers_wide_begin), no block is written into a
+ * leaf page. Otherwise a damaged leaf page may also destroy the small blocks that it contains.
  */
 #ifndef TIERS_REINDEX_H
 #define TIERS_REINDEX_H

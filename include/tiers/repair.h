@@ -90,7 +90,7 @@ size_t tiers_repair_waiting(const struct tiers *tiers, char ret_awaited[TIERS_AW
 size_t tiers_repair_lost(struct tiers *tiers, struct tiers_damaged *ret_lost, size_t n_max);
 
 /* Returns true if the key index itself is damaged. The only remedies are a new copy of the state,
- * or a salvage, which rebuilds the index without the unreadable keys (tiers/salvage.h).
+ * or a salvage, which rebuilds the index and gives up the unreadable keys (tiers/salvage.h).
  *
  * With tiers_options.repairs the engine keeps running although blocks or entries of the index fail
  * their checks. It still opens, serves the other keys, writes changes to disk, moves values to the
@@ -111,7 +111,7 @@ bool tiers_index_is_damaged(const struct tiers *tiers);
 void tiers_index_allow_overwrites(struct tiers *tiers, bool are_allowed);
 
 /* Begins an atomic group of changes like tiers_apply_begin, but without advancing the log index.
- * Use it for the first changes after tiers_salvage (tiers/salvage.h) has removed the unreadable
+ * Use it for the first changes after tiers_salvage (tiers/salvage.h) has given up the unreadable
  * keys. The group becomes durable no later than the next group. */
 void tiers_amend_begin(struct tiers *tiers);
 
@@ -146,7 +146,7 @@ struct tiers_hidden {
     unsigned char after[TIERS_HIDDEN_KEY_BYTES], last[TIERS_HIDDEN_KEY_BYTES];
 };
 
-/* Copies up to TIERS_HIDDEN_MAX keys and ranges that damage in the index makes unreadable, and
+/* Copies up to TIERS_HIDDEN_MAX keys and ranges that damage in the index may hide, and
  * returns their number. They are found by the scrubber, the engine's background check of its files,
  * which speeds up once the index is known to be damaged. */
 size_t tiers_index_hidden(struct tiers *tiers, struct tiers_hidden ret_hidden[TIERS_HIDDEN_MAX]);

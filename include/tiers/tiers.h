@@ -89,7 +89,7 @@ struct tiers_claims {
     uint64_t lease;      /* The lease to which the key is attached; 0: none */
     uint64_t holder;     /* The lease that holds the key as a lock; 0: none */
     uint64_t lock_index; /* How often the key was locked */
-    uint64_t lock_token; /* Fencing token: the revision at which the key was last locked */
+    uint64_t lock_token; /* Fencing token: the revision at which `holder` took the lock; 0: none */
 };
 
 /* One version of one key, in memory. Records never change and are reference-counted: a reader may
@@ -158,7 +158,7 @@ static inline uint64_t tiers_record_digest(const struct tiers_record *record)
     return tiers_record_tail(record)->digest;
 }
 
-/* Returns the key's lease and lock, or NULL if it has neither. */
+/* Returns the key's lease and lock, or NULL if all fields of its claims are 0. */
 static inline const struct tiers_claims *tiers_record_claims(const struct tiers_record *record)
 {
     return record->has_claims ? (const struct tiers_claims *)(tiers_record_tail(record) + 1) : NULL;
@@ -383,7 +383,7 @@ int tiers_delete(struct tiers *tiers, enum tiers_space space, const void *key, s
 int tiers_lookup_meta(struct tiers *tiers, enum tiers_space space, const void *key, size_t key_len,
                       struct tiers_meta *ret_meta);
 
-/* Like tiers_lookup_meta, but also gets the key's lease and lock; all zeros if it has neither. */
+/* Like tiers_lookup_meta, but also gets the key's claims; all zeros if it has none. */
 int tiers_lookup(struct tiers *tiers, enum tiers_space space, const void *key, size_t key_len,
                  struct tiers_meta *ret_meta, struct tiers_claims *ret_claims);
 
