@@ -15,7 +15,7 @@ struct memory_part {
 struct memory_budget {
     struct memory_part hot;
     struct memory_part buffers; /* Request bodies and responses in progress */
-    /* Writes that were submitted to Raft and wait for their result. */
+    /* Writes that the replica has admitted and not yet answered. */
     struct memory_part operations;
     struct memory_part log_cache;
 };

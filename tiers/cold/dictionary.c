@@ -37,7 +37,8 @@ struct cold_samples {
     size_t n_bytes;
     size_t sizes[SAMPLES_MAX];
     size_t n;
-    unsigned char *sample_keys; /* The key of each sample: a length byte, then the key's bytes */
+    /* Each sample's key, cut to COLD_SAMPLE_KEY_BYTES_MAX: a length byte, then the bytes. */
+    unsigned char *sample_keys;
     size_t sample_keys_bytes, sample_keys_capacity;
     uint64_t seen;        /* Number of values that were eligible for sampling */
     uint64_t seen_bytes;  /* Total size of the values offered since the last training */

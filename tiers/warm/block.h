@@ -174,8 +174,8 @@ size_t warm_builder_size(const struct warm_builder *builder);
 /* Recomputes the checksum of an undamaged block for `name`, stores it in the block, and returns it.
  */
 uint64_t warm_block_check_set(const MDB_val *name, const MDB_val *data);
-/* Encodes the block into `ret_data`, pads it with zeros to that size, and resets the builder.
- * Returns the block's checksum. */
+/* Encodes the block into `ret_data`, pads it with zeros to ret_data->mv_size, and resets the
+ * builder. Returns the block's checksum. */
 uint64_t warm_builder_end(struct warm_builder *builder, const MDB_val *ret_data);
 
 #endif

@@ -109,8 +109,8 @@ uint32_t source_value_bytes_max(const struct source *source);
 /* Returns the total size of the values of all keys. */
 uint64_t source_value_bytes_all(const struct source *source);
 
-/* Appends a sentence to the JSON array `findings` if a round sent only a part of a trace, or
- * repeated it. `sent_least` and `sent_most` count the requests of a round, with its warm-up.
+/* Appends a sentence to the JSON array `findings` if a round sent only a part of a trace, or all of
+ * it at least twice. `sent_least` and `sent_most` count the requests of a round, with its warm-up.
  * `trace_requests` is 0 without a trace. */
 void source_tell_coverage(json_t *findings, uint64_t trace_requests, uint64_t sent_least,
                           uint64_t sent_most);

@@ -142,7 +142,8 @@ static int revision_add(struct walk *walk, const struct volume *volume,
     return error;
 }
 
-/* Adds the rows' revisions, the newest first. Sets `next` if the answer cannot take them all. */
+/* Adds the revisions in `found` to the answer, newest first. If the answer fills up or WORK_MAX is
+ * reached first, sets walk->back->next, where the next page continues. */
 static int rows_take(struct walk *walk, const struct volume *volume, const struct row_list *found)
 {
     int error = 0;

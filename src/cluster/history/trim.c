@@ -23,8 +23,8 @@
 #include <assert.h>
 #include <errno.h>
 
-/* The journal keeps at least 1/JOURNAL_SHARE of the size limit, however large the version stores
- * are. */
+/* However large the version stores are, they count for at most 1 - 1/JOURNAL_SHARE of the size
+ * limit when the journal is trimmed. The journal gets the rest, less what other periods take. */
 #define JOURNAL_SHARE 4
 /* A version that was replaced within this time is never dropped to make room for another. */
 #define RECENT_MS 600000

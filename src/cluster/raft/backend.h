@@ -91,7 +91,8 @@ void backend_close(struct backend *backend);
 int backend_look(struct log_bad_blocks *bad_blocks, const char *directory, raft_index applied,
                  struct raft_configuration *ret_configuration, raft_index *ret_index);
 
-/* Waits until all appends have ended. If the disk has no room, they fail, and so do later ones. */
+/* Blocks until every pending append has completed or failed. If a new segment cannot be prepared,
+ * as on a full disk, marks the log as failed: the pending appends and all later ones fail. */
 void backend_settle(struct backend *backend);
 /* Appends a configuration durably, and accepts the loss of any damaged entries. Call it before the
  * driver loads the log. Returns 0 or a RAFT_ code. */

@@ -63,7 +63,8 @@ struct http_server_options {
     const char *allowed_origins;
     /* Comma-separated host names by which browsers may address this node; borrowed. */
     const char *allowed_hosts;
-    /* The networks that health checks may connect to; borrowed, or NULL. */
+    /* Comma-separated networks that a health check may connect to, besides the address that
+     * registered it. Borrowed; NULL adds none. */
     const char *check_networks;
     const char *address;      /* The host:port advertised to clients; borrowed, or NULL */
     const char *etcd_address; /* The host:port advertised for etcd_listen; borrowed, or NULL */

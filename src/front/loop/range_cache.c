@@ -424,8 +424,8 @@ static bool room_make(struct range_cache *cache, const struct cached_range *entr
     return true;
 }
 
-/* Evicts entries until the cache fits its capacity, updates its charge to the budget, and unlocks
- * cache->mutex. */
+/* Evicts up to STEPS_MAX entries while the cache is too large, updates its charge to the budget,
+ * and unlocks cache->mutex. */
 static void settle_unlock(struct range_cache *cache)
 {
     for (size_t steps = 0; steps < STEPS_MAX && cache->bytes > cache->budget_room; steps++) {

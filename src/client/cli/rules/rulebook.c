@@ -214,8 +214,9 @@ static enum form_kind store_ask(const struct form_rule *form, const struct form_
         return neighbours_ask(form, key);
     }
     if (store->checks_stored) {
-        /* Do not infer the key's kind from a mismatch with the schema: the stored key may be older
-         * than the rule. */
+        /* `key` is itself the stored key, which may predate the rule and violate it. So accept only
+         * strong evidence of its kind. kind_read() would also guess "file" from a value that is
+         * invalid as a field. */
         return form_rule_shown_kind(form, key);
     }
     return kind_read(form, key->key, key->key_len, true);

@@ -45,7 +45,7 @@ struct leases {
     uint64_t note_ms;   /* When the remaining times are next written to the Raft log */
     uint64_t expiring;  /* Log index of the last COMMAND_EXPIRE */
     /* The list of expired keys for the next COMMAND_EXPIRE is being read from the SSD. Call
-     * leases_turn() when the engine is ready. */
+     * leases_turn() again when the storage engine's on_ready callback wakes the Raft loop. */
     bool is_preloading;
     /* Data is being read from the SSD: either the leases for `entries`, or the data for the first
      * operation in `questions`. Call leases_turn() when the engine is ready. */
