@@ -115,7 +115,7 @@ static void stream_sent(struct grpc_call *call)
     watches_go_on(call->own);
 }
 
-/* ---- Periodic checks of a watch stream, and its end at shutdown or without a leader ---- */
+/* ---- Opening, periodically checking and ending a watch stream ---- */
 
 static void client_look(struct waiting_client *client, uint64_t now_ms)
 {

@@ -171,7 +171,7 @@ static void message_sent(h2o_generator_t *generator, h2o_req_t *req)
     }
 }
 
-/* ---- Continuing and ending the streamed response ---- */
+/* ---- Periodically checking and ending the streamed response ---- */
 
 static void stream_end(struct waiter *waiter, enum waiter_end end)
 {

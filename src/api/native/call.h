@@ -34,7 +34,7 @@ bool native_call_failed(struct runner *runner, bool is_write);
 void native_call_answer(struct runner *runner, h2o_iovec_t before, struct blob *blob,
                         h2o_iovec_t after);
 /* Sends the key and value that the call has read (call->record) as the response to GET /key/K. If
- * the query asks for an earlier revision, the caller must first reserve memory for the response
+ * the query asks for a specific revision, the caller must first reserve memory for the response
  * with runner_room_find(). */
 void native_call_answer_key(struct runner *runner, const struct uri_query *query,
                             struct kv_bytes key);

@@ -45,7 +45,7 @@ static void answer_disposed(void *pointer)
     history_versions_free(&answer->versions.found);
 }
 
-/* ---- Encoding the response as JSON ---- */
+/* ---- Encoding the response as JSON, and sending it ---- */
 
 /* Opens the JSON object of a version, and writes its metadata. The caller adds the value. */
 static void version_write(struct text *text, const struct history_version *version)

@@ -32,8 +32,8 @@ struct watcher_list {
     unsigned long part, n_parts;
     bool is_parted; /* ?part= was given, so also list the hosts that have stopped */
     /* True if the request is about a key .rollout/PREFIX, which describes a rollout, and the caller
-     * may read that key but not write it. Such a caller sees only the hosts that take part in
-     * rollouts, without their user names and addresses. */
+     * may read that key and all keys with PREFIX, but may not write that key. Such a caller sees
+     * only the hosts that take part in rollouts, without their user names and addresses. */
     bool is_for_reader;
 };
 

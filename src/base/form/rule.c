@@ -195,7 +195,7 @@ static bool takes_name(struct walk *walk, const struct clause *clause, size_t i,
 }
 
 /* Returns whether `clause` declares a single value at exactly this path. shorthand_describes()
- * calls this function for each clause of a schema. The caller can set two fields of `path` to
+ * tries this function on the clauses of a schema. The caller can set two fields of `path` to
  * accept more:
  * - If path->kind is TREE_OBJECT, the path may also lead to a section.
  * - If path->is_part is set, the path's last name need not be listed in the schema. It is enough
@@ -739,10 +739,10 @@ static enum form_kind kind_decide(const struct form_rule *rule, const struct for
     if (claim == CLAIM_VALUE || (whole == WHOLE_NOT && resembles_field(rule, key))) {
         return FORM_SETTING;
     }
-    /* Suppose that the value is neither a valid field nor a valid document with an object at its
-     * root. Then classify it as a field, so that the check rejects it. If it were classified as a
-     * file, it could pass, because a schema without `type` accepts any value that is not an object.
-     */
+    /* Suppose that the rule has no suffix, and the value is neither a valid field nor a valid
+     * document with an object at its root. Then classify it as a field, so that the check rejects
+     * it. If it were classified as a file, it could pass, because a schema without `type` accepts
+     * any value that is not an object. */
     return whole == WHOLE_NOT && !fits && *rule->suffix == '\0' ? FORM_SETTING : FORM_FILE;
 }
 

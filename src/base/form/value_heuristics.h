@@ -10,7 +10,7 @@
 /* Returns whether the key's value looks like a single value: a JSON array, a PEM block, or one line
  * that does not begin like a document.
  *
- * A rule may demand that the keys of files end with a suffix, such as .yaml. For such a rule, this
+ * A rule may select the files that it checks by a key suffix, such as .yaml. For such a rule, this
  * function sees only keys without the suffix, which would not be checked at all if they counted as
  * files. So the test is more generous then: it accepts a JSON array, and any single line of UTF-8,
  * even if that is empty or ends with a newline.

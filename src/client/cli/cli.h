@@ -48,8 +48,8 @@ struct cli {
     bool dry_run, allow_empty, show_secrets;
     /* Three command-line flags:
      * - --keep-ttl: the command changes no key's expiry.
-     * - --include-transient: the command also changes keys that have a lease, a lock or a TTL,
-     *   which it would otherwise skip (see transient.h).
+     * - --include-transient: import and rollback also change keys with a lease, a lock or a TTL
+     *   (see transient.h). backup --revision saves keys whose lease has ended as permanent keys.
      * - --need-write: a dry run fails if the user may not write. */
     bool keep_ttl, include_transient, need_write;
     struct cli_item items[CLI_ITEMS_MAX];

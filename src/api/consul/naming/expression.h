@@ -19,7 +19,7 @@ enum expression_verb {
     EXPRESSION_ANY, /* "or": at least one of `parts` is true */
     EXPRESSION_ALL,
     /* An `any` loop: its body, `parts`, is true for at least one element of the list or map that
-     * `selector` names. */
+     * `selector` names. An `all` loop uses this verb too, with the loop and its body negated. */
     EXPRESSION_SOME,
     EXPRESSION_EQUALS,
     EXPRESSION_CONTAINS,
@@ -34,9 +34,9 @@ struct expression {
 
     /* The fields below describe a comparison. EXPRESSION_SOME uses `loop` and `selector` too. */
 
-    /* If this expression is an `any` or `all` loop: how deeply the loop is nested in other loops.
-     * If it is a comparison that reads a loop variable: the depth of the loop that declares the
-     * variable. Otherwise 0. */
+    /* If this expression is an `any` or `all` loop: its depth, which is 1 plus the number of
+     * parentheses and braces that enclose it. If it is a comparison that reads a loop variable: the
+     * depth of the loop that declares the variable. Otherwise 0. */
     size_t loop;
     /* The operator is negated, as in != and `not in`. Unlike `is_negated`, this applies to each of
      * an instance's checks separately. */

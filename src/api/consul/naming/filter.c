@@ -178,9 +178,8 @@ static bool comparison_holds(struct filter *filter, const struct expression *com
         return value_fits(filter, comparison, match) != comparison->is_opposite;
     }
     struct search search = {filter, comparison, false};
+    /* Charge 32 steps for the two lookups in the catalog that find the entry's health checks. */
     if (spend(filter, 32)) {
-        /* Charge 32 steps for the two lookups in the catalog that find the entry's health checks.
-         */
         naming_select_checks(catalog, match, check_try, &search);
     }
     return comparison->is_of_checks ? search.found : search.found == comparison->is_opposite;

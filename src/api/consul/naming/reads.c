@@ -78,7 +78,7 @@ static void answer_send(struct reading *reading, h2o_req_t *req, struct loop *lo
 
 /* Sends a response that had to wait for free memory. The body is built from the current catalog,
  * but X-Consul-Index has its value from before the wait. If the catalog has changed meanwhile, the
- * only effect is that the client's next blocking query returns at once. */
+ * only effect is that the client's next blocking query may return at once. */
 static void room_found(void *own, h2o_req_t *req, struct loop *loop, struct room *room)
 {
     struct reading *reading = own;

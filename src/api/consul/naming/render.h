@@ -8,7 +8,7 @@
 
 #define RENDER_BYTES_MAX (64u << 20)
 
-/* The layout of a response. Each comment sketches the JSON, where [x] is an array of x. */
+/* The layout of a response. In the sketches of JSON below, [x] is an array of x. */
 enum render_shape {
     RENDER_NODES,          /* An array of nodes */
     RENDER_NODE,           /* {"Node":node,"Services":{id:service}}, or null */
