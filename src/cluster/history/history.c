@@ -198,9 +198,9 @@ void history_outline(struct history *history, uint64_t index, const struct outli
 
 uint64_t history_needs(struct history *history)
 {
-    /* Engine flushes normally wait until the history has stored the flushed entries. Do not make
-     * them wait for entries that cannot be read from the Raft log. The next start may fail to read
-     * these entries too, so only a flush saves the keys that they wrote. */
+    /* The engine normally flushes an entry only after the history has stored the entry's outcome.
+     * Do not make it wait for entries that cannot be read from the Raft log. The next start may
+     * fail to read these entries too, so only a flush saves the keys that they wrote. */
     const int log_error = atomic_load(&history->intake.log_error);
     if (atomic_load(&history->failure.releases_flushes) || log_error == -EBADMSG ||
         (log_error == -EIO && history->thread.stopping)) {

@@ -86,8 +86,8 @@ struct history_intake_job {
     struct replaced_list replaced;
     struct log_offer offer; /* The entries that are being added */
     struct log_reader *log_reader;
-    /* Outcomes are missing, so no entry can be added until history_begin() tells where to continue.
-     */
+    /* Outcomes are missing, or the journal's revision differs from the store's. No entry can be
+     * added until history_begin() tells where to continue. */
     bool has_gap;
     /* The journal's revision disagrees with the store's, so all history files must be deleted. */
     bool contradicts_state;

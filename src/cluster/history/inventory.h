@@ -44,8 +44,8 @@ struct inventory_missing {
         uint64_t first, n; /* The first of the row's files that is missing, and how many are */
         bool has_last;     /* The row's last file is missing */
         bool has_later; /* A volume after the row's last exists, begun since the list was stored */
-        /* An earlier start of the node has already written marker files that record all these files
-         * as missing (missing_files.h). */
+        /* The file `first` already has a marker file that records it as missing (missing_files.h),
+         * and no file of the row is newly missing. */
         bool is_marked;
     } gaps[INVENTORY_ROWS_MAX];
     size_t n;

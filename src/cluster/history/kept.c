@@ -54,8 +54,8 @@ enum fate {
     FATE_LATER,    /* The journal has yet to get the change that has replaced the version */
     FATE_NEEDLESS, /* The history already has the version, or has no use for it */
     FATE_REPLACED,
-    /* The change that replaced the version is no longer in the journal. The version is stored only
-     * if its key is quiet. */
+    /* The change that replaced the version is no longer in the journal, or the store of replaced
+     * versions has no room. Only the store of quiet keys may take the version. */
     FATE_EXPIRED,
 };
 

@@ -20,8 +20,8 @@ enum log_proof {
     /* The reads keep failing. The blocks count as damage, unless they may hold entries beyond the
      * last known entry of the log. */
     LOG_PROOF_STUCK,
-    /* The blocks are lost for good. They count as damage even if they may hold entries beyond the
-     * last known entry of the log. */
+    /* The reads have failed for so long that the blocks are presumed lost. They count as damage
+     * even if they may hold entries beyond the last known entry of the log. */
     LOG_PROOF_DEAD
 };
 

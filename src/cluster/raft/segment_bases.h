@@ -50,8 +50,8 @@ void segment_bases_settle(struct segment_bases *bases, raft_index index);
  * RAFT_NOMEM. */
 int segment_bases_begin(struct segment_bases *bases, const struct segment_base *base);
 
-/* Fills in the header of a segment that begins after `index`. Its `contents` encode the cluster id
- * and the configuration in force, and stay valid until the next call. */
+/* Sets `term` and `contents` in the header of a segment that begins after `index`. The contents
+ * encode the cluster id and the configuration in force, and stay valid until the next call. */
 void segment_bases_describe(struct segment_bases *bases, raft_index index, uint64_t cluster_id,
                             struct log_segment_header *ret_header);
 /* Decodes a segment header's contents. The caller closes the configuration. Returns 0, RAFT_NOMEM

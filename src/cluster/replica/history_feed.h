@@ -45,8 +45,8 @@ struct history_feed {
     uint64_t limit;
     uint64_t limited_ms;  /* When the engine's current wait for the history began */
     size_t limited_bytes; /* Size of the entries applied since `limit` last changed */
-    /* The time at which the storage engine became short of memory while its flush was waiting for
-     * the history; 0 if that is not the case now. */
+    /* When the storage engine first became short of memory during its current wait for the history;
+     * 0 if that has not happened. */
     uint64_t pressed_ms;
     bool gave_up;        /* The engine may flush, although the history still needs an outcome */
     uint64_t told;       /* The flush limit that was last passed to the storage engine. */

@@ -347,10 +347,11 @@ static bool fails_over(void *context)
  * The leader slows writes much earlier (throttle.c). So only a follower whose engine is slower than
  * those of a majority reaches the memory limit.
  *
- * Only entries known to be committed count. Otherwise a follower could refuse an entry that needs
- * its vote to be committed, and then nothing would ever be applied and truncated. So the log takes
- * at most truncate_follower_bytes_max, plus one message, plus the leader's uncommitted entries.
- * These are limited by the leader's own log in memory.
+ * `held_bytes`, the size of the log in memory, counts only entries known to be committed. Otherwise
+ * a follower could refuse an entry that cannot be committed until this follower stores it, and then
+ * nothing would ever be applied and truncated. So the log takes at most
+ * truncate_follower_bytes_max, plus one message, plus the leader's uncommitted entries. The
+ * leader's own log in memory limits those uncommitted entries.
  *
  * On a nearly full disk, the disk's reserve is the limit: see health.c.
  */

@@ -102,7 +102,7 @@ enum operation_state {
     OPERATION_WAITS_FOR_LEASES, /* A LEASE_RENEW or LEASE_GET that the leader cannot answer yet */
     OPERATION_FORWARDED,        /* Waits for the leader's response */
     /* A write with the flag `everywhere`, which waits until all members confirm that they have it
-     * durably. */
+     * durably, but at most two election timeouts. */
     OPERATION_WAITS_FOR_MEMBERS,
     OPERATION_STATES
 };

@@ -134,8 +134,8 @@ struct driver_gathered {
     raft_index preferred_for;
     raft_index commit_told; /* The commit index in the last message to the peer */
     uint64_t announce_ms;   /* When to send the peer a newer commit index; 0: never */
-    /* The commit notice is put off until the entries in the network's queue for this peer have been
-     * written. */
+    /* The last commit notice could not cover entries that were still in the network's queue for
+     * this peer. Another notice is scheduled when entries leave that queue. */
     bool announce_waits;
     /* The last index that the peer rejected and for which the commit notice was therefore resent.
      */
