@@ -84,8 +84,8 @@ struct damage_facts {
     /* Blocks of the Raft log cannot be read, but have not failed long enough to count as lost for
      * good. */
     bool is_log_in_doubt;
-    /* Has the bit 1 << action for each repair that was already tried. Such an action must not be
-     * repeated until the node has served clients again. */
+    /* Has the bit 1 << action for each local repair of the index that was already tried. Such an
+     * action must not be repeated until the node has opened successfully again. */
     unsigned tried;
 };
 

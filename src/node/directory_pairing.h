@@ -34,8 +34,8 @@ int pairing_check(const struct pairing *pairing);
 /* Checks that the cold directory is unused or belongs to `member`, so that the member may give up
  * its data. Works even if the data directory is lost. */
 int pairing_member_check(const struct pairing *pairing, const struct datadir_member *member);
-/* Returns 1 if the cold directory holds data of any node, or its owner file names a node. Returns 0
- * if not, or -1 on error. */
+/* Returns 1 if the cold directory holds data of any node, or its owner file has a cluster ID.
+ * Returns 0 if not, or -1 on error. */
 int pairing_cold_is_used(const struct pairing *pairing);
 /* Writes an error text that says that the cold directory belongs to another data directory,
  * followed by `advice`. Returns -1. */

@@ -34,9 +34,9 @@
  * allocator cache and stack. */
 #define WASTE_BYTES      (64ull << 20)
 #define WASTE_LOOP_BYTES (32ull << 20)
-/* The process counts as busy after sustained load. In each turn (100 ms), the CPU time above
- * CALM_TURN_US, a third of a core, is added to a total. The process becomes busy when that total
- * reaches BUSY_US. */
+/* The process counts as busy after sustained load. Each turn (100 ms) adds its CPU time to a total,
+ * and subtracts CALM_TURN_US, a third of a core. The total stays between 0 and BUSY_US. The process
+ * becomes busy when the total reaches BUSY_US. */
 #define CALM_TURN_US 33000
 #define BUSY_US      1500000ull
 /* The most huge pages to collapse in one turn. Each collapse blocks page faults while the kernel

@@ -48,7 +48,7 @@ struct joiner {
     struct thread thread;         /* The thread's lock protects the replacement of `client` */
     bool warned_about_other_cluster;
     bool is_listed;  /* The leader has confirmed that this node is in its member list */
-    bool unanswered; /* A server received the last join request, but did not answer it */
+    bool unanswered; /* The last join request was sent, but got no HTTP response */
     bool barred;     /* The last request failed because of this node's credentials, or of TLS */
     /* How many times in a row this node was missing from the leader's member list. */
     unsigned missed;

@@ -1,9 +1,10 @@
-/* A node's security setup: its certificates, its audit log, and the rule that it listens beyond
- * loopback only with TLS. Main thread only.
+/* A node's security setup: its certificates, its audit log, and the TLS rule. That rule says that
+ * an HTTP, etcd, Consul or Raft port must require TLS if it listens beyond loopback. Main thread
+ * only.
  *
  * The setting `insecure` disables the rule. A data directory from an earlier release is also
- * exempt, until the node has once started without such an open port. The file DIR/exposure marks a
- * directory that is not exempt.
+ * exempt, until the node has once started with settings that satisfy the rule. The file
+ * DIR/exposure marks a directory that is not exempt.
  */
 #ifndef TIERKV_NODE_PROTECTION_H
 #define TIERKV_NODE_PROTECTION_H

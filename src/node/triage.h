@@ -16,15 +16,15 @@
  * the process. */
 struct triage {
     struct node *node;
-    /* Has the bit 1 << action for each repair (enum damage_action) that was already tried. Such an
-     * action must not be repeated until the node has served clients again. */
+    /* Has the bit 1 << action (enum damage_action) for each local repair of the index that was
+     * already tried. It must not be repeated until the node has opened successfully again. */
     unsigned tried;
     /* A salvage (a local repair of the index) has given up keys, and the Raft log may still hold
      * unapplied writes from before that repair. */
     bool has_doubts;
     struct rebuild *rebuild; /* The running transfer of a new state from another member, or NULL */
     /* Whether this node is still a member of its cluster. The node asks the leader about this only
-     * if it has served no clients since the process started. */
+     * if it has neither opened successfully nor rejoined since the process started. */
     enum membership_type standing;
     uint64_t asked_ms;
     struct {

@@ -6,8 +6,9 @@
  *          + hot tier + buffers + waiting writes + cached log + recent changes + event loops
  *
  * Beyond a certain size, more room for buffers, waiting writes and the Raft log brings no gain, and
- * a longer log delays the start after a crash. The hot tier gets six sevenths of the rest. So about
- * a quarter of a large memory is left for the warm index.
+ * a longer log delays the start after a crash. The hot tier gets six sevenths of the rest. The last
+ * seventh and the kernel's eighth together make about a quarter of a large memory, which the kernel
+ * can use as page cache for the warm tier's index.
  */
 #include "runtime/memory_budget.h"
 

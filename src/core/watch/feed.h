@@ -58,8 +58,8 @@ size_t feed_backlog_bytes(const struct feed *feed);
 
 /* ---- Called by the loop that owns the port ---- */
 
-/* Stops or resumes queueing for a port, so that a loop without watchers is not woken. The loop
- * never receives the log entries that were applied during the pause. */
+/* Stops or resumes queueing for a port, so that a loop without watchers is not woken. The feed does
+ * not deliver the changes that were applied during the pause, even after resuming. */
 void feed_pause(struct feed *feed, size_t port, bool is_paused);
 /* Returns the summary of the key ranges for which the loop is woken. The loop must keep it up to
  * date. */

@@ -45,8 +45,8 @@ struct grpc_stream {
     bool wants_room;  /* The endpoint has paused sending, and waits for its callback `sent` */
     bool answering;   /* The response was submitted to libnghttp2 */
     bool input_ended; /* The client has finished sending */
-    /* A request or message has arrived only in part, so the stream is counted in
-     * session->n_receiving. */
+    /* The stream is counted in session->n_receiving: a message has arrived only in part, or the
+     * client of a unary call has not finished sending. */
     bool receiving;
     /* The call has ended, so no more response messages are accepted. `code` holds the gRPC status.
      */

@@ -20,9 +20,9 @@ struct request *request_new_reading(h2o_req_t *req, struct loop *loop);
 void *runner_new(struct request *request, size_t bytes, void (*done)(struct runner *));
 
 /* Like runner_new(), but the key-value call may continue after its client has disconnected. It does
- * so if it is waiting for a lock, and has no clean-up action for that case (kv_call.farewell is not
- * set). While it waits, the call must use no memory of the request's pool. `done` must first call
- * runner_is_orphan(), to learn whether the client is gone.
+ * so if it is waiting for a lock, and has no clean-up write for that case (kv_call.farewell or
+ * kv_call.abandoned). While it waits, the call must use no memory of the request's pool. `done`
+ * must first call runner_is_orphan(), to learn whether the client is gone.
  *
  * If memory runs out, responds with an error and returns NULL.
  */

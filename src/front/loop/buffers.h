@@ -27,8 +27,8 @@ void buffers_tell_cut(struct connection *connection, const char *reason);
 size_t buffers_weight_of(const struct connection *connection);
 /* Returns the limit on the bytes that all connections together may hold. */
 size_t buffers_held_bytes_max(const struct http_server *server);
-/* Counts the unsent bytes of the loop's connections now, without waiting for the next periodic
- * count. Responses that have been sent are then no longer charged to the memory budget. */
+/* Measures the memory of the loop's connections ahead of schedule, so that sent responses are no
+ * longer charged to the memory budget. Does nothing if they have only just been measured. */
 void buffers_recount(struct loop *loop);
 
 /* Returns whether streamed responses, such as watches, may build more messages before the

@@ -98,8 +98,8 @@ struct connection {
     struct websocket *websocket; /* NULL unless the connection was upgraded to a WebSocket */
     /* A duplicate descriptor that keeps the socket open after the close (linger.c), or -1. */
     int lingering_fd;
-    /* The connection is silent only because its HTTP/1 request is a watch or long poll that waits
-     * for changes of keys (waiter.c). */
+    /* The connection's request is a watch or long poll that waits for a change, and is sending
+     * nothing (waiter.c). Only used for HTTP/1. */
     bool quiet;
     /* The size of the shared buffers (blobs) that this connection's responses refer to. A blob is
      * charged to the budget separately. */

@@ -44,7 +44,7 @@ struct request {
     /* The client's request id, which makes the writes idempotent; or NULL. Valid while `req` is not
      * NULL. */
     const unsigned char *id;
-    /* How many writes with this request id the replica has refused so far (REPLICA_REFUSED). */
+    /* How many of this request's writes carried `id` and ended with REPLICA_REFUSED. */
     unsigned n_refused;
     bool id_is_added; /* The operation in flight carries `id` */
     /* Details of the format, schema or quota rule that the request's last write violated, or NULL.

@@ -60,16 +60,16 @@ struct runner {
 void runner_open(struct runner *runner, struct request *request, runner_done *done);
 void runner_close(struct runner *runner);
 /* Runs the call's steps. Call this after starting the call with a function of kv.h. Call it again
- * after a step that the runner's owner carries out itself (KV_STEP_OUTSIDE). `done` is called
- * immediately or later. */
+ * when the work that the callback kv_call.outside has started is complete (KV_STEP_OUTSIDE). `done`
+ * is called immediately or later. */
 void runner_run(struct runner *runner);
 /* Reserves memory for the response to a read. Use it in the callback `done`. Returns true if
  * runner.room now holds `bytes`, or if the response is too small to need a reservation.
  *
- * After false, the result of the read has been freed. The runner waits for the memory, repeats the
- * read, and calls `done` again. Some calls cannot be reset automatically, with kv_call_rewind().
- * For those, the owner must start the call again with its function from kv.h, but must not call
- * runner_run().
+ * After false, the runner waits for the memory, repeats the read, and calls `done` again. To
+ * prepare that, this function frees the result and resets the call, with kv_call_rewind(). If the
+ * call does not support that, the owner must start it again with its function from kv.h, but must
+ * not call runner_run().
  */
 bool runner_room_find(struct runner *runner, size_t bytes);
 /* Like runner_room_find(), for a response that is sent immediately. After true, the caller has

@@ -59,8 +59,8 @@ struct subscriber {
     bool plain; /* Deliver the next page without previous versions, because the history has none */
     /* 1 + the version of users and roles at the last successful permission check. */
     uint64_t allowed_version;
-    /* The revision that this node had applied at subscriber_add(). secret_replay.h hides the secret
-     * values that were already replaced by then. */
+    /* The revision that this node had applied at subscriber_add(). secret_replay.h hides replaced
+     * secret values only in the events up to this revision. */
     uint64_t began;
     h2o_linklist_t former;
     struct seat *seat; /* The entry in the node's list of watchers, or NULL */
