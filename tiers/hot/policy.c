@@ -73,8 +73,9 @@ static void instance_close(struct hot_policy_instance *instance)
     *instance = (struct hot_policy_instance){0};
 }
 
-/* Recomputes policy->late. A hit on an entry that was used less than `late` ticks of policy->time
- * ago need not be reported to the policy. Call this after policy->n or policy->now has changed. */
+/* Recomputes policy->late. A hit is not reported to the policy if its entry was inserted or last
+ * reported less than `late` ticks of policy->time ago. Call this after policy->n or policy->now has
+ * changed. */
 static void late_set(struct hot_policy *policy)
 {
     size_t late = policy->n / POLICY_LATE_HITS_DIVISOR;

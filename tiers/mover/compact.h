@@ -23,8 +23,8 @@ struct compact_thorough {
 };
 
 /* Describes the last compaction for which the disk was too full to copy even the last records of
- * its segment. It is retried only after the segment's live bytes or the free space (`room_bytes`)
- * have changed. */
+ * its segment. It is retried only after the segment's live bytes have changed, or the free space
+ * (`room_bytes`) has grown. */
 struct compact_cramped {
     uint64_t until_ms; /* Earliest time for a retry; 0 if the last attempt had room */
     uint64_t segment, live_bytes, room_bytes;

@@ -454,8 +454,8 @@ static int rows_copy(struct dirty_view *view, struct warm_read *snapshot,
 /* ---- Filling a whole page from a consistent snapshot ---- */
 
 /* Opens a view of the dirty records and a snapshot of the warm index. Holds apply_mutex meanwhile,
- * so that no log entry is half applied. A background flush may commit between these two steps. Then
- * some records are in both, which is harmless. */
+ * so that no log entry is half applied. A background flush may commit after the view is opened and
+ * before the snapshot is. Then some records are in both, which is harmless. */
 static int state_begin(const struct page_query *query, struct warm_read *snapshot,
                        struct dirty_view **ret_view, struct vacancy_start *ret_start,
                        struct tiers_position *ret_position)

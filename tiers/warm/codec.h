@@ -53,8 +53,8 @@ bool warm_encode(struct warm_encoder *encoder, const struct warm_dictionaries *s
 
 /* Whether warm_encoder_train has enough samples. */
 bool warm_encoder_ready(const struct warm_encoder *encoder);
-/* Trains a dictionary on the samples, compares it with the newest dictionary of the set, and frees
- * the samples. On success returns 0, the new dictionary, and the percentage of bytes that it saves.
+/* Trains a dictionary on the samples, and frees the samples. On success returns 0, the new
+ * dictionary, and the percentage of bytes that it saves compared with the set's newest dictionary.
  * The errors are those of cold_samples_train (cold/dictionary.h). */
 int warm_encoder_train(struct warm_encoder *encoder, const struct warm_dictionaries *set,
                        struct cold_dictionary **ret_dictionary, unsigned *ret_saved_percent);

@@ -78,7 +78,7 @@ struct warm {
     atomic_bool may_have_runs; /* The index may use the format with runs; set by warm_runs_begin */
     atomic_bool may_be_wide;   /* Blocks may take several pages; set by warm_wide_begin */
     atomic_bool may_overwrite; /* Unreadable keys may be overwritten: see warm_overwrite_allow */
-    /* Other nodes are known to have a copy of the data. Set by warm_overwrite_allow(warm, false).
+    /* Other nodes are assumed to have a copy of the data. Set by warm_overwrite_allow(warm, false).
      */
     atomic_bool has_peers;
     /* The stored sum of all items' hashes (the state hash) may be wrong. That happens, for example,
@@ -100,8 +100,8 @@ struct warm {
      * transaction that changed one of its keys other than by a flush. warm/put.c uses it to tell
      * whether a cached summary of an item is still valid. */
     uint32_t *last_changes;
-    /* After damage was met in a run, this many of the oldest runs are left out when runs are merged
-     * with each other (warm_runs_freeze). */
+    /* After damage was met in a run: how many of the oldest runs are skipped when the newest runs
+     * are merged, and when Bloom filters are computed (warm_runs_freeze). */
     size_t n_frozen;
     /* Id of the run in which damage was last met while merging or while computing a Bloom filter. 0
      * if unknown. */
@@ -125,7 +125,7 @@ struct warm {
     uint64_t next_segment;
     uint64_t format;
     struct warm_written written;
-    /* Number of reads of key ranges since the last warm_lists_take. Needs no mutex. */
+    /* Scans of bounded ranges of user keys since the last warm_lists_take. Needs no mutex. */
     _Atomic uint64_t lists;
     struct {
         bool is_noted;

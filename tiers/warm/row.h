@@ -19,7 +19,7 @@
 #define WARM_META_POSITION     "position"
 #define WARM_META_NEXT_SEGMENT "next_segment"
 /* Key of an empty row. If the row exists, the state hash (the stored sum of all keys' hashes) may
- * be wrong, because an unreadable key was overwritten. */
+ * be wrong, for example because an unreadable key was overwritten. */
 #define WARM_META_INEXACT "inexact"
 /* Key of the row that counts the keys above LMDB's length limit. */
 #define WARM_META_LONG_KEYS "long_keys"

@@ -47,7 +47,7 @@ struct warm_totals {
     /* Number of keys that are not in runs, but still have an LMDB row each, as in earlier formats.
      */
     uint64_t rows;
-    uint64_t live_weight; /* Estimated bytes of all entries that are not garbage */
+    uint64_t live_weight; /* Estimated bytes of the entries in runs that are not garbage */
     /* Bytes that moving the values of all non-garbage entries to the cold tier would free. */
     uint64_t movable_bytes;
     /* Large values are stored in the LMDB tree "values", under serial numbers. This is the last

@@ -79,7 +79,7 @@ struct warm_scrub {
     unsigned char last_checked[TIERS_KEY_BYTES_MAX]; /* The last key that was checked */
     size_t last_checked_len;                         /* 0: no key of this tree was checked yet */
     /* The running sum: a checksum over the rows checked so far, corrected at each commit. At the
-     * end of a pass it must equal the sum that the index stores. */
+     * end of a check that has met no damage, it must equal the sum that the index stores. */
     uint64_t sum;
 };
 

@@ -12,8 +12,8 @@
 #include "cold/dictionary.h"
 #include "warm/warm.h"
 
-/* Turns compression on for all later transactions. The setting is stored, so it survives a restart.
- * Any thread may call it. */
+/* Turns compression on for all later transactions. The next commit stores the setting, which then
+ * survives a restart. Any thread may call it. */
 void warm_compression_begin(struct warm *warm);
 
 /* Whether there are enough samples to train a dictionary. */

@@ -139,9 +139,9 @@ void warm_overwrite_allow(struct warm *warm, bool is_allowed);
  * with `error`. If so, notes that the index's totals may be wrong from now on (warm_is_inexact).
  * Any thread may call it. */
 bool warm_overwrites(struct warm *warm, enum tiers_space space, int error);
-/* Whether an unreadable item was overwritten. That item could not be subtracted, so the counts and
- * the sum of all items' hashes still include it. This flag is stored. Only rewriting the index
- * (tiers/salvage.h) clears it. */
+/* Whether the counts and the sum of all items' hashes may be wrong: an unreadable item was
+ * overwritten and could not be subtracted, or tiers_reindex could not read all keys. This flag is
+ * stored. Only a salvage, which rewrites the index (tiers/salvage.h), clears it. */
 bool warm_is_inexact(const struct warm *warm);
 /* Whether warm_open has checked the whole file, or has just created it. */
 bool warm_checked(const struct warm *warm);
