@@ -142,7 +142,7 @@ static void drops_prefetch(const struct recent_changes *recent, uint64_t first)
         const struct versions *soon = versions_at(recent, number);
         prefetch_bytes(versions_at(recent, number + DROP_AHEAD), sizeof(*soon));
         if (soon->record != NULL) {
-            /* Skip empty slots: a prefetch of NULL would miss the TLB each time. */
+            /* Prefetch only filled slots: a prefetch of NULL would miss the TLB each time. */
             prefetch_line(soon->record);
             prefetch_line(soon->former != NULL ? soon->former : soon->record);
         }

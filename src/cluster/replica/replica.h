@@ -94,8 +94,8 @@ bool replica_has_wrong_data(const struct replica *replica);
 struct replica_stored {
     char name[65];
     uint64_t cluster_id;
-    /* After the loss of a majority, this node has founded a new cluster from its data (option
-     * force_new_cluster). So cluster_id may be newer than the id in other files. */
+    /* This node is founding a new cluster from existing data, or has done so with the option
+     * force_new_cluster. So cluster_id may be newer than the id in other files. */
     bool is_recovered;
     uint64_t history_cluster_id, history_cluster_id_before, history_index;
 };

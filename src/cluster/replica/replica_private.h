@@ -109,7 +109,7 @@ struct replica {
     struct forward_server server; /* Serves operations that followers forward */
     struct mail mail;             /* Requests to one particular member */
     /* Delays the response to a change of users, roles or rules for key prefixes until all members
-     * have applied the change. */
+     * have flushed the change to disk, or until a timeout. */
     struct confirm confirm;
     struct catch_up catch_up;     /* Whether this node has applied what was committed */
     struct health health;         /* Whether this node can take writes */

@@ -70,7 +70,7 @@ static void set_timer(void *context, uint64_t at_ms)
  *
  * The memory limit is twice that of an ordinary follower, because the log may already have been at
  * that limit when the state became unusable. No entry may use the last disk_free_bytes_min bytes of
- * the disk. They are reserved for deletes, and a delete frees no space on a node without a state.
+ * the disk. Not even a delete may, because it frees no space on a node without a state.
  */
 static bool log_takes(void *context, size_t held_bytes, const struct raft_buffer *payload,
                       bool former)

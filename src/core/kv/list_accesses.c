@@ -37,9 +37,9 @@
 /* A response larger than 1/NOTED_PART of the memory budget is not cached for other requests. So its
  * keys need not be saved for counting those requests' accesses. */
 #define NOTED_PART 16
-/* A list is "short" if its data fits in 1/SHORT_PART of both the hot and the warm tier. A short
- * list can count as a read of each key from its first request on. A longer list must be repeated
- * first. */
+/* A list is "short" if it needs only one response, and its data fits in 1/SHORT_PART of both the
+ * hot and the warm tier. A short list can count as a read of each key from its first request on. A
+ * longer list must be repeated first. */
 #define SHORT_PART 16
 /* If a list is cancelled while reading, the values already read from the cold tier are put into the
  * hot tier, so that the client's retry finds them there. They may evict up to 1/STASH_PART of the

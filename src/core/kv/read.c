@@ -28,8 +28,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* If the caller has set the option takes_row, a read of a single key of up to this size returns the
- * plain row instead of an encoded response. */
+/* If the caller has set the option takes_row, a read of a single key returns the plain row instead
+ * of an encoded response, provided that key and value together do not exceed this size. */
 #define ROW_BYTES_SMALL 4096
 /* Approximate number of bytes that an encoder adds to each row. */
 #define ROW_SYNTAX_BYTES 80

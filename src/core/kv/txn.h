@@ -89,8 +89,8 @@ struct kv_txn {
     bool is_plain;
 
     /* Fields that the plan may read. */
-    /* A guard of an earlier attempt has failed because of a concurrent write. From now on, reads
-     * that only go into the response, and do not affect the plan's decision, need no guard. */
+    /* An earlier attempt lost to a concurrent write, and the history can bring reads up to date. So
+     * reads that only go into the response, and do not affect the decision, need no guard. */
     bool is_contended;
     /* An earlier attempt got REPLICA_TOO_EARLY: not all members are known to support its command.
      */

@@ -37,7 +37,7 @@
 /* The state of both sides of the protocol. Initialize it with zeros. Only pulse.c writes it. */
 struct pulse {
     /* The results: the leader does not hear this node; this node's state differs from that of most
-     * members; and how far its wall clock is ahead of theirs. */
+     * members; and how far, at least, its wall clock is ahead of theirs. */
     bool unheard, state_differs;
     int64_t clock_skew_ms;
 

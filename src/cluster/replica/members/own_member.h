@@ -14,8 +14,8 @@ struct own_member {
     /* The term in which this leader proposed its row and the cluster's id */
     raft_term proposed_term;
     uint64_t again_ms; /* When the leader next checks whether the table has its addresses */
-    /* This node's row was found with its current incarnation. Caches the result of
-     * own_member_is_known, and is never reset. */
+    /* The member table or the log has had a row that fits this node's data directory. Caches the
+     * result of own_member_is_known, and is never reset. */
     bool known;
     /* own_member_check_copy() has already looked for a running copy of this node. */
     bool copy_checked;

@@ -67,8 +67,8 @@ struct quota_account {
 
     /* verdict.c writes the next three fields. */
     struct quota_amount in_flight; /* The most that accepted, unapplied writes can add */
-    /* An accepted write that is not applied yet stays within the quota only because it also deletes
-     * or shrinks keys. */
+    /* A write was accepted only because it also frees space. Stays set until no accepted write to
+     * this account is in flight. */
     bool has_freeing_write;
     struct quota_bucket buckets[QUOTA_FLOWS];
     /* quotas.c writes the remaining fields. */
@@ -82,7 +82,7 @@ struct quota_account {
 
 struct ledger {
     const struct rules *rules;
-    bool has_changed;   /* Some account's usage has changed since quotas.c cleared this flag. */
+    bool has_changed;   /* Usage or refusal counts have changed since quotas.c published them. */
     size_t n_uncounted; /* Number of accounts still being counted, without the dormant ones. */
     struct quota_account *paging; /* The account for which a page is being read, or NULL */
     /* Changes applied while that page is read, which the page may have missed. */

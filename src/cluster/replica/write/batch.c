@@ -91,10 +91,11 @@ static size_t batch_choose(const struct replica *replica, size_t *ret_bytes)
     return n;
 }
 
-/* Returns the time that has passed since this leader last put an elapsed time into a command, or 0
- * if that is less than COMMAND_ELAPSED_MS_MIN. The state machine remembers request ids to recognize
- * retries, and adds up these elapsed times to decide when to forget an id. So only one leader
- * measures at a time, and no wall clock is involved. */
+/* Returns the time that has passed since this leader last put an elapsed time into a command.
+ * Returns 0 if that is less than COMMAND_ELAPSED_MS_MIN, or if the cluster version is too old. The
+ * state machine remembers request ids to recognize retries, and adds up these elapsed times to
+ * decide when to forget an id. So only one leader measures at a time, and no wall clock is
+ * involved. */
 static uint64_t elapsed_take(struct replica *replica)
 {
     struct batcher *batcher = &replica->batcher;
