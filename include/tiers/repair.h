@@ -102,12 +102,12 @@ size_t tiers_repair_lost(struct tiers *tiers, struct tiers_damaged *ret_lost, si
  */
 bool tiers_index_is_damaged(const struct tiers *tiers);
 /* Allows a put or a delete of a user key that damage in the index hides. This is meant for a
- * program without other copies of the state. A put creates the key anew, with version 2. The state
- * hash still includes the hidden version, so the index counts as damaged until a salvage.
+ * program without other copies of the state. A put creates the key anew, with version 2, because
+ * version 1 would claim that the key was absent. The state hash still includes the hidden version,
+ * so the index counts as damaged until a salvage.
  *
- * The index then also stores its system keys and dictionaries twice, and reads the copy that is
- * intact.
- */
+ * While overwrites are allowed, the index also stores its system keys and compression dictionaries
+ * twice, and reads the copy that is intact. */
 void tiers_index_allow_overwrites(struct tiers *tiers, bool are_allowed);
 
 /* Begins an atomic group of changes like tiers_apply_begin, but without advancing the log index.

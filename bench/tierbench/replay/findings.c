@@ -77,7 +77,7 @@ static void tell_figures(const struct replay_report *report, json_t *findings)
 
     if (rounds_read > 0 && rounds_read < rounds) {
         /* Some repetitions of the measurement had no reads. State the read rate here, because the
-         * usual summary, ranking_tell(), would then describe only the writes. */
+         * usual summary, ranking_tell(), would then give the write rate instead. */
         enum figure_id id = FIGURE_reads_per_second;
         results_say(findings, "The read rate of the cluster is %s.",
                     figure_text_interval(id, figure_interval(id, &report->figures[id])).text);

@@ -35,7 +35,7 @@ struct replay_report {
     /* Increase of the nodes' tier counters (/metrics) while the requests ran. */
     struct replay_hits hits;
     const char *hits_unknown; /* Short reason why `hits` is unknown; NULL if it is known */
-    /* Number of nodes that answered /metrics, in the round in which the fewest did. */
+    /* The fewest nodes that answered /metrics at the start, or both before and after a round. */
     size_t nodes_counted;
     struct replay_node nodes[REPLAY_TARGETS_MAX];
     struct figure_values figures[FIGURES_N];

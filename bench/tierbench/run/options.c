@@ -139,7 +139,7 @@ static int parse_model(struct run_options *options)
 /* Sets the minimum latency of each tier for the cost estimates, from --latencies or the defaults.
  * Measured latencies may be too low: the benchmark reads from the page cache, and the cold tier's
  * folder may be on an SSD. With --cold-model, which simulates a hard disk's delays, the cold tier
- * needs no minimum. */
+ * has no minimum by default. */
 static int parse_latencies(struct run_options *options)
 {
     options->latencies_min_us =

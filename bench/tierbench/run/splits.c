@@ -25,7 +25,7 @@
 /* The engine moves values to the cold tier until the warm tier is at this share of its size. */
 #define WARM_FILL (15.0 / 16)
 /* Disk bytes that the cold tier needs for each byte of current data. A file of the cold tier is
- * compacted only when half of its content is obsolete. */
+ * compacted only when half of its content is obsolete, unless space is short. */
 #define DISK_PER_LIVE 2
 
 /* What a cold record has beside its value: a header, the key, and padding. */

@@ -23,9 +23,9 @@ struct placement_trace {
      * trace's keys. */
     uint64_t unread_keys;
     double stored_share; /* A value's compressed size divided by its full size */
-    /* Assumed size of the key index on the SSD, in bytes. It is taken from the node that recorded
-     * the trace. With --unread-keys, or if the trace does not describe that node's store, it is
-     * estimated from the number of keys. */
+    /* Assumed size of the key index on the SSD, in bytes. It is derived from the index of the node
+     * that recorded the trace, scaled to the sampled share of its keys. With --unread-keys, or if
+     * the trace does not describe that node's store, it is estimated from the number of keys. */
     uint64_t index_bytes;
     /* The sizes of --hot-bytes and --warm-bytes, converted to bytes for this trace */
     uint64_t hot_bytes[PLACEMENT_LIST_MAX], warm_bytes[PLACEMENT_LIST_MAX];

@@ -6,7 +6,7 @@
 #include <inttypes.h>
 
 /* A trace with fewer requests than this is probably written by hand. It gets no warning that the
- * wrong column may have been read as the key. */
+ * wrong column may have been read as the key or the size. */
 #define REQUESTS_JUDGED 32
 /* If FEW_KEYS_REQUESTS or more requests have at most FEW_KEYS keys, the key column probably holds
  * operations, hosts or disks. */

@@ -25,7 +25,7 @@ struct census_totals {
     uint64_t n_resized; /* Requests whose size differs from the size that their key already has */
     bool sized;         /* At least one request has a value size */
     bool unsized;       /* Some request has no size */
-    /* At least one request has a value size that differs from the size recorded for its key. */
+    /* A request's value size differs from its key's size, or a delete gave a key's size first. */
     bool resized;
 };
 

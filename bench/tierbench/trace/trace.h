@@ -39,8 +39,8 @@ struct trace_options {
     struct trace_reader_options reader;
     enum trace_sizing sizing;
     bool numbered; /* Number the distinct keys from 0, and keep the column TRACE_NUMBERS */
-    /* Store the requests' timestamps even if the trace has no TTLs, for which they would be needed.
-     */
+    /* Keep the requests' timestamps. If false, they are kept only if they are needed to apply the
+     * trace's TTLs. */
     bool timed;
     /* Load only this many requests, and count only their keys. 0: no limit. */
     uint64_t requests_max;

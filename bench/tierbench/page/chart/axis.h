@@ -15,7 +15,7 @@ struct axis {
     /* Prefer a logarithmic scale; values that lie close together still get a linear scale. */
     bool logarithmic;
     /* If true, a linear axis ends at the smallest and largest value, and is not extended to the
-     * next ticks. */
+     * next ticks. Ignored if the extended axis would have at most three ticks. */
     bool tight;
     double least, most, least_positive;
     double from, to; /* Pixel positions of `least` and `most` */

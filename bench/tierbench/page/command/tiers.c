@@ -19,7 +19,7 @@
 #include <string.h>
 
 #define ROWS_MAX 32 /* Maximum number of policy results in one chart; tables have no such limit */
-/* Maximum number of cases that get charts; further cases appear only in a table. */
+/* Maximum number of cases that get their own charts; the table "All rows" has all cases. */
 #define CASES_MAX  32
 #define TIERS      3
 #define ROW_HEIGHT 30

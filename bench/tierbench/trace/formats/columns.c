@@ -155,9 +155,9 @@ bool line_is_phrase(struct text line)
     return second.length > 0 && !text_is_number(second) && !text_begins(second, "#");
 }
 
-/* Whether the header has one column, so that each whole line below it is one key. There is an
- * exception for compatibility with release 0.1.0: below the unquoted header `key`, lines are split
- * into KEY SIZE OP, unless some line looks like a key of several words. */
+/* Whether the header has one column, and each whole line below it is one key. There is an exception
+ * for compatibility with release 0.1.0: below the unquoted header `key`, lines are split into KEY
+ * SIZE OP, unless some line looks like a key of several words. */
 static bool has_one_column(const struct columns *columns, const struct sample *sample)
 {
     bool one = !columns->bare;

@@ -136,7 +136,7 @@ static bool is_markup_document(struct text line, struct text head)
 }
 
 /* Whether the first line is a header: it names a column of sizes or times, and all other sampled
- * lines have a number in that column. */
+ * lines have as many fields, and a digit at the start of that column. */
 static bool has_header(const struct sample *sample, char separator)
 {
     struct fields fields;

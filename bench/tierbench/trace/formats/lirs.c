@@ -8,9 +8,10 @@ static bool is_mark(struct text line)
     return line.length == 1 && line.bytes[0] == '*';
 }
 
-/* Whether each line of `head`, the start of the file, is a number or a *. The plain format
- * (plain.c) would read * as a key. To avoid misreading such a file, all of `head` must match, not
- * only its first lines. */
+/* Whether each line of `head`, the start of the file, is a number or a *, and both occur. A * must
+ * be among the first SAMPLE_LINES_MAX lines. Blank lines and comments do not count. The plain
+ * format (plain.c) would read * as a key. To avoid misreading such a file, all of `head` must
+ * match, not only its first lines. */
 static bool lirs_recognises(struct text head)
 {
     size_t n = 0, n_marks = 0;
