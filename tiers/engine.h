@@ -292,8 +292,8 @@ enum tiers_finding engine_finding_of(const struct tiers *tiers, int error);
  * thread. */
 void engine_durable(struct tiers *tiers, const struct tiers_position *position);
 
-/* Closes the generation that is taking writes, so that it can be flushed. Does so only if the
- * generation is old enough, or if `force` is set. Runs on the mover's thread. */
+/* Closes the generation that is taking writes, so that it can be flushed. A generation with records
+ * is closed only if it is old enough, or if `force` is set. Runs on the mover's thread. */
 int engine_freeze(struct tiers *tiers, bool force);
 
 /* Tells the profiler of an access to a key. `charge` is the memory size of the key's record. Any

@@ -29,7 +29,7 @@ struct kept_pending {
     bool is_one_of_many;
 };
 
-/* A request to erase the kept versions in a key range, made by tiers_purge. Reads skip these
+/* A request to erase the kept versions in a key range, made by tiers_purge_at. Reads skip these
  * versions until the mover has removed them. */
 struct kept_erasure {
     struct kept_erasure *next;

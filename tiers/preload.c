@@ -85,8 +85,8 @@ struct tiers_preload {
 
     /* The fields below are shared with the pool's threads. While those threads run, the arrays
      * above must not be reallocated. */
-    /* The program's callbacks want the old value of a replaced key if its revision is at most this.
-     */
+    /* The program's callbacks want a replaced value if it was written at or before this
+     * revision. */
     uint64_t replaced_max;
     size_t taken_at_once;
     _Atomic uint64_t records_bytes;

@@ -68,7 +68,7 @@ static int lost_list(struct tiers *tiers, bool with_waiting, struct tiers_damage
 
 /* Remembers the digests (hashes) of the values that are lost or await repair. The list of damaged
  * segments is not enough to find these values. A cold record can pass its own checksum and still
- * differ from the digest in the index, and its segment is then not on that list. */
+ * differ from the digest in the index, and its segment may then be missing from that list. */
 static int digests_load(struct tiers *tiers, struct checkpoint_repairs *repairs)
 {
     struct tiers_damaged *lost = NULL;

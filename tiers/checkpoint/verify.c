@@ -17,7 +17,7 @@ struct verifying {
     struct ledger *ledger;
     const char *folder;
     /* The sorter's first row points to the cold record that has just arrived. The row is removed
-     * from the sorter once that record has been checked. */
+     * from the sorter once that record has proved readable. */
     bool has_found;
     /* The value that receiver->audit.live_bytes had before the latest record was checked. If it has
      * grown since, the record was readable. */

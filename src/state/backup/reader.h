@@ -37,8 +37,8 @@ void backup_reader_appendix(struct backup_reader *reader);
 /* Checks that the file has no bytes after the end of the backup. Returns 0, or -1 with error_text
  * set. */
 int backup_reader_finish(struct backup_reader *reader);
-/* backup_reader_source() reads exactly `n` uncompressed bytes. It is the callback through which the
- * storage engine reads the state during a restore; `context` is the reader. Returns 0, or
+/* backup_reader_source() reads exactly `n` uncompressed bytes. It supplies the saved state to the
+ * storage engine when a backup is restored or checked; `context` is the reader. Returns 0, or
  * BACKUP_READER_FAILED with error_text set. */
 #define BACKUP_READER_FAILED -1000
 int backup_reader_source(void *context, void *bytes, size_t n);

@@ -148,7 +148,7 @@ enum command_type {
     COMMAND_CLOCK = 16,
     /* Erases earlier versions of keys: see state_erasure. Needs cluster version 3. */
     COMMAND_ERASE = 17,
-    /* Sets or removes a rule: the quotas and the value format for the keys under a prefix. Needs
+    /* Sets or removes a rule, such as a quota or a value format for the keys under a prefix. Needs
      * cluster version 3. */
     COMMAND_RULE = 18,
     /* One step of a migration from another store: see machine/import.h. Needs cluster version 3. */

@@ -838,8 +838,8 @@ bool state_ranges_preload(struct state *state, enum state_reader reader,
 {
     struct preload *preload = &state->readers[reader];
     /* Call `announce`, which names the key ranges to preload, up to twice. If the engine currently
-     * assumes that the index is in memory, the first call preloads nothing, and only checks whether
-     * these ranges are. If they are not, the second call preloads them. */
+     * assumes that the index is in memory, the first call preloads nothing, and only tests that
+     * assumption. If the test ends the assumption, the second call preloads the ranges. */
     for (int i = 0; i < 2 && !preload->has_ranges; i++) {
         preload->has_ranges = tiers_preload_is_needed(preload->engine);
         announce(context, preload->engine);
@@ -998,7 +998,7 @@ int state_apply_empty(struct state *state, uint64_t index)
     return 0;
 }
 
-/* ---- Looking up leases and expiring keys ---- */
+/* ---- Looking up leases, and the keys that are due to expire ---- */
 
 int state_leases(struct state *state, state_lease_visit visit, void *context)
 {

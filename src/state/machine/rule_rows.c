@@ -1,5 +1,6 @@
 /* Loads the rules from the storage engine, applies their changes, and publishes the result to other
- * threads. A rule sets quotas and a value format for the keys under a prefix. */
+ * threads. A rule applies to the keys under a prefix. It can set quotas and a value format, and
+ * mark the values as secret. */
 #include "state/machine/rule_rows.h"
 
 #include "base/bytes.h"

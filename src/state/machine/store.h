@@ -98,9 +98,9 @@ static inline void store_command(struct store *store)
 }
 /* Returns the revision of the current command. The command's first call takes the next revision. */
 uint64_t store_revision(struct store *store);
-/* Like store_revision, for a command that may or may not change a key, because that key is
- * unreadable. During a replay of the log, it also records that later revisions may be one higher
- * than in the first execution: see replay_doubts.h. */
+/* Like store_revision, for when disk damage makes it unknown whether the command changes a key.
+ * During a replay of the log, it also records that later revisions may be one higher than in the
+ * first execution: see replay_doubts.h. */
 uint64_t store_revision_guess(struct store *store);
 
 /* Whether a command may continue although a read has failed with `error`. Only the sole member of a

@@ -356,9 +356,10 @@ void catalog_txn_lease_ended(struct catalog_txn *txn, uint64_t lease)
     }
 }
 
-/* A client that uses Consul's agent API gets a catalog node of its own, with the flag
- * NAMING_OF_AGENT. This removes each such node whose last item the transaction has removed. Clients
- * keep appearing with new addresses, so their empty nodes would otherwise fill the catalog. */
+/* Removes each catalog node with the flag NAMING_OF_AGENT whose last item the transaction has
+ * removed. Such nodes are created for clients that register through Consul's agent API, and for
+ * cluster members that are down. Clients keep appearing with new addresses, so their empty nodes
+ * would otherwise fill the catalog. */
 void catalog_txn_end(struct catalog_txn *txn)
 {
     for (size_t i = 0; i < txn->n_changes; i++) {

@@ -93,8 +93,8 @@ enum naming_refusal catalog_txn_step(struct catalog_txn *txn, enum naming_verb v
                                      const struct naming_item *item);
 /* Updates the catalog after a lease has ended, which is either a check's timer or a session. */
 void catalog_txn_lease_ended(struct catalog_txn *txn, uint64_t lease);
-/* Removes the catalog nodes that were created automatically for clients (NAMING_OF_AGENT), if they
- * have lost their last service, check or session. Call it after the last step. */
+/* Removes the catalog nodes that were created automatically (NAMING_OF_AGENT), if they have lost
+ * their last service, check or session. Call it after the last step. */
 void catalog_txn_end(struct catalog_txn *txn);
 void catalog_txn_free(struct catalog_txn *txn);
 
