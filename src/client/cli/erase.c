@@ -188,10 +188,10 @@ static int erasure_send(const struct cli *cli, const char *key, struct tierkv_er
     return tierkv_erase(cli->client, key, strlen(key), ret_erasure);
 }
 
-/* Erases the earlier versions of the key or prefix below .rollout/ too. A rollout, which gives a
- * change to a few hosts first, stores copies of the new values there. Most keys never had a
- * rollout, so the history is checked first. A failed erasure is only a warning, because the user
- * may lack the rights for .rollout/. */
+/* Erases the earlier versions of .rollout/KEY, where KEY is the given key or prefix. A rollout,
+ * which gives a change to a few hosts first, stores copies of the new values there. Most keys never
+ * had a rollout, so the history is checked first. A failed erasure is only a warning, because the
+ * user may lack the rights for .rollout/. */
 static int staged_erase(struct cli *cli, const char *key)
 {
     char *staged = stage_key(key);

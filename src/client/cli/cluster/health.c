@@ -30,8 +30,9 @@ static void histories_print(const json_t *members)
     }
 }
 
-/* Prints how much corrupt data each member has found on its disks in the past. Corruption that was
- * repaired does not affect the health status, but it points to a disk that may get worse. */
+/* Prints each member's counts of repaired values, rebuilds, and damage found in its history.
+ * Corruption that was repaired does not affect the health status, but it points to a disk that may
+ * get worse. */
 static void repairs_print(const json_t *members)
 {
     for (size_t i = 0; i < json_array_size(members); i++) {

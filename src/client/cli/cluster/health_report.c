@@ -207,8 +207,7 @@ static bool has_reason(const struct survey_node *node, const char *reason)
     return strcmp(node->reason, reason) == 0;
 }
 
-/* ---- Detecting a split: two running clusters whose data comes from the same original cluster ----
- */
+/* ---- Detecting a split: two running clusters whose data has the same origin ---- */
 
 static bool ids_equal(const json_t *one, const char *name, const json_t *other,
                       const char *other_name)
@@ -471,9 +470,8 @@ static void damage_judge(struct judge *judge, const json_t *damage)
         note(judge, FINDING_REPAIRING, "it is repairing %" PRIu64 " damaged value%s",
              n_values - n_lost, plural(n_values - n_lost));
     } else if (n_segments > 0 && n_lost == 0) {
-        /* Report that damaged segments (data files of the cold tier) are being replaced only if no
-         * value is lost. The node does not replace a segment that holds a value which it could not
-         * repair. */
+        /* The node does not replace a damaged segment (a data file of the cold tier) that holds a
+         * lost value. So report the replacement only if no value is lost. */
         note(judge, FINDING_REPAIRING, "it is replacing %" PRIu64 " damaged cold segment%s",
              n_segments, plural(n_segments));
     }

@@ -13,9 +13,9 @@
 #define SURVEY_RELAY_MS_MAX 3000
 #define SURVEY_NAME_BYTES   65
 #define SURVEY_MEMBERS_MAX  64 /* Twice a cluster's size limit. Further members are ignored */
-/* A survey discovers the nodes in this many rounds of requests. The first round asks the endpoints
- * given on the command line. The second asks the members that those endpoints list. The third asks
- * the members that the leader lists. */
+/* A survey discovers the nodes in this many rounds of requests. The first round asks the client's
+ * configured endpoints. The second asks the members that those endpoints list. The third asks the
+ * members that the leader lists. */
 #define SURVEY_ROUNDS 3
 
 /* The responses from one address. A missing response is NULL. */

@@ -42,8 +42,8 @@ struct canary {
     const struct prefixes *prefixes;
     struct standing *standing;
     bool is_on;
-    /* The last prefix for which the server denied this host the right to read the rollout plan, or
-     * NULL. */
+    /* The prefix whose rollout the server refused to show in the latest canary_read(). NULL if that
+     * call met no refusal. */
     const char *refused;
     /* A rejection or a failed health check is waiting for canary_alarm() to report it. */
     bool is_urgent;

@@ -447,9 +447,9 @@ static void reuse_last_read(const struct delivery *delivery, struct snapshot *sn
     }
 }
 
-/* Reads the keys, and reads them again as long as a prefix other than the first keeps losing keys.
- * Another client may be deleting that prefix in several transactions. The decision whether to
- * deliver should be based on the final state. */
+/* Reads the keys, and reads them again as long as a prefix other than the first has lost several
+ * keys since the previous read, but is not empty yet. Another client may be deleting that prefix in
+ * several transactions. The decision whether to deliver should be based on the final state. */
 static int keys_read_settled(struct delivery *delivery, struct snapshot *snapshot)
 {
     struct census last = delivery->census;

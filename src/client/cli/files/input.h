@@ -35,8 +35,8 @@ struct input {
      * looks like a complete list. */
     bool may_be_page;
     bool has_flags; /* The input has its own flags for each key */
-    /* The input is a configuration file. Its keys get format flags, which replace the flags of the
-     * keys in the cluster. */
+    /* The input is a configuration file. Its keys get format flags, which replace the format flags
+     * of the keys in the cluster. */
     bool has_shapes;
     bool is_env, is_folder;
     struct input_origin *origins; /* One entry for each row; valid if has_shapes */

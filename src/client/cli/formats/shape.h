@@ -18,8 +18,8 @@ static inline uint64_t shape_to_flags(uint32_t shape, uint32_t place)
  * whole key. */
 uint64_t shape_to_former_flags(const struct setting *setting);
 /* Returns flags that record the setting's complete shape and place. They use the common layout if
- * release 0.3 needs a part of the shape, and shape and place fit into that layout's bits. Otherwise
- * they use the wide layout, which release 0.3 cannot read. */
+ * release 0.3 needs a part of the shape, and shape and place fit into that layout's bits.
+ * Otherwise, or if shape_has_marks(), they use the wide layout, which release 0.3 cannot read. */
 uint64_t shape_to_common_flags(const struct setting *setting);
 /* Returns whether the value is an imported array with *marks*: spaces after the strings that were
  * unquoted in YAML. */

@@ -177,7 +177,7 @@ static int operations_write(struct target *target, const struct tierkv_operation
     struct revisions *revisions = &((struct cluster *)target)->revisions;
     if (n == 1 && target->keeps_revisions && revisions->was_unasked &&
         strcmp(target->cli->client->code, "body_too_large") == 0) {
-        /* The value is too large for the JSON request that preserves etcd's revisions. Stop
+        /* The value is too large for the JSON request that preserves the source's revisions. Stop
          * preserving them, and compare all keys again. The value may then fit, because a plain PUT
          * needs no JSON encoding. */
         const int code = revisions_give_up(revisions, target);

@@ -369,8 +369,8 @@ static int change_find(struct copy *copy, uint64_t after, const struct tierkv_ro
 
 /* Returns CLI_REFUSED if a copied key has changed in the source after revision `asked`, at which
  * the user stopped the import. While an import preserves the source's revisions, the cluster
- * refuses all other writers, and after CLI_REFUSED it keeps doing so. Once it accepted other
- * writers, the missing changes could no longer be imported with their original revisions. */
+ * refuses all other writers, and after CLI_REFUSED it keeps doing so. If it accepted other writers,
+ * the missing changes could no longer be imported with their original revisions. */
 static int writers_refuse(struct copy *copy, uint64_t asked)
 {
     const struct source *source = copy->source;

@@ -114,8 +114,8 @@ static enum source_status lease_call(struct hand *hand, enum side side, const ch
     return SOURCE_OK;
 }
 
-/* Reads from the source the TTL with which lease number `i` of the batch was granted. Runs on a
- * worker thread. */
+/* Reads from the source the TTL with which lease number `i` of the batch was granted. Runs as a job
+ * of the worker pool. */
 static enum source_status read_ttl(struct hand *hand, void *context, size_t i)
 {
     const struct batch *batch = context;
@@ -182,7 +182,7 @@ static bool is_listed(const struct leases *leases, uint64_t id)
 /* ---- Renewing the copied leases in the target ---- */
 
 /* Renews up to RENEW_N leases in the target with one request. A lease that the response does not
- * confirm gets a request of its own. Runs on a worker thread. */
+ * confirm gets a request of its own. Runs as a job of the worker pool. */
 static enum source_status renew_group(struct hand *hand, void *context, size_t job)
 {
     struct batch *batch = context;
@@ -351,8 +351,8 @@ static enum source_status lease_adopt(struct hand *hand, const struct leases *le
 }
 
 /* Reads a lease's TTL from the source, and grants a lease with the same id and TTL in the target.
- * Sets the time of the next renewal (`due_ms`) only if the target then has the lease. Runs on a
- * worker thread. */
+ * Sets the time of the next renewal (`due_ms`) only if the target then has the lease. Runs as a job
+ * of the worker pool. */
 static enum source_status lease_copy(struct hand *hand, void *context, size_t i)
 {
     const struct batch *batch = context;

@@ -70,8 +70,8 @@ void revisions_close(struct revisions *revisions, struct target *target);
 /* Sends a GET request for `path` to the TierKV cluster, even during an export, where `target`
  * stands for etcd. If the cluster refuses, *ret_answer stays NULL, which is not an error. */
 int revisions_ask(struct target *target, const char *path, json_t **ret_answer);
-/* Stores a record under `name` in the cluster, which says that an import or export has made both
- * stores equal. They were equal at the cluster's `revision` and at `other_revision` of etcd or
+/* Stores a record under `name` in the cluster, which says that an import or export has caught up
+ * with its source. That happened at the cluster's `revision` and at `other_revision` of etcd or
  * Consul. If the cluster's release is too old or the user lacks the right, returns CLI_OK with the
  * reason in *ret_obstacle, which is NULL otherwise. */
 int revisions_note(struct target *target, const char *name, uint64_t revision,

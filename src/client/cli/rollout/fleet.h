@@ -34,8 +34,7 @@ struct fleet {
     struct tierkv_client *client;
     struct fleet_host *hosts; /* Sorted by `name`, then by `run`, which identifies the process */
     size_t n, capacity;
-    /* Number of other clients that watch the keys, and are not `tierkv sync`, `render` or `exec`.
-     */
+    /* Number of other clients that watch the keys, but do not report a host's status. */
     size_t n_others;
     char silent[80]; /* Name of a member that did not respond; empty if all did */
     unsigned n_parts;
@@ -64,15 +63,15 @@ static inline bool fleet_host_is_silent(const struct fleet_host *host)
 /* Returns the entry of `fleet` for the same process as `host`, or NULL if there is none. */
 const struct fleet_host *fleet_find(const struct fleet *fleet, const struct fleet_host *host);
 /* A rollout tests new values on some hosts first, and `plan` is its JSON record. Returns whether
- * this host shows that the new values work: it uses them, has reported its status just now, and
+ * this host shows that the new values work: it uses them, has polled for changes just now, and
  * passes its --health check steadily if it has one. */
 bool fleet_host_vouches(const struct fleet_host *host, const json_t *plan);
 /* Returns whether one of the keys that the rollout `plan` changes is still untested. That is so if
  * the key would affect the files or environment of some host, but affects no host for which
  * fleet_host_vouches() is true. */
 bool fleet_is_untried(const struct fleet *fleet, const json_t *plan);
-/* Returns whether the host has sent no report for FLEET_SILENCE_MS, while another process reports
- * under the same host name. */
+/* Returns whether the host has not polled for changes for FLEET_SILENCE_MS, while another process
+ * reports under the same host name. */
 bool fleet_host_is_replaced(const struct fleet *fleet, const struct fleet_host *host);
 /* Prints the line "NAME: TEXT". Both strings may come from the host, so control characters are
  * escaped. */

@@ -149,10 +149,10 @@ static enum judge_fault bake_judge(const struct look *look, struct judge_host *h
         }
         return judge->now_ms >= host->steady_by_ms ? JUDGE_FLAPPING : JUDGE_NO_FAULT;
     }
-    /* A host becomes a witness only if a health check has passed at the end of its bake time,
-     * because the interval between checks may exceed that time. A host of release 0.5 does not
-     * report how long it has been healthy. Only a change of its report's sequence number (`serial`)
-     * shows that a check has run. */
+    /* A host with --health becomes a witness only if a check has passed at the end of its bake
+     * time, because the interval between checks may exceed that time. A host of release 0.5 does
+     * not report how long it has been healthy. Only a change of its report's sequence number
+     * (`serial`) shows that a check has run. */
     const bool is_checked = report->health == JUDGE_UNCHECKED || judge->bake_ms == 0 ||
                             (report->has_previewed ? report->healthy_ms >= judge->bake_ms
                                                    : report->serial != host->serial);

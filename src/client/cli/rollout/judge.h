@@ -17,7 +17,7 @@
 #include <stdint.h>
 
 #define JUDGE_FRESH_MS 3000 /* A report older than this does not show that a host is healthy */
-/* A host that has sent no status report for this long counts as silent. */
+/* A host that has not polled the cluster for changes for this long counts as silent. */
 #define JUDGE_SILENCE_MS 10000
 #define JUDGE_ABSENCE_MS 30000 /* Replaces JUDGE_SILENCE_MS while a cluster member is down */
 
@@ -26,7 +26,7 @@ enum judge_health { JUDGE_UNCHECKED, JUDGE_STARTING, JUDGE_PASSING, JUDGE_FAILIN
 /* The latest status that a host has reported about this rollout. */
 struct judge_report {
     uint64_t rank; /* Order in which hosts are chosen; equal for hosts of the same name */
-    /* Time since the host last reported to a cluster node; UINT64_MAX if no node knows the host. */
+    /* Time since the host last polled for changes; UINT64_MAX if no node knows the host. */
     uint64_t idle_ms;
     uint64_t away_ms; /* Time since the host exited */
     uint64_t serial;
@@ -71,8 +71,8 @@ struct judge_host {
     enum judge_fault fault;
     bool is_known, is_chosen, is_gone, has_applied, was_healthy, is_healthy, is_witness;
     /* The host's health is in doubt. Either it has failed a health check, and has not stayed
-     * healthy for a whole bake time since. Or it has exited without running a final health check.
-     */
+     * healthy for a whole bake time since. Or it has exited while unhealthy, after rejecting the
+     * candidate, or without a final health check. */
     bool is_suspect;
     /* The host was chosen before the step had enough witnesses, so the step waits for it to become
      * healthy. */
@@ -104,7 +104,7 @@ struct judge {
     uint64_t now_ms;
     /* `n_tried_max` is the largest number of hosts that tested the candidate at the same time.
      * `n_unproven` counts the hosts that exited without a passed health check, while a changed key
-     * that affects them was still untested. */
+     * that affects them was still untested. It restarts at 0 when another key passes its test. */
     size_t n_tried_max, n_unproven;
     uint64_t proven; /* Bit mask of the changed keys that had a witness in an earlier step */
     bool had_witness, is_surveyed;

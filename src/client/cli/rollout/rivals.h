@@ -50,8 +50,8 @@ struct rivals {
     const char *claimed;
     bool are_hidden; /* The user may not read rollouts, or the command does not check them */
 
-    /* rivals_free() does not reset the fields below. They record when the command first began, so a
-     * retry after RIVALS_AGAIN does not change which rollouts count as earlier than the command. */
+    /* rivals_free() does not reset the fields below. So a retry of the command after RIVALS_AGAIN
+     * does not change which rollouts count as earlier than the command. */
     uint64_t began_ms; /* Unix time of the first rivals_read() */
     /* Creation revision of the newest rollout that the first rivals_read() found. */
     uint64_t first_seen;

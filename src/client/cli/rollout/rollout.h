@@ -45,9 +45,9 @@ int rollout_command_check(const struct cli *cli, const char *option);
  * even after a failure. */
 int rollout_outset_read(struct rollout_outset *outset);
 /* Writes the changes of `plan`: in stages with --rollout or --hosts, and otherwise at once. With
- * --wait, waits until the hosts have applied them. Running rollouts that conflict with an import
- * are aborted (see rivals.h). `into` is the key prefix that the user has named, or NULL. Returns
- * CLI_NO if this rollout was aborted, or if some host has not applied the change. */
+ * --wait, waits until the hosts have applied them. Running rollouts that conflict with an import or
+ * rollback are aborted (see rivals.h). `into` is the key prefix that the user has named, or NULL.
+ * Returns CLI_NO if this rollout was aborted, or if some host has not applied the change. */
 int rollout_write(const struct plan *plan, struct rollout_outset *outset, const char *into);
 
 /* Runs rollout_write() for the one key of `tierkv put`, and prints the result. Unless `present` is

@@ -321,8 +321,8 @@ static int hosts_print(const struct driver *driver)
 }
 
 /* Prints an error because another running rollout, `stage`, conflicts with this one, and returns
- * the exit code. The message says when that rollout expires and how to abort it. It may be the
- * leftover of a killed job that the user is now retrying. */
+ * the exit code. The message says when that rollout expires and how to abort it, because it may be
+ * the leftover of a killed job that the user is now retrying. */
 static int rival_refuse(struct cli *cli, const char *prefix, const struct stage *stage,
                         const char *relation)
 {

@@ -40,9 +40,9 @@ static bool is_concerned(const struct fleet *fleet, const struct fleet_host *hos
            (!host->has_left || host->notes.has_applied);
 }
 
-/* Returns whether the host counts in the result of --wait. A host that has sent no report since the
- * wait began may be busy with a long --reload command. So it counts as long as some cluster member
- * still lists it as a watcher. */
+/* Returns whether the host counts in the result of --wait. A host that has not polled for changes
+ * since the wait began may be busy with a long --reload command. So it counts as long as some
+ * cluster member still lists it as a watcher. */
 static bool is_counted(const struct fleet_host *host)
 {
     return host->notes.was_heard || host->idle_ms != UINT64_MAX;
