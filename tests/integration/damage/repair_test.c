@@ -255,7 +255,8 @@ static void members_repair_each_other_without_a_trace_in_the_state(void **state)
         eventually(NODE(cluster, node), "GET /status", 200,
                    textf("{'revision':%" PRIu64 ",'damage':{'values':0}}", revision));
         assert_int_equal(cluster_logged(cluster, node, "values_lost"), 0);
-        assert_true(
+        /* The Raft loop publishes this counter at its next tick. */
+        WAIT_UNTIL(
             http_metric(cluster_address(cluster, node), "tierkv_repair_received_values_total") > 0);
     }
     WAIT_UNTIL(health_says(0, "values repaired: "));
