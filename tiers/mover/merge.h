@@ -49,7 +49,8 @@ struct mover_merges {
 uint64_t mover_garbage_tolerated(const struct warm_usage *usage);
 
 /* Notes that demotion or compaction has left garbage up to this user key. While the write load is
- * low, a step of the major merge ends at this key. */
+ * low, a major merge step that starts before this key stops there at the latest, except during
+ * mover_merge_all. */
 void mover_merge_follow(struct mover *mover, const void *key, size_t key_len);
 
 /* Does one step of merging or hole punching, if any is due. Returns whether it did. */

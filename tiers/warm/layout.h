@@ -39,8 +39,8 @@ enum { PAGE_BRANCH = 1, PAGE_LEAF = 2, PAGE_OVERFLOW = 4, PAGE_META = 8 };
 #define NODE_HEADER_BYTES 8u
 enum { NODE_ELSEWHERE = 1, NODE_TREE = 2 };
 
-/* Flags of a tree that change its order or the content of its nodes. Only the tree of free pages
- * has one: its keys are numbers. */
+/* TREE_FLAGS masks the LMDB flags that change a tree's key order or node format. In our files only
+ * the tree of free pages has such a flag: TREE_NUMBERS (MDB_INTEGERKEY). */
 enum { TREE_FLAGS = 0x7f, TREE_NUMBERS = 0x08 };
 
 /* A tree: u32 pad, u16 flags, u16 depth, u64 branch, leaf and overflow pages, entries, root. */

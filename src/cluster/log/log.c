@@ -509,7 +509,8 @@ void log_roll(struct log *log)
 
 /* ---- Open, begin anew, close ---- */
 
-/* Carries out a filled write synchronously, first waiting for the segment that it begins. */
+/* Writes the buffer `write` to disk, and blocks until it is durable. The buffer starts a new
+ * segment, so this first waits until that segment's file is prepared. */
 static int write_and_wait(struct log *log, struct log_write *write)
 {
     while (!log->writing) {

@@ -172,7 +172,8 @@ struct replica_operation {
             /* Results of a transaction:
              *
              * - After a refusal, `refused_at` is the position of the refused operation in the
-             *   command, from 0, and `present` is the mod_revision of its key.
+             *   command, from 0, and `present` is the mod_revision of its key (only for a guard on
+             *   one key, a lock or an unlock).
              * - If the transaction deletes, `counts` has the number of keys that each operation has
              *   changed; otherwise it is NULL. It is freed with this operation.
              */

@@ -141,8 +141,9 @@ struct kv_call {
     bool has_no_result;
     unsigned waits, losses;
     unsigned conflicts; /* Consecutive commands that were refused because of concurrent writes */
-    /* Random id under which the leader holds back other writes of this call's keys, after repeated
-     * conflicts with them; 0 until then. */
+    /* Random id that marks this call's writes after repeated conflicts; otherwise 0. If a marked
+     * write is refused, the leader briefly holds back other writes of its keys, so that the retry
+     * can succeed. */
     uint64_t contender;
     /* Version of the users and roles at the last kv_grants_changed(), plus 1. */
     uint64_t grants_version;

@@ -99,7 +99,8 @@ struct kv_txn {
     uint64_t before; /* The revision just before the transaction's changes */
     /* After the commit, the number of keys that each change has deleted; NULL if none were. */
     const uint32_t *counts;
-    /* After KV_REFUSED, the index of the refused change, or SIZE_MAX if a guard has failed. */
+    /* After KV_REFUSED, the index of the refused change, or SIZE_MAX if a guard has failed. Always
+     * SIZE_MAX if the call has a request id and is_final is not set. */
     size_t refused_at;
     size_t answer_bytes; /* Estimated size of the encoded response, for which memory is reserved */
 

@@ -206,9 +206,9 @@ int claims_vacate(struct replica *replica, const struct raft_server *server)
     const struct command_member *row = state_member_find(replica->state, server->id);
     log_info("a member's peer address passes to another node",
              LOG_TEXT("name", row != NULL ? row->name : "?"), LOG_TEXT("address", server->address));
-    /* The configuration will list the member at a placeholder address, where nobody listens. Keep
-     * sending to the member's real new address (moved_to), because the commit of this change may
-     * need that member. */
+    /* The configuration will list the member at a placeholder address, where nobody listens. The
+     * commit of this change may need that member, so set moved_from to the placeholder: the driver
+     * redirects messages for moved_from to moved_to, the member's real new address. */
     if (server->id != replica->identity.raft_id) {
         struct driver_peer *peer = driver_peer(&replica->driver, server->id);
         if (peer != NULL) {
