@@ -7,7 +7,8 @@
 
 bool check_rule_allows(const struct check_rule *rule, const char *address)
 {
-    /* A connection to the unspecified address goes to loopback. */
+    /* Treat the unspecified address (0.0.0.0 or ::) as loopback, because a connection to it goes
+     * there. */
     address = networks_contain("0.0.0.0", address) ? "127.0.0.1"
               : networks_contain("::", address)    ? "::1"
                                                    : address;

@@ -15,8 +15,8 @@
 /* X-macro lists of the string and number fields. The field names are the keys of the stored JSON,
  * so they must not change.
  *
- * `member_host` is set if the client registered the check over loopback. It is then the host in the
- * peer address of the member that received the request.
+ * `member_host` is set if the client registered the check over loopback. The field then holds the
+ * host in the peer address of the member that received the request.
  */
 #define CHECK_DEFINITION_TEXTS(X)                                                                  \
     X(url)         /* For TCP and gRPC checks, only scheme, host and port */                       \

@@ -14,8 +14,8 @@
 /* How long to wait for a silent voter. This leaves time to send a lost question once more. */
 #define SILENCE_MS 3000
 #define GRACE_MS   2000
-/* A voter may not have applied the check's registration yet. After it has answered "unknown check"
- * this many times, it counts as abstaining. */
+/* A voter may not have applied the check's registration yet. After a voter has answered "unknown
+ * check" this many times in one inquiry, the voter counts as abstaining. */
 #define UNKNOWN_MAX 30
 
 static uint64_t later(uint64_t a_ms, uint64_t b_ms)

@@ -55,8 +55,9 @@ struct probe {
     /* A DNS lookup is running. Ending the transfer now would leave the resolver's thread behind. */
     bool is_resolving;
     bool is_connected;
-    /* The latest attempt to connect to a resolved address. libcurl may have closed `fd` since,
-     * which `inode` detects. */
+    /* The latest attempt to connect to a resolved address. libcurl may have closed `fd` since, and
+     * its number may have been reused. The socket's `inode` tells whether `fd` is still the same
+     * socket. */
     struct {
         int fd;
         ino_t inode;

@@ -2,7 +2,8 @@
  * the leader asks for.
  *
  * Each run occupies one of a fixed number of slots, called places. A run that ends during a DNS
- * lookup keeps its place until the lookup ends. This limits the number of resolver threads too.
+ * lookup keeps its place until the lookup ends. So the number of places also limits the number of
+ * DNS resolver threads.
  *
  * Only the checker's thread may call these functions.
  */

@@ -25,7 +25,8 @@
 /* If another voter has reached the service since this node last did, this node asks the voters as
  * soon as its own run has had no connection for this long. */
 #define BLIND_SLOW_MS 200
-/* A run is overdue only after this many times the duration of the last success. */
+/* A run that has taken too long is "overdue", and the other voters are then asked to run the check.
+ * A run is overdue only after this many times the duration of the last successful run. */
 #define OVERDUE_TIMES   4
 #define LOG_INTERVAL_MS 60000
 

@@ -116,7 +116,8 @@ struct kv_call {
 
     /* Arguments and results of the step that the runner carries out; see enum kv_step. */
     struct kv_bytes key, question;
-    /* The key range of a list request. `question` holds the bytes that identify that request. */
+    /* The key range of a list request. The bytes that identify that request are in the field
+     * `question` above. */
     struct kv_span span;
     struct tiers_range range;
     struct replica_operation *operation;

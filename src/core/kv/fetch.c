@@ -378,8 +378,9 @@ static enum kv_step rows_continue(struct kv_call *call)
     if (fetch->bytes + fetch->rows.n * ROW_OVERHEAD_BYTES > fetch->bytes_max) {
         return kv_fail(call, KV_ANSWER_TOO_LARGE);
     }
-    /* Stop at the end of the span or at a limit. After a failed rebase, also stop at the first page
-     * with rows if the client can ask for the rest. */
+    /* Stop at the end of the span, or at the limit on bytes or rows. If an earlier attempt has
+     * failed to rebase, and the client can ask for the rest of the list, stop as soon as there is
+     * any row. */
     if (fetch->rest.empty || fetch->bytes >= enough ||
         (call->losses > 0 && enough != SIZE_MAX && fetch->rows.n > 0) ||
         (fetch->rows.n >= fetch->keep && fetch->n_pages > 0)) {
@@ -510,9 +511,9 @@ static enum kv_step best_found(struct kv_call *call)
     return best_move(call);
 }
 
-/* Adds fetch->page to the best rows, and then reads the next page or finishes the search. Before
- * the end, the rows are trimmed only when their memory has doubled, which keeps a large limit
- * cheap. */
+/* Adds fetch->page to the best rows, and then reads the next page or finishes the search. Until the
+ * last page, the best rows are trimmed only when their memory has doubled, which keeps a large
+ * limit cheap. */
 static enum kv_step search_continue(struct kv_call *call)
 {
     struct fetch *fetch = &call->fetch;

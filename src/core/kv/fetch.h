@@ -38,8 +38,9 @@ struct fetch {
      * been deleted just after `revision`. */
     bool wants_absence;
     bool borrows; /* The row of a single key may point into call->record */
-    /* If the result is one small page, the rows may point into that page, and are valid only until
-     * the call's next step. The fetch clears this flag if it copies the rows. */
+    /* If the result is one small page, this option lets the rows point into that page. The rows are
+     * then valid only until the call's next step. The fetch clears this flag if it copies the rows.
+     */
     bool borrows_page;
     /* Read a single key with a range read, which is slower but does not load the value. */
     bool avoids_value;

@@ -167,8 +167,8 @@ static enum kv_step recent_taken(struct kv_call *call)
  * not.
  *
  * A lookup can see a log entry that is still being applied, and so can be newer than
- * fetch->present. For an existing key, its mod_revision corrects `present`. An absent key gives no
- * such hint.
+ * fetch->present. For an existing key, its mod_revision corrects `present`. An absent key has no
+ * mod_revision, so `present` cannot be corrected for it.
  */
 static enum kv_step present_judge(struct kv_call *call)
 {

@@ -58,9 +58,9 @@ bool lease_row_keep(struct kv_call *call, const struct tiers_row *row, struct kv
 enum kv_step lease_find(struct kv_call *call, uint64_t id, kv_resume *then);
 /* Returns the id for a new lease. A retry with the same request id gets the same lease id. */
 uint64_t lease_id_choose(const struct kv_call *call);
-/* Requires RIGHT_ADMIN if the lease serves as the timer of a health check. Other leases are
- * protected by the rights on their keys, but such a lease has no keys, and its id can be guessed.
- * Returns false and sets call->error on a denial. */
+/* Requires RIGHT_ADMIN if the lease serves as the timer of a health check. An ordinary lease is
+ * protected by the rights on its keys, but a health check's lease has no keys, and its id can be
+ * guessed. Returns false and sets call->error on a denial. */
 bool lease_id_permit(struct kv_call *call, uint64_t id);
 /* Checks that the caller may use the lease in each of the `n` entries of `uses`, and continues with
  * `then`. A denial is handled as in kv_lease_permit(). May reorder `uses`. */

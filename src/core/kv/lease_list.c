@@ -5,8 +5,8 @@
  *
  * For locks: find the locked keys, read their values, and ask the leader for the holders' remaining
  * times. Locks have no index, but every lock is a key of some lease, and such keys are usually few.
- * So they serve as "hints", and the scan jumps from one to the next. With more than HINTS_MAX of
- * them, it walks the whole prefix instead.
+ * So the scan visits only the keys of leases, which it gets in its field `hints`. If there are more
+ * than HINTS_MAX such keys, the scan walks the whole prefix instead.
  */
 #include "core/kv/lease_list.h"
 

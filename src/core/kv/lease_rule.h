@@ -7,7 +7,8 @@
  * - A lease without keys may be about to get some, so only its creator may use it. Exception: if
  *   the creator is an administrator or anonymous, and the lease is not a session, anyone who knows
  *   its id may use it.
- * - A new key must not lock the creator out, so the creator needs LEASE_RIGHTS on that key too.
+ * - A key may be attached only if the lease's creator has LEASE_RIGHTS on it. Otherwise the creator
+ *   could no longer use the lease.
  *
  * Each lease is stored with a text: its kind, then a line feed and the creator's name. No I/O.
  */

@@ -76,7 +76,7 @@ static bool gets_further(const struct entry *entry, const struct list_mark *last
     return order > 0 || (order == 0 && last->bytes[sizeof(*last) - 1] != 0);
 }
 
-/* Adds a page to the entry's current pass. Returns whether its keys were listed before. */
+/* Adds a page to the entry's current pass. Returns whether the page's keys were listed before. */
 static bool entry_measure(struct entry *entry, const struct list_part *part)
 {
     const bool is_repeated = entry->whole_bytes > 0 || !gets_further(entry, &part->last);

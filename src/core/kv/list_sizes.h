@@ -1,9 +1,10 @@
-/* Classifies a list of keys as a "folder" that applications load, or as a "scan". Only a folder's
- * keys count as reads for placement. The decision uses the sizes of recent long lists.
+/* Classifies a list of keys as a "folder" that applications load, or as a "scan". Listing a folder
+ * counts as a read of each key, which may move its value to a faster tier. A scan does not count.
+ * The decision uses the sizes of recent long lists.
  *
  * In every API, all pages of a list have the same upper bound, so that bound identifies the list. A
  * long list counts as a folder from the second time it is read, unless it is too large or has no
- * upper bound. A short list counts at once, and needs no table entry.
+ * upper bound. A short list counts as a folder from its first read on, and needs no table entry.
  *
  * The table has a fixed size, and evicts the least recently used lists. It is thread-safe.
  */

@@ -89,8 +89,8 @@ static enum kv_step outcome_found(struct kv_call *call)
     if (!lock->is_repeated && (is_data(call->record) || claims.holder != lock->lease)) {
         return end(call, is_data(call->record) ? KV_LOCK_DATA : KV_LOCK_OTHER);
     }
-    /* If the version that took the lock is gone, use the write's revision as the token. They are
-     * equal unless the lease already held the lock before that write. */
+    /* If the version that took the lock is gone, use the write's revision as the token. That
+     * revision equals the real token unless the lease already held the lock before the write. */
     const bool is_same =
         claims.holder == lock->lease && (!lock->is_repeated || claims.lock_token <= call->revision);
     lock->token = is_same ? claims.lock_token : call->revision;

@@ -184,7 +184,7 @@ static enum kv_step watch_ended(struct kv_call *call)
         call->freshness.level = KV_CONFIRMED;
         listing->wait.doubts_future = true;
         return kv_fresh(call, read_or_wait);
-    case KV_WATCH_STOPPING: /* Use a stale read, because the leader may be stopping too */
+    case KV_WATCH_STOPPING: /* Read locally: the leader may also be shutting down */
         call->freshness.level = listing->wait.reads_at_end ? KV_STALE : call->freshness.level;
         call->is_over = true;
         break;

@@ -99,8 +99,9 @@ struct kv_put {
     int64_t lease;
     bool prev_kv, ignore_value, ignore_lease;
     bool sets_flags; /* Store `flags`. If false, the key keeps its flags. */
-    /* Keep the key's current lease, or its expiry time. Unlike ignore_lease, these options need no
-     * read, and the key need not exist. */
+    /* Keep the key's current lease, or its expiry time. The option ignore_lease also keeps the
+     * lease, but it reads the key, which must exist. These two options need no read, and the key
+     * need not exist. */
     bool keeps_lease, keeps_expiry;
     uint64_t flags, expires_ms;
 };

@@ -22,8 +22,8 @@ static const void *bound_copy(char **room, struct kv_bytes bound)
     return copy;
 }
 
-/* Builds the history query. It gets copies of the view's bounds, because it may outlive the call.
- * Returns NULL if out of memory. */
+/* Builds the history query. The query gets copies of the view's bounds, because it may outlive the
+ * client's request. Returns NULL if out of memory. */
 static struct replica_operation *operation_new(const struct kv_revisions *asked,
                                                const struct kv_view *view, size_t bytes_enough)
 {
@@ -87,8 +87,9 @@ static bool view_cut(struct arena *arena, struct kv_view *view, struct kv_bytes 
 
 static enum kv_step attempt(struct kv_call *call);
 
-/* Removes the values of secret keys that the caller may not see. The current value is removed too,
- * because the history does not know which value is current. */
+/* Removes all values of secret keys from `found`, unless the caller has RIGHT_ADMIN. Only a secret
+ * key's earlier values need that right (secret.h). But `found` does not say which value is the
+ * current one, so that value is removed as well. */
 static void secrets_hide(struct kv_call *call, struct history_changes *found)
 {
     for (size_t i = 0; i < found->n; i++) {

@@ -523,8 +523,8 @@ static enum kv_step command_replied(struct kv_call *call)
 }
 
 /* Returns whether a read whose rows go into the response is rebased after the commit, instead of
- * being guarded. That is so after a conflict, or if the read has more keys than one guard can
- * cover. Both cases need the history. */
+ * being guarded. A read is rebased after a conflict, or if it has more keys than one guard can
+ * cover. In both cases, the history must be available. */
 static bool is_rebased_later(const struct kv_call *call, const struct kv_read *read)
 {
     const struct kv_txn *txn = &call->txn;

@@ -9,10 +9,10 @@
  * saved final result. An id is used only after all earlier ones were refused, so at most one
  * attempt succeeds.
  *
- * A failed edit goes through the log too, because an earlier request with this id may have
- * succeeded while the value could still be edited. The outcome with the number N is encoded as N
- * guards, of which the last is always false. The position of the failed guard then gives a retry
- * the same outcome.
+ * Even an attempt that cannot edit the value sends a command, because an earlier request with this
+ * id may have succeeded while the value could still be edited. The outcome with the number N is
+ * encoded as N guards, of which the last is always false. The position of the failed guard then
+ * gives a retry the same outcome.
  */
 #include "core/kv/update.h"
 

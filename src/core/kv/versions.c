@@ -59,8 +59,9 @@ static bool present_add(struct kv_versions *versions, const struct kv_row *row)
 
 static enum kv_step history_ask(struct kv_call *call);
 
-/* Removes the values of all versions older than the current one. `present` is the current version's
- * revision, or 0 if the key is absent. */
+/* Removes the values of all versions older than the current one, for a secret key whose earlier
+ * values the caller may not see (secret.h). `present` is the current version's revision, or 0 if
+ * the key is absent. */
 static void secrets_hide(struct kv_versions *versions, uint64_t present)
 {
     versions->secret_before = present != 0 ? present : UINT64_MAX;

@@ -70,9 +70,9 @@ size_t kv_write_first(const struct kv_origin *origin);
 struct replica_operation *kv_catalog_operation(const struct kv_change *steps, size_t n);
 
 /* Builds an operation that erases earlier versions from the history. `keys` names the keys, as a
- * KV_CHANGE_DELETE or KV_CHANGE_DELETE_RANGE. The operation is forwarded to the leader, and waits
- * for the other members too (`everywhere`). In its result, `present` is the erasure's serial
- * number. */
+ * KV_CHANGE_DELETE or KV_CHANGE_DELETE_RANGE. The operation is forwarded to the leader, and
+ * completes only after it has waited for the other members (the operation's flag `everywhere`). In
+ * its result, `present` is the erasure's serial number. */
 struct replica_operation *kv_erase_operation(const struct kv_origin *origin,
                                              const struct kv_change *keys);
 

@@ -24,7 +24,8 @@ struct monitor {
     struct grants_registry *grants;
     struct tiers *tiers;
     struct thread thread;
-    /* The state as last reported, for detecting changes. */
+    /* The Raft term and the name of the policy as they were last reported. Each poll compares the
+     * current values with them to detect a change. */
     uint64_t term;
     const char *policy;
     /* The replica's status at the last poll; empty until the node has caught up with the Raft log.

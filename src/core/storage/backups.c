@@ -221,8 +221,9 @@ static int lost_note(void *context, const struct tiers_damaged *lost)
     size_t at = strlen(turn->names);
     if (lost->space != TIERS_SPACE_USER) {
         turn->lost_record = salvage_row_kind(lost->key, lost->key_len);
-        /* Even a backup that skips lost values must fail here, because a restored node could not
-         * remove a lost system record. The next snapshot will omit the record. */
+        /* The lost value belongs to an internal record of the server. Such a loss fails even a
+         * backup that may skip lost values, because a restored node could not remove the record.
+         * The next snapshot will omit the record. */
         return turn->snapshot->head.may_lack_values ? TIERS_CORRUPT : 0;
     }
     if (turn->n_lost++ > 0 && at + lost->key_len + 2 >= NAMES_BYTES) {

@@ -5,9 +5,9 @@
  * The judge measures a check's duration by counting its own polls ("looks"), not by the clock.
  * Otherwise a pause of the whole process would look like a hanging disk.
  *
- * A disk that completes other I/O is only busy, and gets twice the timeout. Completed reads do not
- * count as progress while clients' writes are held up, because a frozen file system still serves
- * reads.
+ * A disk that completes other I/O is only busy, and gets twice the timeout. But while clients'
+ * writes are held up, completed reads do not count as such I/O, because a frozen file system still
+ * serves reads.
  */
 #include "core/storage/cold_watch.h"
 

@@ -24,8 +24,8 @@ struct cold_watch_options {
 
 /* Starts the monitoring threads. Returns NULL if out of memory or threads. */
 struct cold_watch *cold_watch_start(const struct cold_watch_options *options);
-/* Makes the watch end the process if the disk hangs once `after_ms` have passed. Call it before the
- * node closes its components, which would otherwise wait for the disk forever. */
+/* From `after_ms` after this call on, a hanging cold disk makes the process exit. Call this before
+ * the node closes its components, which would otherwise wait for the disk forever. */
 void cold_watch_give_up(struct cold_watch *watch, uint64_t after_ms);
 /* Waits for a last check, and frees the watch. Call cold_watch_give_up first. */
 void cold_watch_stop(struct cold_watch *watch);

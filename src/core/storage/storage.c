@@ -255,7 +255,8 @@ void storage_lead_to(struct storage *storage, struct replica *replica)
     if (replica == NULL) {
         return;
     }
-    /* Reports the events that came while there was no replica. */
+    /* Tell the replica the engine's current state, because the engine's callbacks could not report
+     * it while there was no replica. */
     struct tiers_position durable;
     tiers_position_durable(storage->tiers, &durable);
     replica_on_durable(replica, durable.index);

@@ -53,8 +53,8 @@ int storage_resize(struct storage *storage, const struct config *config,
  * current state is reported at once, so earlier events are not missed. Call it with NULL before the
  * replica stops. */
 void storage_lead_to(struct storage *storage, struct replica *replica);
-/* Makes the process exit if the cold disk hangs once `after_ms` have passed. Call it before the
- * node closes its components, which wait for that disk. */
+/* From `after_ms` after this call on, a hanging cold disk makes the process exit. Call this before
+ * the node closes its components, which wait for that disk. */
 void storage_closing(struct storage *storage, uint64_t after_ms);
 /* Closes the engine if it is open. Returns the result of tiers_close. */
 int storage_close(struct storage *storage);

@@ -86,7 +86,7 @@ struct watcher {
     struct watcher_link queue;   /* Link in a queue of the hub; `newer` is NULL if not queued */
     struct hub_reading *reading; /* The history query in progress, or NULL */
     uint64_t position;           /* The watcher has seen everything up to this revision */
-    bool behind; /* If false, the watcher has seen everything up to hub->position too */
+    bool behind; /* May lack changes up to hub->position; false if it has seen them all */
     bool ready;  /* The watcher can accept a page */
 };
 

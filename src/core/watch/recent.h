@@ -1,5 +1,6 @@
-/* A bounded ring buffer of the latest changes that an event loop has received from the feed
- * (feed.h). It holds references, so all loops share the memory. Not thread-safe. */
+/* A bounded ring buffer of the latest changes that an event loop has received from the Raft thread
+ * (through feed.h). The buffer holds only references to the changes, so all loops share their
+ * memory. Not thread-safe. */
 #ifndef TIERKV_CORE_WATCH_RECENT_H
 #define TIERKV_CORE_WATCH_RECENT_H
 

@@ -101,8 +101,8 @@ void watcher_registry_visit(struct watcher_registry *audience, const struct rang
                             void (*visit)(void *context, const struct spectator *,
                                           uint64_t revision),
                             void *context);
-/* Like watcher_registry_visit(), for the final reports of processes that have exited cleanly. These
- * reports are kept as long as vacant seats. */
+/* Like watcher_registry_visit(), for the final reports of processes that have exited cleanly. Such
+ * a report is kept for the same time as a vacant seat. */
 void watcher_registry_visit_left(struct watcher_registry *audience, const struct range_keys *keys,
                                  void (*visit)(void *context, const struct spectator *,
                                                uint64_t revision),

@@ -239,8 +239,8 @@ static void servers_answer(struct dns_answer *answer, const struct dns_instance 
         }
     }
     /* Over UDP, an SRV or NS record is added only if its target's address fits too, because a
-     * resolver can retry a truncated response over TCP. Over TCP, these records take priority over
-     * the addresses. */
+     * resolver can retry a truncated response over TCP. Over TCP, the SRV and NS records take
+     * priority over the addresses. */
     struct dns_servers servers = {.section = ns_s_an,
                                   .owner = answer->response.owner,
                                   .type = ns_t_srv,

@@ -7,8 +7,8 @@
 
 struct dns_watch {
     int fd;
-    /* Called when the descriptor is ready. The callback may free any watch, because the loop
-     * fetches only one event at a time. */
+    /* Called when the descriptor is ready. The callback may free any struct dns_watch, because the
+     * loop fetches only one event at a time. */
     void (*ready)(struct dns_watch *watch, uint32_t events);
 };
 

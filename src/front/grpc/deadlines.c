@@ -1,6 +1,6 @@
 /* A timer wheel for the deadlines of gRPC calls. Each slot covers one tick of SLOT_MS. A deadline
- * that is more than one turn of the wheel away stays in its slot, and is checked once in each turn.
- */
+ * that is more than one revolution of the wheel away stays in its slot, and is checked once in each
+ * revolution. */
 #include "front/grpc/deadlines.h"
 
 #define SLOT_MS 16

@@ -243,8 +243,8 @@ static int client_take(struct grpc_session *session, int32_t id, bool overrides,
     return 0;
 }
 
-/* Records one request header in session->head. If the path names no gRPC method, relay.c gets the
- * header too. */
+/* Records one request header in session->head. If the path names no gRPC method, also passes the
+ * header to relay.c, because the request may be plain HTTP. */
 static int on_header(nghttp2_session *http2, const nghttp2_frame *frame, const uint8_t *name,
                      size_t name_n, const uint8_t *value, size_t value_n, uint8_t flags,
                      void *user_data)

@@ -180,7 +180,8 @@ static void on_readable(h2o_socket_t *socket, const char *error)
 
     (void)error; /* recv() below reports the same error */
     if (is_short && grpc_stream_unsent(stream) > 0) {
-        /* Have on_sent() resume the reading when the buffered bytes are sent. */
+        /* Have on_sent() resume reading the response once the stream's buffered output has been
+         * sent to the client. */
         stream->wants_room = true;
         h2o_socket_read_stop(socket);
         return;
@@ -285,9 +286,10 @@ void relay_field_add(struct grpc_stream *stream, h2o_iovec_t name, h2o_iovec_t v
         head->is_malformed |= head->has_length || head->length == SIZE_MAX;
         head->has_length = true;
     }
-    /* Forward all headers except hop-by-hop headers, a Host that :authority replaces, and cookies.
-     * Only WebSockets use cookies, and HTTP/2 may split them into more headers than libh2o accepts.
-     */
+    /* Forward the header unless it is a hop-by-hop header, a Host that :authority replaces, or a
+     * cookie. This server reads cookies only when it opens a WebSocket, which a relayed request
+     * cannot do. An HTTP/2 client may also send each cookie as a header of its own, which could
+     * exceed the HTTP/1.1 server's limit on the number of headers. */
     if (!is_hop_by_hop(name) && !h2o_memis(name.base, name.len, H2O_STRLIT("cookie")) &&
         (head->authority[0] == '\0' || !h2o_memis(name.base, name.len, H2O_STRLIT("host")))) {
         field_write(stream, name, value);

@@ -85,7 +85,7 @@ struct grpc_session {
     bool heard; /* Input has arrived since the last periodic check by grpc_look() */
     /* When grpc_look() last noticed input, or else when the session was opened. */
     uint64_t heard_ms;
-    bool asked; /* The client was idle, so a PING tests whether it is alive */
+    bool asked; /* The idle client was pinged, and no input has been noticed since */
     bool is_closing, input_ended;
     enum { SESSION_OPEN, SESSION_LEAVES, SESSION_TAKES_NO_MORE } stage;
     /* The frames that grpc_session_serve() must send. `leave`: a first GOAWAY, which warns the

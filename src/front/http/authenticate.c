@@ -83,9 +83,9 @@ static bool handle_basic_auth(h2o_req_t *req, struct loop *loop, const struct pa
         route(req, loop, passing); /* No users exist, so the password must be meant for a proxy. */
         return true;
     }
-    /* A new node that has not yet received the cluster's users does not check the password. A
-     * correct password would count as wrong, and throttle all logins that come through the same
-     * proxy. */
+    /* A new node that has not yet received the cluster's users does not check the password. Without
+     * the users, even a correct password would count as wrong, and throttle all logins that come
+     * through the same proxy. */
     if (identity_is_checked(grants, &caller->identity) && newcomer_is(loop)) {
         caller_refuse(req, loop, VERDICT_UNKNOWN, passing->row->rights);
         return true;

@@ -57,8 +57,8 @@ static void unknown_refuse(h2o_req_t *req, struct loop *loop, const char *messag
 
 /* Refuses a caller on a new node that has not yet received the cluster's users. The status is 503,
  * except that TierKV's own programs get 401 for /status: other nodes and `tierkv members replace`
- * recognize an empty node by the 401. It comes with a Retry-After header, which tells libtierkv
- * that another node may know the caller. */
+ * recognize an empty node by the 401. That 401 comes with a Retry-After header, which tells
+ * libtierkv that another node may know the caller. */
 static void newcomer_refuse(h2o_req_t *req, struct loop *loop)
 {
     const size_t length = req->query_at == SIZE_MAX ? req->path.len : req->query_at;

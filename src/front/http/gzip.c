@@ -40,7 +40,7 @@ struct deflation {
     size_t references;
     struct blob *blob;
     struct account account; /* Charges the output to the memory budget until it is complete */
-    size_t part, part_done; /* Where the next slice begins */
+    size_t part, part_done; /* The next slice begins in this part of the blob, at this offset */
 };
 
 /* A response that waits for its blob to be compressed. Allocated in the request's pool. */

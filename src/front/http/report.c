@@ -365,7 +365,8 @@ static void remote_begin(struct remote *remote)
         report_error(report, 404, "no_such_path", "that member has nothing at this path");
         return;
     }
-    /* Refuse during a shutdown too, because a stopping loop would never end a report that waits. */
+    /* Refuse if this node cannot serve the report now. That includes a shutdown, because a stopping
+     * loop would never end a report that waits. */
     if (atomic_load(&loop->stopping) || route_is_shut(loop, route) ||
         replica_has_wrong_data(loop->server->options.replica)) {
         report_error(report, 503, "node_unreachable", "that member no longer serves requests");

@@ -89,8 +89,8 @@ void respond_begin(h2o_req_t *req, struct loop *loop, int status)
             h2o_mem_alloc_pool(&req->pool, FIELDS_USUAL * sizeof(h2o_header_t));
         req->res.headers.capacity = FIELDS_USUAL;
     }
-    /* Any response may contain user data. "nosniff" and "sandbox" keep browsers from loading it as
-     * a script, and from running scripts in it. */
+    /* Any response may contain user data. "nosniff" keeps browsers from loading the response as a
+     * script, and "sandbox" keeps them from running scripts in it. */
     const h2o_header_t common[] = {
         {.name = &H2O_TOKEN_CACHE_CONTROL->buf, .value = h2o_iovec_init(H2O_STRLIT("no-store"))},
         {.name = &answer_field_names[ANSWER_FIELD_TYPE_OPTIONS],
@@ -232,8 +232,8 @@ void respond_object(h2o_req_t *req, struct loop *loop, json_t *object, size_t fl
  * status 200. */
 static bool is_event_source(const h2o_req_t *req)
 {
-    /* Accept-Language counts as a sign of a browser too, because without TLS a browser sends the
-     * Sec-Fetch headers only to localhost. */
+    /* A browser is recognized by a Sec-Fetch header or by Accept-Language. The latter is needed
+     * because without TLS a browser sends the Sec-Fetch headers only to localhost. */
     return is_read(req) && preferences_choose(req, "text/event-stream") &&
            (h2o_find_header_by_str(&req->headers, H2O_STRLIT("sec-fetch-mode"), -1) != -1 ||
             h2o_find_header(&req->headers, H2O_TOKEN_ACCEPT_LANGUAGE, -1) != -1);

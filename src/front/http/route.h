@@ -38,7 +38,9 @@ struct route {
     /* The query parameters of a `write` handler, which are parsed into a struct write_query. Any
      * other parameter gets 400. NULL means that none is accepted. */
     const struct parameter_list *parameters;
-    unsigned headers; /* Flags of enum route_header. Other conditional headers get 501 */
+    /* The accepted headers, as flags of enum route_header. A request with a conditional header,
+     * such as If-Match, that these flags do not allow gets 501. */
+    unsigned headers;
     /* The caller needs at least one of these rights. For this first check, it is enough to have the
      * right on any key or service. The handler must then check the right on the particular keys or
      * services that the request names. */

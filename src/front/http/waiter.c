@@ -163,8 +163,9 @@ void waiter_sent(struct waiter *waiter)
 
 /* ---- Periodically checking whether a wait must end ---- */
 
-/* Checks a waiter, about once a second. Ends it if the caller has lost its right, the client is
- * gone, this node has lacked the requested revision for too long, or the time is over. */
+/* Checks a waiter, about once a second. Ends the wait if the caller has lost its right to watch,
+ * the client is gone, this node has lacked the requested revision for too long, or the time is
+ * over. */
 static void look(struct waiting_client *client, uint64_t now)
 {
     struct waiter *waiter = H2O_STRUCT_FROM_MEMBER(struct waiter, client, client);

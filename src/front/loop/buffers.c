@@ -99,8 +99,8 @@ bool buffers_admit(struct loop *loop, size_t bytes)
 }
 
 /* Returns whether streamed responses may build more messages. Between two measurements of the
- * connections, they may use half of the budget that was free at the first, and at least
- * BUFFERS_LARGE_BYTES.
+ * connections, they may use half of the budget that was free at the earlier measurement, and at
+ * least BUFFERS_LARGE_BYTES.
  *
  * made_bytes is the size of the output built since the last measurement. budget_used() already
  * includes it, so the test below counts it twice, which gives the limit of one half.

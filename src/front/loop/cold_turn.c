@@ -81,8 +81,9 @@ static void lane_serve(struct cold_turns *turns, struct cold_lane *lane)
         turn->has_come = true;
         turns->came(turn);
     }
-    /* Lower the lane's limit on concurrent turns to about the number in use, because the next burst
-     * of lists may need many more disk seeks. */
+    /* Lower the lane's limit on concurrent turns to about the number in use, so that a high limit
+     * is not kept for the next burst of lists, which may need many more disk seeks than the recent
+     * ones. */
     lane->n_further = lane->n_further < lane->n_taken ? lane->n_further : lane->n_taken;
 }
 

@@ -98,8 +98,8 @@ static struct form_rule form_of(const struct form_job *job, const struct rule *r
 /* Returns whether the key must be checked against a rule that matches its prefix. A rule may also
  * name a suffix, such as ".json".
  *
- * - A "marker" key, such as a lock, holds no document. It is checked only if the rule names a
- *   suffix and the key has it.
+ * - Some keys, such as locks, hold no document (form_key_is_marker()). Such a key is checked only
+ *   if the rule names a suffix and the key has it.
  * - Any other key that lacks the rule's suffix is checked only if the schema may name it as a
  *   field. Most such keys are not fields, and so need not wait for the checker thread.
  */

@@ -221,7 +221,8 @@ static bool reading_is_wanted(struct query *query)
 }
 
 /* Passes the result of a query to the hub. If the history has dropped revisions that the watcher
- * has not seen, quiet_watch_read() decides whether the watch can continue. */
+ * has not seen, quiet_watch_read() lets the watch continue only if it has provably missed no
+ * change. */
 static void reading_done(struct query *query, int status, const struct history_changes *changes)
 {
     struct hub_reading *reading = ((struct reading_question *)query)->reading;

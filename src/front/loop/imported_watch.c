@@ -2,9 +2,10 @@
  * of the source store, up to the revision `kept`, but not its history.
  *
  * This file looks up the version that the key had at `kept`. If that version is no newer than the
- * watcher's position, the watcher has missed nothing: any change, even a delete followed by a put,
- * would have left a later revision. The watch then continues from `kept`. The version comes from
- * the engine, or from the history if it has been replaced since. The query returns no value bytes.
+ * last revision that the watcher has seen, the watcher has missed nothing: any change, even a
+ * delete followed by a put, would have left a later revision. The watch then continues from `kept`.
+ * The version comes from the engine, or from the history if it has been replaced since. The query
+ * returns no value bytes.
  *
  * In all other cases the watch fails as compacted.
  */

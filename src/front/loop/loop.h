@@ -181,7 +181,7 @@ struct loop {
         /* The bytes that this loop has charged to server->budget: standing_bytes for open requests,
          * and answer_bytes for responses. */
         size_t standing_bytes, answer_bytes;
-        /* This loop's contributions to the same fields of server->buffers. */
+        /* This loop's parts of the totals held_bytes and request_bytes in server->buffers. */
         size_t held_bytes, request_bytes;
         /* The part of answer_bytes that consists of small reservations, each at most an eighth of
          * the memory budget. They are counted separately because a part of the budget is set aside

@@ -452,7 +452,8 @@ static void read_trace(const struct request *request, int status, const struct t
     }
 }
 
-/* Returns the retry queue, warm or cold, for the read that has just got TIERS_BUSY. */
+/* Returns the retry queue for the read that has just got TIERS_BUSY. The loop has one queue for the
+ * warm tier's disk, and one for the cold tier's. */
 static struct busy_reads *busy_of(struct loop *loop)
 {
     return tiers_reader_tier(loop->reader) == TIERS_TIER_COLD ? &loop->busy_cold : &loop->busy_warm;

@@ -47,8 +47,8 @@ void room_give(struct http_server *server, size_t bytes)
  *
  * - The bytes fit into the budget.
  * - They fit into the eighth of the budget that is set aside for small rooms.
- * - The budget holds little besides open requests and their bodies. This case does not apply to a
- *   body of at most an eighth of the budget.
+ * - The budget holds little besides open requests and their bodies. Bytes for a request body
+ *   qualify for this case only if they exceed an eighth of the budget.
  */
 static bool take(struct http_server *server, size_t bytes, bool is_body)
 {
@@ -145,7 +145,7 @@ static void queue_leave(struct room *room)
 }
 
 /* Tries to charge the room to the budget that it needs next: its share, or the server's budget.
- * Returns true if the room fits, or if its turn in the queue has come. */
+ * Returns true if the room fits, or if the budget's queue has already reserved the bytes for it. */
 static bool try_charge(struct room *room)
 {
     struct http_server *server = room->loop->server;

@@ -88,8 +88,8 @@ struct rooms_shared {
 };
 
 /* The reservations of one event loop that wait for one budget. The budget has a queue of its own,
- * shared by all threads. Only the first reservation of this list waits there too, represented by
- * `account`. */
+ * shared by all threads. Only the first reservation of this list also waits in the budget's queue,
+ * where `account` represents it. */
 struct room_queue {
     h2o_linklist_t waiting;
     struct account account;

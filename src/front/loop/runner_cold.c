@@ -9,8 +9,8 @@
 
 #include "base/clock.h"
 
-/* The grace period before a client counts as disconnected. An HTTP/1 client that has only closed
- * its sending side looks the same as one that has gone. */
+/* The grace period before a client counts as disconnected. It is needed because an HTTP/1 client
+ * that has only closed its sending side looks the same as one that has gone. */
 #define HALF_CLOSED_MS 1000
 
 void runner_cold_came(struct cold_turn *turn)

@@ -52,7 +52,7 @@ struct subscriber {
     /* Normally 0. Used if this cluster's data was imported from another store, and a watch of a
      * single key starts at a revision of that store. The owner then sets this field to the revision
      * at which the import ended (replica_kept_revision()). If the key did not change between the
-     * two revisions, the watch continues from `kept`. */
+     * watch's start and the end of the import, the watch continues from `kept`. */
     uint64_t kept;
 
     /* Private to subscriber.c: */

@@ -93,8 +93,8 @@ bool waiting_has_leader(const struct loop *loop)
 /* Refreshes two cached flags if they have expired. is_cut_off: this node's state has been stale for
  * too long, because it has lost contact with the leader, or its disk or Raft loop hangs.
  * is_hopeless: it is cut off, and has also been leaderless or lagging for so long that watches must
- * end. The result "cut off" is cached for only a millisecond, so that a node serves again as soon
- * as it has contact. */
+ * end. A true is_cut_off is cached for only a millisecond, so that a node serves again as soon as
+ * it has contact. */
 static const struct watching *refresh_cut_off(const struct loop *loop, uint64_t now_ms)
 {
     struct watching *watching = loop->watching;

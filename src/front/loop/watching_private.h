@@ -10,8 +10,8 @@
 
 /* A pending query to the replica, sent with watching_ask(). */
 struct question {
-    /* Completion callback. It is called once, even if the server has stopped meanwhile, and must
-     * free an allocated query. */
+    /* Completion callback. It is called once, even if the server has stopped meanwhile. If
+     * `question` was allocated, the callback must free it. */
     void (*answered)(struct watching *watching, struct question *question,
                      const struct replica_operation *operation);
 };

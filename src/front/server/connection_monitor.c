@@ -62,8 +62,8 @@ static size_t subtract_or_zero(size_t whole, size_t part)
 
 /* ---- Measuring the memory that each connection holds ---- */
 
-/* Returns the full size of the response, or 0 if it is unknown. Bytes that were already sent count
- * too, because they are freed only with the rest. */
+/* Returns the full size of the response, or 0 if it is unknown. The size includes the bytes that
+ * were already sent, because the response is freed only as a whole. */
 static size_t answer_bytes(const h2o_req_t *req)
 {
     return req->res.status != 0 && req->res.content_length != SIZE_MAX ? req->res.content_length

@@ -1,5 +1,6 @@
-/* Serves metrics and health probes on metrics_listen, over plain HTTP/1 and without authentication.
- */
+/* A minimal HTTP/1 server without authentication. It serves metrics and health probes on
+ * metrics_listen. While the main server is not running, it can also answer on the clients' address,
+ * with TLS if that is configured. */
 #ifndef TIERKV_FRONT_SERVER_METRICS_PORT_H
 #define TIERKV_FRONT_SERVER_METRICS_PORT_H
 

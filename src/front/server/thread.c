@@ -445,7 +445,7 @@ static void requests_drain(struct loop *loop, uint64_t began, uint64_t until)
     guard_stop_go_on(loop); /* GOAWAY tells clients which requests they may retry */
     grpc_stop_end(loop);
     /* If the deadline has passed, run libh2o once more: it writes HTTP/2 responses at the end of an
-     * iteration. Otherwise skip this, since an iteration could accept another request. */
+     * iteration. Before the deadline, skip this run, because it could accept another request. */
     if (clock_now_ms() >= until) {
         h2o_evloop_run(loop->context.loop, 0);
     }
@@ -521,8 +521,8 @@ static void loop_run(void *argument)
         run_iteration(loop);
     }
     connections_drain(loop);
-    /* Send the operations of the last iteration to the replica too. loop_free() frees them when
-     * they have returned. */
+    /* Send the operations that the last iteration has queued to the replica. loop_free() frees them
+     * after the replica has sent them back. */
     request_consistent_flush(loop);
     request_outgoing_flush(loop);
     /* Close the sockets of schema checks and of lingering connections on this thread. A libh2o

@@ -150,8 +150,8 @@ static const uint8_t *field_skip(const uint8_t *at, const uint8_t *end)
     return text_skip(at, end);
 }
 
-/* Counts the headers in an HPACK block, up to the first malformed header, at which libh2o stops
- * too. */
+/* Counts the headers in an HPACK block. Stops at the first malformed header, because libh2o parses
+ * nothing after it. */
 static size_t fields_count(const uint8_t *at, size_t n)
 {
     size_t fields = 0;

@@ -1,6 +1,6 @@
 /* Answers "Expect: 100-continue" over HTTP/2. libh2o ignores the header there, so clients would
- * wait for a second before they send the body. This works by overriding a function of libh2o, and
- * needs no calls. */
+ * wait for a second before they send the body. This works by overriding libh2o's parser of request
+ * headers. The module also keeps HPACK's dynamic table correct when a header block is discarded. */
 #ifndef TIERKV_FRONT_HTTP_H2O_GUARD_HEADERS_H
 #define TIERKV_FRONT_HTTP_H2O_GUARD_HEADERS_H
 
