@@ -20,7 +20,7 @@
 #define CHECK_RUNS_RESERVED  64
 /* Descriptors for each event loop beyond LOOPS_RESERVED. A loop always holds about
  * LOOP_DESCRIPTORS_IDLE. LOOP_DESCRIPTORS also counts additional listeners, and 8 closed
- * connections that linger. If the operator has set connections_max, only the smaller number is
+ * connections that linger. If the operator has set connections_max, only LOOP_DESCRIPTORS_IDLE is
  * deducted from the descriptors for clients. */
 #define LOOP_DESCRIPTORS_IDLE 18
 #define LOOP_DESCRIPTORS      32

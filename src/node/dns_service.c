@@ -85,7 +85,7 @@ static bool has_node_below(const struct naming_catalog *catalog, const struct na
 }
 
 /* Whether the replica has caught up with the cluster since it started. Before that, the server
- * would deny names that were registered while this node was down. */
+ * would report as nonexistent the names that were registered while this node was down. */
 static bool has_caught_up(struct dns_service *service)
 {
     if (!service->caught_up) {

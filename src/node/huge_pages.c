@@ -143,7 +143,8 @@ static bool is_busy(const struct rusage *usage)
 {
     const uint64_t us = (uint64_t)(usage->ru_utime.tv_sec + usage->ru_stime.tv_sec) * 1000000 +
                         (uint64_t)(usage->ru_utime.tv_usec + usage->ru_stime.tv_usec);
-    /* The first call adds nothing, so that the CPU time of the startup does not count. */
+    /* The first call adds no CPU time to the total, so that the CPU time of the startup does not
+     * count. */
     const uint64_t excess =
         pages.excess_us + (pages.processor_us != 0 ? us - pages.processor_us : 0);
     pages.processor_us = us;

@@ -1,6 +1,6 @@
-/* The lower parts of a node: directories, ports, storage engine and replica. triage.h decides which
- * of them to open. Main thread only. The functions that open a part log the cause before they
- * return -1. */
+/* The parts of a node on which its services run: directories, ports, storage engine and replica.
+ * triage.h decides which of them to open. Main thread only. The functions that open a part log the
+ * cause before they return -1. */
 #ifndef TIERKV_NODE_NODE_H
 #define TIERKV_NODE_NODE_H
 

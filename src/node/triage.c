@@ -523,8 +523,8 @@ static bool is_removed(struct triage *triage)
 }
 
 /* Rechecks the local index while a rebuild waits for a sender, and returns true if the index is
- * intact again. Otherwise, members that were hit by the same temporary disk fault would wait for
- * each other forever. */
+ * intact again. Without this check, members that were hit by the same temporary disk fault would
+ * wait for each other forever. */
 static bool has_recovered(struct triage *triage)
 {
     char ignored[1];

@@ -17,7 +17,8 @@
 struct triage {
     struct node *node;
     /* Has the bit 1 << action (enum damage_action) for each local repair of the index that was
-     * already tried. It must not be repeated until the node has opened successfully again. */
+     * already tried. Such a repair must not be repeated until the node has opened successfully
+     * again. */
     unsigned tried;
     /* A salvage (a local repair of the index) has given up keys, and the Raft log may still hold
      * unapplied writes from before that repair. */

@@ -1,10 +1,11 @@
-/* The summary of deletes: which keys were deleted by the changes that have left the journal. A list
- * at an earlier revision needs it, because the engine names only the keys that still exist.
+/* The summary of deletes: which keys were deleted by the changes that have left the journal. A
+ * listing of keys at an earlier revision needs the summary, because the storage engine knows only
+ * the keys that still exist.
  *
  * The summary is bounded. When it is full, neighbouring keys of the busiest prefix become one
- * range. A range only tells when the last of its keys was deleted, and so allows no list before
- * that. The summary names the revisions for which it is complete. It starts over if a volume is
- * dropped without being added.
+ * range. A range only tells when the last of its keys was deleted, so its keys cannot be listed at
+ * a revision before that delete. The summary names the revisions for which it is complete. It
+ * starts over if a volume is dropped without being added.
  *
  * The file is replaced as a whole, and read for each use:
  *

@@ -332,7 +332,8 @@ static int run_end(struct piece *piece)
                       end == period_end(newest) ? newest->resumes : 0, NULL);
 }
 
-/* Goes through the steps of this file's head, until the piece is full or the run ends. */
+/* Sends the parts of a run in the order that the top of this file lists, until the piece is full or
+ * the run ends. */
 static int run_send(struct piece *piece)
 {
     assert(piece->n > 0 && piece->n <= CLOSED_PERIODS_MAX + 1);

@@ -1,9 +1,10 @@
 /* The history of all keys: the log's entries, kept after Raft no longer needs them, and found by
  * key and revision.
  *
- * A thread of its own takes entries once they are applied and stored. It asks the log's owner for
- * them: history_asks. The owner lends those that it has in memory, and tells where the others lie.
- * If the log has dropped a requested entry, the history has a gap (period_list.h).
+ * The history's own thread takes entries once they are applied and stored. It asks for them through
+ * history_asks, which the thread that owns the Raft log calls. That owner lends the entries that it
+ * has in memory, and tells where the others lie. If the log has dropped a requested entry, the
+ * history has a gap (period_list.h).
  *
  * The history also has every version that one of its entries has replaced, and the last versions of
  * rarely changed keys: see period.h.

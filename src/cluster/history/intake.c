@@ -83,7 +83,7 @@ static int entry_add(struct history *history, uint64_t index, const struct log_e
         history->sync.unsynced_since_ms = clock_now_ms();
         history->sync.unsynced_bytes = 0;
         /* Publish the index under the lock. history_needs(), which looks for the first outcome that
-         * is not durable, then finds this entry either in the queue or here. */
+         * is not durable, then finds this entry either in the queue or in published_index. */
         atomic_store(&history->sync.published_index, index);
     }
     thread_unlock(&history->thread);

@@ -1,8 +1,8 @@
 /* The inventory: a list of all files that the history must have. A start looks for each of them.
  *
- * The list names only durable files. It is deleted before any of them is, and stored again
- * afterwards. So no crash makes a file look lost, and a deletion needs no disk space. Without a
- * list, no file counts as missing.
+ * The list names only durable files. The list is deleted before any listed file is deleted, and
+ * stored again afterwards. So no crash makes a file look lost, and a deletion needs no disk space.
+ * Without a list, no file counts as missing.
  *
  * The file has "TKVinvt", a byte with the version 1, the rows with little-endian numbers, and the
  * XXH3 of all that.

@@ -392,7 +392,7 @@ void history_repair_requests_take(struct history *history)
     history->recopy.is_requested = false;
 }
 
-/* The jobs, in the order in which each turn runs them. */
+/* The jobs, in the order in which each iteration of the main loop (scheduler.c) runs them. */
 const struct history_job history_jobs[HISTORY_JOBS] = {
     {query_due_ms, query_step, true},                    /* Answers one query */
     {history_intake_due_ms, history_intake_step, false}, /* Adds entries */

@@ -49,7 +49,7 @@
  * history's size limit divided by this. */
 #define QUIET_SHARE 64
 
-/* What to do with a kept version. */
+/* What to do with a replaced version that the engine keeps. */
 enum fate {
     FATE_LATER,    /* The journal has yet to get the change that has replaced the version */
     FATE_NEEDLESS, /* The history already has the version, or has no use for it */
@@ -166,7 +166,8 @@ static void choices_cut(struct kept_round *round)
 }
 
 /* Adds a version to the choices. Versions on the SSD rank first, then those with `is_first`. Within
- * each class, reading goes from the last position to the end of the disk, and then wraps around. */
+ * each class, reading goes in disk order from the position of the previous read (fetch->head), and
+ * wraps around at the end of the disk. */
 static void choice_offer(struct kept_round *round, const struct tiers_kept *version, bool is_first)
 {
     const unsigned class = version->segment == 0 ? 0 : is_first ? 1 : 2;

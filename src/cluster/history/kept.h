@@ -3,11 +3,12 @@
  *
  * The work goes in rounds. A round lists the versions, and chooses some: those on the SSD first,
  * then those of rarely written prefixes, then the others. It reads them in disk order, syncs the
- * files, and releases the versions. It takes half of the cold disk's time, or a tenth while clients
- * read from it. A version that nobody needs any more is never read.
+ * files, and releases the versions. A round takes half of the cold disk's time, or a tenth while
+ * clients read from it. A version that nobody needs any more is never read.
  *
- * A version whose segment is missing stays in the engine until the file returns, or the history has
- * no more use for it. A copy of the history does not wait for that: it has the version as lost.
+ * A version whose segment (a file of the cold tier) is missing stays in the engine until the file
+ * returns, or the history has no more use for it. A copy of the history does not wait for that
+ * file: the copy lists the version as lost.
  *
  * Only the history's thread calls these functions. They return 0 or a negative errno number.
  *

@@ -6,9 +6,10 @@
  * is reset to that serial. A start gets the last erasures from the state, so those that the volume
  * has missed are pending again. The volume is deleted if they are no longer known.
  *
- * A gap in the numbers costs no other volume, unless volume_series_remove_oldest has left it. A
- * version store (version_store.h) keeps its gap. In a journal, the volumes before the gap become a
- * closed period (period_list.h). Without disk space for that, the history stays closed.
+ * The volumes before a gap in the numbers are kept, unless an interrupted
+ * volume_series_remove_oldest has left the gap. A version store (version_store.h) keeps its gap. In
+ * a journal, the volumes before the gap become a closed period (period_list.h). Without disk space
+ * for that, the history stays closed.
  *
  * NUMBER.era.away marks the missing folder of a closed period in the same way.
  *

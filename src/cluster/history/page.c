@@ -169,8 +169,8 @@ static int first_take(struct walk *walk, uint64_t after, struct place *ret_first
     return error;
 }
 
-/* Merges the keys of a volume with those of the earlier ones, and keeps as many as the answer
- * takes. */
+/* Merges a volume's changed keys into page->firsts, which has those of the earlier volumes. Keeps
+ * only the lowest keys, as many as fit into the answer. */
 static int firsts_merge(struct page *page, struct walk *walk, uint64_t after)
 {
     struct history_changes *changes = page->changes;
@@ -458,7 +458,8 @@ static int versions_read(struct page *page, struct volume_series *series, uint64
     return error;
 }
 
-/* Takes a version from the engine. Returns 1 if the answer must be shortened before more are read.
+/* Takes a replaced version from the storage engine. Returns 1 if the answer must be shortened
+ * before more are read.
  */
 static int kept_take(void *context, size_t i, const struct stored_change *found)
 {

@@ -22,8 +22,8 @@ struct page_stretch {
     uint64_t after;
 };
 
-/* Answers the query in key order, with the changes up to `revision`. The stretches must follow one
- * another, from changes->after to the present period. The keys take at most about
+/* Answers the query in key order, with the changes up to `revision`. The elements of `stretches`
+ * must follow one another, from changes->after to the present period. The keys take at most about
  * changes->bytes_max, and so do the values. A version that is erased, damaged or hard to find is
  * left out.
  *

@@ -1,8 +1,8 @@
 /* Patches: other members' copies of the entries that are damaged in one volume (repair.h).
  *
- * A round goes IDLE -> WANTED -> READY -> IDLE. A first rewrite of the volume (rewrite.h) lists the
- * unreadable ranges of revisions. Members send what they have of these, and the next rewrite uses
- * it. The patches stay in memory meanwhile.
+ * The patches' state goes IDLE -> WANTED -> READY -> IDLE. A first rewrite of the volume
+ * (rewrite.h) lists the unreadable ranges of revisions. Members send what they have of these, and
+ * the next rewrite uses their entries. The patches stay in memory meanwhile.
  *
  * One thread calls these functions. They return 0 or a negative errno number.
  *

@@ -8,8 +8,8 @@
  *   origins-N  time and authorship of versions that were current when their volume was deleted
  *
  * A version moves to a store when its volume is deleted, if it has a successor by then (retire.c).
- * If the successor comes later, the version comes from the engine (replaced.c, kept.c). Each
- * version records until when it was current, so none is mistaken for a missing one.
+ * If the successor comes later, the version comes from the storage engine (replaced.c, kept.c).
+ * Each version records until when it was current, so none is mistaken for a missing one.
  *
  * One thread uses a period. The functions return 0 or a negative errno number, unless marked
  * otherwise. After a failure only period_close may follow, but period_versions may fail without
@@ -131,7 +131,7 @@ int period_flush(struct period *period);
 int period_sync(struct period *period);
 
 /* Deletes the oldest volume without saving its versions. The whole period then counts as
- * incomplete, because any later change may have replaced one. */
+ * incomplete, because any later change may have replaced one of those versions. */
 int period_give_up_oldest(struct period *period);
 /* Deletes what exceeds the limits, but no change after the revision `report_limit` unless the disk
  * is short of space. Sets *ret_wanted to the revision up to which more should be deleted, or to 0.

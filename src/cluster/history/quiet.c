@@ -43,8 +43,8 @@
 /* Limits for one call of quiet_compact. Each version may cost a read of the SSD. */
 #define STEP_VERSIONS 8192
 #define STEP_BYTES    (8u << 20)
-/* The pause between two compactions is rest_factor times the duration of the last one, plus this
- * time unless the caller hurries. */
+/* The pause between two compactions is rest_factor times the duration of the last one, plus
+ * REST_MS. REST_MS is left out if quiet_compact is called with `hurries`. */
 #define REST_MS 5000
 
 static const struct {
@@ -183,9 +183,9 @@ static unsigned rank_of_writes(uint64_t writes)
     return rank < RANK_BUSIEST ? rank : RANK_BUSIEST;
 }
 
-/* Ranks a version by its key's writes. Many rising keys would push out the quiet ones, for versions
- * that are soon outdated. So beyond a small share of each rank, a rising key is charged
- * RISING_WRITES more writes. */
+/* Ranks a version by its key's writes. Many rising keys would push out the quiet ones, although
+ * their own versions are soon outdated. So rising keys get only a small share of each rank. Beyond
+ * that share, such a key is ranked as if it had RISING_WRITES more writes. */
 static unsigned rank_of(const struct quiet *quiet, struct quiet_tally *tally,
                         const struct tiers_meta *key, uint64_t bytes)
 {

@@ -1,11 +1,12 @@
-/* Keeps the last QUIET_VERSIONS of each key, beyond the journal. If they do not all fit, the least
- * often written ("quiet") keys keep theirs, and among equals those that came first. Keys whose
- * whole prefix is quiet come before all others.
+/* Keeps the last QUIET_VERSIONS versions of each key after the journal has dropped them. If they do
+ * not all fit, the least often written ("quiet") keys keep theirs, and among equals those that came
+ * first. Keys whose whole prefix is quiet come before all others.
  *
  * A version's rank says how often its key is written, and that changes. So a store that is almost
  * full is compacted now and then, in two passes. The first counts the versions by their new ranks.
  * If enough can be dropped, the second moves the rest to another store, which then replaces the
- * first. Meanwhile new versions may exceed the limit by what busier keys will give up.
+ * first. Until then, new versions may exceed the size limit by the size of the busier keys'
+ * versions, which the compaction will drop.
  *
  * Authorship records are kept in the same way, but they do not age: their versions may still be
  * current. Those with an author or a note come before all others.

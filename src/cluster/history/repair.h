@@ -7,7 +7,7 @@
  *   DAMAGED         -> LOST     no member had some entry. Retries follow, with growing pauses
  *
  * Members' entries repair only volumes of the journal that still exist. Any other loss is repaired
- * by a new copy of the whole history. Until then it counts as a damaged file.
+ * by a new copy of the whole history. Until that copy arrives, the loss counts as a damaged file.
  *
  * Only the history's thread calls these functions. They return 0 or a negative errno number.
  *

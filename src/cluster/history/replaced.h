@@ -1,9 +1,10 @@
 /* Lists of replaced versions that are older than the journal, on their way from the applier to the
  * history's files (period.h). See tiers/replaced.h.
  *
- * A list takes the versions that the applier has at hand. The engine keeps the others (kept.h).
- * Before cluster version 4 it cannot: the list then names them, and the history reads them while
- * the flush waits.
+ * A list takes the versions whose records are in memory, as far as it has room. The storage engine
+ * keeps the others (kept.h). Before cluster version 4 the engine cannot keep versions. The list
+ * then holds only their keys and revisions, and the history reads the values while the engine's
+ * flush waits.
  *
  * The applier is the thread that applies log entries to the storage engine. The journal is the
  * history's copy of the applied log entries.

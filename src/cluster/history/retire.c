@@ -207,7 +207,7 @@ static int find_successors_in_volume(struct retiring *retiring, size_t volume)
     return error == -ENOENT ? 0 : error;
 }
 
-/* Whether the row before has the same key. */
+/* Whether row `i` is not the newest of its key: row i - 1 has the same key. */
 static bool is_older(const struct rows *rows, size_t i)
 {
     const struct row *row = &rows->rows[i];
@@ -291,7 +291,7 @@ static int fates_compare(const void *a, const void *b)
 
 /* Derives the successors of each key's older rows from its newest row. Then keeps only the rows
  * that may need a copy, sorted by revision, and returns their number. A put without a successor is
- * still in the engine, so only its authorship may need a copy. */
+ * still in the storage engine, so only its authorship may need a copy. */
 static size_t fates_complete(struct retiring *retiring)
 {
     struct fate newer = {0};

@@ -5,8 +5,8 @@
  * 2. Read the entries of these rows, and no others. Erased versions are left out; damage fails the
  *    query.
  *
- * Watches and the engine wait for the history's thread, which runs this. So a walk counts its work,
- * and ends at the next revision or volume once that is used up.
+ * Watches and the storage engine wait for the history's thread, which runs the query. So a query
+ * counts its work. Once that reaches WORK_MAX, the query ends at the next revision or volume.
  *
  * A volume is one file of the history: log entries, and an index of their keys. A row is an item of
  * a volume's index. It locates one change of one key.
@@ -51,8 +51,8 @@ static bool is_asked(const struct history_revisions *back, const struct tree_row
     return low < back->n_spans && span_has(&back->spans[low], row);
 }
 
-/* Collects the requested rows of the volume being written. One row beyond the limit shows that
- * there are more. */
+/* Collects the requested rows of the volume being written. Stops at the first row of a revision
+ * beyond the n_max wanted ones; that row shows that more revisions exist. */
 static int newest_collect(const struct walk *walk, struct row_list *found)
 {
     const struct rows *rows = &walk->journal->writer.rows;

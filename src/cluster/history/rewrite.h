@@ -8,8 +8,8 @@
  *
  * A damaged volume always gets a draft, and so a new index. A version store (version_store.h) drops
  * its damaged entries. In the journal, members' entries (patches.h) replace them. Without a patch,
- * the keys stay in the index, and point to zeros. So no older version is mistaken for a lost one,
- * and a later rewrite can still bring it back.
+ * a damaged entry's keys stay in the index, and point to zeros. So no older version is mistaken for
+ * a lost one, and a later rewrite can still bring the entry back.
  *
  * A volume is one file of the history: log entries, and an index of their keys.
  */
@@ -34,7 +34,7 @@ struct rewrite {
 
 /* Works on a queued volume until `until_ms`. Starts at its beginning, unless it is
  * VOLUME_REWRITING. For a damaged volume the patches must be idle, or ready for that volume. With
- * `erases`, damaged bytes must go even without patches.
+ * `erases`, damaged bytes are dropped even without patches, because they may hold erased values.
  *
  * Returns 0 even if the volume stays queued, because it is damaged or needs patches. Returns
  * -EBADMSG, only with `erases`, if it cannot be rewritten. Returns -EAGAIN after read errors that

@@ -1,6 +1,6 @@
-/* The main loop of the history's thread. Each turn takes over other threads' requests, and runs one
- * step of every job that is due (jobs.c). If none is due, the thread asks for more log entries and
- * sleeps.
+/* The main loop of the history's thread. Each turn (one iteration of the loop) takes over other
+ * threads' requests, and runs one step of every job that is due (jobs.c). If none is due, the
+ * thread asks for more log entries and sleeps.
  *
  * After a failure the files are closed. The thread then only fails queries, and retries the
  * opening.
@@ -89,7 +89,7 @@ static void rest(struct history *history, uint64_t wake_ms)
 }
 
 /* Whether the thread should run another turn. A stop waits a while for the queued outcomes, because
- * the engine's last flush needs them stored. */
+ * the storage engine's last flush needs them stored. */
 static bool goes_on(const struct history *history)
 {
     return !history->thread.stopping ||

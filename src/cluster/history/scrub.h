@@ -1,9 +1,10 @@
 /* The scrubber reads and verifies all volumes of the history periodically, bypassing the page
- * cache. A pass is spread over half of the interval, unless the rate limit forbids that.
+ * cache. A pass through all volumes is spread over half of interval_ms, or takes longer if the rate
+ * limit requires it.
  *
- * A volume in which a reader has met damage comes first, at the full rate, even if there is no
- * interval. A volume that fails becomes VOLUME_DAMAGED: see repair.h. Only the history's thread
- * calls these functions.
+ * A volume in which a reader has met damage comes first, at the full rate, even if regular passes
+ * are turned off. A volume that fails becomes VOLUME_DAMAGED: see repair.h. Only the history's
+ * thread calls these functions.
  *
  * A volume is one file of the history: log entries, and an index of their keys.
  */

@@ -138,11 +138,11 @@ uint64_t volume_series_revision_before(struct volume_series *series, const void 
 /* ---- A range ----
  *
  * A caller takes the changes in portions, and nothing is kept between them. So each portion must
- * find its beginning cheaply. A narrow range sorts its few rows of a volume's tree. A wide one
- * reads the entries in their order.
+ * find its beginning cheaply. For a narrow key range, the search takes the range's few rows from a
+ * volume's tree, and sorts them by revision. For a wide range, it reads the entries in file order.
  */
 
-/* A range is wide if it has more rows than this in a volume. */
+/* A key range is wide if it has more rows than this in a volume, and otherwise narrow. */
 #define NARROW_ROWS_MAX 4096
 /* The search of a wide key range reads the entries sequentially. It switches back to the tree once
  * it has read too many bytes of entries that have no key in the range: PASSED_BYTES_MAX, plus

@@ -80,7 +80,7 @@ static int page_put(struct page *page, struct block_writer *writer)
     return block_put(writer, page->bytes);
 }
 
-/* The blocks of a level, which are the rows of the next one. */
+/* The blocks of one level of the tree. Each becomes one row of the level above. */
 struct level {
     struct child {
         size_t row; /* The first leaf row below this block */

@@ -363,8 +363,8 @@ static void shortage_note(struct history *history)
             : PERIOD_LEAST_BYTES;
 }
 
-/* Deletes what exceeds the limits, as far as the report limit allows. Raises that limit if more
- * should go. */
+/* Deletes what exceeds the limits, as far as the report limit allows. Raises the report limit if
+ * more should be deleted. */
 int history_trim(struct history *history)
 {
     uint64_t wanted = 0;

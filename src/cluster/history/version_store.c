@@ -25,7 +25,8 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Versions are compressed together up to this size. A look-up reads all of them. */
+/* Versions are compressed together up to this size. A look-up of one version reads all versions
+ * that were compressed with it. */
 #define ENTRY_BYTES (32u << 10)
 /* Small values are sampled: only one value in this many bytes is tested for entropy. */
 #define PROBE_BYTES 2048

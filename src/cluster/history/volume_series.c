@@ -110,8 +110,8 @@ static int durably_unlink(const struct volume_series *series, const char *name)
                : -errno;
 }
 
-/* Deletes the files of the n oldest volumes. They must go together, because the versions that they
- * replace among themselves were not saved.
+/* Deletes the files of the n oldest volumes. All n must be deleted together: a version that one of
+ * them holds and another replaces was not saved elsewhere.
  *
  * The newest of them is first renamed to the draft's name. After a crash, that file proves that the
  * volumes before the gap are to be deleted. A full disk may refuse even the rename: after a crash
@@ -370,7 +370,8 @@ int volume_series_restart(struct volume_series *series, const struct history_pla
     if (error == 0) {
         error = writer_restart(&series->writer, former + 1, place);
     }
-    /* Delete the former volume durably: if a crash brought it back, it would look damaged. */
+    /* Durably delete the volume that was being written before: if a crash brought it back, it would
+     * look damaged. */
     file_remove(series, former);
     if (error == 0 && file_sync(series->folder) != 0) {
         error = -errno;

@@ -28,7 +28,8 @@ static bool command_add(struct outline_buffer *buffer, struct outline *outline,
         outline->has_names |= op.type == COMMAND_OP_AUTHOR || op.type == COMMAND_OP_NOTE;
         /* Skip the key if the entry needs an outcome: that separate record of the entry's effects
          * lists the changed keys anyway. Also skip a key that equals the previous one. Such pairs
-         * occur because the history stores a key's oldest version as two puts of that key. */
+         * occur because the history stores a single old version as two puts of its key: the
+         * metadata, and the value. */
         if ((outline->needs_outcome && !has_id) ||
             key_compare(op.key, op.key_len, before, before_len) == 0) {
             continue;

@@ -113,8 +113,8 @@ static bool has_counts(struct command_view command)
 
 /* Adapts the saved result `first` to a repeated command. A result refers to operations by index,
  * and the repetition may add or omit an author or a note, so the indexes are shifted. `counts` has
- * the number of deleted keys for each operation. If its length does not fit this command, the
- * status becomes STATE_FORGOTTEN. */
+ * the number of deleted keys for each operation. If the length of `counts` does not fit this
+ * command, the status becomes STATE_FORGOTTEN. */
 static int adapt_saved_result(const struct state_result *first, const struct command_view *command,
                               struct state_result *ret_result)
 {

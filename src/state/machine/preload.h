@@ -32,7 +32,8 @@ int preload_open(struct preload *preload, struct store *store);
 void preload_close(struct preload *preload);
 
 /* Begins round 1 for a log entry. Returns true if another entry may be added to the same preload.
- * Call this function and the next two only after preload_run has returned true. */
+ * Call preload_entry, preload_leases and preload_expiring only after preload_run has returned
+ * true. */
 bool preload_entry(struct preload *preload, const struct names *names, uint64_t index,
                    struct command_entry_view entry);
 /* Begins to preload a lease's row and the rows of its first `keys_max` keys. If `lease` is 0,

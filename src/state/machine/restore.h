@@ -10,8 +10,9 @@
  * Clients may know revisions that the restored data lacks, from the old cluster or from an earlier
  * restore. If such a revision were reused, a watch would miss changes, an old ETag could match, and
  * two holders of a lock could get the same fencing token. The only thing that all these clusters
- * share is the time. So a new cluster sets its revision to the Unix time in microseconds. No
- * cluster sustains a million changes a second, so no revision overtakes the clock.
+ * share is the time. So a new cluster sets its revision to the Unix time in microseconds. This
+ * assumes that a cluster averages fewer than a million revisions a second, so that its revision
+ * never overtakes the clock.
  */
 
 /* Chooses the last revision to skip for a state that is at `revision`. Returns false if the clock

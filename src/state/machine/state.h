@@ -214,9 +214,9 @@ int state_apply_entry(struct state *state, uint64_t index, const void *entry, si
 /* Sets whether the next entries are a *replay*: clients may have received their results before a
  * restart.
  *
- * This matters only to the sole member of a cluster, which keeps serving with a damaged index. It
- * allows puts and deletes of unreadable keys, and refuses conditions on them. In a replay, such a
- * refusal could undo an acknowledged write, so the rules of replay_doubts.h apply instead.
+ * This matters only to the sole member of a cluster, which keeps serving with a damaged index. That
+ * member allows puts and deletes of unreadable keys, and refuses conditions on them. In a replay,
+ * such a refusal could undo an acknowledged write, so the rules of replay_doubts.h apply instead.
  */
 void state_replay_set(struct state *state, bool replays);
 /* Tells the state machine that a salvage has just dropped unreadable keys. Call it before the log

@@ -239,9 +239,10 @@ static int row_matches(void *context, const struct tiers_row *row)
 }
 
 /* Called when a replay of the log has put a key whose previous version is unreadable. The first
- * execution of this put may have kept the lock, lease, flags or expiry time of that version. Unless
- * that can be ruled out, these fields are now unknown, and the key is marked as unreadable again.
- * Otherwise this only records that the key's create revision and version are unknown. */
+ * execution of this put may have kept the lock, lease, flags or expiry time of that version. If
+ * that is possible, these fields are now unknown, and the key is marked as unreadable again. If it
+ * can be ruled out, the function only records that the key's create revision and version are
+ * unknown. */
 static int finish_hidden_put(struct store *store, const struct command_op *op)
 {
     static const unsigned char from = STORE_ROW_LEASE_KEY, to = STORE_ROW_LEASE_KEY + 1;

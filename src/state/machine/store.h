@@ -1,5 +1,5 @@
-/* The layer through which commands read and change the engine. Each command takes a revision with
- * its first change.
+/* The layer through which commands read and change the engine. A command takes a revision with its
+ * first change. The exception is a write of a system row, which by itself takes no revision.
  *
  * This module keeps two secondary indexes as rows in TIERS_SPACE_SYSTEM. The value of each row is
  * the user key. Numbers in row keys are big-endian, so that the rows sort by them.
