@@ -38,7 +38,8 @@ enum state_status {
     /* The command was skipped, usually because the earlier commands of its log entry have already
      * touched too many keys. The leader proposes it again. */
     STATE_POSTPONED,
-    STATE_FORGOTTEN, /* The request may have been executed before; its result is gone (deduplication.h) */
+    /* The request may have been executed before, but its result is gone: see deduplication.h. */
+    STATE_FORGOTTEN,
     STATE_TOO_MANY_IDS, /* There is no room to remember the request id */
     STATE_IMPORTING,    /* An import is running, and blocks other writes: see state_import */
     /* A condition of the transaction depends on a key that disk damage has made unreadable. */
