@@ -3,7 +3,8 @@
  * A backup consists of a header and numbered parts, each with a checksum. Only complete, verified
  * parts are written, first to FILE.partial. At the end that file is synced and renamed to FILE. If
  * the connection breaks, or if the command is run again after an interruption, the download resumes
- * at the next part. That works as long as the server has the snapshot.
+ * at the next part. That works as long as the server keeps the snapshot of its data from which it
+ * streams the backup.
  *
  * All backups into a folder use the same partial file, so that killed runs leave at most one file
  * behind. They never resume from that file, because its snapshot would be older than the time in

@@ -2,8 +2,8 @@
  * only shop/, but also shopping/.
  *
  * Current neighbours are found by a list with a delimiter, which skips the keys inside each folder.
- * Former neighbours are found by asking the history for changes outside the prefix's own folder. So
- * no response grows with the number of keys.
+ * Deleted neighbours are found by asking the history for changes outside the prefix's own folder.
+ * So no response grows with the number of keys.
  */
 #include "client/cli/neighbours.h"
 

@@ -60,8 +60,8 @@ static bool is_loss(const struct rows *rows, int status)
 }
 
 /* Reads the value of a row that was listed without it. The value stays NULL if it is lost, or if
- * the key was deleted meanwhile. In the second case, a later write that requires the row's revision
- * fails. Returns 0 or a TIERKV_ code. */
+ * the key was deleted meanwhile. If the key was deleted, a later write that requires the row's
+ * revision fails. Returns 0 or a TIERKV_ code. */
 static int value_read(const struct rows *rows, struct tierkv_row *row)
 {
     struct tierkv_row *whole = NULL;

@@ -22,8 +22,8 @@ struct rows {
     /* If set, a value that was lost to damage is not an error: its row has the value NULL. Later
      * rows may then be newer than `revision`. */
     bool takes_lost;
-    /* A page could not be listed because one of its values is damaged. Since then only keys are
-     * listed, and each value is read with a request of its own. */
+    /* True once a page could not be listed because one of its values is damaged. From then on only
+     * keys are listed, and each value is read with a request of its own. */
     bool reads_singly;
     int status; /* TIERKV_ code of the last failure */
     /* A list with a delimiter replaces the keys of each subfolder with their common prefix.

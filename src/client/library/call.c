@@ -255,8 +255,8 @@ static enum verdict judge_status(struct tierkv_client *client, const struct call
     }
     bool unknown = read_error(client, endpoint, answer);
     /* 401 with Retry-After means that the node has not yet received the cluster's user accounts, so
-     * try another node. Do not do so if client->may_forward is false. Such a client is used by a
-     * TierKV server, and must talk to this specific address. */
+     * try another node. The exception is a client whose may_forward is false. A TierKV server uses
+     * such a client, which must talk to this specific address. */
     if (status == 401 && answer->retry_after_ms > 0 && client->may_forward) {
         progress->error = TIERKV_REFUSED;
         return ++progress->n_gone < SEARCHES_MAX ? VERDICT_ELSEWHERE : VERDICT_STOP;
@@ -479,8 +479,8 @@ void call_wait_tell(struct tierkv_client *client)
     }
 }
 
-/* Waits before the next round. Returns false if waiting is useless, or if too little time is
- * left. */
+/* Waits before the next round through the endpoints. Returns false if waiting is useless, or if too
+ * little time is left. */
 static bool pause_between_rounds(struct tierkv_client *client, struct progress *progress)
 {
     /* Give up if no server has responded, now or recently: a short wait will not change that. */

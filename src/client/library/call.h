@@ -38,8 +38,8 @@ struct tierkv_client {
     bool forwards;    /* Ask the endpoints to forward requests to the leader */
     bool was_cut;     /* An attempt of the last call seems to have hit a proxy's idle timeout */
     bool has_written; /* A write of this client was applied, or may have been */
-    /* The client stops asking for forwarding once a response shows a Raft term above this one. 0 if
-     * it never stops. */
+    /* The Raft term up to which the client asks for forwarding. It stops asking once a response
+     * shows a higher term. 0 means that it never stops. */
     uint64_t forward_term;
     uint32_t timeout_ms;
     bool long_keys;

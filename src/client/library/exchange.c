@@ -740,8 +740,8 @@ out:
 }
 
 /* Tests whether the server answers the HTTP/2 connection preface with an HTTP/1 response. A port
- * that requires TLS does so too. libcurl exposes such a response only for an HTTP/1 request, so the
- * preface is sent as that request's method. */
+ * that requires TLS gives such a response too. libcurl exposes such a response only for an HTTP/1
+ * request, so the preface is sent as that request's method. */
 static bool lacks_http2(struct exchange *exchange, const struct exchange_request *request)
 {
     const uint64_t timeout_ms = number_least(request->connect_timeout_ms, PROBE_MS_MAX);

@@ -36,7 +36,8 @@ static uint64_t left_ms(const struct lock_turns *turns)
 }
 
 /* Returns the deadline for the last turn, by exchange_now_ms(). Returns 0 if there is no wait, or
- * if more than one full turn is left. Even a short wait gets the client's normal timeout. */
+ * if more than one full turn is left. The deadline is never earlier than the start of the wait plus
+ * the client's normal timeout. */
 static uint64_t end_ms(const struct tierkv_client *client, const struct lock_turns *turns)
 {
     if (turns->wait_ms == 0 || left_ms(turns) > TURN_MS_MAX) {

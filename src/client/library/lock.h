@@ -13,8 +13,8 @@
 
 struct lock_turns {
     uint64_t began_ms, wait_ms;
-    /* A server has been reached. Before that, a failure is not retried, since the endpoints may be
-     * wrong. */
+    /* True once a server has been reached. Until then a failure is not retried, since the endpoints
+     * may be wrong. */
     bool met;
 };
 

@@ -23,7 +23,7 @@ struct watch {
     tierkv_changed changed;
     void *context;
     uint64_t after;
-    bool begun; /* `after` holds the revision from which to continue */
+    bool begun; /* True once `after` holds the revision from which to continue */
     /* A proxy has cut off the last poll, so the next one asks for an immediate response. Otherwise
      * `after` would never advance behind a proxy that cuts off every long poll. */
     bool was_cut;

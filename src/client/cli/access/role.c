@@ -122,7 +122,7 @@ static int rights_sort(const char *text, json_t *on_cluster, json_t *on_ranges)
     return CLI_OK;
 }
 
-/* Appends to `grants` one grant with these `rights` for each range that the options specify.
+/* Appends to `grants` one grant with the given `rights` for each range that the options specify.
  * Returns an exit code. */
 static int ranges_collect(const struct cli *cli, json_t *rights, json_t *grants)
 {

@@ -14,7 +14,8 @@
 
 #define AUTHORITY_FILES "ca"
 #define AUTHORITY_DAYS  3650
-/* Default lifetime. Apple's systems reject server certificates that last more than 825 days. */
+/* Default lifetime of a holder's certificate. Apple's systems reject server certificates that last
+ * more than 825 days. */
 #define HOLDER_DAYS    730
 #define DAYS_MAX       36500
 #define NAME_BYTES_MAX 64 /* The maximum length of an X.509 common name, and of a node's name. */

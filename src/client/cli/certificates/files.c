@@ -81,8 +81,8 @@ struct draft {
     char temporary[PATH_MAX + sizeof(DRAFT_SUFFIX)];
 };
 
-/* Sets the owner and mode of the new file. If the file replaces an old one, they are copied from
- * there, so that a server that could read the old file can read the new one. */
+/* Sets the owner and mode of the new file. If the file replaces an old one, both are copied from
+ * the old file, so that a server that could read the old file can read the new one. */
 static bool access_set(int fd, const struct draft *draft)
 {
     struct stat old;

@@ -321,8 +321,9 @@ static void replication_judge(struct judge *judge, const json_t *row,
     const json_t *raft = json_object_get(node->status, "raft");
     const uint64_t committed = row_number(raft, "commit_index"),
                    applied = row_number(raft, "applied_index");
-    /* The total lag is the replication lag plus the entries not yet applied. Each term comes from a
-     * single response, because different nodes answer at different times. */
+    /* The total lag is the replication lag from /members, plus the entries that the member has
+     * committed but not yet applied. Neither number mixes the responses of two nodes, because
+     * different nodes answer at different times. */
     const uint64_t lag = row_number(row, "lag") + (committed > applied ? committed - applied : 0);
     const bool is_unheard = json_is_null(json_object_get(row, "lastContactMs")) ||
                             row_number(row, "lastContactMs") > SILENCE_MS_MAX;

@@ -60,7 +60,8 @@ struct replacement {
     _Atomic int result; /* The request's TIERKV_ code, or PENDING */
 };
 
-/* Returns the node's phase of joining, or NULL if it is in none of the phases any more. */
+/* Returns the entry of `phases` that matches the node's /readyz reason. Returns NULL if the node is
+ * ready, or if no entry matches. */
 static const struct phase *phase_of(const struct survey_node *seen)
 {
     for (size_t i = 0; i < sizeof(phases) / sizeof(phases[0]) && !seen->is_ready; i++) {

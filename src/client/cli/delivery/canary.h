@@ -25,7 +25,10 @@ struct offer {
     char id[STAGE_ID_BYTES]; /* The rollout's ID; empty if there is no candidate */
     size_t layer;
     uint64_t revision, ttl_ms; /* The revision and the TTL of the rollout's plan */
-    uint64_t turn;             /* Priority: the host takes the candidate with the lowest turn */
+    /* The candidate's priority; the lowest value wins. It is the revision that created the
+     * rollout's plan. It is UINT64_MAX if the host is not to take the candidate, or if the rollout
+     * is manual and its candidate is not in use yet. */
+    uint64_t turn;
     /* The rollout was started with --hosts, so no `tierkv import` or `put` keeps running to watch
      * it. If the candidate fails on this host, the host must therefore remember the failure itself.
      */
@@ -71,8 +74,8 @@ struct canary {
     const char *health; /* The --health command, or NULL */
     uint64_t health_interval_ms, health_start_ms;
     /* `health_due_ms` is when the --health command must run next. Its failures are ignored until
-     * `starting_until_ms`, so that the application has time to start; its first success resets that
-     * field to 0. */
+     * `starting_until_ms`, so that the application has time to start; the command's first success
+     * resets `starting_until_ms` to 0. */
     uint64_t health_due_ms, starting_until_ms;
     /* Every run of --health with the candidate has succeeded since this time; 0 if there is no such
      * time. */

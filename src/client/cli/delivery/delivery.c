@@ -492,9 +492,9 @@ static int round_run(struct delivery *delivery, bool may_use_cache)
      * yet. Otherwise one bad value would keep the user's service from starting. */
     const bool lacks_start =
         code == CLI_NO && delivery->cli->follow && !delivery->output->has_state;
-    /* A prefix after the first (an overlay) may suddenly have lost all its keys. Without --follow,
-     * use the cache or the old output then instead of failing, because a service's start may depend
-     * on this command's success. */
+    /* A prefix after the first (an overlay) may suddenly have lost all its keys. Without --follow
+     * and --require-keys, fall back to the cache or the old output instead of failing, because a
+     * service's start may depend on this command's success. */
     const bool lacks_overlay = code == CLI_NO && !delivery->cli->follow && live.layers[0].n > 0 &&
                                cli_item(delivery->cli, "require-keys") == NULL &&
                                census_misses_overlay(&delivery->census, &live);

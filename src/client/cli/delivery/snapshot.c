@@ -96,10 +96,10 @@ static bool is_unchanged(struct cli *cli, const struct prefixes *prefixes, uint6
     return is_proven;
 }
 
-/* Makes one attempt to read the snapshot. If its keys are unchanged, only advances its revision to
- * `least`. The cluster ID is read before the keys, in case the cluster is replaced in between. In
- * the other order, the new cluster's ID could be stored with the old cluster's higher revision, and
- * all later snapshots would look outdated. */
+/* Makes one attempt to read the snapshot. If `snapshot` holds an earlier read whose keys are
+ * unchanged, only advances its revision to `least`. The cluster ID is read before the keys, in case
+ * the cluster is replaced in between. In the other order, the new cluster's ID could be stored with
+ * the old cluster's higher revision, and all later snapshots would look outdated. */
 static int snapshot_try(struct cli *cli, const struct prefixes *prefixes, uint64_t least,
                         struct snapshot *snapshot)
 {
@@ -109,7 +109,7 @@ static int snapshot_try(struct cli *cli, const struct prefixes *prefixes, uint64
     const uint64_t cluster_id = cluster_id_of(self);
     json_decref(self);
     if (status == TIERKV_REFUSED && cli->client->credentials.authorization == NULL) {
-        status = 0; /* The anonymous user may read keys, but may not call /whoami */
+        status = 0; /* A client without credentials may be allowed to read keys, but not /whoami */
     }
     if (status == 0 && cluster_id == snapshot->position.cluster_id &&
         snapshot->position.revision <= least &&

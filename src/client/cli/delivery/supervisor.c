@@ -119,8 +119,8 @@ bool supervisor_open(struct tierkv_client *client, bool renews)
     }
     for (size_t i = 0; i < HANDLED_N; i++) {
         sigaction(handled[i], NULL, &self.former[i]);
-        /* Leave SIGHUP ignored if it was ignored at the start, as under nohup. The exception is
-         * `renews`, with which SIGHUP makes sync or render write its files again. */
+        /* Leave SIGHUP ignored if it was ignored at the start, as under nohup. But always handle it
+         * if `renews` is set: SIGHUP then makes sync or render write its files again. */
         if (handled[i] != SIGHUP || renews || self.former[i].sa_handler != SIG_IGN) {
             sigaction(handled[i], &action, NULL);
         }

@@ -1,7 +1,8 @@
-/* Removes the old folder trees of tierkv sync, but keeps files that others have put there. Each
- * finished tree has a list file with the names of the files that sync wrote, each name followed by
- * a NUL. Only those files are removed. A tree that was never put into use is a "draft". It has an
- * empty marker file instead (the draft mark), and is removed completely. */
+/* Removes the old trees of tierkv sync (each is a folder with one file for each key), but keeps
+ * files that others have put there. Each finished tree has a list file with the names of the files
+ * that sync wrote, each name followed by a NUL. Only those files are removed. A tree that was never
+ * put into use is a "draft". It has an empty marker file instead (the draft mark), and is removed
+ * completely. */
 #include "client/cli/delivery/tree_cleanup.h"
 
 #include "base/file.h"

@@ -161,9 +161,9 @@ bool lookout_close(struct lookout *lookout, const struct cli *cli)
         snprintf(url, sizeof(url), "%s%s", endpoint_is_tls(endpoint) ? "" : "http://", endpoint);
         is_told = cli != NULL &&
                   lookout_tell(cli, url, lookout->prefix, lookout->is_key, lookout->standing);
-        /* If this host takes part in a staged rollout and its own node did not get the final status
-         * report, try the other nodes too. The rollout counts a host that exits without that report
-         * as failed. */
+        /* If this host takes part in a staged rollout and the node that it has been polling did not
+         * get the final status report, try the other nodes too. The rollout counts a host that
+         * exits without that report as failed. */
         if (cli != NULL && !is_told && *lookout->standing->trial.id != '\0') {
             is_told = lookout_tell(cli, cli->endpoints, lookout->prefix, lookout->is_key,
                                    lookout->standing);

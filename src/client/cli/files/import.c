@@ -116,7 +116,7 @@ static int hotfix_name(void *context, const struct tierkv_row *own, const struct
 
 /* Warns about keys that differ from the file because another client wrote them during a rollout. A
  * rollout tests the changes on some hosts first, and then writes only the keys that differed at its
- * start. A failure here does not undo that write. */
+ * start. If the comparison fails, this function only warns, and the keys stay written. */
 static void hotfixes_warn(struct cli *cli, const struct input *input)
 {
     struct hotfixes hotfixes = {.cli = cli};

@@ -19,7 +19,8 @@ struct input_origin {
     const char *loss;
     uint64_t stored_flags;
     bool is_stored;
-    bool has_stored_value; /* The stored value equals the file's; only set for .env */
+    /* The cluster already has the same value for the key. Set only for a .env file. */
+    bool has_stored_value;
 };
 
 struct input {

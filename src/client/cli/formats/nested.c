@@ -393,8 +393,9 @@ static size_t name_end(const struct setting *setting, size_t folder_len, size_t 
 }
 
 /* Lets a folder replace an empty value ({}, [] or null) of the same name in the output order. The
- * folder is the last of the `n` entries in `turns`, and its name ends at offset `end`. Returns
- * whether there was such a value. The caller then drops the last entry. */
+ * folder is the last of the `n` entries in `turns`, the list of the children of its parent. Its
+ * name ends at offset `end`. Returns whether there was such a value. The caller then drops the last
+ * entry. */
 static bool replace_empty_value(const struct writer *writer, struct turn *turns, size_t n,
                                 size_t end)
 {
@@ -414,8 +415,8 @@ static bool replace_empty_value(const struct writer *writer, struct turn *turns,
     return false;
 }
 
-/* Fills `turns` with one entry for each direct child of the folder, in output order. Returns the
- * number of entries. */
+/* Fills `turns` with one entry (a "turn") for each direct child of the folder, in output order. A
+ * child is one setting, or a subfolder with all its settings. Returns the number of entries. */
 static size_t list_children(const struct writer *writer, const struct turn *folder,
                             size_t folder_len, size_t level, struct turn *turns)
 {

@@ -174,8 +174,8 @@ struct renewal {
     bool is_abandoned; /* The lease still exists, but nobody has renewed it since `since_ms` */
 };
 
-/* Asks for the lease's remaining TTL, and sets `is_abandoned` in the struct renewal. This is a
- * callback for crew_run(). */
+/* Asks for the lease's remaining TTL, and sets `is_abandoned` in the struct renewal. Runs as a job
+ * of the worker pool (crew_run()); `hand` is the worker. */
 static enum source_status renewal_read(struct hand *hand, void *context, size_t i)
 {
     struct renewal *renewal = context;
@@ -242,7 +242,7 @@ static int was_written(struct target *target, const struct baseline *baseline,
 {
     if (here->revision <= baseline->target_revision) {
         /* The target's version is not newer than the baseline, but a client may have written it
-         * while that earlier copy ran. */
+         * while the copy that recorded the baseline was running. */
         *ret_was = there != NULL && there->revision <= baseline->source_revision &&
                    !baseline->is_partial && !baseline->is_reverse;
         return CLI_OK;

@@ -33,15 +33,15 @@ struct copy {
     struct baselines baselines;
     bool is_surveyed; /* The initial read-only pass has found no conflict, or was not needed */
     bool deletes;     /* A comparison also deletes keys that the source lacks */
-    /* Tells which keys of the target may be deleted without checking who wrote them: those
-     * unchanged since this revision of the target, unless the copy has skipped them. At this
-     * revision, every key of the target had been copied from the source, or also existed there. 0
-     * means that the initial read-only pass must still check the target's keys. */
+    /* A revision of the target at which each of its keys had been copied from the source, or also
+     * existed there. A key that is unchanged since then may be deleted without checking who wrote
+     * it, unless the copy has skipped the key. 0 means that the initial read-only pass must still
+     * check the target's keys. */
     uint64_t cleared;
     bool has_begun;
     bool compared; /* At least one comparison has completed */
     bool is_whole; /* Each change up to source->revision is in the target or in the backlog */
-    uint64_t whole_revision; /* The target has all changes of the source up to this revision */
+    uint64_t whole_revision; /* The source revision up to which the target has all changes */
     bool has_lost_watch;     /* The watch on the source has broken since the last comparison */
     bool is_cut_off;         /* The last request to the source got no response */
     /* If not 0, a revision of the target. A comparison does not undo writes that other clients have

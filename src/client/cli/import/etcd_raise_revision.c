@@ -122,8 +122,8 @@ int etcd_advance_end(struct target *target)
 {
     struct etcd_target *own = (struct etcd_target *)target;
     const struct source *source = target->source;
-    /* An up-to-date watcher resumes at the cluster's latest revision + 1. To cancel that watch too,
-     * etcd must be compacted at a revision beyond it. */
+    /* An up-to-date watcher resumes at the cluster's latest revision + 1. A compaction cancels only
+     * the watches below its revision, so etcd must reach the latest revision + 2. */
     const uint64_t wanted = (source->head > source->revision ? source->head : source->revision) + 2;
     int code = CLI_OK;
     if (!target->cli->dry_run) {

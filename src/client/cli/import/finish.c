@@ -291,8 +291,8 @@ static int revisions_compare(struct copy *copy)
 }
 
 /* Sets copy->spared to the first revision after the target's last scan, or to 0 if only this copy
- * has written since. The final comparison keeps what other clients wrote from that revision on, so
- * clients that switched to the target early lose nothing. */
+ * has written since. The final comparison keeps what other clients wrote to the target from that
+ * revision on, so clients that switched to the target early lose nothing. */
 static int protect_client_writes(struct copy *copy)
 {
     struct target *target = copy->target;

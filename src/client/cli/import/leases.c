@@ -115,7 +115,7 @@ static enum source_status lease_call(struct hand *hand, enum side side, const ch
 }
 
 /* Reads from the source the TTL with which lease number `i` of the batch was granted. Runs as a job
- * of the worker pool. */
+ * of the worker pool; `hand` is the worker. */
 static enum source_status read_ttl(struct hand *hand, void *context, size_t i)
 {
     const struct batch *batch = context;

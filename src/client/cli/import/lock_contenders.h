@@ -20,8 +20,8 @@ struct contenders {
 };
 
 /* Adds the source's row `there` if it is a contender's key whose create_revision will differ in the
- * target. Otherwise, as for a deletion, removes the key from the set. `here` is the target's row
- * before the copy, or NULL if the target lacks the key. */
+ * target. In any other case, such as a deleted key, removes the key from the set. `here` is the
+ * target's row before the copy, or NULL if the target lacks the key. */
 void contenders_note(struct contenders *contenders, const struct tierkv_row *there,
                      const struct tierkv_row *here);
 /* Prints a warning to standard error that names the elections and locks, if any were found. */

@@ -21,8 +21,8 @@
 void origin_sign(const struct target *target);
 int origin_find(struct target *target, const struct tierkv_row *row, enum origin *ret_origin);
 
-/* Sets *ret_is to whether the cluster's history has the row's value for that key, at a revision
- * above `after`. Only the key's last 1,000 versions are searched. */
+/* Sets *ret_is to whether the cluster's history has the row's value for the row's key, at a
+ * revision above `after`. Only the key's last 1,000 versions are searched. */
 int origin_in_history(struct target *target, const struct tierkv_row *row, uint64_t after,
                       bool *ret_is);
 

@@ -22,8 +22,8 @@ struct retry {
 
 /* Returns the initial retry state. `endpoints` is a comma-separated list. */
 struct retry retry_make(const char *who, const char *endpoints, uint64_t most_ms);
-/* Sets the longest outage to wait for. The time of a current outage is counted again from its next
- * failure. */
+/* Sets the longest outage to wait for. If an outage is in progress, its duration restarts at the
+ * next retry_wait(). */
 void retry_limit(struct retry *retry, uint64_t most_ms);
 /* Sleeps before the next attempt, and returns true. Returns false if the caller should give up. A
  * long outage is reported once, with the reason `why`. */

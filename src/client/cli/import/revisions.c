@@ -28,8 +28,8 @@
 #define MARGIN 1000000
 /* The interval between two checks for leases that have ended in the source. */
 #define SWEEP_MS 2000
-/* While another import runs, the status is polled every LOOK_MS. If that import writes nothing for
- * OTHER_MS, it counts as abandoned. */
+/* While another import runs, the cluster's status is polled every LOOK_MS. If that import writes
+ * nothing for OTHER_MS, it counts as abandoned. */
 #define LOOK_MS  100
 #define OTHER_MS 3000
 

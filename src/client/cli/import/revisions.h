@@ -31,7 +31,7 @@ struct revisions {
     uint64_t run, number;
     /* When revisions_idle() next looks for leases that have ended in the source. */
     uint64_t sweep_ms;
-    /* The cluster's keys up to this revision come from an import that kept revisions */
+    /* The cluster's revision up to which its keys come from an import that kept revisions. */
     uint64_t kept_until;
     enum origin kept_origin;
 };

@@ -77,9 +77,9 @@ struct target {
     struct source *source;
     struct retry retry, lease_retry;
     struct leases leases;
-    /* Set by begin() if puts preserve the `created`, `revision` and `version` of their rows, and no
-     * lease expires before end(). Keys may then be written in any order, and leases are not
-     * renewed. */
+    /* True if puts preserve the `created`, `revision` and `version` of their rows, and no lease
+     * expires before end(). Keys may then be written in any order, and leases are not renewed.
+     * begin() sets this field. */
     bool keeps_revisions;
     uint64_t scanned; /* The revision of the last scan */
     /* The target's revision after end(), if end() has made the cluster accept other writers again

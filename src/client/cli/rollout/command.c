@@ -385,8 +385,8 @@ static void report_last_rollout(struct cli *cli, const char *prefix)
 }
 
 /* Reads the plan's key directly, and returns TIERKV_REFUSED if the user may not read it, or else 0.
- * The earlier request that listed the rollout's keys cannot reveal a missing right: if the user may
- * read some of them, the server silently omits the others. */
+ * A request that lists the rollout's keys cannot reveal a missing right: if the user may read some
+ * of them, the server silently omits the others. */
 static int plan_right_check(struct cli *cli, const char *prefix)
 {
     char *key = stage_key(prefix);

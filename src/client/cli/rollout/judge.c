@@ -101,7 +101,8 @@ static bool may_have_shut_down(const struct look *look, const struct judge_host 
 }
 
 /* Judges a chosen host that has exited. If its last health check failed, or it had none, the
- * candidate may have stopped it. Both cases count towards the same limit, UNPROVEN_MAX. */
+ * candidate may have stopped it. An exit after a failed check and an exit without a check count
+ * towards the same limit, UNPROVEN_MAX. */
 static enum judge_fault departure_judge(const struct look *look, struct judge_host *host)
 {
     struct judge *judge = look->judge;
@@ -204,8 +205,8 @@ static enum judge_fault host_judge(const struct look *look, struct judge_host *h
     if (host->is_gone) {
         return departure_judge(look, host);
     }
-    /* A host does not poll while it applies the candidate. So silence is a fault only afterwards,
-     * or if the process has vanished or restarted. */
+    /* A host does not poll while it applies the candidate. So silence is a fault only after the
+     * host has applied it, or if the process has vanished or restarted. */
     if (host->silent_ms >= look->silence_ms &&
         (host->has_applied || report->idle_ms == UINT64_MAX || report->is_replaced)) {
         return JUDGE_SILENT;

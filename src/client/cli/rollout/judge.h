@@ -110,7 +110,9 @@ struct judge {
     bool had_witness, is_surveyed;
     struct judge_step {
         struct judge_share share;
-        /* `n_fallen` counts the hosts that exited while unhealthy. */
+        /* `pool_max` caps the number of hosts to which a percentage in `share` applies.
+         * `n_witnesses` counts the step's witnesses, and `n_fallen` the hosts that exited while
+         * unhealthy. */
         size_t pool_max, n_witnesses, n_fallen;
         /* Bit mask of the changed keys with a witness in this or an earlier step. */
         uint64_t proven;

@@ -55,8 +55,8 @@ struct rivals {
     uint64_t began_ms; /* Unix time of the first rivals_read() */
     /* Creation revision of the newest rollout that the first rivals_read() found. */
     uint64_t first_seen;
-    /* A rival has ended, and its hosts may still be returning to the old values. In a dry run: a
-     * rival would be aborted. */
+    /* True if a rival has ended, so that its hosts may still be returning to the old values. In a
+     * dry run, true if a rival would be aborted. */
     bool has_displaced;
 };
 

@@ -544,9 +544,9 @@ static int await_free_plan_key(const struct driver *driver, uint64_t lease, uint
     return code;
 }
 
-/* Waits until the rollout of another subfolder has ended. Meanwhile stores a placeholder plan under
- * this rollout's subfolder, which no host follows. The placeholder lets a later import abort this
- * rollout while it waits. */
+/* Waits until the rollout of another subfolder, which occupies the plan of the same prefix, has
+ * ended. Meanwhile stores a placeholder plan under this rollout's subfolder, which no host follows.
+ * The placeholder lets a later import abort this rollout while it waits. */
 static int turn_await(struct driver *driver, uint64_t until_ms)
 {
     struct cli *cli = driver->cli;

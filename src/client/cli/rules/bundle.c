@@ -35,7 +35,9 @@ struct file {
 
 struct bundle {
     struct file files[FILES_MAX];
-    size_t n, at; /* The references of files[at] are being resolved */
+    /* `n` is the number of files. `at` is the index of the file whose references are being
+     * resolved. */
+    size_t n, at;
     int code;
 };
 

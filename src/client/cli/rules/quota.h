@@ -11,8 +11,8 @@
  * again. Prints errors.
  *
  * Returns CLI_REFUSED if a quota would be exceeded. `lacks_room` says that the server has refused
- * the dry run of some step because of a quota. It decides the result if the client cannot compute
- * the usage.
+ * the dry run of some step because of a quota. If the client cannot compute the usage, that flag
+ * decides the result.
  */
 int quota_check(const struct plan *plan, bool lacks_room);
 

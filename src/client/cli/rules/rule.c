@@ -523,8 +523,8 @@ done:
     return code;
 }
 
-/* Whether `changes` alone is not a complete rule, and so makes sense only as an update of an
- * existing one. */
+/* Whether `changes` is too incomplete to form a new rule, and so can only update an existing
+ * rule. */
 static bool needs_old(json_t *changes)
 {
     json_t *rule = rule_merge(NULL, changes);
