@@ -28,7 +28,7 @@ static _Noreturn void fail(const char *what)
     exit(1);
 }
 
-/* Copies from one descriptor to the other until the end. Returns the number of bytes. */
+/* Copies from `from` to `to` until `from` reports end of file. Returns the number of bytes. */
 static uint64_t pump(int from, int to, const char *what)
 {
     char *buffer = malloc(BUFFER_BYTES);

@@ -159,7 +159,7 @@ static void write_begin(size_t folder, size_t key, bool whole)
 }
 
 /* Writes all keys of folder 0. Key 0 is written last, so that its revision is the folder's newest.
- */
+ * With --value-bytes, writes only the single value. */
 static void fill_one(void)
 {
     for (size_t key = 1; key < FOLDER_KEYS && load.options.value_bytes == 0; key++) {

@@ -11,8 +11,8 @@
  *
  * A call follows redirects. After a refusal (503) or a broken connection, the call is retried on
  * the next node after a short pause, until it is acknowledged. gRPC errors are retried too, once
- * any write has succeeded. The program exits with 1 after any other response, or if a call is not
- * acknowledged at the end. Single-threaded.
+ * any write has succeeded. The program exits with 1 after any other response, or if a call is still
+ * not acknowledged 30 s after the measurement. Single-threaded.
  */
 #include "compare/documents.h"
 #include "compare/tls_transport.h"
@@ -40,8 +40,9 @@
 #define PAUSE_NS        UINT64_C(2000000) /* Pause before the next request to a node that refused */
 #define POLL_NS_MAX     UINT64_C(1000000)
 #define CONNECT_MS_MAX  1000
-#define END_NS_MAX      (30 * NS_PER_SECOND) /* How long to wait for unfinished calls at the end */
-#define KEY_PREFIX      "/key/"
+/* How long to wait for unfinished calls after the measurement */
+#define END_NS_MAX (30 * NS_PER_SECOND)
+#define KEY_PREFIX "/key/"
 /* Buffer size for a key and its NUL. Fits both kinds of keys that key_write() formats; those for
  * JSON documents are the longer ones. */
 #define KEY_BYTES       (DOCUMENT_KEY_BYTES + 1)

@@ -144,7 +144,7 @@ bool account_is_small(const struct account *account)
 }
 
 /* Takes `bytes` for a request whose total use will be `used`, provided that this total is small.
- * Bypasses the queue, and may exceed the limit by a sixteenth. */
+ * Bypasses the queue, and may exceed the budget's limit by a sixteenth. */
 static bool small_take(struct budget *budget, size_t bytes, size_t used)
 {
     return is_small(budget, used) &&

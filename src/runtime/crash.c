@@ -190,8 +190,8 @@ static void on_fatal_signal(int number, siginfo_t *info, void *context)
     if (!is_fault || number != SIGSEGV) {
         end_by(number);
     }
-    /* Restore the previous action and return. The faulting instruction then runs again, so the core
-     * dump shows the original fault. */
+    /* For a SIGSEGV from a fault, restore the previous action and return. The faulting instruction
+     * then runs again, so the core dump shows the original fault. */
     sigaction(number, &defect_of(number)->former, NULL);
 }
 

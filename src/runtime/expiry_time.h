@@ -1,6 +1,6 @@
 /* Converts expiry times between the cluster's own clock (replica/lease/expiry_clock.h), by which
- * keys expire, and the Unix time that clients see. In both, 0 means "never". The offset applies to
- * the whole process, and any thread may call these functions. */
+ * keys expire, and the Unix time that clients see. In both, 0 means "never". The two clocks differ
+ * by an offset, which is set for the whole process. Any thread may call these functions. */
 #ifndef TIERKV_RUNTIME_EXPIRY_TIME_H
 #define TIERKV_RUNTIME_EXPIRY_TIME_H
 

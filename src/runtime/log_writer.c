@@ -21,7 +21,7 @@ static struct {
     struct thread thread; /* The thread never ends. Its lock guards the fields below */
     size_t begin, length; /* Offset and number of the queued bytes in `ring` */
     bool writing;         /* The thread is writing a line */
-    uint64_t untold;      /* Lines dropped since the last report */
+    uint64_t untold;      /* Lines dropped since the last call of tell_dropped() */
     char ring[RING_BYTES];
 } writer;
 static atomic_bool started;

@@ -12,8 +12,8 @@
 
 #define LOG_WRITER_LINE_BYTES_MAX 4096
 
-/* Starts the writing thread. That thread calls `tell_dropped` if lines were dropped, once all
- * others are written. Returns 0 or an errno. */
+/* Starts the writing thread. That thread calls `tell_dropped` when it has emptied its queue, if
+ * lines were dropped because the queue was full. Returns 0 or an errno. */
 int log_writer_start(void (*tell_dropped)(uint64_t n_lines));
 /* Queues one line, which must end with a newline. Any thread may call this. Once the writing thread
  * runs, this never waits for I/O: if the queue is full, the line is dropped and counted. */

@@ -34,8 +34,9 @@
 #define RECENT_BYTES_MAX (8 * MIB)
 
 struct share {
-    /* This part's share, in thousandths, of the memory that is left after subtracting PROGRAM_BYTES
-     * and the eighth that is set aside for the kernel. */
+    /* A part's share, in thousandths, of the memory that is left after subtracting PROGRAM_BYTES
+     * and the eighth that is set aside for the kernel. For the hot tier, the other parts and the
+     * seventh for the index are subtracted too. */
     uint64_t permille;
     uint64_t least, most;
 };

@@ -51,8 +51,8 @@ static int path_open(const char *path)
     return file_open(AT_FDCWD, path, O_RDWR | O_APPEND | O_CREAT | O_NOCTTY, 0600);
 }
 
-/* Finds the id of the last applied command that is recorded in the file's last TAIL_BYTES. If a
- * crash has cut off the last line, appends a newline. */
+/* Finds the Raft log position of the last applied command that is recorded in the file's last
+ * TAIL_BYTES. If a crash has cut off the last line, appends a newline. */
 static int tail_read(int fd, struct audit_change *ret_last)
 {
     struct stat status;

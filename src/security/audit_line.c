@@ -1,4 +1,5 @@
-/* Formats an audit event as a line of JSON, and reads the id of a change back from such a line. */
+/* Formats an audit event as a line of JSON, and reads back from such a line which command of the
+ * Raft log it records. */
 #include "security/audit_line.h"
 
 #include "base/base64.h"

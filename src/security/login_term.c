@@ -1,7 +1,7 @@
 /* Each use of a session token of etcd's API extends the token's lifetime. This file stores the
- * extended expiry times in a set-associative table of fixed size. If a set is full, the token that
- * was extended least loses its extension. So clients that log in for each request do not evict a
- * client that keeps using its token. */
+ * extended expiry times in a set-associative table of fixed size. If a set of that table is full,
+ * the token whose expiry has moved least loses its extension. So clients that log in for each
+ * request do not evict a client that keeps using its token. */
 #include "security/login_term.h"
 
 #include "base/number.h"

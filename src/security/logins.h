@@ -8,10 +8,10 @@
  *   for each user               20, then one in 2 s. Beyond that, an address that has sent a wrong
  *                               password for this user waits a minute
  *
- * So an address that has not failed can always try. If a user has logged in from an address before,
- * only the first bucket applies to that pair, and it uses a separate queue. Unknown user names
- * count like others, and take as long. A password that was right is remembered by a keyed digest,
- * and needs no second hash.
+ * So these limits never delay an address that has sent no wrong password. If a user has logged in
+ * from an address before, only the first bucket applies to that pair, and its logins wait in a
+ * separate queue. A login with an unknown user name counts as a wrong password, and takes as long.
+ * A password that was right is remembered by a keyed digest, and needs no second hash.
  */
 #ifndef TIERKV_SECURITY_LOGINS_H
 #define TIERKV_SECURITY_LOGINS_H

@@ -59,8 +59,9 @@ void figure_add(struct figure_values *values, double value);
  * one round. */
 struct interval figure_interval(enum figure_id id, const struct figure_values *values);
 
-/* Compares two series of a figure with statistics_compare_among(). A quantile comes from a
- * histogram, so the interval of its difference is widened by the width of a bucket. */
+/* Compares two measurements of a figure, each with its rounds, by statistics_compare_among(). A
+ * quantile comes from a histogram, so the interval of its difference is widened by the width of a
+ * bucket. */
 enum verdict figure_compare(enum figure_id id, const struct figure_values *a,
                             const struct figure_values *b, bool paired, size_t n_comparisons,
                             struct interval *ret_difference);

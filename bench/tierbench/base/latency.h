@@ -1,5 +1,6 @@
 /* A histogram of durations with logarithmic buckets. It needs constant memory. Its relative error
- * is below 1/32, from a nanosecond to hours. Use one for each thread, and merge them at the end. */
+ * is below 1/32, from a nanosecond to hours. Use one histogram for each thread, and merge them
+ * after the measurement. */
 #ifndef TIERKV_BENCH_TIERBENCH_BASE_LATENCY_H
 #define TIERKV_BENCH_TIERBENCH_BASE_LATENCY_H
 

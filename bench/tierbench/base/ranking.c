@@ -12,8 +12,8 @@
 
 #define LIST_BYTES 640
 
-/* Contenders that compare alike with the best contender: either all are significantly worse, or all
- * differ from it only by measurement noise. Sorted best first. */
+/* A group of contenders with the same verdict: either all are significantly worse than the best
+ * contender, or all differ from it only by measurement noise. Sorted best first. */
 struct group {
     size_t n;
     const struct contender *members[RANKING_CONTENDERS_MAX];

@@ -46,9 +46,9 @@ static unsigned differences(const struct compare_entry *a, const struct compare_
     return traits;
 }
 
-/* Collects the traits that change from row to row. When the trace changes, other changes are
- * ignored: a relative size such as 10% is still one setting, although its bytes differ for each
- * trace. */
+/* Collects the traits that change from row to row. Between two rows with different traces, only the
+ * trace counts as changed: a relative size such as 10% is still one setting, although its bytes
+ * differ for each trace. */
 unsigned compare_placements_varied(const struct compare_side *side)
 {
     const struct compare_entry *last = side->entries;

@@ -207,8 +207,8 @@ static bool all_rounds_equal(const struct compare_row *row)
     return true;
 }
 
-/* Duplicates the single value of a deterministic simulation, because the t-test needs two rounds. A
- * second round would give the same value. */
+/* Duplicates the single value of a deterministic simulation, because the t-test needs two rounds
+ * (repetitions of the measurement). A second round would give the same value. */
 static struct figure_values repeated_if_exact(const struct compare_side *side,
                                               struct figure_values values)
 {

@@ -35,7 +35,8 @@ struct replay_report {
     /* Increase of the nodes' tier counters (/metrics) while the requests ran. */
     struct replay_hits hits;
     const char *hits_unknown; /* Short reason why `hits` is unknown; NULL if it is known */
-    /* The fewest nodes that answered /metrics at the start, or both before and after a round. */
+    /* Number of nodes whose /metrics were counted. It is the minimum over the first probe and all
+     * rounds. In a round, a node counts only if it answered both before and after. */
     size_t nodes_counted;
     struct replay_node nodes[REPLAY_TARGETS_MAX];
     struct figure_values figures[FIGURES_N];

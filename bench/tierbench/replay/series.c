@@ -1,5 +1,5 @@
-/* A thread that samples the request counts and the nodes' metrics at intervals during a replay. The
- * lock guards only `runs`. */
+/* A thread that samples the request counts and the nodes' metrics at intervals during a replay.
+ * series->lock guards only the flag series->runs, which is cleared to stop the thread. */
 #include "tierbench/replay/series.h"
 
 #include "tierbench/base/clock.h"
@@ -7,8 +7,8 @@
 #include <math.h>
 #include <string.h>
 
-/* Minimum timeout for /metrics. A hanging node delays a sample by this time or by one interval, but
- * not beyond --timeout. */
+/* A request for /metrics times out after the interval between two samples, or after this time if
+ * that is longer. --timeout is the upper limit in both cases. */
 #define ASK_SECONDS_MIN 1
 
 /* Adds each tier's reads since the previous snapshot of the metrics to the sums. These reads are

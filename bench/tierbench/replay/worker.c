@@ -33,7 +33,7 @@
 
 #define NS_PER_MS       1000000u
 #define POLL_TIMEOUT_MS 20
-#define REST_MS         20 /* Pause after a node refused or was out of reach */
+#define REST_MS         20 /* Pause after a node refused a request or was out of reach */
 #define REDIRECTS_MAX   8
 #define PATH_BYTES      (80 + REPLAY_PREFIX_BYTES_MAX)
 

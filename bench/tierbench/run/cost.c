@@ -1,7 +1,7 @@
 /* Calculates the monthly cost of a run, and models the load as two curves of hit rate by tier size.
- * Both come from a sample of the source's requests. The warm tier's curve comes from the keys with
- * the most reads per byte. The hot tier's curve comes from simulations of the policy with several
- * capacities.
+ * Both curves come from a sample of the workload's requests. The warm tier's curve comes from the
+ * keys with the most reads per byte. The hot tier's curve comes from simulations of the policy with
+ * several capacities.
  *
  * The first half of the sample fills the tiers, and only the reads of the second half count. The
  * sample cannot fill a tier that is larger than the sampled data. Beyond that size, a curve is a

@@ -124,9 +124,10 @@ static void load_engine(struct run *run, const char *policy)
 
 /* Returns the bytes written to files so far.
  *
- * LMDB's bytes come from the kernel's I/O accounting. Without it, *ret_by_kernel is false, and only
- * the flushed keys and values count, not whole pages. The kernel's count omits cold segments, which
- * io_uring writes. Their bytes come from the engine, which counts values without headers.
+ * LMDB's bytes come from the kernel's I/O accounting. If the kernel has no such accounting,
+ * *ret_by_kernel is false, and only the flushed keys and values count, not whole pages. The
+ * kernel's count omits cold segments, which io_uring writes. Their bytes come from the engine,
+ * which counts values without headers.
  */
 static uint64_t written_so_far(struct run *run, bool *ret_by_kernel)
 {

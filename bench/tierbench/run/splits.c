@@ -31,9 +31,9 @@
 /* What a cold record has beside its value: a header, the key, and padding. */
 #define RECORD_EXTRA_BYTES (72 + WORKLOAD_KEY_BYTES + 7)
 
-/* The engine needs at most this many times the simulation's memory for the same hit rate. The hot
- * tier's shards, dirty records and admission rules cost memory. A larger factor has another cause,
- * such as a short warm-up. */
+/* The model assumes that the engine needs at most this many times the simulation's memory for the
+ * same hit rate. The hot tier's shards, unflushed records and admission rules cost memory. A larger
+ * factor has another cause, such as a short warm-up. */
 #define MEMORY_FACTOR_MAX 2.5
 #define BISECTIONS        20
 

@@ -11,8 +11,8 @@
 #define PASSED_MAX (UINT64_MAX << 48)
 
 /* Load factors, in entries for each bucket: a table starts at LOAD_FIRST, and grows when it reaches
- * LOAD_MAX. A table of up to BUCKETS_SMALL entries gets a bucket for each entry: it fits into the
- * processor's cache anyway. */
+ * LOAD_MAX. A table of up to BUCKETS_SMALL entries instead gets a bucket for each entry, because it
+ * fits into the processor's cache anyway. */
 #define LOAD_FIRST    3
 #define LOAD_MAX      4
 #define BUCKETS_SMALL 8192

@@ -1,12 +1,14 @@
 /* A hash table of the entries of a simulated cache. Memory grows with the entries, not with the
- * keys of the trace: 32 bytes for the node and 11 to 16 in the table. Single-threaded.
+ * keys of the trace: an entry takes 32 bytes for its node (the eviction policy's record of it), and
+ * 11 to 16 in the table. Single-threaded.
  *
  * A bucket has six places and fills half a cache line. One word holds a tag, one byte from the
  * hash, for each place. So a search compares all six at once. A key whose bucket is full overflows
  * to the next bucket. Each bucket counts the keys that overflowed past it, and a search ends at a
  * bucket whose count is 0.
  *
- * A removed entry leaves the table only some removals later, when its bucket has been prefetched.
+ * A removed entry stays in its bucket for a few more removals, so that the bucket can be prefetched
+ * meanwhile. Searches no longer find the entry.
  */
 #ifndef TIERKV_BENCH_TIERBENCH_SIMULATE_ENTRIES_H
 #define TIERKV_BENCH_TIERBENCH_SIMULATE_ENTRIES_H

@@ -3,8 +3,8 @@
  *
  * - Each read and write is an access. A miss inserts the key.
  * - A write with another size replaces the entry, as in the hot tier. It still counts as a hit.
- * - A write sets, clears or keeps the TTL. An access after its end is a miss. An expired entry keeps its
- *   room until then, or until it is evicted.
+ * - A write sets, clears or keeps the TTL. An access after the TTL has ended is a miss. An expired
+ *   entry keeps its room until that access, or until it is evicted.
  * - A delete removes the entry, and is no access.
  */
 #ifndef TIERKV_BENCH_TIERBENCH_SIMULATE_SIMULATOR_H

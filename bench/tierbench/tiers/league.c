@@ -1,6 +1,7 @@
 /* Builds the league: the ranking of the policies over all cases (traces and tier sizes). Each case
- * has the same weight, however long its trace is. Each figure is the mean over the cases that have
- * it. Only the SSD bytes written per read are a ratio of totals. */
+ * has the same weight, however long its trace is. A policy's figures, such as its share of cold
+ * reads, are means over the cases that have them. The exception is the SSD bytes written per read,
+ * which are a ratio of totals. */
 #include "tierbench/tiers/league.h"
 
 #include "tierbench/base/results.h"

@@ -61,7 +61,8 @@ static inline uint32_t placement_value_bytes(const struct placement_trace *trace
 /* The measurements of one row. A row without the engine has only the reads and `warm_values`. */
 struct placement_figures {
     uint64_t hot_reads, warm_reads, cold_reads;
-    uint64_t warm_values; /* This field and the next three are averages over the run */
+    /* Number of values on the SSD. This field and the next three are averages over the run. */
+    uint64_t warm_values;
     uint64_t hot_used_bytes, warm_used_bytes, cold_used_bytes;
     uint64_t duration_ms;
 #define X(name) uint64_t name;

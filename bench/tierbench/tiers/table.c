@@ -1,7 +1,8 @@
 /* Prints the results of `tierbench tiers` as text. Each case (a trace with its tier sizes) has a
  * table of measured figures and one of modelled figures. A ranking follows if there are several
- * cases. The last line is the command for a server. Scripts find a row of the first table by its
- * first word, so no other line may begin with that word. */
+ * cases. The last line is a tierkvd command with the recommended settings. Scripts find a row of
+ * the measured figures by its first word, the policy's name, so no other line may begin with that
+ * word. */
 #include "tierbench/tiers/table.h"
 
 #include "tierbench/base/results.h"

@@ -56,7 +56,7 @@ struct trace {
     bool is_cut; /* Requests beyond `requests_max` were left out */
     uint64_t n_keys_all;
     uint64_t n_writes;
-    uint64_t n_key_changes; /* Requests for another key than the one before */
+    uint64_t n_key_changes; /* Requests whose key differs from the previous request's */
     /* Requests whose value size differs from the first size given for their key. */
     uint64_t n_resized;
     /* The next three fields count reads and writes, but no deletes. */

@@ -316,7 +316,8 @@ static const char *room_check(const struct access_file *file)
     return is_short ? "the disk is nearly full, and the node needs the rest" : NULL;
 }
 
-/* Writes the header and the comment lines that must precede the next accesses. */
+/* Writes what must precede the next accesses, where it is due: the header, and the comment lines on
+ * lost accesses and on the store's size. */
 static const char *notes_write(struct access_file *file)
 {
     const char *cause = head_write(file);

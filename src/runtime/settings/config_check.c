@@ -200,7 +200,8 @@ uint64_t config_write_bytes_max(const struct config *config)
 }
 
 /* Checks that operations_bytes_max, the memory for waiting writes, can hold the largest write. The
- * node admits one write beyond that limit, so the excess is then at most the limit itself. */
+ * node admits one write beyond that limit. With this check, waiting writes thus take at most twice
+ * the limit. */
 static int writes_check(struct config_objection *objection, const struct config *config)
 {
     const uint64_t least = config_write_bytes_max(config);

@@ -12,7 +12,7 @@
 struct unit {
     const char *suffix;
     uint64_t factor;
-    const char *others; /* Other spellings, in lower case, a blank around each */
+    const char *others; /* Other spellings of `suffix`, in lower case, each between two blanks */
 };
 
 /* Each table has its largest unit first, so that printing takes the largest that divides the

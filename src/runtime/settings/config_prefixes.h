@@ -21,8 +21,8 @@ size_t config_prefixes_count(const char *list);
  * must not be used. */
 const char *config_prefix_next(const char **at, struct config_prefix *ret_prefix);
 
-/* Writes one prefix from a YAML list. Escapes commas, control characters and blanks at its ends, so
- * that they stay part of the prefix. */
+/* Writes one prefix from a YAML list. Escapes all commas and control characters, and a blank at
+ * either end, so that they stay part of the prefix. */
 void config_prefix_quote(const char *item, FILE *out);
 
 #endif

@@ -5,8 +5,8 @@
 
 #include <string.h>
 
-/* A reload changes the settings listed here in `struct config` without a lock, so only the main
- * thread may read their fields. */
+/* Lists the settings that may change while the node runs. A reload writes their fields in `struct
+ * config` without a lock, so only the main thread may read those fields. */
 bool config_is_reloadable(enum config_setting setting)
 {
     return setting == CONFIG_SETTING_log_level || setting == CONFIG_SETTING_log_format ||

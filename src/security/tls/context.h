@@ -1,8 +1,9 @@
 /* Builds OpenSSL contexts, which check a remote certificate against the authorities for clients and
  * those for peers.
  *
- * The result of the check is kept in the session, and so in its tickets. Each context has its own
- * key for tickets, so no session is resumed after a reload. Any thread.
+ * The result of the check is kept in the TLS session, and so in the tickets that resume it. Each
+ * context has its own key for tickets, so no session is resumed after a reload of the certificates.
+ * Any thread.
  */
 #ifndef TIERKV_SECURITY_TLS_CONTEXT_H
 #define TIERKV_SECURITY_TLS_CONTEXT_H

@@ -208,8 +208,8 @@ static int own_read(const struct tls_side_options *options, enum tls_side which,
     }
     side->is_new = !chains_are_equal(side->chain.certificates, former->chain.certificates);
     if (expiry_check(certificate_of(side), path, now_s, problem) != 0) {
-        /* Tolerate an expired certificate that is already in use, so that the other files can be
-         * renewed. */
+        /* Tolerate an expired certificate that is already in use, so that a reload can still renew
+         * the other certificates and the authorities. */
         return side->is_new ? -1 : 0;
     }
     if (which == TLS_CLIENTS) {

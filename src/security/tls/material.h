@@ -26,8 +26,8 @@ struct material {
 int material_read(const struct tls_side_options options[static TLS_SIDES],
                   const struct material *previous, struct material *ret_material,
                   struct tls_problem *problem);
-/* Whether a revocation list names this node's certificate for that side, or an authority of its
- * chain. */
+/* Whether a revocation list names this node's certificate for the side `which`, or an authority of
+ * that certificate's chain. */
 bool material_is_revoked(const struct material *material, enum tls_side which);
 void material_free(struct material *material);
 

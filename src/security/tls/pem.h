@@ -16,7 +16,7 @@ int tls_problem_set(struct tls_problem *problem, const char *path, const char *f
     __attribute__((format(printf, 3, 4)));
 
 struct pem_certificates {
-    STACK_OF(X509) * certificates; /* At least one, in the order of the file */
+    STACK_OF(X509) * certificates; /* The file's certificates in their order; at least one */
     STACK_OF(X509_CRL) * revocations;
 };
 

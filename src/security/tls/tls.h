@@ -36,7 +36,8 @@ enum tls_use {
 
 struct tls_side_options {
     enum tls_mode mode;
-    const char *certificate, *key, *authority; /* Paths. Only the clients' authority may be empty */
+    /* Paths of the PEM files. With TLS on, only the clients' `authority` may be empty. */
+    const char *certificate, *key, *authority;
     /* The advertised host, which the certificate should name. NULL skips that check. */
     const char *host;
 };
@@ -45,20 +46,22 @@ struct tls_side_options {
 struct tls_names {
     bool is_node;
     size_t n;
-    /* A node has NAME for each NAME.node.tierkv. A client has the common name, and then the
-     * alternative names: DNS, URI and e-mail. Names that are too long or have a NUL are left out.
-     */
+    /* For a node's certificate: NAME for each DNS name NAME.node.tierkv. For a client's: the common
+     * name, and then the alternative names: DNS, URI and e-mail. Names that are too long or have a
+     * NUL are left out. */
     const char *names[];
 };
 
-/* Reads the files and starts the reloading thread. Copies the options. *ret_tls is NULL if both
- * sides are off. Returns 0, or -1 with a message that names the file and the cause. */
+/* Reads the files and starts the reloading thread. Copies the options. *ret_tls is NULL if TLS is
+ * off for both clients and peers. Returns 0, or -1 with a message that names the file and the
+ * cause. */
 int tls_open(const struct tls_side_options sides[static TLS_SIDES], struct tls **ret_tls,
              char *error_text, size_t error_text_size);
 void tls_close(struct tls *tls);
 
 enum tls_mode tls_mode(const struct tls *tls, enum tls_side side);
-/* Returns the options of one side. They are valid as long as `tls`, which must not be NULL. */
+/* Returns the options of one side, clients or peers. They are valid as long as `tls`, which must
+ * not be NULL. */
 const struct tls_side_options *tls_side_options(const struct tls *tls, enum tls_side side);
 /* Returns whether the certificate that this node shows to its peers has the node name `name`. If
  * so, later reloads refuse a peer certificate that lacks this name. */

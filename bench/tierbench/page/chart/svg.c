@@ -166,9 +166,10 @@ static int by_wanted_place(const void *first, const void *second)
     return a->index < b->index ? -1 : a->index > b->index;
 }
 
-/* Spreads the labels by isotonic regression. After subtracting i * gap from position i, the only
- * constraint is that positions do not decrease. The closest solution splits the labels into runs,
- * and gives each run its mean. Each run ends where its mean is smallest. */
+/* Moves the labels at least `gap` apart, by isotonic regression. After subtracting i * gap from
+ * position i, the only constraint is that positions do not decrease. The closest solution splits
+ * the labels into groups of neighbours, and gives each group its mean position. A group takes as
+ * many labels as make its mean smallest. */
 void svg_spread(struct svg_place *places, size_t n, double gap, double first, double last)
 {
     qsort(places, n, sizeof(*places), by_wanted_place);

@@ -45,8 +45,8 @@ static const struct column {
 
 #define COLUMNS (sizeof(columns) / sizeof(columns[0]))
 
-/* The columns of the summary tables. Both a row and an entry of the league have these JSON fields.
- */
+/* The columns of the summary tables. Both a row and a policy's entry in the league (the ranking
+ * over all cases) have these JSON fields. */
 static const struct column outcomes[] = {
     {"gap_closed", "Gap closed", NUMBER_SHARE, false},
     {"cold_share", "Reads from the hard disk", NUMBER_SHARE, false},

@@ -474,8 +474,9 @@ static bool header_has_one_column(const struct wish *wish, const struct columns 
     if (is_usual_name_of_keys(field)) {
         return true;
     }
-    /* If the rows have another separator than blanks, a single word above them is probably a title.
-     */
+    /* Any other single word is the header only if --columns says that there is one, and blanks
+     * separate the rows' fields. Above rows with another separator, the word is probably a
+     * title. */
     (void)table_split(line, ' ', &fields);
     return wish->header == HEADER_YES && guess == ' ' && fields.n == 1;
 }

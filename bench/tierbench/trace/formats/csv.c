@@ -6,7 +6,8 @@
  * errors.
  *
  * Each row that release 0.1.0 reads correctly must still give the same request. So in plain mode a
- * row that begins with # is a comment, and is only counted. With --columns it is a request.
+ * row that begins with # is a comment, even if it looks like a request; such rows are counted for a
+ * warning. With --columns such a row is a request.
  */
 #include "tierbench/trace/formats/columns.h"
 #include "tierbench/trace/formats/foreign.h"

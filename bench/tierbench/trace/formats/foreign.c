@@ -205,9 +205,9 @@ static bool lines_are_keys(struct text head, struct text example)
     return false;
 }
 
-/* Whether the first of several columns looks like timestamps. Its values must never decrease, while
- * the second column varies. They must also be dates from 2004 to 2039, or often stay equal while
- * the second column changes. */
+/* Whether the first of several columns looks like timestamps. The first column's values must never
+ * decrease, while the second column varies. The first column's values must also be dates from 2004
+ * to 2039, or often stay equal while the second column changes. */
 static bool begins_with_clock(struct text head)
 {
     uint64_t previous_us = 0, previous_second = 0;

@@ -115,8 +115,9 @@ ALWAYS_INLINE int plain_parse(struct parser *parser, struct trace_record *record
     return 1;
 }
 
-/* Counts the comments that look like requests, for a warning. A single one at the top is taken for
- * a title. Always returns false. */
+/* Counts the lines that begin with # but look like requests, for a warning. A single such line
+ * before the first request is taken for a title, and causes no warning. Always returns false: the
+ * line stays a comment. */
 static bool plain_comment_is_row(struct parser *parser)
 {
     struct plain *plain = parser->state;

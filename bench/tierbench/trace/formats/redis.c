@@ -40,7 +40,8 @@ struct redis {
     char option_role;
     uint64_t keys_left; /* How many more keys the line may have */
     bool in_streams;
-    /* The request for the last key. Later arguments may add its size or TTL. */
+    /* If `has_pending`, `pending` is the request for the most recently read key. It is held back
+     * because later arguments may add its size or TTL. */
     bool has_pending;
     struct trace_record pending;
 

@@ -4,9 +4,9 @@
  *   time_us,key,size,op,ttl
  *   1798236000123456,9f3a5c0e1b2d4a67,312,r,0
  *
- * The size is empty where the server does not know it. Each start of the server repeats the head.
- * The line before a head, and the last line, may be cut: the server crashed, or is still writing.
- * Such a line is dropped. */
+ * The size is empty where the server does not know it. Each start of the server repeats the header
+ * (the first two lines above). The line before a header, and the last line, may be cut: the server
+ * crashed, or is still writing. Such a line is dropped. */
 #include "tierbench/trace/formats/times.h"
 
 #define MAGIC   "# tierkv access trace "
