@@ -17,9 +17,10 @@
 /* A node lists at most this many damaged values at a time. */
 #define DAMAGED_LISTED_MAX 4096
 
-#define LAG_ENTRIES_MAX       1000
-#define SILENCE_MS_MAX        5000
-#define RETURN_MS_MAX         10000 /* A node without data repeats its join request within this time. */
+#define LAG_ENTRIES_MAX 1000
+#define SILENCE_MS_MAX  5000
+/* A node without data repeats its join request within this time. */
+#define RETURN_MS_MAX         10000
 #define DISK_FREE_PERCENT_MIN 10
 /* The cold tier leaves 32 MiB of its disk free. On a small disk that is more than
  * DISK_FREE_PERCENT_MIN, so the warning needs an absolute threshold too. */
