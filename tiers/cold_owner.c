@@ -4,7 +4,7 @@
  * 1. If the warm and the cold directory have the same *mark*, they belong to one store. A mark is a
  *    file with one line: MARK_MAGIC, and a random number twice in hexadecimal. A damaged mark
  *    counts as absent.
- * 2. Otherwise the records of one segment are compared with the index.
+ * 2. Without matching marks, the records of one segment are compared with the index.
  * 3. In both cases, the newest segments must have no record that is newer than the index.
  *
  * A mismatch is TIERS_CORRUPT. The check changes no file.
@@ -33,7 +33,7 @@
 /* A segment belongs to the index once this many of its records are where the index expects them. */
 #define MATCHES_ENOUGH 16384
 
-/* ---- The marker files that pair a warm and a cold directory ---- */
+/* ---- The marks: files that pair a warm and a cold directory ---- */
 
 static int mark_open(const char *directory, int flags, char ret_path[PATH_MAX])
 {

@@ -2,9 +2,10 @@
  * this before it opens the cold tier, which deletes or truncates the segments that the index does
  * not account for.
  *
- * The warm and the cold directory each have a file ".store" with the same random number. Without
- * that proof, as in the directories of releases 0.1 to 0.3, the records in the segments must agree
- * with the index. A directory without records belongs to no store, so any index may use it.
+ * The warm and the cold directory each have a file ".store" with the same random number. If these
+ * files are missing or differ, as in the directories of releases 0.1 to 0.3, the records in the
+ * segments must agree with the index. A directory without records belongs to no store, so any index
+ * may use it.
  *
  * Runs on the caller's thread, before the engine starts.
  */

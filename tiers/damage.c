@@ -1,7 +1,8 @@
 /* The in-memory list of damaged values, and the state of their repair. damage.h has the engine's
  * interface, and tiers/repair.h the program's.
  *
- * Each entry is identified by its value's digest, and passes through these states:
+ * Each entry is identified by its value's digest (the hash of key, value and metadata), and passes
+ * through these states:
  *
  * 1. DUE: the value needs a repair attempt.
  * 2. TAKEN: the program is looking for a good copy.
@@ -14,8 +15,9 @@
  *
  * The list is short or empty, so it is searched linearly.
  *
- * Copies that a reader has waited for have their own memory limit, and are evicted if the mover
- * cannot write them. So a full disk stops no read.
+ * Good copies that a reader has waited for have their own memory limit, and are evicted if the
+ * mover cannot write them. So reads of damaged values still get their copies while the disk is
+ * full.
  */
 #include "damage.h"
 

@@ -28,7 +28,8 @@ void damage_note(struct tiers *tiers, enum tiers_space space, const void *key, s
  * Returns the results of damage_await, or TIERS_BUSY if the list has no room now. */
 int damage_meet(struct tiers *tiers, enum tiers_space space, const void *key, size_t key_len,
                 const struct warm_item *item, const struct tiers_record **ret_record);
-/* Gets the state of a listed value's repair. Does not block.
+/* Gets the state of a listed value's repair. `digest`, the hash of key, value and metadata,
+ * identifies the value. Does not block.
  *
  *   0               *ret_record is a good copy; the caller releases it. `ret_record` may be NULL
  *   TIERS_PENDING   the attempt has not ended; readers that await repairs are woken when it does

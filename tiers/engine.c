@@ -9,7 +9,8 @@
  * 1. Look up the key's current version: in the hot tier, in a preload (preload.c), or else in the
  *    warm tier.
  * 2. Make the new record. Add it to the active generation, and then to the hot tier.
- * 3. Change the state hash by the difference of the two digests.
+ * 3. Change the state hash by the difference between the digests (hashes) of the new and the old
+ *    record.
  *
  * At the end of a group the position advances, and a large or old generation is closed. The mover
  * flushes it later.
@@ -903,8 +904,9 @@ void tiers_placement(struct tiers *tiers, struct tiers_placement *ret_placement)
 }
 
 /* Lowers dirty_bytes_max by one step towards dirty_bytes_wanted. A limit below the current
- * unflushed bytes would stop all writes until those bytes are flushed. So each step lowers it to
- * twice the unflushed bytes, or by half of flush_bytes, whichever gives less. */
+ * unflushed bytes would stop all writes until those bytes are flushed. So the new limit is the
+ * smaller of two numbers: twice the unflushed bytes, and the old limit minus half of flush_bytes.
+ * It is never below dirty_bytes_wanted. */
 void engine_dirty_limit_lower(struct tiers *tiers)
 {
     struct engine_budgets *budgets = &tiers->budgets;

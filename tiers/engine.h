@@ -105,7 +105,7 @@ struct engine_counters {
 #undef X
 };
 
-/* Adds to a counter. Only its owner may do so; any thread may read it. */
+/* Adds to a counter. Only the thread that owns the counter may do so; any thread may read it. */
 static inline void engine_count(_Atomic uint64_t *counter, uint64_t n)
 {
     uint64_t before = atomic_load_explicit(counter, memory_order_relaxed);

@@ -5,7 +5,8 @@
  * the index (mover/kept.c):
  * - Pending versions, which the next flushes must keep.
  * - Released versions, which must be removed.
- * - Erasures: key ranges in which a purge must remove the kept versions.
+ * - Erasures: key ranges in which a purge (a request to erase old values) must remove the kept
+ *   versions.
  *
  * Failures: without memory, a version to be kept counts as lost, and a released version stays. An
  * erasure that cannot be queued covers all keys.

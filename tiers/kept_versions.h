@@ -71,7 +71,7 @@ struct kept *kept_new(void);
 void kept_free(struct kept *kept);
 
 /* Queues the removal of the kept versions in [from, to) that were replaced at or before `revision`.
- * tiers_purge calls this on the applier's thread. */
+ * tiers_purge calls this on the thread that applies changes. */
 void kept_erase(struct tiers *tiers, uint64_t serial, uint64_t revision, const void *from,
                 size_t from_len, const void *to, size_t to_len);
 /* Like kept_erase, for all keys. The removed versions count as lost. */

@@ -1,5 +1,5 @@
-/* A queue of cold values that the fetcher thread has read, and that the mover thread writes to the
- * warm tier.
+/* A queue of cold values that the fetcher thread has read, and that the mover (the engine's thread
+ * for background writes) writes to the warm tier.
  *
  * The fetcher only appends. So the mover can sort and read the records at the front without holding
  * the mutex.

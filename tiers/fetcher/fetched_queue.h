@@ -1,5 +1,5 @@
-/* A queue of cold values that the fetcher thread has read. The mover thread writes them to the warm
- * tier, without asking the placement policy. */
+/* A queue of cold values that the fetcher thread has read. The mover, the engine's thread for
+ * background writes, stores them in the warm tier, without asking the placement policy. */
 #ifndef TIERS_FETCHER_FETCHED_QUEUE_H
 #define TIERS_FETCHER_FETCHED_QUEUE_H
 

@@ -49,7 +49,8 @@
  * (fill.h), while other readers use the cold disk. The step's duration may understate its load on
  * the disk, because the page cache reads ahead. */
 #define SHARED_PIECE_PAUSE_MS 100
-/* Rate limit for fetched keys, so that the mover thread can keep up even with a fast cold disk. */
+/* Rate limit for fetched keys, so that the mover, the thread that writes their values to the warm
+ * tier, can keep up even with a fast cold disk. */
 #define KEYS_PER_MS 8
 
 /* The fetcher closes its reader after this idle time, because a reader has large buffers. */

@@ -4,8 +4,8 @@
  * It reads the keys that are in use on other nodes (hints.h), and the cold values that must stay
  * warm (keep_warm.h). While the warm tier has much room, it reads other cold values too (fill.h).
  *
- * The fetcher leaves all writes to the warm and cold tiers to the mover thread. So its waits for
- * the cold disk delay no flush.
+ * The fetcher leaves all writes to the warm and cold tiers to another thread, the mover. So the
+ * fetcher's waits for the cold disk delay no flush.
  */
 #ifndef TIERS_FETCHER_FETCHER_H
 #define TIERS_FETCHER_FETCHER_H

@@ -1,17 +1,17 @@
-/* Filling: promotes cold values in the background while the warm tier is well below its budget (see
- * fill.h).
+/* Filling: promotes cold values (moves them to the warm tier) in the background while the warm tier
+ * is well below its budget (see fill.h).
  *
  * A sweep goes over the cold segments by ascending id. Each step reads a piece of about a megabyte,
- * looks its records up in the index, and queues the live ones for the mover thread. The next step
- * waits until the mover has committed them, so that it knows how much room is left. A sweep that
- * runs out of room resumes at the same place later.
+ * looks its records up in the index, and queues the live ones for the mover, the thread that writes
+ * to the warm tier. The next step waits until the mover has committed them, so that it knows how
+ * much room is left. A sweep that runs out of room resumes at the same place later.
  *
  * An evacuation empties one segment in the same way, but ignores the budget. Compaction requests it
  * when the cold disk is full.
  *
- * Values must not bounce between the tiers. So filling begins and ends below the level at which
- * demotion ends. It also pauses after a demotion, and the pause doubles each time that a demotion
- * follows filling.
+ * Values must not bounce between the tiers. So filling begins and ends below the size of the warm
+ * tier at which demotion (moving values to the cold tier) ends. It also pauses after a demotion,
+ * and the pause doubles each time that a demotion follows filling.
  *
  * Failures: the sweep skips the rest of a segment that it cannot read. It reports damage, so that
  * compaction saves the intact records. If a sweep has promoted any value, another sweep follows.

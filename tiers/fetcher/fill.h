@@ -1,7 +1,8 @@
-/* Filling: promotes cold values in the background while the warm tier is well below its budget.
+/* Filling: promotes cold values (moves them to the warm tier) in the background while the warm tier
+ * is well below its budget.
  *
- * The fetcher thread reads the cold segments in disk order, in pieces of about a megabyte. The
- * mover thread writes their live values to the warm tier. Compaction then deletes the empty
+ * The fetcher thread reads the cold segments in disk order, in pieces of about a megabyte. Another
+ * thread, the mover, writes their live values to the warm tier. Compaction then deletes the empty
  * segments.
  */
 #ifndef TIERS_FETCHER_FILL_H

@@ -1,12 +1,13 @@
 /* Keeps the values under the keep-warm prefixes on the SSD (see keep_warm.h).
  *
  * The fetcher thread walks through the index under each prefix, counts keys and bytes, and lists
- * the cold keys. It then reads their values, and queues them for the mover thread, which promotes
- * them.
+ * the cold keys. It then reads their values, and queues them for another thread, the mover, which
+ * promotes them: it writes them to the warm tier.
  *
  * The first walk begins when the engine opens, or when the prefixes change. So it also finds values
- * that were demoted under earlier prefixes, or by the engine that sent a checkpoint. Later walks
- * follow flushes, to keep the statistics current. Long pauses between walks limit their cost.
+ * that were demoted under earlier prefixes, or by the engine whose state this store was copied
+ * from. Later walks follow flushes, to keep the statistics current. Long pauses between walks limit
+ * their cost.
  *
  * Failures: a value that cannot be read or written stays cold, and a later walk finds it again.
  */

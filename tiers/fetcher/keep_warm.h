@@ -1,8 +1,9 @@
 /* Keeps the values under the prefixes of tiers_options.keep_warm on the SSD.
  *
- * Demotion skips these values. The fetcher thread walks through their keys, adds up their sizes,
- * and reads the values that are cold. The mover thread writes those values to the warm tier, even
- * if nobody reads them or the tier is over budget.
+ * Demotion, which moves values to the cold tier, skips these values. The fetcher thread walks
+ * through their keys, adds up their sizes, and reads the values that are cold. Another thread, the
+ * mover, writes those values to the warm tier, even if nobody reads them or the tier is over
+ * budget.
  */
 #ifndef TIERS_FETCHER_KEEP_WARM_H
 #define TIERS_FETCHER_KEEP_WARM_H

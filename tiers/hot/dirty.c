@@ -1,14 +1,14 @@
 /* The buffer of dirty records, which are not yet flushed to the warm tier. dirty.h has its
  * contract.
  *
- * New records go into the active generation. This is an array of records in the order of their
- * arrival, with a map from keys to array indexes. Freezing the generation frees the map, sets the
- * generation's log position, and appends it to a queue. The mover thread flushes the oldest
- * generation of that queue.
+ * Records are flushed in batches called *generations*. New records go into the active generation,
+ * which is an array of records in the order of their arrival, with a map from keys to array
+ * indexes. Freezing the generation frees the map, sets the generation's log position, and appends
+ * it to a queue. A background thread, the mover, flushes the oldest generation of that queue.
  *
- * A function fails only if out of memory, and then changes nothing. The applier thread owns the
- * active generation. The lock guards only the queue and the flush limit; the sum of bytes is
- * atomic.
+ * A function fails only if out of memory, and then changes nothing. The applier, the one thread
+ * that changes keys, owns the active generation. The lock guards only the queue and the flush
+ * limit; the sum of bytes is atomic.
  */
 #include "hot/dirty.h"
 

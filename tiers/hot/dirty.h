@@ -1,12 +1,12 @@
 /* The buffer of dirty records, which are not yet flushed to the warm tier. The records are
  * collected in batches called generations.
  *
- * The applier thread adds records to the active generation. If a key is written again, the new
- * record replaces the old one there. So even a key that changes often costs one write to the warm
- * tier per flush. dirty_freeze closes the generation at the end of a group (the changes of one log
- * entry). A frozen generation never changes, and is exactly the difference between two log
- * positions. The mover thread flushes it in one transaction. Several frozen generations may wait in
- * a queue.
+ * The applier, the one thread that changes keys, adds records to the active generation. If a key is
+ * written again, the new record replaces the old one there. So even a key that changes often costs
+ * one write to the warm tier per flush. dirty_freeze closes the generation at the end of a group
+ * (the changes of one log entry). A frozen generation never changes, and is exactly the difference
+ * between two log positions. A background thread, the mover, flushes it in one transaction. Several
+ * frozen generations may wait in a queue.
  *
  * Scans read the buffer through a view, which is a snapshot in key order (dirty_view.h).
  *

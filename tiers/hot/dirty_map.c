@@ -1,4 +1,4 @@
-/* The hash table that finds a key's record in the active generation of dirty records (dirty_map.h).
+/* The hash table that finds a key's record in the newest batch of unflushed records (dirty_map.h).
  * It uses linear probing, and calls its slots "places".
  *
  * When the table doubles, each later insertion copies a few places from the old table to the new

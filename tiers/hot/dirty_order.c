@@ -1,9 +1,9 @@
-/* Keeps the active generation of dirty records in key order for scans, as a few sorted arrays
- * called runs (dirty_order.h).
+/* Keeps the active generation (the newest batch of unflushed records) in key order for scans, as a
+ * few sorted arrays called runs (dirty_order.h).
  *
  * 1. dirty_order_update collects the records that were added or replaced since its last call into a
  *    new run.
- * 2. The scan sorts that run with dirty_run_sort, while the applier goes on writing.
+ * 2. The scan sorts that run with dirty_run_sort, while writes go on.
  * 3. dirty_order_join merges the newest runs if their lengths are similar.
  *
  * Fails only if out of memory.

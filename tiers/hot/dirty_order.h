@@ -1,4 +1,5 @@
-/* Keeps the active generation of dirty records (dirty.h) in key order, for scans.
+/* Keeps the active generation, the newest batch of unflushed records (dirty.h), in key order, for
+ * scans.
  *
  * Records are sorted only when a scan needs them. The scan first makes a run: a sorted array of the
  * records that were added or replaced since the last run. Scans merge neighbouring runs of similar
@@ -6,7 +7,8 @@
  * has the record that it replaces.
  *
  * A run points to the generation's records, so its user needs a reference to the generation. Below,
- * "exclusive access" means that the caller is the applier thread, or has locked the applier out.
+ * "exclusive access" means that the caller is the applier (the one thread that changes keys), or
+ * has locked the applier out.
  */
 #ifndef TIERS_HOT_DIRTY_ORDER_H
 #define TIERS_HOT_DIRTY_ORDER_H

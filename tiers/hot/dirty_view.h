@@ -2,7 +2,8 @@
  * order.
  *
  * It shows the newest record of each key, and keeps these records allocated. It does not change
- * while the applier thread adds further writes, or the mover thread flushes them.
+ * while the applier (the one thread that changes keys) adds further writes, or while writes are
+ * flushed.
  */
 #ifndef TIERS_HOT_DIRTY_VIEW_H
 #define TIERS_HOT_DIRTY_VIEW_H

@@ -6,9 +6,9 @@
  *
  * Entries never move in memory. The table grows by one bucket at a time (linear hashing; Litwin,
  * VLDB 1980), so that an insertion takes microseconds at any size. Buckets never move either. They
- * lie in segments, which are allocated as the table grows and freed when it is closed. After the
- * first ones, each segment adds at most a quarter. A table that shrinks gives back only their
- * pages.
+ * lie in segments, which are allocated as the table grows and freed when it is closed. Except for
+ * the first few, each segment enlarges the table by at most a quarter. A table that shrinks keeps
+ * its unused segments allocated, but returns their pages to the kernel.
  *
  * The owner's lock guards everything here except prefetching. Prefetching may read buckets while
  * others change them, and reads nothing else.

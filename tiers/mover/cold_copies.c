@@ -1,5 +1,6 @@
-/* Code shared by demotion and compaction. Both append copies of values to the cold tier, sync them,
- * and then point the index to them. Runs on the mover thread.
+/* Code shared by demotion (moving values from the warm to the cold tier) and compaction (rewriting
+ * cold segments). Both append copies of values to the cold tier, sync them, and then point the
+ * index to them. Runs on the mover thread.
  *
  * The index has a row with the size of each segment. A sync reports the segments that grew. Their
  * rows are written in the same transaction as the first pointers to the new records. If that

@@ -1,6 +1,7 @@
-/* Code shared by demotion and compaction. Both first *prepare* a batch: they append copies of
- * values to the cold tier, and sync them. Then they move the pointers in the index to the copies.
- * Mover thread only, except for copies_sync and copies_owner_find. */
+/* Code shared by demotion (moving values from the warm to the cold tier) and compaction (rewriting
+ * cold segments). Both first *prepare* a batch: they append copies of values to the cold tier, and
+ * sync them. Then they move the pointers in the index to the copies. Mover thread only, except for
+ * copies_sync and copies_owner_find. */
 #ifndef TIERS_MOVER_COLD_COPIES_H
 #define TIERS_MOVER_COLD_COPIES_H
 

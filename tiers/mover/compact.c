@@ -9,8 +9,8 @@
  * - When no live byte is left, delete the segment's row from the index, and then its file. A reader
  *   that has the file open may finish first.
  *
- * One step moves one or several batches. The mover does other work between steps, and no producer
- * runs then.
+ * One step moves one or several batches. The mover, the engine's thread for background writes, does
+ * other work between steps, and no producer runs then.
  *
  * A scan keeps the order of the records. compact_order.c fills the same kind of batches in key
  * order, from several segments.
@@ -21,9 +21,10 @@
  * the fetcher promotes the live values to the warm tier (fetcher/fill.h).
  *
  * Failures: without any space the work pauses. Nothing is lost, since the old records stay until
- * the end. The first scan does not verify dead records. If it meets damage, or live records are
- * left at the end, a second scan verifies every record. That scan saves all intact records of a
- * damaged segment. If live records are still left, the segment stays: see mover/damaged_segments.h.
+ * the index points to their copies. The first scan does not verify dead records. If it meets
+ * damage, or live records are left after it, a second scan verifies every record. That scan saves
+ * all intact records of a damaged segment. If live records are still left, the segment stays: see
+ * mover/damaged_segments.h.
  */
 #include "fetcher/fill.h"
 #include "mover/compact_batch.h"

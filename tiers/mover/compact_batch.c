@@ -5,8 +5,8 @@
  * up, with the unverified fields of the record's header. It verifies and decodes only live records.
  *
  * A damaged header has one of two effects. A live record seems dead, and its segment still has live
- * bytes at the end. Or the length is wrong, and no record begins at the next offset. In both cases
- * a second scan verifies everything (mover/compact.c).
+ * bytes after the scan. Or the length is wrong, and no record begins at the next offset. In both
+ * cases a second scan verifies everything (mover/compact.c).
  */
 #include "mover/compact_batch.h"
 
@@ -199,7 +199,7 @@ static int batch_fill(struct compact_batch *batch, struct cold_scan *scan, bool 
  * may follow, 0 if the batch ends here, or an error.
  *
  * Looks each record up again, because it may have died since it was read. Copying it then could
- * bring back a value that a purge has erased.
+ * bring back an old value that was erased on request (a purge).
  */
 static int part_fill(struct compact_batch *batch, struct cold_gather *gather)
 {

@@ -9,7 +9,7 @@
 #include "fetcher/fill.h"
 #include "mover/private.h"
 
-/* Even for a small gain, at least 1/SMALL_GAIN_SHARE of the segment must be dead. */
+/* A segment counts as a small gain only if at least 1/SMALL_GAIN_SHARE of it is dead. */
 #define SMALL_GAIN_SHARE 10
 /* Allowance for a segment's header, dictionary and padding, which compaction cannot free. */
 #define OVERHEAD_BYTES (2 * COLD_BLOCK_BYTES + COLD_DICTIONARY_BYTES_MAX)

@@ -1,8 +1,9 @@
 /* Frees the space of a compacted segment, or of its tail (see compact.h). Runs on the mover thread.
  *
  * The segment's row in the index changes first, and then its file. If a crash or a failure leaves
- * the file as it was, the next start deletes or shortens it. Nothing is freed while a checkpoint is
- * open, because the checkpoint may still read the segment. A later compaction then frees the space.
+ * the file as it was, the next start deletes or shortens it. Nothing is freed while a checkpoint (a
+ * snapshot of the store that is being copied) is open, because the checkpoint may still read the
+ * segment. A later compaction then frees the space.
  */
 #include "mover/private.h"
 

@@ -8,9 +8,9 @@
  * - WRITE appends them in key order, and points the index to the copies (compact_batch.h).
  * - DROP waits until the group's empty segments are deleted, and begins the next group.
  *
- * Each step is short, and no snapshot stays open between steps. This file deletes nothing:
- * compact.c deletes the segments that have become empty, and compacts those that still have some
- * live records.
+ * Each step of a stage is short, and no snapshot of the index stays open between steps. This file
+ * deletes nothing: compact.c deletes the segments that have become empty, and compacts those that
+ * still have some live records.
  *
  * Failures: a segment that cannot be read leaves its group, and is noted as damaged
  * (mover/damaged_segments.h). Any other failure, or a disk that is short of space, ends the work. A

@@ -1,12 +1,12 @@
 /* The controller decides which rank a value needs to stay in the warm tier, or to return to it. It
- * only computes: statistics in, thresholds out. A rank runs from 0 to HEAT_MAX, and many names here
- * call it "heat".
+ * only computes: statistics in, thresholds out. A *rank* is a value's priority for the warm tier.
+ * It runs from 0 to HEAT_MAX, and many names here call it "heat".
  *
  * Demotion takes the lowest ranks, just enough to bring the warm tier back into its budget. It
  * scans the keys in rounds, and builds a histogram of value bytes by rank. The histogram gives the
  * *cut*: the highest rank to demote. Promotion requires a rank above the cut, so that a value does
- * not move back and forth. It requires still more while few reads reach the cold tier. Under an
- * eager placement policy, one read is enough.
+ * not move back and forth. Promotion requires a still higher rank while few reads reach the cold
+ * tier. Under an eager placement policy, one read is enough.
  *
  * A value's rank comes from the placement policy, less a penalty for its size. The penalty follows
  * a model of disk time:

@@ -5,8 +5,9 @@
  * repair (mover/repair.h). The segment is deleted once all these keys are repaired or overwritten.
  * Until then compaction retries it from time to time.
  *
- * Only a purge gives current values up, and only values that it has just confirmed as damaged. A
- * file that is missing or short may come back, and read errors may be temporary.
+ * A key's current value is marked as lost only for a purge (a request to erase old values from all
+ * files), and only if the damage has just been confirmed. That is because a file that is missing or
+ * short may come back, and read errors may be temporary.
  */
 #ifndef TIERS_MOVER_DAMAGED_SEGMENTS_H
 #define TIERS_MOVER_DAMAGED_SEGMENTS_H

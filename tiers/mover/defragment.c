@@ -17,8 +17,8 @@
 #include "mover/private.h"
 #include "warm/holes.h"
 
-/* A phase fails with TIERS_BUSY after it was blocked for this long, by an open checkpoint or by
- * flushes that make no progress. */
+/* A phase fails with TIERS_BUSY after it was blocked for this long, by an open checkpoint (a
+ * snapshot of the store that is being copied) or by flushes that make no progress. */
 #define HELD_UP_MS_MAX 30000
 /* If a step of the mover takes longer than this, a disk is assumed to hang. */
 #define STEP_MS_MAX 120000

@@ -1,5 +1,6 @@
-/* Demotion: moves the lowest-ranked values from the warm to the cold tier while the warm tier is
- * over its budget. Runs on the mover thread.
+/* Demotion: moves values from the warm to the cold tier while the warm tier is over its budget. It
+ * takes the values with the lowest *rank*, or priority for staying warm. Runs on the mover, the
+ * engine's thread for background writes.
  *
  * A cursor, the *hand*, cycles through the user keys in key order, like the hand of a clock. One
  * cycle is a *round*. Each batch of keys takes these steps:

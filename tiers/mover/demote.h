@@ -1,4 +1,5 @@
-/* Demotion: moves the coldest values from the warm to the cold tier. Mover thread. */
+/* Demotion: moves the least useful values from the warm to the cold tier while the warm tier is
+ * over its budget. Only for the mover, the engine's thread for background writes. */
 #ifndef TIERS_MOVER_DEMOTE_H
 #define TIERS_MOVER_DEMOTE_H
 

@@ -1,7 +1,7 @@
 /* Demotes one batch of values (see demote_batch.h), in three steps:
  *
  * - Collect and rank the *candidates*: the next items after the *hand*, which is demotion's cursor
- *   in the index.
+ *   in the index. A *rank* is a value's priority for staying in the warm tier.
  * - Append the values with a low rank to the cold tier, and sync.
  * - Point the index to the cold copies.
  *

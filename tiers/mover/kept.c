@@ -5,8 +5,8 @@
  * from a snapshot, and puts it into the kept space. Both changes are in one transaction, so a cold
  * record stays live throughout.
  *
- * A version is removed when the program releases it, when a purge erases it, or when disk space
- * runs short.
+ * A version is removed when the program releases it, when a purge (a request to erase old values)
+ * covers it, or when disk space runs short.
  *
  * Failures: a version is given up if there is no room for it, or if damage makes it unreadable. The
  * same transaction records the loss. A failed removal is retried.
@@ -22,8 +22,8 @@
 
 #include <stdlib.h>
 
-/* If one revision replaces more keys than this, its old versions may fill the size limit for kept
- * versions only to 100 %. Other old versions are accepted up to 125 %. */
+/* A version is normally kept as long as all kept versions stay within 125 % of their size limit. If
+ * the revision that replaced it has replaced more than FEW_KEYS keys, the bound is 100 %. */
 #define FEW_KEYS        1024
 #define INDEX_SHARE     8
 #define INDEX_BYTES_MIN (64u << 20)
@@ -81,8 +81,8 @@ static int pendings_list(struct kept *kept, uint64_t index, struct kept_pending 
     if (n_max > 0 && !array_resize(&list, n_max)) {
         return TIERS_NO_MEMORY;
     }
-    /* Never read `next` of the last counted element: the applier thread may be appending to the
-     * list. */
+    /* Never read `next` of the last counted element: the thread that applies writes may be
+     * appending to the list. */
     for (; n < n_max && at->index <= index; at = n < n_max ? at->next : NULL) {
         list[n++] = at;
     }

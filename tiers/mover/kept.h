@@ -30,8 +30,9 @@ int mover_kept_flush(struct tiers *tiers, struct warm_write *write, uint64_t ind
  * the count of lost versions. Call it after the flush has committed. */
 void mover_kept_flushed(struct tiers *tiers, uint64_t index, uint64_t n_lost);
 
-/* Removes some kept versions: those that the history no longer needs, that a purge erases, or that
- * must go for lack of disk space. Returns true if there is more to do at once. */
+/* Removes some kept versions: those that the history no longer needs, that a purge (a request to
+ * erase old values) covers, or that must go for lack of disk space. Returns true if there is more
+ * to do at once. */
 bool mover_kept_step(struct mover *mover);
 /* Whether versions remain to be removed for the purge with this serial number, or for an earlier
  * purge. */

@@ -36,7 +36,8 @@ struct mover_merges {
      * leaves garbage. This is the last key of the latest such batch (mover_merge_follow). */
     unsigned char moved_key[TIERS_LONG_KEY_BYTES_MAX];
     size_t moved_key_len;
-    /* The fields below track a request by mover_merge_all. */
+    /* The fields below track a request by mover_merge_all. rounds_asked is the number of rounds
+     * through all keys that the major merge must still finish. */
     unsigned rounds_asked;
     bool are_holes_asked;
     /* The running hole punching began after the merge that mover_merge_all requested had ended. */

@@ -1,8 +1,8 @@
-/* Delays the decision to promote a cold value (see passing.h). After its read, the value enters the
- * hot tier with a *mark*, but stays cold on disk: it *passes* through memory. Normally it is judged
- * when it is evicted. While cold reads are rare, and at shutdown, a *review* walks through the hot
- * tier and judges the marked values early. A *window* is one interval of the controller
- * (controller.h).
+/* Delays the decision to promote a cold value to the warm tier (see passing.h). After its read, the
+ * value enters the hot tier with a *mark*, but stays cold on disk: it *passes* through memory.
+ * Normally it is judged when it is evicted. While cold reads are rare, and at shutdown, a *review*
+ * walks through the hot tier and judges the marked values early. A *window* is one interval of the
+ * controller (controller.h).
  *
  * A mark is atomic, and needs no lock. If two threads offer the same value for promotion, the queue
  * takes it once. If the queue is full, the value keeps its mark, and may be offered again while it

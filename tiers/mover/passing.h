@@ -1,12 +1,13 @@
-/* Delays the decision to promote a cold value. Until then the value *passes* through memory.
+/* Delays the decision to promote a cold value, that is, to move it to the warm tier. Until then the
+ * value *passes* through memory.
  *
- * A second read often follows soon after the first, and a third never comes. Promoting such a value
- * would waste a write and room on the SSD, and not caching it would cost a second seek. So a cold
- * read puts its value into a full hot tier with a *mark*, and the value stays cold on disk. The
- * mark ends in one of these ways:
+ * Many values are read twice in quick succession, and then not again. Promoting such a value would
+ * waste a write and room on the SSD, and not caching it would cost a second seek. So a cold read
+ * puts its value into a full hot tier with a *mark*, and the value stays cold on disk. The mark
+ * ends in one of these ways:
  *
- * - The value is evicted. It is promoted if its rank is high enough, or if it had a hit and a scan
- *   evicts it.
+ * - The value is evicted. It is promoted if its rank (its priority for the warm tier) is high
+ *   enough, or if it had a hit and a scan of many keys evicts it.
  * - The value proves popular. It is promoted, so that a restart finds it on the SSD.
  * - Cold reads become rare, or the engine closes. A *review* then walks through the hot tier, and
  *   promotes the value if it had a hit or its rank is high enough.

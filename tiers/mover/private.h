@@ -37,7 +37,7 @@ struct mover {
      * queue, and the requests for defragmentation and purges. */
     struct thread thread;
 
-    /* Scheduling state, which mover.c maintains. */
+    /* True if the mover runs on its own thread. mover.c maintains this field and the next four. */
     bool threaded;
     /* Batches of values moved to the cold tier since writes were last flushed to the warm tier. */
     unsigned batches_since_flush;

@@ -68,7 +68,8 @@ struct mover_purge {
      * it. */
     uint64_t pause_ms;
     bool has_warned; /* This pass has already logged a failure */
-    /* Progress within the current phase. These four fields are zero when a phase begins. */
+    /* Progress within the current phase. These four fields are zero when a phase begins. `hand` is
+     * the phase's cursor, such as the index of the next key range to merge. */
     uint64_t hand;
     uint64_t transaction; /* The phase waits until all snapshots are newer than this transaction */
     struct warm_span *span;

@@ -1,7 +1,7 @@
 /* A token bucket that limits the bytes per second of background work. See rate.h. */
 #include "mover/rate.h"
 
-/* The capacity of the bucket, in seconds at the full rate. */
+/* The bucket holds at most the bytes that the limit allows in this many seconds. */
 #define KEPT_SECONDS 0.25
 
 void rate_init(struct rate *rate, uint64_t bytes_per_second_max, uint64_t now_ms)

@@ -4,12 +4,14 @@
  *   tier had the damaged value. Merges or compaction later remove the damaged bytes.
  * - Take values off the list of damaged values once their key is overwritten or deleted.
  * - Search the index for the keys of damaged cold records, since the key in such a record may be
- *   unreadable. Compaction first saves the segment's intact records (mover/damaged_segments.h). The search
- *   then lists the keys that still point into the segment. One walk serves all such segments.
+ *   unreadable. Compaction first saves the segment's intact records (mover/damaged_segments.h). The
+ *   search then lists the keys that still point into the segment. One walk serves all such
+ *   segments.
  *
  * The search may give a value up, and replace its pointer by a *marker*: an item without a value.
- * It does that to a current value only for a purge. A *kept version*, which is a replaced version
- * that waits for the history, needs no purge, because no other node has it as a current value.
+ * It does that to a current value only for a purge, a request to erase old values from all files. A
+ * *kept version*, which is a replaced version that waits for the history, may be given up without a
+ * purge, because no other node has it as a current value.
  *
  * Failures: without space or memory the work pauses, and good copies answer reads from memory.
  */
@@ -46,8 +48,8 @@ static int copies_compare(const void *a, const void *b)
 }
 
 /* Writes the good copies, which must be in key order, in one transaction. Writes only a copy whose
- * digest matches the index, so at most one version of each key. ret_written[i] says whether copy i
- * matched. */
+ * digest (the hash of key, value and metadata) matches the index, so at most one version of each
+ * key. ret_written[i] says whether copy i matched. */
 static int copies_write(struct warm *warm, const struct tiers_record **copies, size_t n,
                         bool *ret_written)
 {

@@ -9,7 +9,7 @@
  * - density_learn adds the observed keys and accesses of each state to decaying sums.
  * - density_ranks estimates each state's read rate, mixed with a prior guess where observations are
  *   few. It follows a key through its later ages to find the best mean rate, and takes the
- *   logarithm as the rank.
+ *   logarithm as the *rank*: the priority for staying on the SSD.
  * - density_of adjusts that rank for the size of a value.
  */
 #include "placement/density.h"

@@ -73,7 +73,8 @@ struct density {
 /* Decays the sums, and adds a census that covers the last `ticks` ticks. */
 void density_learn(struct density *density, const struct density_census *census, double ticks);
 
-/* Computes the rank of each state for a value of the mean size, neither rounded nor limited. */
+/* Computes the *rank* of each state: its hit density on a logarithmic scale, for a value of the
+ * mean size. The ranks are neither rounded nor clamped. */
 void density_ranks(const struct density *density, float ret_ranks[DENSITY_STATES]);
 
 /* Computes tiers_key_use.density: the rank of the key's state, adjusted for the value's size and

@@ -41,7 +41,7 @@ static unsigned recency_rank(const struct tiers_key_use *use)
     return use->recency;
 }
 
-/* Ranks by the expected reads per byte, like LHD (see density.h). Suits any load. */
+/* Ranks by the expected reads per byte, like LHD (see density.h). Adapts to the load. */
 static unsigned density_rank(const struct tiers_key_use *use)
 {
     return use->density;

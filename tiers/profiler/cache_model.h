@@ -6,8 +6,8 @@
  * (Waldspurger, Saemundsson, Ahmad, Park, "Cache Modeling and Optimization using Miniature
  * Simulations", USENIX ATC 2017).
  *
- * Misses are divided by all reads, not by the sampled ones. The few hottest keys hit in any case.
- * So it does not matter whether the sample has them (the correction of SHARDS, FAST 2015).
+ * Misses are divided by all reads, not by the sampled ones. The few hottest keys cause almost no
+ * misses. So it hardly matters whether the sample has them (the correction of SHARDS, FAST 2015).
  *
  * keys_max limits the memory of each small cache, and samples_per_s_max the processor time. The
  * sampling rate of a capacity is halved when one of these limits is exceeded, and raised again far

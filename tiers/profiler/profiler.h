@@ -3,11 +3,11 @@
  *
  * It feeds a sample of the reads and writes into the cache model, which simulates each eviction
  * policy at several sizes. With the setting "auto", it also chooses the hot tier's policy; the
- * mover thread then makes the switch. The sampling rates limit its processor time. The number of
- * tracked keys limits its memory to about 10 MiB.
+ * mover (the engine's thread for background writes) then makes the switch. The sampling rates limit
+ * the profiler's processor time. The number of tracked keys limits its memory to about 10 MiB.
  *
- * It is not part of the mover: one step of the mover may wait for a disk for seconds, and samples
- * would be lost.
+ * The profiler is not part of the mover: one step of the mover may wait for a disk for seconds, and
+ * samples would be lost.
  */
 #ifndef TIERS_PROFILER_PROFILER_H
 #define TIERS_PROFILER_PROFILER_H

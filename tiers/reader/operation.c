@@ -22,8 +22,8 @@
 #include <string.h>
 #include <sys/eventfd.h>
 
-/* Limit for the look-ups of one read whose cold record is moved by compaction. Even two moves
- * during one read are unusual. */
+/* A read looks its key up again if compaction has moved the cold record. This limits the number of
+ * these attempts. Even two moves during one read are unusual. */
 #define ATTEMPTS_MAX 8
 
 /* Returns the size of the reader's array of operations: the limits of both disks, plus one. The

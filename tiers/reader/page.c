@@ -5,8 +5,8 @@
  * 3. Copy each value that is in memory or in the warm tier. For a value that only the cold tier
  *    has, reserve memory and note its location in page->cold. reader/range.c reads these values.
  *
- * A value from a disk is checked against its digest, and reported for repair if it is damaged.
- * Other errors are passed on; the caller clears the page.
+ * A value from a disk is checked against its digest (the hash of key, value and metadata), and
+ * reported for repair if it is damaged. Other errors are passed on; the caller clears the page.
  */
 #include "reader/page.h"
 
@@ -300,8 +300,9 @@ static bool hot_copy(const struct page_query *query, struct tiers_row *row,
     return row->value != NULL;
 }
 
-/* Copies the row's value from the mover's queue of cold values that wait for promotion. Returns
- * false if the value is not in that queue. */
+/* Copies the row's value into `room` from the queue of values that were read from the cold tier,
+ * and wait in memory to be written to the warm tier. Returns false if the value is not in that
+ * queue. */
 static bool offer_copy(const struct page_query *query, struct tiers_row *row,
                        const struct warm_item *item, void *room)
 {

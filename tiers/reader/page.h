@@ -88,8 +88,8 @@ int page_cold_find(struct warm_read *snapshot, const struct page_query *query, s
  * the page now waits for the repair. Otherwise returns TIERS_CORRUPT or TIERS_BUSY. Any thread. */
 int page_value_repair(struct page *page, const struct page_query *query,
                       const struct page_cold *cold);
-/* Stores `value` in its row if it matches the expected digest. Otherwise calls page_value_repair.
- */
+/* Stores `value` in its row if it matches cold->digest, the expected hash of key, value and
+ * metadata. Otherwise calls page_value_repair. */
 int page_value_put(struct page *page, const struct page_query *query, const struct page_cold *cold,
                    const void *value, size_t value_len);
 

@@ -3,7 +3,8 @@
  *
  * A reader submits a job. After a thread has run it, the job returns through the reader's inbox.
  * The pool starts threads when jobs come, up to a limit, and keeps them until it is closed. The
- * queue needs no limit: each job is part of an operation, and a reader has read_depth_max of these.
+ * queue needs no limit: each job is part of an operation, and each reader limits the number of its
+ * operations in progress.
  */
 #ifndef TIERS_READER_POOL_H
 #define TIERS_READER_POOL_H

@@ -148,7 +148,7 @@ static inline bool reader_is_damage(const struct tiers_reader *reader, int statu
 
 /* ---- Look-ups on the reader's own thread (reader/lookup.c) ---- */
 
-/* Looks the key up in hot, then in warm.
+/* Looks the key up in the hot tier, and then in the warm tier. Returns:
  *
  *   0               *ret_record holds a reference
  *   TIERS_PENDING   the query's ticket is set. *ret_stage says what is missing:
@@ -193,12 +193,14 @@ int reader_damage_meet(struct tiers_reader *reader, const struct query *query,
 void reader_warm_answered(struct tiers_reader *reader, const struct query *query, int status,
                           const struct tiers_record *record);
 /* Does the bookkeeping after a read from the cold tier: counts the hit, and offers the record to
- * the hot tier. If the placement policy agrees, also offers it to the mover for promotion. */
+ * the hot tier. If the placement policy agrees, also queues the record for a move to the warm tier.
+ */
 void reader_cold_answered(struct tiers_reader *reader, const struct query *query,
                           const struct tiers_record *record, const struct cold_location *location);
 
-/* Makes the record of a value from the warm or cold tier. Compares its digest with the one that the
- * index has kept since the write. A difference means damage: TIERS_CORRUPT. Any thread. */
+/* Makes the record of a value from the warm or cold tier. Compares the record's digest (the hash of
+ * key, value and metadata) with the digest that the index has kept since the write. A difference
+ * means damage: TIERS_CORRUPT. Any thread. */
 int reader_record_make(const struct query *query, const struct warm_item *item, const void *value,
                        size_t value_len, struct tiers_record **ret_record);
 

@@ -6,7 +6,8 @@
  * was missing recently. It still asks the kernel for one look-up in RESIDENCY_SAMPLE. One missing
  * page ends the assumption at once.
  *
- * Readers use it on any thread. The mover updates it once a second.
+ * Readers use the decision on any thread. The engine's background thread, the mover, updates it
+ * once a second.
  */
 #ifndef TIERS_READER_RESIDENCY_H
 #define TIERS_READER_RESIDENCY_H

@@ -4,7 +4,7 @@
  * For example, a consumer reads the first key of a queue, and deletes it. Until a flush and a merge
  * have removed the tombstones, each such read would step over all of them. So a list that has
  * skipped many tombstones before its first key notes a vacancy, and later lists begin at its end.
- * The applier shortens a vacancy when it creates a key there.
+ * The applier (the one thread that changes keys) shortens a vacancy when it creates a key there.
  *
  * A list reads a snapshot while the applier goes on writing, so its result may be outdated. The
  * first note therefore only starts to watch the range for new keys. A later list then extends the

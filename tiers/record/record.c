@@ -60,7 +60,8 @@ static inline unsigned char *append_little_endian(unsigned char *to, uint64_t va
 }
 
 /* Hashes the value, with the hash of key and metadata as the seed. Each length comes before its
- * bytes. The byte order is fixed, because different machines compare the sums of their digests. */
+ * bytes. The byte order is fixed, because different machines compare the sums of these hashes (the
+ * digests). */
 uint64_t record_digest(enum tiers_space space, const void *key, size_t key_len, const void *value,
                        size_t value_len, const struct tiers_meta *meta,
                        const struct tiers_claims *claims)
