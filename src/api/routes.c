@@ -47,7 +47,8 @@
     }
 
 /* clang-format off */
-/* Release 0.1 accepted these parameters with every write. */
+/* The query parameters that release 0.1 accepted with every write. They are still accepted,
+ * although level, max_stale and raw have no effect on a write. */
 #define USUAL                                                                                     \
     {"level",     PARAMETER_LEVEL,    MEMBER(idle.level),        0, 0, NULL},                     \
     {"max_stale", PARAMETER_DURATION, MEMBER(idle.stale_ms_max), 0, UINT64_MAX, NULL},            \

@@ -1,6 +1,6 @@
 /* Encodes and decodes the integers and strings of our file and message formats. All functions are
- * inline and use no global state. With a constant `size`, an integer costs an instruction or two.
- * An integer has 1 to 8 bytes.
+ * inline and use no global state. With a constant `size`, reading or writing an integer takes one
+ * or two machine instructions. An integer has 1 to 8 bytes.
  *
  * A varint is an unsigned LEB128: 7 bits in each byte, the lowest first. The high bit is set in all
  * bytes but the last.

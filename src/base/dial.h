@@ -1,5 +1,5 @@
-/* Opens a TCP connection to whichever address of a host answers first. dial() blocks, so the Raft
- * loop uses peer/connect.h instead.
+/* Opens a TCP connection to whichever address of a host answers first. dial() blocks, so the thread
+ * that runs Raft uses peer/connect.h instead.
  *
  * The attempts begin one after the other and overlap, as in RFC 8305 (Happy Eyeballs). So an
  * address that never answers costs little time, and a slow address is not given up early.

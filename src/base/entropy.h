@@ -11,8 +11,8 @@
 #define ENTROPY_DISTINCT_MIN 50
 
 /* Returns true if the value looks encrypted or compressed, judged by a few bytes sampled across it.
- * This costs a fiftieth of an attempt to compress. Each value is judged alone, so compressible and
- * incompressible values may be mixed. */
+ * The test takes a fiftieth of the time of an attempt to compress the value. Each value is judged
+ * alone, so compressible and incompressible values may be mixed. */
 static inline bool entropy_is_high(const unsigned char *value, size_t value_len)
 {
     if (value_len < ENTROPY_PROBED_BYTES) {

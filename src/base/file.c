@@ -1,6 +1,6 @@
-/* File operations with a hook for tests: see file.h. Each one asks the hook, then makes its system
- * call. Any thread; the hook is the only state.
- */
+/* File operations that tests can make fail: see file.h. Each operation first calls the test hook,
+ * if one is installed, and then makes its system call. Any thread may call; the hook is the only
+ * state. */
 #include "base/file.h"
 
 #include <errno.h>

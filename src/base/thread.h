@@ -21,8 +21,8 @@
 struct thread {
     /* Options, which the owner may set before thread_start(). */
     size_t stack_bytes; /* The stack size that `run` needs; 0 means the default */
-    /* Block all signals except faults such as SIGSEGV. Otherwise the thread inherits the mask of
-     * the caller of thread_start(). */
+    /* If true, the thread blocks all signals except faults such as SIGSEGV. If false, it inherits
+     * the signal mask of the caller of thread_start(). */
     bool blocks_signals;
     void (*release)(void *context); /* Cleanup for thread_stop_or_leave(). May free this struct */
 

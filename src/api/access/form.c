@@ -1,5 +1,5 @@
 /* Parses and validates the paths and JSON bodies of requests about users, roles and rules. Error
- * messages never quote a value of the body, because it may be a password. */
+ * messages never quote a value of the body, because the value may be a password. */
 #include "api/access/form.h"
 
 #include "base/json/body_fault.h"

@@ -14,7 +14,8 @@ struct submission {
     unsigned rights;
     h2o_iovec_t password; /* A new password, whose hash goes into the change; or empty */
     const char *secret;   /* The secret of a new token, for the response; or NULL */
-    /* This node generated `secret`, so a retry of the request cannot return the same secret. */
+    /* True if this node has generated `secret` at random. A retry of the request then cannot return
+     * the same secret. */
     bool is_random;
     const char *token_id; /* The id of the token to remove; or NULL */
 };

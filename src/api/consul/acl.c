@@ -45,7 +45,8 @@ void acl_self_endpoint(h2o_req_t *req, struct loop *loop)
     } else if (!h2o_memis(req->method.base, req->method.len, H2O_STRLIT("GET"))) {
         answer_not_allowed(req, loop, "GET");
     } else if (identity->kind == IDENTITY_NONE || identity->kind == IDENTITY_WRONG) {
-        /* A caller without valid credentials gets this far while rights are not yet enforced. */
+        /* The caller has no valid credentials. Such a request reaches this endpoint while the
+         * server does not enforce rights yet. */
         answer_text(req, loop, 403, "ACL not found");
     } else {
         const struct grants_user *user =

@@ -32,8 +32,8 @@ void answer_json(h2o_req_t *req, struct loop *loop, struct text *json);
 void answer_json_status(h2o_req_t *req, struct loop *loop, int status, struct text *json);
 /* Sends 200 with `value` as JSON, and releases the value. Sends "out of memory" if it is NULL. */
 void answer_value(h2o_req_t *req, struct loop *loop, json_t *value);
-/* Whether the memory budget allows a response of this size. A large response that fits is charged
- * to the budget. */
+/* Whether the node's memory budget has room for a response of this size. If the response is large
+ * and fits, this function also charges it to the budget. */
 bool answer_has_room(struct loop *loop, size_t bytes);
 void answer_too_large(h2o_req_t *req, struct loop *loop);
 

@@ -11,7 +11,8 @@
 void poll_end(h2o_req_t *req, struct loop *loop, struct poll *poll)
 {
     if (atomic_load(&loop->stopping)) {
-        /* During shutdown read the local state, because the leader may be gone too. */
+        /* This node is shutting down. Read its own state without asking the leader, which may have
+         * stopped already. */
         poll->options.level = URI_LEVEL_STALE;
     }
     poll->is_last = poll->is_over = true;

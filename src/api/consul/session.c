@@ -26,8 +26,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* How often one blocking query may start to wait. Each wait allocates from the request's pool. At
- * the limit the query is answered, and the client sends a new one. */
+/* The most waits for a change that one blocking query may start. Each wait allocates from the
+ * request's pool. At the limit the query is answered, and the client sends a new one. */
 #define WAITS_MAX 64
 
 /* ---- Sessions as JSON ---- */
@@ -61,7 +61,8 @@ struct session {
     struct loop *loop;
     uint64_t lease;
     const char *id; /* The session id or node name from the path */
-    /* A list shows only sessions whose JSON contains this text. If empty, it shows all. */
+    /* The text by which a list is filtered by node: the list shows only sessions whose JSON
+     * contains it. Empty if the list shows all sessions. */
     struct text node;
     /* The latest revision at which any session was created or ended. stamp_note() records it before
      * the sessions are read. */

@@ -43,7 +43,8 @@ struct txn_op {
     uint64_t flags, index;
     bool has_session;
     uint64_t lease; /* The session's lease id; 0: the session id is absent or invalid */
-    /* The remaining fields are set by txn_plan.c. */
+    /* txn_plan.c sets the remaining fields. `span` is the key or the prefix that the operation
+     * covers. */
     struct kv_span span;
     /* The index of `key` in the transaction's sorted array of distinct keys (txn_state.keys in
      * txn_plan.h). */

@@ -19,9 +19,9 @@
 #include <stdlib.h>
 
 #define NO_SESSION "invalid session for key \"%.*s\""
-/* Applies to a key that the transaction only sets or deletes, on a node that keeps no old versions
- * of keys. Such a key gets a guard in this many attempts of the transaction. Later attempts omit
- * the guard, so the metadata returned for that key may be inexact. */
+/* The number of attempts in which a transaction guards a key that it only sets or deletes. Later
+ * attempts omit the guard, so the metadata returned for that key may be inexact. This limit matters
+ * on a node that keeps no old versions of keys. */
 #define ATTEMPTS_GUARDED 2
 
 /* How much the transaction depends on a key: not at all, only for a result, on whether the key
@@ -31,8 +31,8 @@ enum txn_need { NEEDS_NOTHING, NEEDS_RESULT, NEEDS_EXISTENCE, NEEDS_REVISION };
 struct txn_key {
     struct kv_span span;
     enum txn_need need;
-    /* The caller may not read the key. So it appears in no result, and is written even if that
-     * changes nothing. */
+    /* True if the caller may not read the key. The key then appears in no result, and a write to it
+     * is sent even if the write changes nothing. */
     bool is_hidden;
     /* is_written: some operation writes the key. is_asked: a get or get-or-empty operation returns
      * the key. */
@@ -301,7 +301,7 @@ static bool request_reads(struct kv_call *call)
         /* `is_shown` asks the key-value core to return the key exactly as it was when the
          * transaction committed. Normally the core ensures that by adding a guard. After conflicts
          * with other writers (`is_contended`) it looks up the key's stored old versions instead. So
-         * a key that must have no guard gets `is_shown` only in the second case. */
+         * a key that must have no guard gets `is_shown` only if `is_contended` is set. */
         const bool is_shown = call->txn.is_contended ? !key->is_hidden : !is_unguarded(call, key);
         key->read = NULL;
         if (key->is_hidden && key->need == NEEDS_NOTHING) {
@@ -347,7 +347,7 @@ static enum kv_error decide(struct kv_call *call)
         call->txn.writes |= op->writes && !state->has_failed;
     }
     /* Locking a key overwrites its value. So locking an existing key that has never been locked
-     * needs RIGHT_WRITE, too. */
+     * needs RIGHT_WRITE in addition to RIGHT_LOCK. */
     for (const struct txn_op *op = state->body.ops; op < state->body.ops + state->body.n; op++) {
         if (op->verb != TXN_LOCK) {
             continue;

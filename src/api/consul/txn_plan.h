@@ -22,8 +22,8 @@ struct txn_state {
     /* The distinct keys of the operations, sorted. Prefixes are not included. */
     struct txn_key *keys;
     size_t n_keys;
-    /* A key that the caller tries to lock, although the key holds data that the caller may not
-     * overwrite; or NULL. */
+    /* The key for which the transaction is denied, or NULL. The caller tries to lock this key, but
+     * locking would overwrite a value that the caller may not write. */
     const struct kv_span *refused;
     /* The operations are simulated twice: first to decide what to write, and then to collect their
      * results. This flag is set during the second pass. The keys that were read may have been

@@ -12,8 +12,8 @@
 
 /* The revision given in the last etcd Compact request. That request frees nothing, because TierKV
  * deletes old versions by itself. It only hides older revisions from etcd's clients. The Raft layer
- * sets this variable through etcd_call_compacted(). It can be global because a process runs only
- * one node. */
+ * sets this variable through etcd_call_compacted(). The variable can be global because a process
+ * runs only one node. */
 static _Atomic uint64_t compacted;
 
 uint64_t etcd_call_floor(void)
@@ -169,8 +169,8 @@ bool etcd_call_refusal(const struct kv_call *call, char ret_text[static ETCD_REF
 
 struct etcd_header etcd_header_of(struct loop *loop, uint64_t revision)
 {
-    /* Each thread caches the header. Copying the replica's status each time would cost more than
-     * the rest of the response. */
+    /* Each thread caches the response header, because copying the Raft layer's status for every
+     * response would cost more than the rest of the response. */
     static _Thread_local struct {
         const struct replica *replica;
         uint64_t version;

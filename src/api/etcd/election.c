@@ -97,8 +97,8 @@ static bool candidates_permit(struct kv_call *call)
 
 /* ---- Writing and deleting the caller's candidate key ---- */
 
-/* Puts or deletes election->key, and continues with `then`. Except for an unlock, the write happens
- * only if the key's create revision equals election->revision. */
+/* Puts or deletes election->key, and continues with `then`. The write happens only if the key's
+ * create revision equals election->revision. ELECTION_UNLOCK omits this condition. */
 static enum kv_step key_write(struct kv_call *call, enum kv_op_type type,
                               enum kv_step (*then)(struct kv_call *call))
 {

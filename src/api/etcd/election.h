@@ -10,7 +10,8 @@
 #include "core/kv/call.h"
 
 /* The state of one request, allocated in call->arena. The caller fills in the request's fields, and
- * reads the result from here. The comment at each verb lists them, as "inputs -> outputs". */
+ * reads the result from here. The comment at each ELECTION_ constant lists the fields that it uses,
+ * as "inputs -> outputs". */
 struct election {
     struct kv_bytes name, key, value;
     int64_t revision; /* The create revision of `key` */
@@ -29,10 +30,10 @@ struct election {
          */
         ELECTION_OBSERVE,
     } verb;
-    bool entered; /* The candidate's key was put or found */
+    bool entered; /* The caller's own key has been put, or was found to exist */
     struct kv_span candidates, watched;
-    /* The key range `watched`, for whose change the call waits, in the form that the core's watch
-     * (call->watch) takes. */
+    /* Describes the key range `watched` for the core's watch (call->watch). The call waits until a
+     * key in that range changes. */
     struct kv_view view;
     char *bounds; /* Holds the start and end key of `watched`; in the call's arena */
     size_t bounds_bytes;

@@ -1,7 +1,7 @@
 /* Serves etcd's methods as JSON over HTTP: parses the body, runs the call, and sends the response.
  *
- * Failures: the server itself answers a request that waits too long, or for which it has no
- * capacity. Those responses are written by etcd_answer_error().
+ * Failures: if a request waits too long, or the node has no capacity for it, the HTTP server sends
+ * the error response through etcd_answer_error(), and not through this file.
  *
  * A call (struct kv_call) is one asynchronous operation of the key-value core.
  */

@@ -17,7 +17,7 @@ struct renewal {
     struct runner runner; /* Must be the first field */
     struct renewals *renewals;
     h2o_linklist_t link;
-    bool done; /* Finished, but the response may still wait for earlier renewals */
+    bool done; /* Finished; the response may wait for those of earlier renewals */
 };
 
 static void stream_end(struct renewals *renewals, enum etcd_error error)

@@ -5,8 +5,9 @@
 
 #include "front/http/authenticate.h"
 
-/* The rights of a method that any known caller may use. One of these rights is enough, and every
- * authenticated caller has one. The user "anonymous" qualifies if it has any right on keys. */
+/* The rights that a route lists if its method is open to every authenticated caller. A caller needs
+ * only one of these rights, and every authenticated caller has one. The user "anonymous" may use
+ * such a method if it has any right on keys. */
 #define RIGHTS_ANY (RIGHT_SELF | RIGHT_MONITOR | RIGHTS_ON_KEYS)
 
 /* The route tables: etcd_rights for JSON and WebSocket, and etcd_rpc_rights for gRPC. */

@@ -18,8 +18,8 @@ const char *etcd_rpc_path(size_t number);
 struct rpc {
     struct runner runner; /* Must be the first field */
     struct grpc_call *call;
-    /* A streaming method has sent a response, and produces the next one when the send buffer has
-     * room. */
+    /* True if a streaming method has sent a response. The method produces its next response when
+     * the send buffer has room. */
     bool has_answered;
 };
 

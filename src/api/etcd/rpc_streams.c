@@ -1,9 +1,10 @@
-/* The streams of gRPC: Watch, with any number of watches (watches.h), LeaseKeepAlive (renewals.h),
- * and the Watch of grpc.health.v1.
+/* Serves etcd's streaming gRPC methods: Watch, with any number of watches (watches.h),
+ * LeaseKeepAlive (renewals.h), and the Watch of grpc.health.v1.
  *
- * Failure: a node that has long been without a leader ends its watch streams, since changes may be
- * missing. Clients open another stream by themselves, and go on after the last revision that they
- * saw. */
+ * Failure: a node that has long been without a leader ends its watch streams, because the node may
+ * have missed changes. Clients open another stream by themselves, and go on after the last revision
+ * that they saw.
+ */
 #include "api/etcd/cluster.h"
 #include "api/etcd/methods.h"
 #include "api/etcd/proto_read.h"
@@ -98,7 +99,8 @@ static bool answer_send(struct watches *watches, const struct etcd_watch_answer 
 }
 
 /* Ends a watch stream with GRPC_UNAVAILABLE, the only status after which clients reconnect. This
- * also suits an expired token, because etcd's Go client logs in before each new stream. */
+ * status is also right for an expired token, because etcd's Go client logs in before each new
+ * stream. */
 static void stream_end(struct stream *stream, const char *reason)
 {
     grpc_end(stream->call, GRPC_UNAVAILABLE, reason);

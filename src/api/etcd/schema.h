@@ -44,7 +44,7 @@ enum etcd_form {
 struct etcd_enum {
     const char *names[6]; /* Indexed by the enum's value, and terminated by NULL */
     /* The error to report if a protobuf request contains a number that is not a value of this enum.
-     * If this is ETCD_OK, such a number is accepted, and read as 0. */
+     * If `error` is ETCD_OK, such a number is accepted, and read as 0. */
     enum etcd_error error;
 };
 

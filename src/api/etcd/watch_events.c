@@ -56,7 +56,7 @@ static size_t events_write_cut(const struct watch_filter *filter, const struct w
     size_t n = 0;
 
     for (size_t next = 0; next < page->n && !text->failed;) {
-        /* This size limit stops the encoding after one event. */
+        /* Encode a single event: events_write() stops as soon as the text has grown by a byte. */
         events_write(filter, page, previous, &next, text->n + 1, text);
         const struct page_cut end = {text->n, page->events[next - 1].revision};
         if (last.offset > 0 && end.offset > last.offset && end.revision > last.revision) {

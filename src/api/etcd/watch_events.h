@@ -17,8 +17,8 @@ struct etcd_event {
 struct watch_events_form {
     /* Appends one encoded event to the text. */
     void (*event_write)(struct text *text, const struct etcd_event *event);
-    /* For small pages, record in page_text.cuts where each revision's events end, so that each
-     * revision can be sent as its own message. */
+    /* If true, the encoding of a small page records in page_text.cuts where each revision's events
+     * end, so that each revision can be sent as its own message. */
     bool cuts;
     /* A page caches the encoded text of its events, and uses a pointer as the cache key. The
      * addresses of these bytes serve as such keys; their content is unused. There is one byte for

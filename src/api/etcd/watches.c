@@ -34,8 +34,8 @@ struct watch {
     struct watches *watches;
     struct watch *next; /* Next watch in the same hash bucket */
     h2o_linklist_t turn;
-    /* The watch is in the hash table. If false, it has ended, and only its last response is
-     * pending. */
+    /* True while the watch is in the hash table. If false, the watch has ended, and only its last
+     * response is pending. */
     bool listed;
     int64_t id;
     struct watch_filter filter;

@@ -8,8 +8,9 @@
  * A watch gets the next page (batch) of events only while the client keeps reading. Otherwise the
  * watch only remembers its position. Each watch counts for the limit watches_max.
  *
- * A watch whose caller loses the right is canceled. If the caller's credentials are no longer
- * valid, the whole stream ends, because a client can present new credentials only on a new stream.
+ * A watch is canceled if its caller loses the right to watch its keys. If the caller's credentials
+ * are no longer valid, the whole stream ends, because a client can present new credentials only on
+ * a new stream.
  *
  * All functions run on the loop's thread. Any of them may end the stream through the callbacks
  * `send` or `fail`, so do not touch the stream after a call.

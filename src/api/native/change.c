@@ -330,9 +330,9 @@ static void put_continue(struct runner *runner)
     }
     if (change_failed(runner, runner->request->id_is_added)) {
         /* A step before the write has failed, and the response has been sent. The second argument
-         * above says whether to report the error as a failed write or as a failed read. It is true
-         * only if a command with the request's Idempotency-Key was already submitted, to fetch the
-         * result of an earlier attempt. */
+         * of change_failed() says whether to report the error as a failed write or as a failed
+         * read. It is true only if a command with the request's Idempotency-Key was already
+         * submitted, to fetch the result of an earlier attempt. */
         return;
     }
     if (put->change.query.from != 0 && put->asked != ASKED_PAST) {

@@ -44,8 +44,8 @@ static void done(struct runner *runner)
         return;
     }
     if (call->record == NULL) {
-        /* The 404 gets an ETag too, so that the client's next poll can wait until the key exists
-         * again. */
+        /* Add an ETag to the 404 for an absent key, so that the client's next poll can wait until
+         * the key exists again. */
         value_answer_add_etag(runner->request->req, call->revision);
     }
     native_call_answer_key(runner, &wait->query, wait->key);

@@ -247,7 +247,8 @@ void lease_renew_endpoint(const struct write_request *write)
     uint64_t id;
 
     if (!lease_body_read(write->req, write->loop, NULL, 0, &body)) {
-        /* A renewal accepts no fields: a client that sends a ttl would expect it to take effect. */
+        /* The body was invalid, and an error has been sent. A renewal accepts no fields, because a
+         * client that sends a ttl would expect it to take effect. */
         return;
     }
     body_object_free(&body);

@@ -1,4 +1,6 @@
-/* /lease: leases that clients keep alive. docs/reference/api.md describes them. */
+/* The endpoints of /lease, which grant, renew, show and revoke leases, and helpers for lease ids
+ * and durations. A lease ends unless its client keeps renewing it. docs/reference/api.md describes
+ * the endpoints. */
 #ifndef TIERKV_API_NATIVE_LEASE_H
 #define TIERKV_API_NATIVE_LEASE_H
 
@@ -12,7 +14,7 @@ void lease_revoke_endpoint(const struct write_request *write);
 /* Serves GET /lease/ID. `path` is the part after "/lease/". */
 void lease_look_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t path_len);
 
-/* ---- Limits and helpers for lease ids and durations, which other endpoints use too ---- */
+/* ---- Limits and helpers for lease ids and durations, shared with other endpoints ---- */
 
 #define LEASE_TTL_MS_MIN 1000
 #define LEASE_TTL_MS_MAX (366 * UINT64_C(86400000))

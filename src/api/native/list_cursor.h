@@ -12,8 +12,8 @@ struct list_cursor {
     uint64_t revision; /* The revision that the list shows; 0: the current one */
     uint64_t limit;
     bool values, details;
-    /* As with ?peek: the list does not count as a read of its keys, so it moves no value between
-     * tiers. */
+    /* True if the list does not count as a read of its keys, so that it moves no value between
+     * storage tiers. The query parameter ?peek asks for this. */
     bool peeks;
     size_t prefix_len; /* The listed prefix is the first `prefix_len` bytes of `from` */
     size_t from_len;

@@ -1,5 +1,5 @@
-/* The fast path for reading one key's current value and for plain writes. It uses the tiers and the
- * replica directly, without a struct kv_call.
+/* The fast path for reading one key's current value and for plain writes. It uses the storage
+ * engine (`tiers`) and the Raft layer (`replica`) directly, without a struct kv_call.
  *
  * core/kv/level.h decides whether this node's state is current enough for a read, as for all other
  * reads. Latencies are recorded by src/front, not here.

@@ -1,6 +1,7 @@
-/* The fast path: reads of one key's current value, and plain writes, bypass the general machinery
- * of kv/call.h. A read that is served from memory does not even allocate a struct request. Runs on
- * the loop's thread. */
+/* The fast path for reading one key's current value, and for plain writes. These requests go
+ * straight to the storage engine or to Raft, without a call of the key-value core (kv/call.h). A
+ * read that is served from memory does not even allocate a struct request. Runs on the loop's
+ * thread. */
 #ifndef TIERKV_API_NATIVE_SHORT_PATH_H
 #define TIERKV_API_NATIVE_SHORT_PATH_H
 

@@ -1,4 +1,5 @@
-/* Answers GET and HEAD for a key. */
+/* Sends the response to a GET or HEAD of one key, once the key has been read. Also declares helpers
+ * for the headers and errors of such responses. */
 #ifndef TIERKV_API_NATIVE_VALUE_ANSWER_H
 #define TIERKV_API_NATIVE_VALUE_ANSWER_H
 

@@ -9,7 +9,8 @@
 enum watch_form {
     WATCH_POLL,
     WATCH_STREAM,
-    /* Server-sent events without ids, for a part of a stream from which a client cannot resume. */
+    /* Server-sent events without ids. Used where a client could not resume the stream after a
+     * disconnect. */
     WATCH_PART,
     WATCH_STATE, /* Like WATCH_PART, but the last event has the page's revision as its id */
     WATCH_FORMS

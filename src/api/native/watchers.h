@@ -1,5 +1,6 @@
 /* GET /watchers: lists the clients of any API that watch a key or a prefix on this node, with the
- * revision that each has been sent. */
+ * revision that each has been sent. Also declares the functions that remove an exiting client from
+ * these lists. */
 #ifndef TIERKV_API_NATIVE_WATCHERS_H
 #define TIERKV_API_NATIVE_WATCHERS_H
 

@@ -278,7 +278,8 @@ void backup_endpoint(h2o_req_t *req, struct loop *loop)
         error = backup_stream_open(options->backups, &request, &stream);
     }
     /* An interrupted backup resumes on the node that has its snapshot, whichever node leads now. So
-     * turn to the leader only if no stream could be opened here. */
+     * a request to resume calls leader_ask() only if this node does not have that snapshot. A new
+     * backup calls it if this node's state may be outdated, unless the client allows that. */
     if (error == BACKUPS_GONE && query.level != URI_LEVEL_STALE &&
         (query.id == 0 ? !is_current : !status.leads)) {
         leader_ask(req, loop, &query);

@@ -1,4 +1,4 @@
-/* GET /backup: the whole state of this node at one revision, as a file. */
+/* GET /backup: downloads the whole state of this node at one revision, as a file. */
 #ifndef TIERKV_API_OPS_BACKUP_H
 #define TIERKV_API_OPS_BACKUP_H
 

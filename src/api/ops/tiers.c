@@ -1,6 +1,6 @@
 /* Serves /tiers, /tiers/curve and /tiers/cost. Each endpoint gets its numbers from the storage
- * engine, without disk I/O, and encodes them as JSON. If an allocation fails, a field is missing,
- * or the response is 503.
+ * engine, without disk I/O, and encodes them as JSON. If an allocation fails, the response either
+ * lacks a field or is a 503 error.
  *
  * A "split" is one way to divide the data among memory, SSD and hard disk.
  */

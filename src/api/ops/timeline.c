@@ -5,8 +5,9 @@
 #include "core/monitor/series.h"
 #include "runtime/events.h"
 
-/* Returns each peer's replication lag at this step of the time series, by name. Members that have
- * been removed since are omitted, because their names are no longer known. */
+/* Returns a JSON object that maps each peer's name to its replication lag at `step`, one sample of
+ * the time series. Members that were removed after that sample are omitted, because their names are
+ * no longer known. */
 static json_t *lag_json(const struct series_step *step, const struct replica_status *status)
 {
     json_t *object = json_object();

@@ -1,6 +1,9 @@
-/* Recognizes keys that only stand for a lock or a folder. An operator's rule may demand that the
- * values under a prefix are valid documents, such as JSON; these keys are exempt. The server's
- * check of a write and the check of stored values share these functions. */
+/* Recognizes marker keys, which only stand for a lock or a folder. An operator's rule may demand
+ * that the values under a prefix are valid documents, such as JSON; marker keys are exempt.
+ *
+ * Also declares struct form_key, a key as such a rule sees it, and constants for a key's name and
+ * flags. The server's check of a write and the check of stored values share this header.
+ */
 #ifndef TIERKV_BASE_FORM_MARKER_H
 #define TIERKV_BASE_FORM_MARKER_H
 
@@ -9,8 +12,8 @@
 #include <stdio.h>
 #include <string.h>
 
-/* A rollout gives a new value to clients in stages. Until it ends, the new value for KEY is stored
- * under this prefix, as .rollout/KEY. */
+/* The key prefix for values that are being rolled out. A rollout gives a new value to clients in
+ * stages. Until the rollout ends, the new value for KEY is stored as .rollout/KEY. */
 #define FORM_STAGE       ".rollout/"
 #define FORM_STAGE_BYTES (sizeof(FORM_STAGE) - 1)
 

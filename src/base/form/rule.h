@@ -25,7 +25,8 @@ struct form_rule {
     struct form_schema *schema; /* NULL if the rule demands only the format */
     /* The rule applies to keys with this prefix and suffix; either may be empty. */
     const char *prefix, *suffix;
-    /* Check as release 0.4 does, because a member of the cluster may still run that release. */
+    /* If true, keys are checked as release 0.4 checks them, because a member of the cluster may
+     * still run that release. */
     bool is_former;
     bool takes_files; /* The client has declared that each value without format flags is a file */
     /* A callback that examines keys that are already stored, to help decide whether `key` is a file
@@ -59,7 +60,8 @@ enum form_kind form_rule_shown_kind(const struct form_rule *rule, const struct f
  * form_rule_shown_kind(), such as a value that is valid as only one of the two. So the result must
  * not be used to classify nearby keys. */
 enum form_kind form_rule_own_kind(const struct form_rule *rule, const struct form_key *key);
-/* Returns true if neither the key's name nor its value suggests a file, whether valid or broken. */
+/* Returns true if nothing suggests that the key is a file, not even a malformed file. Looks at the
+ * key's name and at its value. */
 bool form_rule_is_plain(const struct form_rule *rule, const struct form_key *key);
 /* Returns whether a stored key is a field, and so belongs in the document that is assembled from
  * the rule's keys. */

@@ -72,7 +72,8 @@ bool shorthand_is_placeholder(const struct tree_node *node, struct tree_node *re
     if (at == node->text + 2 || (at < end && *at != ':')) {
         return false;
     }
-    /* ${NAME:?text} has no default: the text is an error message. */
+    /* The default is the text after the colon. It is empty for ${NAME}, and for ${NAME:?text},
+     * whose text is an error message. */
     *ret_default = *node;
     ret_default->text = at == end || at[1] == '?' ? end : at + 1;
     ret_default->n = (uint32_t)(end - ret_default->text);

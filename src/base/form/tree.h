@@ -46,12 +46,12 @@ struct tree_node {
     uint32_t line, column;
     uint32_t n_nodes; /* The size of the subtree, including this node */
     uint8_t kind, height;
-    /* TREE_NUMBER or TREE_BOOLEAN if a string from an untyped format, such as .env, can also be
-     * read as that kind. Otherwise 0. */
+    /* The second kind as which this string can be read: TREE_NUMBER or TREE_BOOLEAN, or 0 if there
+     * is none. Only strings from an untyped format, such as .env, have a second kind. */
     uint8_t also;
     bool is_text; /* A string of .env in which $ is literal, and not a variable reference */
-    /* The object or array is incomplete: it was built as one level of a path such as db/port, and
-     * its other members are unknown. */
+    /* True if the object or array is incomplete: it was built as one level of a path such as
+     * db/port, and its other members are unknown. */
     bool is_part;
     /* The member comes from a YAML merge key (<<). The object's own members, and members merged
      * earlier, override it. */
@@ -64,7 +64,8 @@ struct tree {
     struct form_fault *fault;
     bool is_out_of_memory;
     enum form_syntax syntax;
-    /* Validate as TierKV 0.4 does, because a member of the cluster may still run that release. */
+    /* If true, the tree is validated as release 0.4 validates it, because a member of the cluster
+     * may still run that release. */
     bool is_former;
     form_tell *tell; /* Receives warnings about syntax that some parsers reject. May be NULL */
     /* The stack of values that have no parent yet. After parsing, it holds the root of each

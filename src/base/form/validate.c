@@ -494,8 +494,8 @@ static bool all_fit(struct walk *walk, const struct clause *clause, const struct
                 return false;
             }
         } else if (!keywords_check(walk, spot)) {
-            /* A NULL subschema stands for a $ref to JSON Schema's own meta-schema: the value must
-             * itself be a valid schema. */
+            /* The value has failed a $ref to JSON Schema's meta-schema, which demands that the
+             * value is itself a valid schema. Such a $ref is stored as a NULL subschema. */
             return false;
         }
     }

@@ -31,12 +31,13 @@ struct walk {
     size_t n_trials; /* While above 0, violations are not reported, as in a branch of anyOf */
     bool is_stopped;
     bool is_overlay; /* The document is merged into another, so it may lack required properties */
-    /* Values are validated exactly as written. For example, a placeholder such as ${PORT:8080}
-     * counts as a plain string, and is not replaced by its default. This is set, among other cases,
-     * while the keywords `if` and `not` are evaluated. */
+    /* If true, values are validated exactly as written. For example, a placeholder such as
+     * ${PORT:8080} counts as a plain string, and is not replaced by its default. This is set, among
+     * other cases, while the keywords `if` and `not` are evaluated. */
     bool is_strict;
     bool is_dotted; /* The walk is within an object built from dotted names such as server.port */
-    /* Grows whenever a text is valid only if reinterpreted, such as "80" as a number. */
+    /* A count that grows whenever a text is valid only if reinterpreted, such as "80" as a number.
+     */
     uint64_t guesses;
     size_t n_formats; /* Counts the applied schemas that have the keyword `format` */
     struct miss miss;

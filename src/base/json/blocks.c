@@ -1,7 +1,7 @@
 /* Escapes text for JSON strings, a block at a time. See blocks.h.
  *
- * The portable code copies the runs between special characters. But a value that is itself JSON has
- * a quote every few bytes. For such text it is faster to spread 8 bytes apart with one shuffle, and
+ * The portable code copies the runs between special characters. But text that is itself JSON has a
+ * quote every few bytes. For such text it is faster to spread 8 bytes apart with one shuffle, and
  * to put backslashes into the gaps. A table has the shuffle mask for each combination of gaps. This
  * needs SSSE3, which is detected at run time.
  */

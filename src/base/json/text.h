@@ -1,4 +1,5 @@
-/* Escapes bytes for JSON strings. This is the largest part of the work of a GET. No I/O.
+/* Escapes bytes for JSON strings. Escaping is the largest part of the server's work for a GET of a
+ * key. No I/O.
  *
  * We do not use jansson here: this code is 23 to 34 times as fast on values of 256 B and 4 KiB.
  */

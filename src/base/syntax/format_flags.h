@@ -22,10 +22,10 @@
  * - "bare names" has a bit for each part of the key that looks like a number or boolean, which is
  *   set if that name was unquoted.
  *
- * The last two are counted from the key's end backwards. In a shape they are interleaved, from
- * SHAPE_NAME upwards. Releases 0.3 and 0.4 read only as many slash bits as the key has slashes, so
- * they ignore the additional fields of the common layout. The former layout has no place, and
- * shape_is_in_flags() does not count it.
+ * "slashes" and "bare names" are counted from the key's end backwards. In a shape they are
+ * interleaved, from SHAPE_NAME upwards. Releases 0.3 and 0.4 read only as many slash bits as the
+ * key has slashes, so they ignore the additional fields of the common layout. The former layout has
+ * no place, and shape_is_in_flags() does not count it.
  */
 #ifndef TIERKV_BASE_SYNTAX_FORMAT_FLAGS_H
 #define TIERKV_BASE_SYNTAX_FORMAT_FLAGS_H
@@ -77,7 +77,8 @@ bool hint_is_word(const char *text, size_t n);
 
 /* ---- Helpers for the code that encodes format flags ---- */
 
-/* The lowest bit of each field, in the former and the common layout. */
+/* The position of the lowest bit of each bit field of the flags, in the layouts "former" and
+ * "common" of the table at the top of this file. */
 #define HINT_SLASHES_AT 2
 #define HINT_PLACE_AT   7
 #define HINT_BARE_AT    (HINT_PLACE_AT + SHAPE_PLACE_BITS)

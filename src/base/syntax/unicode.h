@@ -9,7 +9,7 @@
  * set. */
 bool unicode_decode(const char *bytes, size_t n, bool may_be_latin1, struct text *out,
                     struct format_error *error);
-/* Returns the character at *at, which is well-formed UTF-8, and moves past it. */
+/* Returns the code point at *at, and advances *at past it. The text must be well-formed UTF-8. */
 uint32_t unicode_next(const char **at);
 /* Decodes the four digits after a \u, and the second escape of a surrogate pair, and appends the
  * character as UTF-8. Returns false if they do not form a valid character. */

@@ -1,6 +1,7 @@
 /* Checks a caller's rights for a change of the service catalog. Applies the change's steps to a
  * copy of the catalog, and requires RIGHT_WRITE on every service that they affect. A final step
- * lists these services, so that the state machine refuses the change if it affects others by then.
+ * lists these services. The catalog may change before the state machine applies the steps, which it
+ * refuses if they then affect any other service.
  *
  * A step is one operation on an item of the catalog, such as a node, a service or a health check.
  */

@@ -57,8 +57,8 @@ const char *naming_agent(h2o_req_t *req, const struct loop *loop)
     }
     replica_status(loop->server->options.replica, &status);
     if (status.cluster_version == 1) {
-        /* While a member may run release 0.2, name the catalog node after the loopback address, as
-         * that release does. */
+        /* Cluster version 1 means that a member may still run release 0.2. Name the catalog node
+         * after the loopback address, as that release does. */
         return address;
     }
     if (!address_parse(status.raft_address, &here) || networks_is_loopback(here.host)) {

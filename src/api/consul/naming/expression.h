@@ -19,7 +19,8 @@ enum expression_verb {
     EXPRESSION_ANY, /* "or": at least one of `parts` is true */
     EXPRESSION_ALL,
     /* An `any` loop: its body, `parts`, is true for at least one element of the list or map that
-     * `selector` names. An `all` loop uses this verb too, with the loop and its body negated. */
+     * `selector` names. An `all` loop is also stored as EXPRESSION_SOME, with the loop and its body
+     * negated. */
     EXPRESSION_SOME,
     EXPRESSION_EQUALS,
     EXPRESSION_CONTAINS,
@@ -32,14 +33,16 @@ struct expression {
     bool is_negated;                 /* The result is inverted, as by a leading `not` */
     struct expression *parts, *next; /* The first child, and the next sibling */
 
-    /* The fields below describe a comparison. EXPRESSION_SOME uses `loop` and `selector` too. */
+    /* The fields below describe a comparison. A loop (EXPRESSION_SOME) shares two of them:
+     * `loop` and `selector`. */
 
     /* If this expression is an `any` or `all` loop: its depth, which is 1 plus the number of
      * parentheses and braces that enclose it. If it is a comparison that reads a loop variable: the
      * depth of the loop that declares the variable. Otherwise 0. */
     size_t loop;
-    /* The operator is negated, as in != and `not in`. Unlike `is_negated`, this applies to each of
-     * an instance's checks separately. */
+    /* True if the operator is negated, as in != and `not in`. If the comparison is tried on each of
+     * an instance's checks, this flag inverts the result for each check, whereas `is_negated`
+     * inverts the combined result. */
     bool is_opposite;
     /* The selector is below `Checks`: the comparison is true if any of the instance's checks
      * matches. */

@@ -1,5 +1,5 @@
-/* Parses and validates the definition of an HTTP, TCP or gRPC health check. The leader runs these
- * checks. */
+/* Parses and validates the definition of an HTTP, TCP or gRPC health check. The cluster's leader
+ * later runs such a check, by connecting to the check's target. */
 #include "api/consul/naming/probed_check.h"
 
 #include "base/text.h"

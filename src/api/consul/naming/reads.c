@@ -303,8 +303,8 @@ static struct naming_texts values_read(struct form *form, h2o_req_t *req, const 
 
 static void conditions_read(struct form *form, h2o_req_t *req, struct naming_query *query)
 {
-    /* Only validates the escapes in ?filter. Otherwise a malformed filter would count as empty, and
-     * match everything. */
+    /* Check the percent escapes in ?filter, and discard the values. Without this check, a filter
+     * with a malformed escape would count as empty, and match everything. */
     (void)values_read(form, req, "filter", false);
     query->node_meta = values_read(form, req, "node-meta", true);
     if (query->subject == NAMING_OF_INSTANCES || query->subject == NAMING_OF_HEALTH) {

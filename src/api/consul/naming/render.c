@@ -58,7 +58,7 @@ struct page {
     json_t *names; /* For RENDER_NAMES: maps each service name to its set of tags */
 };
 
-/* ---- Appending values. Each function first appends the JSON text `before`, if it has one ---- */
+/* ---- Appending values. The parameter `before` is JSON text to write ahead of the value ---- */
 
 static void put(struct page *page, const char *json)
 {

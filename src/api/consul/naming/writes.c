@@ -3,11 +3,11 @@
  * affects services that were not checked, the write starts again, for at most ATTEMPTS_MAX
  * attempts.
  *
- * A heartbeat that changes no status is not written to the Raft log. If this node sees the same
- * status, it only asks the leader to renew the check's TTL timer. The renewal fails if the status
- * has changed meanwhile (state/naming/catalog_txn.h), and the heartbeat is then logged. A critical
- * check has no TTL timer to renew. Before the node acknowledges an unlogged heartbeat, it compares
- * the status again in a linearizable read.
+ * A heartbeat that changes no status is not written to the Raft log. If the heartbeat's status
+ * equals the one in this node's catalog, the node only asks the leader to renew the check's TTL
+ * timer. The renewal fails if the status has changed meanwhile (state/naming/catalog_txn.h), and
+ * the heartbeat is then logged. A critical check has no TTL timer to renew. Before the node
+ * acknowledges an unlogged heartbeat, it compares the status again in a linearizable read.
  *
  * A heartbeat is a client's report of the status of a TTL check. A step is one operation on an item
  * of the catalog, such as a node, a service or a health check. A form (struct form) holds a
@@ -117,7 +117,8 @@ static enum kv_step steps_applied(struct kv_call *call)
     }
     if (call->reply->present == NAMING_BEYOND_LIMIT && ++writing->attempts < ATTEMPTS_MAX) {
         /* The catalog changed after the rights were checked, so the command would have affected
-         * other services too. Start again: this node's catalog now includes that change. */
+         * services that were not checked. Start again: this node's catalog now includes that
+         * change. */
         return writing_begin(call);
     }
     refusal_explain(&writing->form, call->reply->refused_at,
@@ -149,8 +150,9 @@ static enum kv_step timer_renewed(struct kv_call *call)
     return writing_begin(call);
 }
 
-/* Redirects a heartbeat for a check that the client's node does not have, if exactly one other node
- * has a TTL check with that id. Sets the form's error if several nodes have one. */
+/* Handles a heartbeat for a check that the client's node does not have. If exactly one other
+ * catalog node has a TTL check with that id, applies the heartbeat to that check. Sets the form's
+ * error if several nodes have one. */
 static void redirect_heartbeat(struct form *form, const struct naming_catalog *catalog)
 {
     struct naming_item report = form_step_item(form, 0);
