@@ -117,9 +117,9 @@ struct tierkv_security {
  * - a token together with a user, or a token with a control character;
  * - fields of `security` that this release of the library does not know.
  *
- * With an authority or a certificate, an endpoint without a scheme means https. If a node redirects
- * to the leader, the client sends the token or password there too. After https it keeps using
- * TLS, even if the redirect names plain HTTP.
+ * If `authority` or `certificate` is set, an endpoint without a scheme means https. If a node
+ * redirects to the leader, the client also sends the token or password to the leader. A request
+ * that began with https keeps using TLS, even if the redirect names plain HTTP.
  *
  * A call returns TIERKV_REFUSED at once if the credentials are missing or wrong
  * (tierkv_client_status() is 401), if the user lacks the right (403), or after too many wrong

@@ -45,8 +45,8 @@ void tiers_checkpoint_position(const struct tiers_checkpoint *checkpoint,
                                struct tiers_position *ret_position);
 
 /* Allows the stream to contain lost values (tiers/repair.h). Each is sent as a *marker*: its key,
- * metadata and digest, without its bytes. Reads of that key fail at the receiver, as they do here.
- * Call this before the stream is first written.
+ * metadata and digest, without its bytes. Reads of that key fail at the receiver, as they do at the
+ * sender. Call this before the stream is first written.
  *
  * tiers_checkpoint_write also sends a marker for a value whose repair is postponed, since the
  * receiver can still repair it.
@@ -83,7 +83,7 @@ typedef int (*tiers_checkpoint_sink)(void *context, const void *bytes, size_t n)
 
 /* Writes the whole stream. Reads disks and blocks. The sink gets no damaged value.
  *
- *   TIERS_BUSY       it has found damage, which the engine now repairs: take a new checkpoint soon
+ *   TIERS_BUSY       damage was found, which the engine now repairs: take a new checkpoint soon
  *   TIERS_CORRUPT    a value is lost, or the index is damaged
  *   TIERS_NO_SPACE   see tiers_checkpoint_is_in_the_way
  *   other            0, the code of the sink, or another TIERS_ code */
@@ -114,7 +114,7 @@ typedef int (*tiers_checkpoint_source)(void *context, void *bytes, size_t n);
  * warm_dir and cold_dir. They must be empty or absent. Reads no byte beyond the end of the stream.
  *
  *   0               *ret_position is the position of the new state
- *   TIERS_CORRUPT   a hash or a value is wrong, or the state is not the one that the stream announced
+ *   TIERS_CORRUPT   a hash or a value is wrong, or the state is not what the stream announced
  *   TIERS_VERSION   the stream has a format that this library does not know
  *   other           the code of the source, or another TIERS_ code
  *
@@ -148,8 +148,8 @@ struct tiers_checkpoint_place {
     uint64_t offset;
 };
 /* Like tiers_checkpoint_install_within, but can resume: it saves its progress durably, unless
- * from->ticket is 0. A failure or a crash loses about 3 % of the bytes received so far, from 512
- * KiB to 256 MiB.
+ * from->ticket is 0. A failure or a crash loses the bytes since the last save. Saves are about 3 %
+ * of the received bytes apart, but at least 512 KiB and at most 256 MiB.
  *
  * `source` must begin at `from`: offset 0, or the place that tiers_checkpoint_installed returns. On
  * resuming, `lost` is called for the earlier markers again, and `room` gets only the remaining

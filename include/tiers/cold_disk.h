@@ -48,9 +48,9 @@ bool tiers_cold_is_away(struct tiers *tiers, const struct tiers_damaged *version
  *
  * - The engine begins no background work on it.
  * - A reader whose earlier reads get no answer refuses further cold reads with TIERS_IO.
- * - If the mover (the engine's background thread) is stuck on the disk, another thread flushes and
- *   calls the callbacks. That thread stops when the LMDB file has grown by warm_bytes, or by 256
- *   MiB if that is more.
+ * - If the mover (the engine's background thread) is stuck on the disk, another thread does its
+ *   flushes and calls the callbacks of tiers_options. That thread stops when the LMDB file has
+ *   grown by warm_bytes, or by 256 MiB if that is more.
  */
 void tiers_cold_suspend(struct tiers *tiers, bool suspended);
 

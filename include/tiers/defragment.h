@@ -24,8 +24,8 @@ extern "C" {
  */
 uint64_t tiers_defragment(struct tiers *tiers);
 
-/* The result of the ticket's round, or of a later one that has ended. After a failure the data is
- * intact, and the space that was freed stays free.
+/* Returns the result of the ticket's round, or of a later round that has ended. After a failure the
+ * data is intact, and the space that was freed stays free.
  *
  *   0                 the round has ended
  *   TIERS_PENDING     ask again later

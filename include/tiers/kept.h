@@ -9,8 +9,9 @@
  *
  * Kept versions are no part of the state: state hash, key counts, scans and checkpoints leave them
  * out. A key has at most one kept version. The engine drops a version if a later version of its key
- * is kept, if the limit is exceeded, or if the SSD is nearly full. tiers_kept_count reports these
- * losses. A purge removes the kept versions in its range.
+ * is kept, if the limit of tiers_keep_limit is exceeded, or if the SSD is nearly full.
+ * tiers_kept_count reports these losses. A purge (a request to erase old versions, tiers/purge.h)
+ * removes the kept versions in its key range.
  *
  * Any thread may call these functions, unless a comment says otherwise.
  */
@@ -24,7 +25,7 @@ extern "C" {
 #endif
 
 /* Enables kept versions; until then none is kept or found. Call it after each tiers_open, on the
- * thread that changes keys. Before that, repeat all unfinished requests to erase old versions
+ * thread that changes keys. Before this call, repeat all unfinished requests to erase old versions
  * (tiers_purge in tiers/purge.h). Releases up to 0.4 cannot open an index that has ever kept a
  * version. */
 void tiers_keep_begin(struct tiers *tiers);
@@ -76,7 +77,7 @@ int tiers_kept_each(struct tiers *tiers, const void *after, size_t after_len,
 
 /* Reads versions[0], and as many of the following versions as one read of the cold disk covers.
  * Returns the number of versions passed to `take`. May block on both disks. Each version needs a
- * correct key, revision and `until`. A version that is still current can be read, too.
+ * correct key, revision and `until`. The function can also read a version that is still current.
  *
  * `take` gets the version's index in the array, and either status 0 with a borrowed record, or
  * TIERS_NOT_FOUND, TIERS_CORRUPT or another error.

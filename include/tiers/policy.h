@@ -22,7 +22,8 @@
  *   `insert` may also come without `prepare`.
  *
  * The owner does not promise:
- * - That it removes the node that `victim` has named. It may ask again, also with no entry inside.
+ * - That it removes the node that `victim` has named. It may call `victim` again, even when the
+ *   policy holds no node.
  * - That the entries fill the capacity before it asks for a victim, or that they never exceed it.
  *   The owner decides when to evict. The capacity only helps to size queues, and may be 0.
  * - That it tells of a hit at once. But hits keep their order, and come before the next `prepare`,
@@ -121,9 +122,9 @@ const struct policy_type *tiers_policy_at(size_t i);
  * them automatically, and tiers_policy_auto does not run them. */
 const struct policy_type *tiers_policy_extra_at(size_t i);
 
-/* A policy that combines the others. It runs the policies of tiers_policy_at side by side as
- * simulated caches, and keeps the entries that the best of them would keep. It takes about 500
- * bytes per entry, so it serves only as a reference in simulations: tiers_policy_find and
+/* A policy that combines several built-in policies. It runs the policies of tiers_policy_at side by
+ * side as simulated caches, and keeps the entries that the best of them would keep. It takes about
+ * 500 bytes per entry, so it serves only as a reference in simulations: tiers_policy_find and
  * tiers_policy_at do not return it. Setting tiers_options.policy to "auto" selects a different
  * algorithm. */
 extern const struct policy_type tiers_policy_auto;

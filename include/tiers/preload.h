@@ -27,10 +27,10 @@ int tiers_preload_open(struct tiers *tiers, struct tiers_preload **ret_preload);
  * Accepts NULL. */
 void tiers_preload_close(struct tiers_preload *preload);
 
-/* Returns whether preloading is needed. It is not while the index seems to be in memory:
- * tiers_preload_key and tiers_preload_range then only check that for a sample of the pages. Once a
- * sampled page is not in memory, this returns true, and the caller should announce everything
- * again. */
+/* Returns whether preloading is needed. Returns false while the index seems to be in memory.
+ * tiers_preload_key and tiers_preload_range then only test whether a sample of the pages is still
+ * in memory. Once a sampled page is not in memory, this returns true, and the caller should
+ * announce everything again. */
 bool tiers_preload_is_needed(const struct tiers_preload *preload);
 
 /* These two functions announce a key or a range that the applier will read. The bounds of a range

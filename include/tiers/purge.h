@@ -23,12 +23,13 @@ extern "C" {
  * The engine overwrites and deletes files; it cannot tell what a file system or a disk keeps of
  * them.
  *
- * Call it on the applier's thread, within a group or between two. It never waits for a disk. A
- * serial that was asked for before, or is done, is ignored. If serials were skipped, the purge
- * covers all keys. Requests that wait share one pass. A pass waits for open checkpoints and for
+ * Call it on the thread that changes keys, inside or outside of tiers_apply_begin and
+ * tiers_apply_end. It never waits for a disk. A serial that was asked for before, or is done, is
+ * ignored. If serials were skipped, the purge covers all keys. The engine handles all waiting
+ * requests together, in one *pass* over its files. A pass waits for open checkpoints and for
  * tiers_flush_limit, and tries again after a failure of a disk.
  *
- * 0, TIERS_INVALID (serial 0, or NULL with a length), TIERS_STOPPED. */
+ * Returns 0, TIERS_INVALID (serial 0, or a NULL bound with a length) or TIERS_STOPPED. */
 int tiers_purge(struct tiers *tiers, uint64_t serial, const void *from, size_t from_len,
                 const void *to, size_t to_len);
 /* Like tiers_purge, for a request that was made at an earlier `revision`. The engine may be keeping

@@ -19,8 +19,9 @@ struct tiers_row {
     size_t value_len;
     const void *value; /* NULL if the value was not requested, or is on the cold disk */
 
-    /* The fields below are set only in a page whose tiers_range_options ask for them. Exception: in
-     * a page, a row with a value always has `tier`, the tier from which the value was read. */
+    /* The fields below are set only in a page whose tiers_range_options ask for them. But a page's
+     * row with a value has `tier` even without these options: the tier from which the value was
+     * read. */
     uint8_t tier; /* enum tiers_tier: the fastest one that has the value */
     uint8_t heat; /* 0 to 15: about how often the key was accessed recently */
     bool matches; /* The row contains the search text, options.contains */

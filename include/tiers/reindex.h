@@ -10,8 +10,9 @@
  *   hash.
  * - The pages that name the trees or hold the position (log index and revision): the index returns
  *   to the previous transaction. Its position may be earlier.
- * - Rows, too: their keys are unreadable, as with any damaged block (tiers/repair.h). The old file
- *   stays as data.mdb.damaged, until a salvage (tiers/salvage.h).
+ * - Rows, in addition to LMDB's pages: the keys in these rows are unreadable, as with any damaged
+ *   block (tiers/repair.h). The old file stays as data.mdb.damaged, until a salvage
+ *   (tiers/salvage.h).
  *
  * With tiers_index_allow_overwrites and wide blocks (tiers_wide_begin), no block is written into a
  * leaf page. Otherwise a damaged leaf page may also destroy the small blocks that it contains.
@@ -43,12 +44,14 @@ int tiers_vital_restore(const char *warm_dir, size_t *ret_n_pages);
 /* Reads the whole index, and reindexes it if LMDB's pages are damaged. The engine must be closed.
  *
  * Returns TIERS_NOT_FOUND if the pages are intact, and TIERS_CORRUPT if too much is damaged. After
- * a failure the index is unchanged, and error_text says why. A page that cannot be read counts as
- * damaged if it still fails at the end. Otherwise the result may be TIERS_IO.
+ * a failure the index is unchanged, and error_text says why. Before the reindex accepts a loss or
+ * returns TIERS_CORRUPT, it retries each page that the disk could not read. A page that fails again
+ * counts as damaged. If a retry succeeds, the read error was temporary, and the result is TIERS_IO.
  *
- * The caller guarantees that no system key is longer than `system_key_bytes_max`. The index counts
- * its long keys, but not per key space. So with a limit above TIERS_KEY_BYTES_MAX, a lost long key
- * whose name is unknown may be an essential system key. The result is then TIERS_CORRUPT.
+ * The caller guarantees that no system key is longer than `system_key_bytes_max`. If that limit is
+ * above TIERS_KEY_BYTES_MAX, system keys may be *long* keys: longer than that constant. The index
+ * counts long user keys and long system keys together. So a lost long key whose name is unknown may
+ * then be an essential system key, and the result is TIERS_CORRUPT.
  */
 int tiers_reindex(const char *warm_dir, const char *cold_dir, size_t system_key_bytes_max,
                   struct tiers_reindexed *ret_result, char *error_text, size_t error_text_size);

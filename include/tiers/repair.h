@@ -1,14 +1,14 @@
 /* Repair of damaged values, for a program that has other copies of the state.
  *
  * A value is *damaged* if the index knows its key, revision and digest, but its bytes do not fit
- * that digest or cannot be read. The engine lists such values, whoever finds them: a read, the
- * scrubber, a move or a checkpoint. The program takes them from the list one by one, and makes an
- * *attempt* to get their bytes. The engine checks these against the digest, and writes them to the
- * warm tier. Position and state hash stay as they are.
+ * that digest or cannot be read. The engine lists such values, whatever finds them: a read, the
+ * background check of the files, a move between tiers or a checkpoint. The program takes them from
+ * the list one by one, and makes an *attempt* to get their bytes. The engine checks these against
+ * the digest, and writes them to the warm tier. Position and state hash stay as they are.
  *
- * After an attempt that fails, the value is *lost*: reads of its key fail at once. It is offered
- * again after a second, then after twice as long, up to a minute. It leaves the list when its key
- * is overwritten or deleted.
+ * After an attempt that fails, the value is *lost*: reads of its key fail at once.
+ * tiers_repair_take offers the value again after a second; each further failure doubles that delay,
+ * up to a minute. The value leaves the list when its key is overwritten or deleted.
  *
  * After an attempt that is postponed, the value *waits*: a holder of a copy has not answered. Its
  * reads fail in the same way, but it does not count as lost, and is offered again within a few

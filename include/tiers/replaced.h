@@ -18,9 +18,9 @@ extern "C" {
 #endif
 
 /* Callback for a version that is being replaced. `by` is the new version or the tombstone.
- * `revision` is the revision of the replaced version. `record` is the replaced version, or NULL if
- * it is not readily available; it is never NULL if `is_durable` is false. Both records are
- * borrowed. */
+ * `revision` is the revision of the replaced version. `is_durable` tells whether that version has
+ * been flushed to disk. `record` is the replaced version, or NULL if it is not readily available;
+ * it is never NULL if `is_durable` is false. Both records are borrowed. */
 typedef void (*tiers_replaced)(void *context, const struct tiers_record *by, uint64_t revision,
                                const struct tiers_record *record, bool is_durable);
 

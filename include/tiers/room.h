@@ -13,7 +13,7 @@ extern "C" {
  * - The engine moves cold values back in the background only if the disk of warm_dir has clearly
  *   more than `bytes` free.
  * - It compacts more eagerly while the cold disk has less than twice `bytes` free.
- * - Flushes and demotion ignore the reserve.
+ * - Flushes, and moves of values to the cold tier, ignore the reserve.
  */
 void tiers_room_keep(struct tiers *tiers, uint64_t bytes);
 

@@ -9,7 +9,7 @@
  * - The index entry of a user key: the key gets a lost value (tiers/repair.h) and new metadata,
  *   without lease, lock or expiry time.
  * - A block of the index: the keys that only this block had are gone. Only their range is known.
- *   Entries of older runs in that range may be outdated, so they count as damaged, too.
+ *   Older index entries in that range may be outdated, so they also count as damaged.
  * - A system key or its value: the caller decides; see tiers_salvage_role.
  *
  * Damaged values of user keys stay as they are. Damage in LMDB's own structure needs

@@ -230,13 +230,14 @@ struct tiers_options {
     uint32_t cold_read_permille_max;
 
     /* Limits on background I/O on the cold disk, in bytes per second; 0: no limit.
-     * cold_write_bytes_per_second_max covers demotion and compaction together. It is ignored while
-     * the warm tier exceeds its target by an eighth. */
+     * cold_write_bytes_per_second_max covers both demotion (moving values to the cold tier) and
+     * compaction. It is ignored while the warm tier exceeds its target by an eighth. */
     uint64_t cold_write_bytes_per_second_max;
     /* Limit on the bytes per second that compaction of cold segments reads and writes. */
     uint64_t compact_bytes_per_second_max;
     uint64_t scrub_bytes_per_second_max;
-    /* The engine verifies all cold segments and the LMDB file once in this time. 0: never */
+    /* The engine verifies all cold segments and the LMDB file once per interval of this length.
+     * 0: never */
     uint64_t scrub_interval_ms;
     /* tiers_open verifies the whole LMDB file if it uses at most this many bytes. A larger file is
      * verified in the background, unless scrub_interval_ms is 0. 0: 256 MiB. */
@@ -263,9 +264,9 @@ struct tiers_options {
      * callbacks, it may be called on any thread. */
     uint64_t (*now_ms)(void *context);
 
-    /* The warm tier compresses no value before tiers_compression_begin. Until then, releases 0.1
-     * and 0.2 can read its file and its checkpoints. No effect on a state whose compression has
-     * begun. */
+    /* If true, the warm tier compresses no value before tiers_compression_begin. Until then,
+     * releases 0.1 and 0.2 can read its file and its checkpoints. No effect on a state whose
+     * compression has begun. */
     bool compression_deferred;
 
     /* Prefixes of user keys whose values never go to the cold tier, even if the warm tier then
@@ -327,8 +328,8 @@ void tiers_compression_begin(struct tiers *tiers);
  * new layout in the background. Any thread may call this. */
 void tiers_runs_begin(struct tiers *tiers);
 /* Lets values of 2 to 8 KiB share pages of the warm tier, instead of taking whole pages each. The
- * call is needed only with runs_deferred. Once values share pages, releases up to 0.4 refuse the
- * tier and its checkpoints. Any thread may call this. */
+ * call is needed only if tiers_options.runs_deferred was set. Once values share pages, releases up
+ * to 0.4 refuse the tier and its checkpoints. Any thread may call this. */
 void tiers_wide_begin(struct tiers *tiers);
 
 /* ---- The applier functions: changing keys, in log order ---- */

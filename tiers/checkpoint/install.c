@@ -29,7 +29,8 @@
 /* After this many bytes of a segment the disk starts to write them, so that the sync at the end is
  * short. */
 #define WRITE_BACK_BYTES (4u << 20)
-/* The progress is recorded whenever the stream has grown by 1/STEP_PARTS, within these limits. */
+/* The progress is recorded whenever the stream has grown by 1/STEP_PARTS of its length. The two
+ * limits below bound that step, in bytes. */
 #define STEP_PARTS     32
 #define STEP_BYTES_MIN (512u << 10)
 #define STEP_BYTES_MAX (256u << 20)

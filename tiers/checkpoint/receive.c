@@ -6,7 +6,7 @@
  * 4. At the end frame, check that no row and no cold value is missing.
  *
  * A failed check is TIERS_CORRUPT. Earlier releases send their segments unchecked, so damage in a
- * segment counts only if it costs a live record.
+ * segment counts only if it destroys a *live* record: one that a row points to.
  */
 #include "checkpoint/receive.h"
 

@@ -1,9 +1,9 @@
 /* Reconstructs the rest of a damaged cold segment, for a stream that has already sent the rows that
  * point into it.
  *
- * Each live record keeps its offset and size. It is copied if it is intact, and otherwise encoded
- * from a repaired value. Dead records of zeros fill the gaps. Needs memory for the keys of one
- * segment and for one record. The functions block.
+ * Each *live* record (one that a row points to) keeps its offset and size. It is copied if it is
+ * intact, and otherwise encoded from a repaired value. Dummy records of zeros fill the gaps. Needs
+ * memory for the keys of one segment and for one record. The functions block.
  */
 #ifndef TIERS_CHECKPOINT_REMAKE_H
 #define TIERS_CHECKPOINT_REMAKE_H

@@ -1,4 +1,5 @@
-/* Checks the items of a checkpoint, and makes new rows for those whose values are damaged.
+/* Checks the *items* (the keys' index entries) of a checkpoint, and makes new rows for those whose
+ * values are damaged.
  *
  * A snapshot cannot be repaired. So this file reads the key as a client would, and waits for the
  * repair. If the read gives the same version, the value is sent inside its row. A lost value

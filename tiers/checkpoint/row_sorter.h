@@ -18,7 +18,8 @@ struct ledger_entry {
 struct ledger;
 
 /* Creates an empty sorter, or returns NULL if out of memory. Borrows `folder`, the place for the
- * temporary file. Besides `memory_bytes`, reading takes 16 KiB for each `memory_bytes` in the file.
+ * temporary file. Besides `memory_bytes`, reading needs a buffer of 16 KiB for every `memory_bytes`
+ * of rows in the file.
  */
 struct ledger *checkpoint_ledger_new(const char *folder, size_t memory_bytes);
 void checkpoint_ledger_free(struct ledger *ledger);

@@ -1,12 +1,13 @@
 /* Writes the cold segments of a checkpoint, up to the sizes that the snapshot names.
  *
- * Dead records are sent with zeros for their values. A frame is sent only when all records that
- * reach into it are checked.
+ * Dead records, to which no key points, are sent with zeros for their values. A frame is sent only
+ * when all records that reach into it are checked.
  *
  * At damage, a backup goes on with a reconstructed segment (remake.h), because its client may be
  * unable to start again. The checkpoint cannot be written again afterwards, since those bytes
- * cannot be repeated. In all other cases nothing is sent after the first damage. The other segments
- * are still checked, so that the engine learns of all damage at once.
+ * cannot be repeated. A stream that is not a backup, or that cannot reconstruct the segment, sends
+ * nothing after the first damage. The other segments are still checked, so that the engine learns
+ * of all damage at once.
  */
 #include "base/array.h"
 #include "base/bytes.h"

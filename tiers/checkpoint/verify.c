@@ -2,8 +2,8 @@
  *
  * Rows arrive in key order, but cold records in the order of segment and offset. So the rows whose
  * values cannot be checked yet wait in a sorter (checkpoint/row_sorter.h). It returns the rows of
- * warm values first, and then the others as their records arrive. If the stream passes a row's
- * offset without an intact record, that value is damaged.
+ * warm values first, and then the rows of cold values as their records arrive. If the stream passes
+ * a row's offset without an intact record, that value is damaged.
  */
 #include "checkpoint/receive.h"
 #include "checkpoint/row_sorter.h"

@@ -11,8 +11,8 @@
  *
  * After a failed fsync nobody knows what is on the disk: appends, syncs and scans return
  * TIERS_STOPPED from then on. But if the program monitors the disk (tiers_cold_watch), a failed
- * fsync only invalidates the records. cold_abandon then seals their file, so that the fsync is
- * never repeated.
+ * fsync only invalidates the records. cold_abandon then closes their file to further appends, so
+ * that the fsync is never repeated.
  *
  * Runs on the engine's background thread, the mover, except for the functions that cold.h allows on
  * any thread.

@@ -6,12 +6,14 @@
  *
  * Appended records gather in large aligned buffers. io_uring writes them, or threads do where
  * io_uring is refused (uring.h). cold_sync makes all appended records durable: first the data, then
- * the directory if a file is new. Only after that may anybody store their locations.
+ * the directory if a file is new. Only after that may the caller store the records' locations in
+ * the index.
  *
- * The *mover*, the engine's background thread, appends, syncs, scans and deletes. A producer thread
- * may append, sync and scan in its place while it prepares the mover's next batch (demote_batch.h,
- * compact_batch.h). Each reader thread has its own cold_reader. cold_segment_delete unlinks a file
- * at once, but its descriptor stays open until the last reader has finished with it.
+ * The *mover*, the engine's background thread, appends, syncs, scans and deletes. A helper thread,
+ * the *producer*, may append, sync and scan instead of the mover while it prepares the mover's next
+ * batch of records (demote_batch.h, compact_batch.h). Each reader thread has its own cold_reader.
+ * cold_segment_delete unlinks a file at once, but its descriptor stays open until the last reader
+ * has finished with it.
  */
 #ifndef TIERS_COLD_COLD_H
 #define TIERS_COLD_COLD_H

@@ -7,7 +7,7 @@
  *
  * Freeing may make the file system discard blocks on the disk, and wait. The disk may do nothing
  * else meanwhile. So no reader closes a deleted file, and the mover truncates large files step by
- * step. Others can use the disk between two steps.
+ * step. Other threads can use the disk between two steps.
  */
 #include "cold/files.h"
 

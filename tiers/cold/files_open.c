@@ -7,8 +7,8 @@
  *    belongs to this index (cold_owner.h).
  *
  * If a check fails, no segment is changed, and the message is one sentence that names the file.
- * Opening runs before any other thread starts. A purge later repeats steps 3 and 4 on the engine's
- * background thread.
+ * Opening runs before any other thread starts. A purge, which erases old values from disk, later
+ * repeats steps 3 and 4 on the engine's background thread.
  */
 #include "cold/files.h"
 

@@ -1,15 +1,16 @@
 /* Asynchronous reads of cold records: see cold.h.
  *
  * A submit takes a free request, acquires the segment's file and queues the request
- * (cold/read_queue.h). A fetch takes the next request and its neighbours from the queue, and reads
- * the blocks that cover them into one buffer. There are as many fetches as reads may be under way.
- * A short read continues where it ended. The completion checks each record against its request and
- * calls `done`. All of this happens in cold_reader_reap or cold_reader_wait, on the reader's own
- * thread.
+ * (cold/read_queue.h). A *fetch* is one disk read. It takes the next request and its neighbours
+ * from the queue, and reads the blocks that cover them into one buffer. There are as many fetches
+ * as reads may be under way. A short read continues where it ended. The completion checks each
+ * record against its request and calls `done`. All of this happens in cold_reader_reap or
+ * cold_reader_wait, on the reader's own thread.
  *
- * While the disk has little to do, a request starts at once. Otherwise it waits for the next reap,
- * or for BATCH_REQUESTS requests. One system call then starts many reads, and neighbours are read
- * together. The first waiting request makes the eventfd readable, so that the reap comes soon.
+ * While the disk has little to do, a request starts at once. On a busy disk it waits for the next
+ * cold_reader_reap (the *reap*), or until BATCH_REQUESTS requests are queued. One system call then
+ * starts many reads, and neighbours are read together. The first waiting request makes the eventfd
+ * readable, so that the reap comes soon.
  *
  * If a fetch for several records fails, each of them is read again alone. Two limits hold: the
  * number of requests, and the bytes of all their records.

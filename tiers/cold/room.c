@@ -1,9 +1,9 @@
 /* Decides how much free space of the cold disk the appends may use: see cold.h.
  *
- * Demotion leaves RESERVE_BYTES free. If the warm and the cold tier share a disk, moving values to
- * the cold tier frees no space. Only deletes do, and they need some free space themselves.
- * Compaction needs free space, too, and may claim half of the remaining space even if that cuts
- * into the reserve.
+ * Moving values to the cold tier leaves RESERVE_BYTES free. If the warm and the cold tier share a
+ * disk, such a move frees no space. Only deletes do, and they need some free space themselves.
+ * Compaction, which copies live records out of old segments, also needs free space. Compaction may
+ * claim half of the remaining space even if that cuts into the reserve.
  */
 #include "base/number.h"
 #include "cold/internal.h"

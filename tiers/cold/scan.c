@@ -1,4 +1,5 @@
-/* Scans a whole segment, for compaction and the scrubber: see cold_scan_open in cold.h.
+/* Scans a whole segment, for compaction and for the background check of the files: see
+ * cold_scan_open in cold.h.
  *
  * scan_window.c reads a window of the file into memory; this file finds the records in it.
  *
@@ -140,8 +141,8 @@ static uint64_t offset_after_damage(const struct cold_scan *scan, uint64_t at)
     return readable_from > at ? readable_from : at + COLD_RECORD_ALIGN;
 }
 
-/* Finds the next intact record from scan->resume on. Without one, the position is the file's
- * end. */
+/* Finds the next intact record from scan->resume on. If there is none, moves scan->position to the
+ * file's end. */
 static int intact_find(struct cold_scan *scan)
 {
     uint64_t at = scan->resume;

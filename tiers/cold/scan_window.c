@@ -225,7 +225,8 @@ static void window_move(struct scan_window *window, uint64_t position)
     window->offset = from;
 }
 
-/* Reads up to `need_end`, and further if that is cheap. */
+/* Extends the window at least to the file offset `need_end`. If a read is needed, it covers
+ * READ_BYTES or more, as far as the window and the file allow. */
 static int window_fill(struct scan_window *window, uint64_t need_end)
 {
     if (window->offset + window->length >= need_end) {

@@ -3,8 +3,8 @@
  *
  * Records are copied into one buffer, the "filling" buffer. When it is full, its write is submitted
  * to the I/O ring, and a free buffer takes its place. So several large writes are in flight while
- * the mover encodes more records. After cold_hold, full buffers are "held": their writes wait for a
- * sync, or until no buffer is free.
+ * the *mover*, the engine's background thread, encodes more records. After cold_hold, full buffers
+ * are "held": their writes wait for a sync, or until no buffer is free.
  *
  * All buffers share one allocation. The first COLD_BUFFERS_KEPT buffers are used first. The others
  * are for urgent work, and cold_write_rest returns their memory to the kernel.
@@ -13,7 +13,7 @@
  * makes no progress, cold->failure keeps the error, and the records since the last sync are
  * discarded (cold.c). If the ring fails, the cold tier stops permanently.
  *
- * Runs on the mover thread, or on the producer thread that prepares the mover's next batch.
+ * Runs on the mover thread, or on a helper thread that prepares the mover's next batch of records.
  */
 #include "base/file.h"
 #include "cold/internal.h"

@@ -14,7 +14,8 @@ struct warm_readable;
 
 /* Finds the losses in the snapshot, and reports them to `options->on_loss`. Borrows `copy` and
  * `options`. Returns TIERS_NOT_FOUND if nothing is damaged. Returns TIERS_CORRUPT if the losses
- * cannot be determined, or if a loss is vital; `*ret_lacks_vital` is true in the second case. */
+ * cannot be determined, or if a system key that the state needs is lost; `*ret_lacks_vital` is true
+ * in the second case. */
 int warm_readable_open(struct warm_copy *copy, const struct tiers_salvage_options *options,
                        struct warm_readable **ret_readable, bool *ret_lacks_vital);
 void warm_readable_close(struct warm_readable *readable); /* NULL is ignored */

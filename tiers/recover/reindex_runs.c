@@ -243,7 +243,8 @@ void warm_reindex_previous_name(struct warm_name *name)
  *   user keys, and hides no system key.
  * - Among short names, the name is `after` plus a zero byte. Such a stopgap also hides all keys up
  *   to the next short name (warm/gaps.h).
- * - Among long names that would hide too much, so the name is the highest one below `before`.
+ * - Among long names (above LMDB's key limit), such a stopgap would hide too many keys. So the name
+ *   is the highest one below `before`.
  */
 int warm_reindex_cover_gap(struct warm_reindex *reindex, const struct warm_name *after,
                            const struct warm_name *before)

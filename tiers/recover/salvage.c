@@ -5,8 +5,8 @@
  * 2. Write the dictionaries, the surviving items and the rows of the cold segments to a new index.
  * 3. Rename the new index over the old one (recover/draft.h).
  *
- * Step 1 fails with TIERS_CORRUPT if a loss is vital or cannot be determined. After any failure
- * before the rename, the old index is unchanged.
+ * Step 1 fails with TIERS_CORRUPT if a system key that the state needs is lost, or if the losses
+ * cannot be determined. After any failure before the rename, the old index is unchanged.
  */
 #include "tiers/salvage.h"
 

@@ -4,8 +4,8 @@
  * system refuses it. The limits, the test hooks, the simulated disk delays and the order of
  * completions are here, so that both kinds of rings behave the same.
  *
- * If the kernel lacks memory to begin an operation, the event_fd is made readable. So an owner that
- * sleeps on it wakes up and tries again.
+ * If the kernel lacks memory to begin an operation, the event_fd is made readable. So the ring's
+ * thread wakes up if it sleeps on that descriptor, and tries again.
  */
 #include "uring/uring.h"
 

@@ -5,7 +5,7 @@
  * several in one batch. `done` runs inside uring_reap or uring_wait, never inside uring_submit.
  *
  * Some systems refuse io_uring, as containers do. Then threads carry out the operations of the
- * ring. The owner notices no difference except in speed. Only uring_kernel.c uses liburing.
+ * ring. The caller notices no difference except in speed. Only uring_kernel.c uses liburing.
  * uring_threads.c has the threads, and uring.c everything that both kinds of rings share.
  */
 #ifndef TIERS_URING_URING_H

@@ -1,9 +1,9 @@
 /* Direct reads through AIO, the older interface of the kernel, where io_uring is refused.
  *
  * Systems that refuse io_uring mostly allow AIO. One call hands many reads to the kernel, and none
- * of them needs a thread. Through a thread, each read costs two context switches and a call of its
- * own to the disk. Only reads that bypass the page cache are asynchronous in AIO, so threads carry
- * out everything else (uring_threads_ring.c).
+ * of them needs a thread. A read that a worker thread carries out instead costs two context
+ * switches and a call of its own to the disk. Only reads that bypass the page cache are
+ * asynchronous in AIO, so threads carry out everything else (uring_threads_ring.c).
  *
  * Starting a read never waits: if it would have to, for a lock of the file or a full queue of the
  * disk, it completes with -EAGAIN.

@@ -21,7 +21,8 @@ struct uring_backend {
     /* The number of completions that can be taken now. */
     unsigned (*ready)(struct uring *ring);
     /* Takes the oldest completion, and returns its operation. An artificially delayed operation may
-     * have two completions, of the I/O and of the delay; for the earlier one, the result is NULL.
+     * have two completions, of the I/O and of the delay; for the earlier one, this function returns
+     * NULL.
      */
     struct uring_op *(*take)(struct uring *ring);
     /* Begins the queued operations and waits for a completion. Returns 0 or -errno. */

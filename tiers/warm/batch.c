@@ -211,7 +211,8 @@ void warm_batch_run(struct warm_read *read, struct warm_residency *residency,
 
 const struct warm_found *warm_batch_find(struct warm_batch *batch, const MDB_val *key)
 {
-    /* Callers mostly ask in the order of the batch, so start at the last hit. */
+    /* Callers mostly ask for the keys in the order of the batch, so start at the lane that was
+     * found last. */
     struct lane *lane = batch->last_found;
     do {
         if (lane->name.len == 1 + key->mv_size &&

@@ -19,8 +19,8 @@ enum { IS_ELSEWHERE = 1, IS_FIRST = 2, FLAG_BITS = 2 };
 
 #define VARINTS_BYTES_MAX 6
 #define ITEM_LEN_SPLIT    8191 /* An item of this length or more needs a second varint */
-/* A wide block ends when the unused rest of its last page is at most its size divided by this
- * number. */
+/* A wide block ends when the unused rest of its last page is at most the block's size divided by
+ * this number. */
 #define WIDE_REST_DIVISOR 6
 
 _Static_assert(HEADER_BYTES + VARINTS_BYTES_MAX + WARM_NAME_BYTES_MAX + WARM_BLOCK_ITEM_BYTES_MAX <=

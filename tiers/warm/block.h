@@ -96,11 +96,11 @@ struct warm_entry {
     /* The item is stored outside the block, in a row of the LMDB tree "values". `item` holds only
      * the key of that row. */
     bool is_elsewhere;
-    /* This is the key's oldest entry. No older run has the key, and it is not stored in the format
-     * before runs either. */
+    /* True if this is the key's oldest entry: no older run has the key, and neither has the earlier
+     * index format with one LMDB row for each key. */
     bool is_first;
-    /* The entry is not part of a block. It comes from an index format before runs, which had one
-     * LMDB row for each key. */
+    /* True if the entry is not part of a block. It comes from an index format before runs, which
+     * had one LMDB row for each key. */
     bool is_row;
 };
 

@@ -8,7 +8,7 @@
  * - each page has the kind that its parent expects, its nodes fill exactly their room, and all
  *   keys are in order;
  * - no page has two uses, or is both used and free, and the counts of each tree are right;
- * - the trees are ours.
+ * - the named trees are those of a warm index.
  *
  * It does not look into rows: they have their own checks. The layout is that of LMDB 0.9 on
  * machines with 64-bit little-endian words.

@@ -1,5 +1,5 @@
 /* Compresses and decompresses warm values with zstd. See warm/codec.h. A cold record would store
- * the same zstd frame, so demotion can copy the frame.
+ * the same zstd frame, so a value that moves to the cold tier need not be compressed again.
  *
  * The output buffer is limited so that zstd fails if the frame would save too little. Decoding
  * trusts no byte of a frame; the caller checks the value against its digest.
@@ -18,8 +18,8 @@
 #define BUFFER_KEPT_MAX (64u << 10)
 
 /* A value becomes a sample for dictionary training only if it compresses to at least this many
- * bytes. A dictionary cannot gain much on a shorter frame. Values that are too short to compress
- * without a dictionary are sampled anyway, while there is none. */
+ * bytes. A dictionary cannot gain much on a shorter frame. As long as no dictionary exists, values
+ * that are too short to compress without one are sampled anyway. */
 #define SAMPLED_FRAME_MIN  64
 #define WAIT_BYTES         ((uint64_t)8 << 20)
 #define WAIT_DOUBLINGS_MAX 11

@@ -1,8 +1,9 @@
 /* The zstd dictionaries of a warm index, and their row in the tree "meta".
  *
- * Items name a dictionary by its number, from 1. A dictionary is durable no later than the first
- * item that names it. A purge may empty the set, but only when no snapshot has such an item. So
- * readers need no lock. Each dictionary takes 60 KiB of memory.
+ * An *item* (a key's entry in the index) names its dictionary by a number, from 1. A dictionary is
+ * durable no later than the first item that names it. A purge, which erases old values from disk,
+ * may remove all dictionaries, but only when no item of any snapshot names one. So readers need no
+ * lock. Each dictionary takes 60 KiB of memory.
  *
  * The row has, for each dictionary, its size as a little-endian u32 and its bytes. It ends with the
  * XXH3-64 of all bytes before. A second row may hold a duplicate (warm/duplicates.h).
@@ -20,7 +21,7 @@
 
 /* A set of dictionaries. A zeroed struct is the empty set. */
 struct warm_dictionaries {
-    _Atomic unsigned n; /* Any thread may use this many decompressors and ids */
+    _Atomic unsigned n; /* Number of dictionaries. Any thread may use the first `n` */
     struct ZSTD_DDict_s *decompressors[WARM_DICTIONARIES_MAX];
     /* The id of each dictionary, which cold_dictionary_id derives from its checksum. */
     uint32_t ids[WARM_DICTIONARIES_MAX];

@@ -7,7 +7,8 @@
  *
  * LMDB changes no page that a snapshot can reach. So a copy that was read during a snapshot equals
  * the mapped page, for every snapshot of the same transaction. LMDB gives the address of a block
- * without reading its page. If a read fails, the look-up uses the map.
+ * without reading its page, so a look-up can use the copy instead. If a direct read fails, the
+ * look-up uses LMDB's memory map.
  */
 #include "warm/direct_read.h"
 

@@ -21,8 +21,9 @@
 struct warm_filter {
     atomic_uint references;
     /* A background job, the *major merge*, cycles through the keys and moves them from all runs
-     * into the oldest run. This is its position when the filter was made. Keys that it has passed
-     * since then have left this filter's run, although the filter still has them. */
+     * into the oldest run. This field holds the merge's position when the filter was made. Keys
+     * that the merge has passed since then have left this filter's run, although the filter still
+     * has them. */
     struct warm_merge_progress since;
     size_t n_words;
     _Atomic uint64_t words[];

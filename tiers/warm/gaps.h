@@ -2,11 +2,13 @@
  *
  * A block's check vouches for the keys from its first to its last, and for no others. LMDB has no
  * checksums: if damage in its pages hides a block, a search ends in what looks like a *gap* between
- * two blocks. The key would seem absent, or an older run would answer. So whoever relies on a gap
- * has it checked:
+ * two blocks. The key would seem absent, or an older run would answer. So a caller that relies on a
+ * gap calls warm_gap_check, which checks:
  *
- * - The rows around it must be in order, and the names of both neighbours must fit their blocks.
- * - If they do not share a leaf, the pages from the root down to both must be well formed and in order.
+ * - The rows around the gap must be in order, and the names of both neighbours must fit their
+ *   blocks.
+ * - If the two neighbours do not share a leaf, the pages from the root down to both must be well
+ *   formed and in order.
  *
  * A *run* is a sorted sequence of entries, stored in blocks; newer runs override older ones. A
  * block's *name*, its LMDB key, is the id of its run followed by its last key.

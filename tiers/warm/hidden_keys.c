@@ -2,7 +2,8 @@
  * warm/hidden_keys.h.
  *
  * - A damaged block hides the keys after the previous sound block of its run, up to its own name.
- * - If its name is in doubt too, the range extends to the first key of the next sound block.
+ * - If the block's name may also be damaged, the range extends to the first key of the next sound
+ *   block.
  * - A damaged item hides only its key, and only if a look-up of that key fails.
  *
  * A *run* is a sorted sequence of entries, stored in blocks; newer runs override older ones. A

@@ -1,5 +1,6 @@
-/* Reports the user keys that damage in the tree "blocks" makes unreadable. The scrubber calls these
- * functions on its thread, for all blocks in the order of that tree.
+/* Reports the user keys that damage in the tree "blocks" makes unreadable. The scrubber, the
+ * background check of the index, calls these functions on its thread, for all blocks in the order
+ * of that tree.
  *
  * A *run* is a sorted sequence of entries, stored in blocks; newer runs override older ones. A
  * block's *name*, its LMDB key, is the id of its run followed by its last key. An *item* is a key's

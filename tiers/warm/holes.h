@@ -1,5 +1,6 @@
 /* Gives free pages back to the file system. LMDB's file never gets shorter, so this punches holes
- * into it. Mover thread, between two write transactions. */
+ * into it. Call these functions on the mover (the background thread that writes the index), between
+ * two write transactions. */
 #ifndef TIERS_WARM_HOLES_H
 #define TIERS_WARM_HOLES_H
 

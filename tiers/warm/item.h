@@ -15,8 +15,9 @@
  *   cold:   varint segment, offset, bytes of the record
  *
  * The checksum is the low half of an XXH3-64 over all later fields, except a value or a frame. Its
- * seed is the XXH3-64 of the key plus the first byte. It protects the header on its own: the digest
- * can only be checked together with the value.
+ * seed is the XXH3-64 of the key plus the first byte. The checksum lets a reader verify these
+ * fields without the value. The digest (the hash of key, metadata and value) can only be checked
+ * together with the value.
  *
  * Every key of the store has an item, even if its value is cold. So cold records need no claims:
  * code that reads or moves a record takes the claims from the item, and the digest covers them. A

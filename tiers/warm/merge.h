@@ -1,5 +1,6 @@
 /* Merges keep the number of runs small, and remove replaced and deleted entries. Call these
- * functions on the mover thread, between two write transactions, unless a comment says otherwise.
+ * functions on the mover (the background thread that writes the index), between two write
+ * transactions, unless a comment says otherwise.
  *
  * A step is one transaction. It takes a range of keys out of neighbouring runs, and puts the newest
  * entry of each key into the oldest of these runs. So every commit leaves a valid list of runs, and

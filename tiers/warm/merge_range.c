@@ -1,8 +1,8 @@
 /* Moves a range of keys from several runs into the oldest of them, the *target*. See
  * warm/merge_range.h.
  *
- * Each run, the target too, has a source that reads it and an appender that writes it. When a
- * source enters a block, the block is copied to memory and deleted from the tree.
+ * Each run, including the target, has a *source* that reads it and an *appender* that writes it.
+ * When a source enters a block, the block is copied to memory and deleted from the tree.
  *
  * 1. In each newer run, enter the first block of the range. Append its entries before the range
  *    back to that run.
@@ -13,7 +13,8 @@
  *
  * A damaged block hides the older entries of all keys back to the previous block of its run. So the
  * first entry after the emptied range becomes a *fence*: a block of its own. The next block then
- * spans few keys. A minor merge passes the fences of its runs on to the target.
+ * spans few keys. A merge whose target is not the index's oldest run passes the fences of its runs
+ * on to the target.
  *
  * Items are copied unchanged, so a damaged item stays damaged. Only items of an earlier format are
  * decoded. A damaged block fails the merge, and its run is noted in `unreadable_run`. After any

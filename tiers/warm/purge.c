@@ -30,7 +30,7 @@ bool warm_purge_has_row(const void *key, size_t key_len)
            key_compare(key, key_len, META_PURGED, strlen(META_PURGED)) == 0;
 }
 
-/* Commits, unless LMDB has returned an error. */
+/* Commits the transaction, or aborts it if `lmdb_error` is not 0. */
 static int transaction_end(struct warm_write *write, int lmdb_error)
 {
     const int error = warm_write_error(write, lmdb_error);

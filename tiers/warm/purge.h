@@ -1,5 +1,6 @@
-/* The rows of the tree "meta" that purges need (mover/purge.h). Call these functions on the mover
- * thread, between two write transactions. The errors are those of warm_write_commit.
+/* The rows of the tree "meta" that *purges* need. A purge erases old values from disk
+ * (mover/purge.h). Call these functions on the mover (the background thread that writes the index),
+ * between two write transactions. The errors are those of warm_write_commit.
  *
  * The row "purged" has the serial number of the last finished purge (warm/row.h).
  *

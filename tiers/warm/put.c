@@ -1,4 +1,5 @@
-/* Puts and deletes items within the write transaction. Runs on the mover thread only.
+/* Puts and deletes items within the write transaction. Runs only on the mover, the background
+ * thread that writes the index.
  *
  * 1. Check that the key is above the transaction's previous key, or fail with TIERS_INVALID.
  * 2. Find the key's old item. If it is unreadable, fail, unless warm_overwrites allows the change.
@@ -8,8 +9,9 @@
  *    the tree "values" is deleted at once. An index without runs changes its rows in place.
  *
  * A flushed record may carry a summary of the old item (struct record_former), so that the index is
- * read at most once for each write. The summary is valid unless other work, such as a demotion, has
- * changed the key since. A table indexed by the hash of the key tells that.
+ * read at most once for each write. The summary is valid unless other work, such as a move to the
+ * cold tier, has changed the key since. The table `last_changes`, indexed by the hash of the key,
+ * records such changes.
  *
  * An *item* is a key's metadata, with its value or the value's location. A *run* is a sorted
  * sequence of entries, stored in blocks; newer runs override older ones.

@@ -1,5 +1,5 @@
-/* Counts a scan's visits to each 256 KiB of the map, and prefetches such a block at the third
- * visit. See warm/read_ahead.h. */
+/* Counts a scan's visits to each *block* of 256 KiB in LMDB's memory map, and prefetches such a
+ * block at the third visit. See warm/read_ahead.h. */
 #include "warm/read_ahead.h"
 
 #include <sys/mman.h>

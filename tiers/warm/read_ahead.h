@@ -1,9 +1,9 @@
 /* Reads ahead for a scan of the warm tier's map.
  *
- * The kernel's own read-ahead is off, since look-ups need single pages. A scan would then wait for
- * the disk at each page. Keys that were flushed together lie on neighbouring pages. So once a scan
- * has come to a few pages of one block of the file, the whole block is read. Scattered pages cause
- * no reads.
+ * The kernel's own read-ahead is off, since look-ups need single pages. Without this module, a scan
+ * would wait for the disk at each page. Keys that were flushed together lie on neighbouring pages.
+ * So once a scan has come to a few pages of one *block* (256 KiB of the file), the whole block is
+ * read. Scattered pages cause no reads.
  *
  * Only advice to the kernel: nothing fails. One thread at a time.
  */

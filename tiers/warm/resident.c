@@ -1,10 +1,10 @@
 /* Predicts whether a look-up would find all its pages in memory: see warm_resident in warm/warm.h.
  *
- * LMDB cannot tell. So this file walks the tree as LMDB would, from the snapshot's root, and asks
- * the kernel about each page before touching it (mincore). It remembers for one epoch, about a
- * second, which pages were in memory. So branches and popular leaves need no system call. If the
- * file fits into memory, it first asks about whole blocks of 64 pages, which saves the calls for
- * their other pages.
+ * LMDB has no call for this prediction. So this file walks the tree as LMDB would, from the
+ * snapshot's root, and asks the kernel about each page before touching it (mincore). It remembers
+ * for one epoch, about a second, which pages were in memory. So branches and popular leaves need no
+ * system call. If the file fits into memory, it first asks about whole blocks of 64 pages, which
+ * saves the calls for their other pages.
  *
  * The answer is a guess: a page may leave memory before its use. Malformed pages count as absent.
  * The real look-up is always LMDB's.

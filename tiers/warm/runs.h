@@ -2,14 +2,15 @@
  *
  * A run is a sorted sequence of entries, in blocks (warm/block.h). Each transaction that changes
  * items adds one. The newest run that has a key decides; the entries in older ones are *garbage*.
- * The oldest run is the *base*, which has no deleted keys. Below it lie the rows of an earlier
- * format, until merges have moved them. An index of such a format has no runs.
+ * The oldest run is the *base*, which has no deleted keys. Keys of an earlier format, with one LMDB
+ * row each, count as older than the base until merges have moved them into it. An index of such a
+ * format has no runs.
  *
  * A snapshot holds a reference to its list. A write transaction changes a copy, and publishes it
  * with its commit. From then on the list never changes.
  *
- * The row has the numbers of struct warm_totals, then the id, the entries and the weight of each
- * run, oldest first. See warm/row.h.
+ * The list's row has the numbers of struct warm_totals, then the id, the number of entries and the
+ * weight (estimated size) of each run, oldest first. See warm/row.h.
  */
 #ifndef TIERS_WARM_RUNS_H
 #define TIERS_WARM_RUNS_H

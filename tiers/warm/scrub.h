@@ -7,17 +7,20 @@
  * - keys are in order, and lie between those that lead to them;
  * - lists of free pages are in order;
  * - each block, item and row passes its check, and each inline value fits its digest;
- * - the row of the dictionaries passes its check. If not, the next commit writes it again from memory.
+ * - the row of the dictionaries passes its check. If not, the next commit writes it again from
+ *   memory.
  *
- * At its end everything must add up to the sum of warm/runs.h; otherwise keys are lost. Each
- * commit adds its changes to the part that the pass has already seen.
+ * A pass also computes a *running sum*, a checksum over the rows. If the final sum differs from the
+ * stored one (warm_totals.sum in warm/runs.h), keys are lost. A commit that changes rows which the
+ * pass has already seen corrects the running sum.
  *
  * Pages are read without LMDB and, where the file system allows it, without the page cache. So the
- * scrubber sees the bytes on the disk, and cached pages stay cached. It does not notice a free page
- * that is also in use; it does notice the later damage to the trees.
+ * scrubber sees the bytes on the disk, and cached pages stay cached. The scrubber does not notice a
+ * page that is both free and in use. It notices only the damage to the trees once LMDB reuses that
+ * page.
  *
- * Runs on the mover thread between two write transactions. Nobody else changes the file, so that it
- * needs no snapshot.
+ * Runs on the mover (the background thread that writes the index), between two write transactions.
+ * No other thread changes the file, so the scrubber needs no snapshot.
  *
  * A *run* is a sorted sequence of entries, stored in blocks; newer runs override older ones. An
  * *item* is a key's metadata, with its value or the value's location.

@@ -1,5 +1,6 @@
-/* The rows of the cold segments: their sizes and live bytes. Part of the write transaction; mover
- * thread only.
+/* Updates the index rows that describe the cold tier's segment files: their sizes and *live* bytes,
+ * the records that keys point to. Runs inside the write transaction, on the background thread that
+ * writes the index.
  *
  * Changes to live records are gathered for a few segments. They go into the rows with the commit,
  * or when somebody asks for a row. So a batch of a thousand items needs one look-up of a row, not a

@@ -3,7 +3,8 @@
  * were deleted.
  *
  * To be rid of deleted rows: call warm_slack_begin, then make a pass of warm_scrub_open_wiper, then
- * wipe the free pages (warm/holes.h). Mover thread, between two write transactions.
+ * wipe the free pages (warm/holes.h). Call these functions on the mover (the background thread that
+ * writes the index), between two write transactions.
  */
 #ifndef TIERS_WARM_SLACK_H
 #define TIERS_WARM_SLACK_H
@@ -20,8 +21,8 @@ struct warm_pages;
  * readers may use the page meanwhile. Returns 0, TIERS_NO_SPACE, TIERS_NO_MEMORY, or TIERS_IO with
  * an error text. */
 int warm_page_wipe(struct warm_pages *pages, const unsigned char *page);
-/* Works like warm_page_wipe, for the bytes after a row of `data_len` bytes. `run` holds the row's
- * overflow pages. */
+/* Works like warm_page_wipe, for the bytes after a row of `data_len` bytes. `run` is a buffer with
+ * the row's overflow pages. */
 int warm_overflow_wipe(struct warm_pages *pages, const unsigned char *run, size_t data_len);
 
 #endif

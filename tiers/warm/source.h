@@ -1,6 +1,6 @@
 /* A *source* iterates in key order over the entries of one run, or over the rows of an earlier
  * format. Walks and merges have one source for each run. The errors are those of warm/find.h, but
- * the end is no error: it sets `is_done`. A source belongs to one thread.
+ * reaching the end of the entries is no error: it sets `is_done`. A source belongs to one thread.
  *
  * A *run* is a sorted sequence of entries, stored in blocks; newer runs override older ones. A
  * block's *name*, its LMDB key, is the id of its run followed by its last key.

@@ -1,5 +1,5 @@
-/* Bounds the memory of a write transaction, however many pages it changes. Runs on the mover
- * thread.
+/* Bounds the memory of a write transaction, however many pages it changes. Runs on the background
+ * thread that writes the index.
  *
  * LMDB keeps changed pages in memory until it has 512 MiB of them. Then it *spills*: it writes some
  * to their new places in the file, where nothing durable refers to them before the commit. This

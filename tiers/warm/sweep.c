@@ -1,8 +1,8 @@
-/* Trains and removes dictionaries, and recompresses existing values in the background. See
- * warm/sweep.h. One step of the sweep is one transaction:
+/* Trains and removes dictionaries, and recompresses existing values in a background pass over all
+ * user keys, the *sweep*. See warm/sweep.h. One step of the sweep is one transaction:
  *
  * 1. Read the next user items from a snapshot, after the last key that the sweep has seen.
- * 2. Add their sizes to the sums, if these are still incomplete.
+ * 2. Add their sizes to the index's totals of value sizes, if these totals are still incomplete.
  * 3. Replace each item that shrinks by compression, or that uses a dictionary which is being
  *    removed.
  * 4. Commit the new items together with the sweep's position.

@@ -1,10 +1,11 @@
-/* The upkeep of compression in the warm tier: dictionaries, and the sweep. Mover thread, between
- * two write transactions, unless a comment says otherwise.
+/* The upkeep of compression in the warm tier: dictionaries, and the *sweep*, a background job that
+ * recompresses stored values. Call these functions on the thread that writes the index, between two
+ * write transactions, unless a comment says otherwise.
  *
  * A pass of the sweep goes through the user keys, and compresses the values that were written
  * without compression or without the newest dictionary. One pass is due when compression begins,
- * and one after each new dictionary. A pass also counts the values of an index that has no sums
- * (warm/sweep_state.h). It continues after a restart.
+ * and one after each new dictionary. A pass also adds up the sizes of the values, if the index
+ * lacks these totals (warm/sweep_state.h). A pass continues after a restart.
  */
 #ifndef TIERS_WARM_SWEEP_H
 #define TIERS_WARM_SWEEP_H

@@ -25,7 +25,7 @@ struct warm_view {
     MDB_txn *txn;
     struct warm_runs *runs;
     MDB_cursor *cursors[WARM_TREES]; /* Opened on demand */
-    /* For each cursor: it was opened or renewed in the current transaction. */
+    /* For each cursor: true if it was opened or renewed in the current transaction. */
     bool is_fresh[WARM_TREES];
     struct warm_direct_pages
         *direct; /* Blocks read without the page cache (warm/direct_read.h), or NULL */
@@ -34,18 +34,20 @@ struct warm_view {
     /* The results of looking several keys up in advance (warm/batch.h), or NULL. Freed with the
      * snapshot. */
     struct warm_batch *batch;
-    /* Reads skip damaged blocks, and do not check whether damage hides a block (warm/gaps.h). So
-     * they may return outdated items. A salvage, for example, sets this flag and detects the losses
-     * itself (recover/readable.h). */
+    /* If true, reads skip damaged blocks, and do not check whether damage hides a block
+     * (warm/gaps.h). So they may return outdated items. A salvage, which rebuilds a damaged index,
+     * sets this flag and detects the losses itself (recover/readable.h). */
     bool skips_damage;
-    /* A read has found that an important row differs from its second copy (warm/duplicates.h). */
+    /* True if a read has found that a row which all keys depend on differs from its second copy
+     * (warm/duplicates.h). */
     bool duplicates_differ;
     /* warm/gaps.c checks that damage hides no rows between two neighbouring LMDB leaf pages. This
      * cache remembers the pairs that have passed, each as a hash of both pages and the transaction
      * id. */
     uint64_t leaves_checked[WARM_LEAVES_CHECKED];
-    /* An optional cache for one transaction, so that warm/gaps.c need not check a page twice. It
-     * has WARM_CHECKED_PAGES pages, zeroed at first. */
+    /* Copies of the LMDB pages that warm/gaps.c has read from the file and checked, so that it need
+     * not read and check them again. NULL if there is no such cache. The buffer has room for
+     * WARM_CHECKED_PAGES pages, starts zeroed, and is valid for one transaction only. */
     unsigned char *checked_pages;
 };
 

@@ -2,7 +2,8 @@
  * warm/vital.h.
  *
  * Saving, after each commit:
- * 1. Read the file's list of slots. Start with an empty list if it is damaged or outdated.
+ * 1. Read the file's list of *slots*, each of which holds one page. Start with an empty list if it
+ *    is damaged or outdated.
  * 2. Walk the trees, and collect the pages that need a copy.
  * 3. Write each new page into a free slot, zero the unused slots, write the list, and sync. A
  *    failure removes the file.

@@ -1,16 +1,17 @@
 /* The warm tier: one LMDB environment that indexes every key of the store.
  *
- * Each key has an item. The items lie in sorted runs (warm/runs.h), in the trees "blocks" and
- * "values". "segments" has the byte counts of cold segments, and "meta" the format, position, next
- * segment id, dictionaries, sums and the list of runs. Earlier formats have a row for each item, in
- * the trees "user" and "system". They are kept until warm_runs_begin.
+ * Each key has an *item*: its metadata, with its value or the value's location. The items lie in
+ * sorted runs (warm/runs.h), in the trees "blocks" and "values". "segments" has the byte counts of
+ * cold segments, and "meta" the format, position, next segment id, dictionaries, sums and the list
+ * of runs. Earlier formats have a row for each item, in the trees "user" and "system". An index
+ * keeps such a format until warm_runs_begin.
  *
  * A value lies in the item itself (inline), plain or as a zstd frame. Or it lies in a cold record
  * that the item points to. One transaction changes everything that belongs together: items, live
  * bytes of segments, position.
  *
- * There is one write transaction at a time, always on the mover thread. Readers never block, and do
- * not block the writer. A commit is durable: LMDB calls fsync.
+ * There is one write transaction at a time, always on the *mover*, the engine's background thread.
+ * Readers never block, and do not block the writer. A commit is durable: LMDB calls fsync.
  */
 #ifndef TIERS_WARM_WARM_H
 #define TIERS_WARM_WARM_H

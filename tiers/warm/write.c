@@ -1,5 +1,5 @@
 /* Begins, commits and aborts the write transaction of the warm tier. warm/put.c changes its items.
- * Runs on the mover thread only.
+ * Runs only on the mover, the background thread that writes the index.
  *
  * Items, runs, live bytes of segments and the position change together. The transaction works on
  * copies of the list of runs and of all counts. A commit takes these steps:
@@ -192,7 +192,8 @@ void warm_write_abort(struct warm_write *write)
     write_free(write);
 }
 
-/* Writes the rows of "meta" that follow from the other changes. Returns an error of LMDB. */
+/* Writes the rows of "meta" that must reflect this transaction's changes. Returns an error of
+ * LMDB. */
 static int meta_rows_put(struct warm_write *write)
 {
     const struct warm *warm = write->view.warm;
@@ -282,8 +283,8 @@ int warm_write_commit(struct warm_write *write)
     assert(write->n_changes == 0);
     assert(write->appender.builder.directory_bytes == 0);
     assert(runs != warm->runs && atomic_load(&runs->references) == 1);
-    /* Offer the new list of runs first, because a reader may see the commit before mdb_txn_commit
-     * returns. */
+    /* Offer the new list of runs to readers before the commit, because a reader may see the commit
+     * before mdb_txn_commit returns. */
     runs->has_kept = write->kept.n_cold > 0;
     runs->transaction = mdb_txn_id(write->view.txn);
     pthread_mutex_lock(&warm->mutex);
