@@ -1,9 +1,9 @@
 /* Opens the Raft log, appends entries, and discards old segments (the log's files). See log.h. An
  * entry is "settled" when the node's state has it durably, so that a start need not read it.
  *
- * There are two write buffers. log_append encodes entries into one of them. When the disk is free,
- * that buffer is written, and later entries fill the other buffer. log_reap collects the finished
- * write, advances the durable end of the log, and calls the requests' callbacks.
+ * There are two write buffers. log_append encodes entries into one of them. When no write is
+ * running, that buffer is written, and later entries fill the other buffer. log_reap collects the
+ * finished write, advances the durable end of the log, and calls the requests' callbacks.
  *
  * The next segment file is prepared as soon as the previous one comes into use. If that fails, for
  * example because the disk is full, writes that need the file wait, and log_retry tries again. A
@@ -21,11 +21,12 @@
 #include <string.h>
 #include <unistd.h>
 
-/* A write takes no more entries from this size on. */
+/* A write takes a further entry only if it then stays within this size. */
 #define WRITE_BYTES_MAX (1u << 20)
 /* Under steady load, only one write in this many gets a receipt: a separate record that proves that
- * the write was durable. Each following write proves that too. These receipts are written only to
- * refresh the caller's data that they also hold, such as the Raft configuration. */
+ * the write was durable. More are not needed, because a later write on the disk gives the same
+ * proof. The remaining receipts only refresh the caller's data that a receipt also holds, such as
+ * the Raft configuration. */
 #define RECEIPT_WRITES 16
 
 /* ---- Adding and discarding segments ---- */
@@ -236,7 +237,7 @@ static int write_begin(struct log *log, struct log_write *write, uint64_t index,
     return header_add(log, write, &header);
 }
 
-/* Whether the write takes one more entry. */
+/* Whether entry `index`, of size `bytes`, can be added to this write buffer. */
 static bool write_continues(const struct log *log, const struct log_write *write, uint64_t index,
                             size_t bytes)
 {
@@ -286,7 +287,7 @@ static int fill(struct log *log)
 
 /* ---- Writing ---- */
 
-/* Begins the write that was filled, if the disk is free. */
+/* Begins the write that was filled, unless another write is running. */
 static int submit(struct log *log)
 {
     struct log_write *write = &log->writes[log->filling];
@@ -486,7 +487,7 @@ void log_append(struct log *log, struct log_append *append)
          * signal event_fd for this request. */
         uint64_t one = 1;
         ssize_t written = write(log->options.event_fd, &one, sizeof(one));
-        (void)written; /* Only fails if the descriptor is readable anyway */
+        (void)written; /* Ignore a failure: it means that event_fd is readable already */
     }
 }
 

@@ -69,8 +69,9 @@ struct log_damage {
 
 struct log_options {
     const char *directory;
-    uint64_t segment_bytes; /* At least 64 KiB; whole blocks are used */
-    int event_fd;           /* Becomes readable when log_reap has work */
+    /* The usual size of a segment file: at least 64 KiB, rounded up to whole blocks. */
+    uint64_t segment_bytes;
+    int event_fd; /* Becomes readable when log_reap has work */
     /* The index of the last entry that was applied to the node's stored data. A log that begins
      * later counts as damaged. */
     uint64_t applied;
@@ -126,8 +127,8 @@ const struct log_damage *log_damage(const struct log *log);
  * That entry must be settled, and no later entry may be missing. Call it before any append. */
 void log_resume(struct log *log, uint64_t index);
 
-/* Queues entries, and begins to write them if the disk is free. A later log_reap reports success or
- * failure through `done`. */
+/* Queues entries, and begins to write them unless another write is running. A later log_reap
+ * reports success or failure through `done`. */
 void log_append(struct log *log, struct log_append *append);
 /* Returns whether any append request is still pending. */
 bool log_waits(const struct log *log);

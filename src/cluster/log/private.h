@@ -100,11 +100,11 @@ struct log {
      * next call, the log is idle. */
     uint64_t writes_seen;
     uint64_t encoded;  /* The last entry that was encoded into a write buffer */
-    uint64_t segment;  /* The current segment, which the next write may continue */
+    uint64_t segment;  /* The number of the current segment, which the next write may continue */
     uint64_t position; /* The offset of the next write in the current segment */
     uint64_t room;     /* The size of the current segment; 0 if there is none */
 
-    /* The next segment, which is prepared in advance. */
+    /* The number of the next segment, whose file is prepared in advance. */
     uint64_t next;
     uint64_t next_bytes;
     enum log_next next_state;
@@ -135,7 +135,8 @@ void log_segments_remove(struct log *log, size_t from, size_t to);
 int log_mark(struct log_segment *segment, uint64_t index, uint64_t offset);
 /* Adds a mark for entry `index`, however near the previous mark is. */
 int log_mark_add(struct log_segment *segment, uint64_t index, uint64_t offset);
-/* Begins to write a receipt, which records that the entries up to log->last are durable. */
+/* Begins to write a receipt: a record, outside the segments, which says that the entries up to
+ * log->last are durable. */
 void log_receipt_give(struct log *log, uint64_t last_term);
 
 /* Begins a new segment with the next write, or at once if the log is idle. Does nothing if a write

@@ -10,7 +10,7 @@
 /* A search for entries in a buffer that holds a part of a segment. */
 struct search {
     uint64_t offset; /* The buffer's offset in the segment */
-    uint64_t index;  /* The next entry wanted */
+    uint64_t index;  /* The index of the next entry wanted */
     size_t bytes_max, n_max;
     struct log_entry *entries;
     size_t n, bytes;

@@ -57,7 +57,7 @@ struct recovery {
     size_t bytes;
     /* The offsets of the unreadable blocks of `segment`. The buffer has zeros in their place. */
     size_t bad[BAD_BLOCKS_MAX], n_bad;
-    uint64_t unreadable; /* The last file whose header cannot be read; 0: none */
+    uint64_t unreadable; /* The number of the last file whose header cannot be read; 0: none */
     uint64_t doubtful;   /* The last file that has an unreadable header and may have entries */
     /* The number of the last "remnant", a file with a single write but no valid header; 0: none. */
     uint64_t remnant;

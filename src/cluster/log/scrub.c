@@ -23,7 +23,8 @@
 /* The longest interval between passes while a fault is suspected or known. */
 #define SUSPICION_MS 60000
 
-/* Reads and verifies one piece, and the header of its segment. Runs on the worker thread. */
+/* Reads and verifies one piece of the log, and the header of its segment. Runs on the worker
+ * thread. */
 static int piece_read(struct worker_job *job)
 {
     struct log_scrub *scrub = (struct log_scrub *)job;

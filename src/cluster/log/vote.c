@@ -90,8 +90,8 @@ int log_vote_load(struct log *log, uint64_t *ret_term, uint64_t *ret_vote)
         copies[copy] = record;
         lost_decode(&record, &log->lost);
         if (record.magic == 0 && record.check == 0) {
-            /* This copy was never written. If it is the second copy, the write of the first was
-             * never reported as stored. */
+            /* This copy was never written. That is no damage. If it is the second copy, no change
+             * was ever reported as stored, so an invalid first copy loses nothing. */
             damaged = false;
             continue;
         }

@@ -5,7 +5,7 @@
  * messages are sent whole, and an empty slice asks for a receipt from time to time.
  *
  * Messages without payloads bypass the queue. So do small batches of forwarded requests or
- * responses, up to the size of one slice between two receipts.
+ * responses, but between two receipts they may total only the size of one slice.
  *
  * The caller must limit the queued messages. This module uses no socket and no clock. Initialize
  * the struct with zeros.

@@ -33,7 +33,7 @@
 
 /* ---- Encoding ---- */
 
-/* The size of prefix and head. */
+/* Returns the encoded size of the message without its payloads: prefix plus head. */
 size_t message_head_bytes(const struct raft_message *message);
 void message_head_write(const struct raft_message *message, unsigned char *ret_bytes);
 /* Return the number of the message's payloads, and the payload at `index`, which must be below that

@@ -69,8 +69,8 @@ struct sender {
     unsigned n_addresses_skipped;
     /* The write queue: messages and slices that have passed the backlog, in order. Without a
      * connection they all wait. Without TLS, libuv has the items before `unwritten`; the last item
-     * of each combined write carries libuv's request. If such an item is dropped, it is freed only
-     * in libuv's callback. */
+     * of each combined write carries libuv's request. If an item with a request is dropped, it is
+     * freed only in libuv's callback. */
     struct sending *first;
     struct sending **end;
     struct sending *unwritten;

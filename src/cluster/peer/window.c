@@ -30,8 +30,8 @@ void window_arrived(struct window *window, size_t bytes, uint64_t took_ms, uint6
     if (!window->is_measured || took_ms < window->least_ms) {
         window->least_ms = took_ms;
     }
-    /* Accept a longer round trip only while this sender has little traffic, since the delay then
-     * does not come from its own queue. */
+    /* Raise the estimated round trip only while this sender has little traffic, since the delay
+     * then does not come from its own queue. */
     if (recent < WINDOW_BYTES_MIN / 2 || took_ms < window->usual_ms) {
         const uint64_t most_ms = window->least_ms + FOREIGN_MS_MAX;
         window->usual_ms = took_ms < most_ms ? took_ms : most_ms;

@@ -89,8 +89,8 @@ static void on_disconnected(void *context, raft_id peer)
 }
 
 /* Handles the end of an incoming connection, and reconnects to the peer to test whether it still
- * runs. A dying process closes its sockets one by one, so on_refused may have ignored an earlier
- * refusal while this connection was open. */
+ * runs. A dying process closes its sockets one by one, so an earlier connection attempt may have
+ * been refused already. on_refused ignores a refusal while a connection from the peer is open. */
 static void on_receiver_disconnected(void *context, raft_id peer)
 {
     struct wire *wire = context;

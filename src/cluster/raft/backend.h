@@ -55,7 +55,7 @@ struct backend {
     struct segment_base snapshot; /* The newest snapshot, for peers that lack older entries */
     raft_term term;
     raft_id vote;
-    raft_index last; /* The last appended entry, durable or not */
+    raft_index last; /* The index of the last appended entry, durable or not */
     uv_poll_t readable;
     int event_fd;
     /* When backend_trouble() last let the log retry creating a segment file. */

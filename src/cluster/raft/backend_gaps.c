@@ -176,8 +176,8 @@ int gaps_decide(struct backend *backend)
     }
     backend->is_cut_alone = is_only_voter && damage->is_end_unknown;
     /* The log's end is unknown, so record every entry up to the current term as possibly lost,
-     * which restricts this node's votes. With two voters that is not needed, since the other voter
-     * has all committed entries. */
+     * which restricts this node's votes. A cluster of two voters needs no such record, since the
+     * other voter has all committed entries. */
     if (damage->is_end_unknown && !is_only_voter && n_voters != 2) {
         backend->lost = (struct log_position){UINT64_MAX, backend->term};
     }

@@ -28,9 +28,9 @@ double brake_pressure(uint64_t bytes, uint64_t bytes_max)
     return bytes <= bytes_max / 2 ? 0 : least(2 * (double)bytes / (double)bytes_max - 1, 1);
 }
 
-/* Moves the effective pressure towards the measured `pressure`. It rises at once, but the longer it
- * has lasted, the more slowly it falls. So a short stall is soon forgotten, and under a lasting
- * overload the end of a flush starts no burst. */
+/* Moves the effective pressure towards the measured `pressure`. The effective pressure rises at
+ * once, but the longer it has lasted, the more slowly it falls. So a short stall is soon forgotten,
+ * and under a lasting overload the end of a flush starts no burst. */
 static void pressure_follow(struct brake *brake, uint64_t elapsed_ms, double pressure)
 {
     const double released = brake->pressure - (double)elapsed_ms / (double)(brake->strain_ms + 1);

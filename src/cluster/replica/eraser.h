@@ -1,10 +1,10 @@
 /* Carries out erasures (COMMAND_ERASE) on this node. An erasure removes the earlier versions of a
  * range of keys from all files. The state records each erasure with a serial number.
  *
- * The history and the replica's owner hide the versions at once. The history, the engine and the
- * log then remove the bytes from their files, each at its own pace. Each stores the serial of the
- * last erasure that it has finished, so they go on after a restart. An erasure is pending until all
- * three have finished it.
+ * The history and the code that started the replica hide the versions at once. The history, the
+ * engine and the log then remove the bytes from their files, each at its own pace. Each stores the
+ * serial of the last erasure that it has finished, so they go on after a restart. An erasure is
+ * pending until all three have finished it.
  *
  * The log cannot remove single entries, so it drops all entries up to the erasure. A member that
  * lacks some of them then needs a state transfer. So the leader waits for members that are catching

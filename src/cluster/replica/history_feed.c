@@ -36,7 +36,8 @@
 /* The engine's flushes wait at most this long for a history that makes no progress. */
 #define LIMIT_MS_MAX 10000
 /* While the engine is short of memory, which holds up writes, its flushes wait at most this long
- * for the history. The next entry waits at most as long to be applied. */
+ * for the history. The same limit applies when the next log entry waits for the history before it
+ * is applied. */
 #define PRESSED_MS_MAX 3000
 
 #define LOAN_ENTRIES_MAX 1024
@@ -59,7 +60,7 @@ static size_t piece_bytes(const struct replica *replica)
 
 /* Returns the size of a full piece, counting the entries decompressed. The engine flushes none of
  * the gathered entries, so they must leave most of its memory free, or writes are slowed. The
- * versions that they replace wait in memory, too. */
+ * versions that these entries replace also take memory meanwhile. */
 static size_t piece_plain_bytes(const struct replica *replica)
 {
     struct tiers_backlog backlog;
@@ -175,7 +176,7 @@ static bool is_urgent(const struct history_feed *feed)
  *
  * At later indexes, the files may still hold old entries that a later leader has replaced. The new
  * entries are either in the log's cache, or only in the state, if a crash came before they were
- * written. The second case is impossible if the log ends in the current term.
+ * written. They cannot be only in the state if the log ends in the current term.
  */
 static raft_index last_readable(const struct driver *driver)
 {

@@ -27,11 +27,11 @@ struct replica_operation;
 struct replica_status;
 struct state_effects;
 
-/* The state of the feed. `history` is NULL if this node keeps no history. Only history_feed.c
- * writes the fields. */
+/* What has been handed to the history, and what waits for it. `history` is NULL if this node keeps
+ * no history. Only history_feed.c writes the fields. */
 struct history_feed {
     struct history *history;
-    struct history_leftover *left; /* The old files, if the history is turned off; or NULL */
+    struct history_leftover *left; /* The files left by a history that is now turned off; or NULL */
     struct history_loan *loan;     /* Entries that the history may be reading; NULL: none */
 
     /* When history_feed_turn() last put off handing entries to the history, because too few had
@@ -68,8 +68,8 @@ struct history_feed {
  * before the Raft loop runs. Returns 0, or -1 if memory or a thread is lacking. */
 int history_feed_open(struct replica *replica);
 /* history_feed_stop ends the history's thread, and cancels all queries. The history first gets
- * `wait_ms`, normally this constant, to store the applied entries: the engine's last flush depends
- * on that. Any thread may call it, as long as the Raft loop can still be woken. */
+ * `wait_ms`, normally HISTORY_FEED_STOP_MS, to store the applied entries: the engine's last flush
+ * depends on that. Any thread may call it, as long as the Raft loop can still be woken. */
 #define HISTORY_FEED_STOP_MS 2000
 void history_feed_stop(struct replica *replica, uint64_t wait_ms);
 /* Frees the history. Call it after the Raft loop has ended. */

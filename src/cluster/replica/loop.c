@@ -6,8 +6,8 @@
  * publishes the status if it has changed. Other threads reach the loop through the inbox. Signals
  * without data use atomics and one uv_async.
  *
- * On a failure, driver_failed returns all operations and tells the owner once. The loop then stays
- * idle until replica_stop.
+ * On a failure, driver_failed returns all operations and calls on_failed or on_damaged once. The
+ * loop then stays idle until replica_stop.
  */
 #include "cluster/replica/loop.h"
 
@@ -347,10 +347,10 @@ static bool fails_over(void *context)
  * The leader slows writes much earlier (throttle.c). So only a follower whose engine is slower than
  * those of a majority reaches the memory limit.
  *
- * `held_bytes`, the size of the log in memory, counts only entries known to be committed. Otherwise
- * a follower could refuse an entry that cannot be committed until this follower stores it, and then
- * nothing would ever be applied and truncated. So the log takes at most
- * truncate_follower_bytes_max, plus one message, plus the leader's uncommitted entries. The
+ * `held_bytes`, the size of the log in memory, counts only entries known to be committed. If
+ * uncommitted entries counted, a follower could refuse an entry that cannot be committed until this
+ * follower stores it, and then nothing would ever be applied and truncated. So the log takes at
+ * most truncate_follower_bytes_max, plus one message, plus the leader's uncommitted entries. The
  * leader's own log in memory limits those uncommitted entries.
  *
  * On a nearly full disk, the disk's reserve is the limit: see health.c.
@@ -562,7 +562,7 @@ static void take_operations(struct replica *replica)
 
 static void idle_spins(uv_idle_t *idle)
 {
-    (void)idle; /* Active only to keep the loop from sleeping */
+    (void)idle; /* The idle handle is active only to keep the loop from sleeping */
 }
 
 static void linger_ends(uv_timer_t *timer)

@@ -116,7 +116,8 @@ struct replica_operation {
     enum operation_state state; /* For the replica's use */
     struct inbox *reply;        /* Gets the finished operation, and must outlive it */
     void *owner;                /* For the requester's use */
-    void *replica_;             /* For the replica's use, while it has the operation */
+    /* The replica's own data about the operation, while the replica has it. */
+    void *replica_;
     /* The completion callback for the replica's own operations, which have no `reply`. Runs on the
      * Raft loop. */
     void (*returned)(struct replica *replica, struct replica_operation *operation);
@@ -132,7 +133,7 @@ struct replica_operation {
     uint64_t allowed_by;
 
     int status;        /* Result: 0 or a REPLICA_ code */
-    uint64_t revision; /* Result of a write */
+    uint64_t revision; /* Result of a write: the store's revision */
     uint64_t index;    /* Result: log index of the write, or read index */
     /* Result: the details of REPLICA_BREAKS_RULE and REPLICA_OVER_QUOTA, or NULL. From malloc;
      * freed with this operation. */

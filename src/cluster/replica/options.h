@@ -60,8 +60,8 @@ struct replica_options {
     bool joins_as_observer;
     /* For a majority that is lost for good: this node becomes the only member of a new cluster and
      * keeps all its data. Never start another node of the old cluster with its old directory again.
-     * The replica does this once, and again only after a start without this option. It refuses
-     * while another member runs. */
+     * The replica forms the new cluster once, and does so again only after a start without this
+     * option. It refuses while another member runs. */
     bool force_new_cluster;
     /* The state was salvaged, which means that its unreadable keys were dropped. The Raft log may
      * still have writes from before that: see state_salvage_follow. */
@@ -79,7 +79,7 @@ struct replica_options {
     uint32_t heartbeat_ms;
     uint32_t operations_max;       /* Limit of waiting operations; beyond it: REPLICA_BUSY */
     uint64_t operations_bytes_max; /* Limit of the total size of waiting commands */
-    /* Several writes share one log entry. No further write is added beyond this size. */
+    /* Several writes share one log entry. An entry takes no further write beyond this size. */
     uint64_t entry_bytes_max;
     uint32_t entries_in_flight_max;
     /* Compress the entries that this node makes as the leader. Every node can read both compressed

@@ -358,8 +358,8 @@ static int raft_open(struct replica *replica, char *error_text, size_t error_tex
     return 0;
 }
 
-/* Checks that the certificate for peers names this node, because they would refuse the node
- * otherwise. Returns 0, or -1 and sets error_text. */
+/* Checks that the certificate for peers names this node, because peers refuse a node whose
+ * certificate has another name. Returns 0, or -1 and sets error_text. */
 static int certificate_check(struct tls *tls, const char *name, char *error_text,
                              size_t error_text_size)
 {

@@ -84,7 +84,7 @@ struct replica {
     /* The cause of has_wrong_data is a state that differs from the cluster's. */
     bool has_other_state;
 
-    struct identity identity; /* Who this node is */
+    struct identity identity; /* This node's name and ids */
     struct replica_loop loop; /* The Raft loop and its handles */
     struct queue queue;       /* The operations in the replica */
     struct status status;     /* The status for other threads */
@@ -113,7 +113,7 @@ struct replica {
     struct confirm confirm;
     struct catch_up catch_up;     /* Whether this node has applied what was committed */
     struct health health;         /* Whether this node can take writes */
-    struct absence_log roll_call; /* Which peers do not answer the leader */
+    struct absence_log roll_call; /* Tracks and logs which peers do not answer the leader */
     struct pulse pulse; /* Checks that the leader hears this node, and that their states agree */
     struct agreement agreement; /* Whether this node's state matches the cluster's */
     /* Tracks another running cluster that stems from the same original cluster as this one, for

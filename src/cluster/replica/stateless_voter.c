@@ -176,9 +176,9 @@ static void introduce(void *context, raft_id destination, struct preamble *pream
 /* Passes Raft's messages to the driver, answers questions about the clock, and drops all other
  * messages.
  *
- * The driver must not see a batch (forward/transport.h): it would reject it, and the sender would
- * conclude that this node runs an older release. Nor must it see TimeoutNow, which would make
- * libraft stand for election.
+ * The driver must not see a batch of messages that are not Raft's own (forward/transport.h): it
+ * would reject the batch, and the sender would conclude that this node runs an older release. Nor
+ * must it see TimeoutNow, which would make libraft stand for election.
  */
 static void received(void *context, struct raft_message *message)
 {

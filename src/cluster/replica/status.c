@@ -241,8 +241,8 @@ void status_publish(struct replica *replica)
     const struct state_copies *copies = state_copies(replica->state);
     if (copies->n_changes != status->copies.n_changes ||
         (copies->n > 0 && copies->list[0].time_ms != status->copies.list[0].time_ms)) {
-        /* The list of imports and exports has changed. Its newest time is compared too, because
-         * n_changes starts anew after a snapshot. */
+        /* The list of imports and exports has changed. The time of its newest item is compared as
+         * well as n_changes, because n_changes starts anew after a snapshot. */
         status->copies = *copies;
     }
     status->published_ms = replica_now_ms(replica);

@@ -73,7 +73,7 @@ struct replica_status {
     uint64_t applied_index;
     uint64_t last_log_index;
     uint64_t first_log_index;
-    uint64_t log_bytes;       /* Memory of the log cache */
+    uint64_t log_bytes;       /* Bytes of memory that the cached log entries take */
     uint64_t last_contact_ms; /* Time since the leader's last message; 0 on the leader */
     /* This node's state has everything that was committed this long ago. A leader counts from a
      * majority's last answer. UINT64_MAX: the node has not caught up since its start. */
@@ -101,8 +101,8 @@ struct replica_status {
     bool followers_full; /* no_space is caused by the followers; this leader has space */
     /* A message that says which node lacks space, on which disk, and how much. May be empty. */
     char refusal[REPLICA_REFUSAL_BYTES];
-    bool
-        disk_hangs; /* A write to the log or a read of the index has waited for several election timeouts */
+    /* A write to the log or a read of the index has waited for several election timeouts. */
+    bool disk_hangs;
     bool raft_silent; /* The Raft loop has published nothing for longer than an election timeout */
     /* The node is a voter or an observer, and its row in the member table is up to date. */
     bool registered;
@@ -120,8 +120,9 @@ struct replica_status {
     uint64_t damaged_connections;
     uint64_t proposed_bytes,
         proposed_log_bytes; /* Counters: bytes of entries before and after compression */
-    /* The history is the archive of past changes. These are its size on disk, and the revision from
-     * which it has all changes. 0 if this node keeps no history. */
+    /* The history is the archive of past changes. history_bytes is its size on disk, and
+     * history_oldest the revision from which it has all changes. Both are 0 if this node keeps no
+     * history. */
     uint64_t history_bytes, history_oldest;
     uint64_t history_oldest_ms; /* The time of history_oldest; 0: not known */
     bool history_copying;       /* The history has yet to copy older changes from other members */

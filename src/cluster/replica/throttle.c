@@ -5,8 +5,8 @@
  * with each answer.
  *
  * The leader limits the rate of its proposals (brake.h) by its own pressure, or by that of the
- * quickest majority. A slower follower holds nobody up. It limits the rate at which it applies
- * entries instead, so that its clients and watchers see no standstill either.
+ * quickest majority. A slower follower holds nobody up. That follower limits the rate at which it
+ * applies entries, so that its own clients and watchers see a slowdown instead of a standstill.
  *
  * The hard memory limits stop writes only if flushes hang, or if single writes are very large.
  */

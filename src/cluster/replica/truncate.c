@@ -18,8 +18,8 @@
 #include <sys/statvfs.h>
 
 #define ABSENT_MS_MAX 600000
-/* Up to this value of log_cache_bytes, half of the cache keeps flushed entries. Memory beyond it
- * mostly serves to allow larger flushes. */
+/* Up to this value of log_cache_bytes, half of the cache keeps flushed entries. Of the memory
+ * beyond this value only an eighth does, and the rest allows larger flushes. */
 #define SMALL_CACHE_BYTES (16u << 20)
 /* Bounds the decompressed size of the entries that a restart must replay. A start applies this much
  * in about a second, even if all writes are tiny. The log's size is no such bound, because entries

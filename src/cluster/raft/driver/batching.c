@@ -2,11 +2,11 @@
  * a system call, and the follower a synced write.
  *
  * An entry is sent at once only to enough followers for a majority. These are the followers that
- * forwarded its writes, since they get a response anyway. If they are too few, it is the followers
- * that acknowledged the last committed entry in time. For the other followers the entry is held for
- * at most GATHER_MS, and later entries join it. So a follower that fails or stalls delays commits
- * once, by that time. Every RACE_MS all followers get an entry at once, so that a faster follower
- * can replace a slower one.
+ * forwarded its writes, since they get a response anyway. If those are too few for a majority, the
+ * entry goes to the followers that acknowledged the last committed entry in time. For the other
+ * followers the entry is held for at most GATHER_MS, and later entries join it. So a follower that
+ * fails or stalls delays commits once, by that time. Every RACE_MS all followers get an entry at
+ * once, so that a faster follower can replace a slower one.
  *
  * If a voter has no usable state, the entries for it are held, and those for the other voters are
  * not. Such a voter cannot lead, so it should not be the only follower with the newest entries.

@@ -9,8 +9,8 @@
 #define GROWTH_FACTOR 1.5
 #define FASTER        1.25
 #define SLOWER        0.5
-/* Commits count as slow above SLOW_FACTOR times the usual latency plus SLOW_MS. The latter allows
- * for the clock's resolution. */
+/* Commits count as slow above SLOW_FACTOR times the usual latency plus SLOW_MS. SLOW_MS allows for
+ * the clock's resolution. */
 #define SLOW_FACTOR 2
 #define SLOW_MS     2
 /* The weights of the newest window in the moving averages of commit latency and log growth. */

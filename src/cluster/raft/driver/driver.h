@@ -159,7 +159,8 @@ struct driver_flight {
     raft_index from;             /* The index just before the flight's first entry */
     struct driver_position sent; /* The last entry passed to the `send` callback */
     struct driver_position left; /* The last entry that the network has written or dropped */
-    /* Messages in the network's queue: from this flight, and from earlier flights. */
+    /* The number of messages in the network's queue: n_waiting from this flight, and n_former from
+     * earlier flights. */
     size_t n_waiting, n_former;
     uint64_t probed_ms;
 };
@@ -168,8 +169,8 @@ struct driver_peer {
     raft_id id;
     enum driver_health health;
     uint8_t pressure; /* How much the peer wants the leader to slow down, from its last response. */
-    size_t queued_bytes;  /* Payload of the messages that are not sent yet */
-    size_t queued;        /* Messages that are not sent yet */
+    size_t queued_bytes;  /* Payload bytes of the messages that are not sent yet */
+    size_t queued;        /* Number of messages that are not sent yet */
     uint64_t nonce_acked; /* Newest read round that the peer has confirmed */
     uint64_t offered_ms;  /* When a snapshot was last offered; 0: not in this term */
     /* libraft wants to send a snapshot, without knowing where the peer's log ends. */
@@ -185,11 +186,11 @@ struct driver_peer {
     bool is_closed; /* The peer's port was found closed after its last message */
     struct driver_gathered gathered;
     struct driver_flight flight;
-    /* When the peer was last sent a heartbeat. Entries count as one if no others were queued before
-     * them. */
+    /* When the peer was last sent a heartbeat. A message with entries counts as a heartbeat if no
+     * other entries were queued before it. */
     uint64_t beat_ms;
     /* The last entry sent under the rate limit for lagging peers. Further entries wait until the
-     * peer has acknowledged this entry: see send.c. */
+     * peer has acknowledged this entry, or until it is presumed lost: see send.c. */
     raft_index paced_upto;
     uint64_t paced_ms;
     /* The address that the peer last reported, and the configured address that it replaces.
@@ -245,7 +246,7 @@ struct driver {
     const struct driver_callbacks *callbacks;
     void *context;
     struct log_cache log;
-    raft_term disk_term; /* Term stored by the backend */
+    raft_term disk_term; /* The term that the backend has stored on disk */
     raft_id disk_vote;
     struct driver_position lost; /* The log's end before damage shortened it; zeros: no loss */
     /* The last durable entry, which driver_flush reports to libraft; 0: none. */
@@ -325,7 +326,8 @@ int driver_mark_log(struct driver *driver);
 
 void driver_timeout(struct driver *driver);
 /* Sets whether this node can take writes; it starts as healthy. An unhealthy node lets others stand
- * for election first, but only for a time: they may lack entries, or be unhealthy too. */
+ * for election first, but only for a time: those nodes may lack entries, or be unhealthy
+ * themselves. */
 void driver_set_health(struct driver *driver, enum driver_health health);
 enum driver_health driver_peer_health(const struct driver *driver, raft_id id);
 /* Sets how much this node wants the leader to slow down, from 0 to DRIVER_PRESSURE_MAX. Each
@@ -352,7 +354,7 @@ void driver_set_round_trip(struct driver *driver, uint64_t ms);
 
 bool driver_is_leader(const struct driver *driver);
 /* Appends one entry to the log. On success the driver owns the payload (from raft_malloc, a
- * multiple of 8 bytes). 0, RAFT_NOTLEADER or RAFT_NOMEM. */
+ * multiple of 8 bytes). Returns 0, RAFT_NOTLEADER or RAFT_NOMEM. */
 int driver_submit(struct driver *driver, enum raft_entry_type type, struct raft_buffer payload,
                   raft_index *ret_index);
 

@@ -10,9 +10,9 @@
  *    (peer/backlog.h).
  * 3. If entries were lost, the follower rejects the heartbeat. The flight ends, and the next flight
  *    begins where libraft says.
- * 4. Rejections for the old flight may still arrive. So a probe follows its last message, and
- *    rejections count again only after the probe's response. The probe is an AppendEntries with an
- *    impossible previous index, as in read_index.c.
+ * 4. Rejections for the old flight may still arrive. So a probe follows that flight's last message,
+ *    and rejections count again only after the probe's response. The probe is an AppendEntries with
+ *    an impossible previous index, as in read_index.c.
  *
  * Safety does not depend on any of this: each message describes the leader's log correctly.
  */

@@ -3,7 +3,8 @@
  * offer of a snapshot if the entries are gone.
  *
  * The queue of each peer is limited, and messages beyond the limit are dropped. That is harmless:
- * libraft resends what matters, and in_flight.c restricts this to the entries that were lost.
+ * libraft resends what matters, and in_flight.c restricts the resending to the entries that were
+ * lost.
  */
 #include "cluster/raft/driver/driver.h"
 
@@ -23,8 +24,8 @@
 _Static_assert(MESSAGE_BYTES_MAX / 8 < MESSAGE_ENTRIES_MAX, "peers take a message's entries");
 /* A peer with more bytes waiting receives only heartbeats until it reads them. */
 #define QUEUED_BYTES_MAX (16u << 20)
-/* The smaller maximum of queued bytes for a server without a vote. There may be many such servers,
- * and no commit waits for them. */
+/* Replaces QUEUED_BYTES_MAX for a server without a vote. The limit is lower because there may be
+ * many such servers, and no commit waits for them. */
 #define QUEUED_BYTES_MAX_OBSERVER (2u << 20)
 /* The limit for the number of messages that wait, however small they are. */
 #define QUEUED_MAX 1024
@@ -240,7 +241,7 @@ static unsigned fill_from_disk(struct driver *driver, struct send_request *send,
     return n;
 }
 
-/* Fills a message and returns its number of entries. */
+/* Fills one message with entries from memory or from disk, and returns their number. */
 static unsigned fill(struct driver *driver, struct send_request *send, raft_index index,
                      unsigned n_max, size_t bytes_max)
 {

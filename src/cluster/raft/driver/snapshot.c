@@ -31,7 +31,7 @@ raft_index driver_log_first(const struct driver *driver)
     return stored < driver->log.first ? stored : driver->log.first;
 }
 
-/* How many entries before `index` the log on disk keeps. */
+/* Returns how many entries before the snapshot's `index` the log on disk keeps. */
 static unsigned trailing_on_disk(raft_index index, unsigned trailing, raft_index wanted)
 {
     raft_index first = index > trailing ? index + 1 - trailing : 1;

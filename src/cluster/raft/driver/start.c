@@ -27,7 +27,7 @@ int driver_init(struct driver *driver, struct raft_io *io, const struct driver_o
     if (rv != 0) {
         return rv;
     }
-    raft->tracer = NULL; /* Otherwise libraft formats trace messages that nobody reads */
+    raft->tracer = NULL; /* With a tracer, libraft would format messages that nobody reads */
     raft_seed(raft, options->seed);
     raft_set_pre_vote(raft, true);
     raft_set_election_timeout(raft, options->election_timeout_ms);

@@ -410,8 +410,8 @@ void forward_client_receive(struct replica *replica, const struct forward_frame 
         link = &(*link)->next;
     }
     if (*link == NULL || frame->run != replica->run) {
-        /* Ignore a second response to a repeated request, or a response to an earlier run of this
-         * node. */
+        /* Ignore a second response to a repeated request, or a response to a request from before
+         * this node's last start. */
         return;
     }
     struct request *request = request_remove(&client->sent, link);

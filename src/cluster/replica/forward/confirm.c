@@ -199,8 +199,9 @@ void confirm_abandon(struct replica *replica)
 
 /* Samples the version number of the users, roles and rules every half election timeout. The
  * previous sample becomes version_settled. The leader refuses a forwarded request whose permissions
- * were checked against a version below that. So members have at least half an election timeout to
- * apply a change, and yet the change is enforced before its wait for confirmations times out. */
+ * were checked against a version below version_settled. So members have at least half an election
+ * timeout to apply a change, and yet the change is enforced before its wait for confirmations times
+ * out. */
 static void sample_policy_version(struct replica *replica)
 {
     struct confirm *confirm = &replica->confirm;

@@ -1,8 +1,9 @@
 /* Makes sure that a change of users, roles or rules, or an erasure, takes effect on every node.
  *
  * The node that has the request holds its response back until each member has confirmed that its
- * engine has flushed the entry. A restart then cannot bring the old rights back. After two election
- * timeouts the write returns anyway, with the names of the members that have not confirmed.
+ * storage engine has flushed the log entry with the change. A restart then cannot bring the old
+ * rights back. After two election timeouts the write returns anyway, with the names of the members
+ * that have not confirmed.
  *
  * Such members may still use the old rights, but have no data from after the change. They must not
  * read or write newer data through the leader either. So a forwarded request names the version of

@@ -156,8 +156,9 @@ void mail_ask(struct replica *replica, struct replica_operation *operation)
 }
 
 /* Corrects the status of a forwarded membership change that an earlier leader may have carried out,
- * in part or in full. The last leader's status does not reflect that. So "no such member" counts as
- * a successful removal, and temporary errors become REPLICA_UNKNOWN. */
+ * in part or in full. The status that the current leader has reported does not reflect that work.
+ * So "no such member" counts as a successful removal, and temporary errors become
+ * REPLICA_UNKNOWN. */
 static int status_overall(const struct replica_operation *operation, int status)
 {
     if (operation->type == REPLICA_ASK || !operation->change->forward ||

@@ -2,7 +2,7 @@
  *
  * Each request becomes an operation of this node, under the same limits as those of its clients.
  * Its result goes back with the log index. The asking node is also told at once that this index is
- * committed. Otherwise it would wait for the next heartbeat.
+ * committed, so that it need not wait for the next heartbeat.
  *
  * If memory runs out, a request or a response is dropped, and the other node asks again.
  */

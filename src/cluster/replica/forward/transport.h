@@ -63,7 +63,7 @@ struct forward_frame {
 };
 
 #define FORWARD_FRAMES_MAX 1024
-/* No further frame is added beyond this size. */
+/* A batch takes no further frame once it has reached this size. */
 #define FORWARD_BATCH_BYTES_MAX (1u << 20)
 
 struct forward_batch {

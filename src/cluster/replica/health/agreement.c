@@ -85,8 +85,9 @@ bool agreement_allows_read(struct replica *replica, uint64_t index, uint64_t lea
     const uint64_t own = agreement_fingerprint_at(agreement, index);
     const bool is_compared = own != 0 && leader_fingerprint != 0;
     const bool differs = is_compared ? own != leader_fingerprint : replica->pulse.state_differs;
-    /* On a follower, the comparison begins or ends a dispute, if it still knows its own fingerprint
-     * at that index. A leader decides from the reports of all members instead (census.h). */
+    /* A follower that still knows its own fingerprint at `index` compares it with the leader's,
+     * which begins or ends a dispute. A leader decides from the reports of all members instead
+     * (census.h). */
     if (!driver_is_leader(&replica->driver) && own != 0) {
         agreement_dispute(replica, differs);
     }

@@ -75,8 +75,8 @@ int64_t census_skew_ms(const struct census *census, const struct census_row *row
 bool census_differs(const struct census *census, const struct census_row *row)
 {
     /* Count the members whose state equals the leader's, against those whose state differs. A
-     * member that has not been judged wrong so far weighs a little more. So it is not blamed if
-     * absent members cause a tie. */
+     * member that has not been judged wrong so far weighs a little more. So such a member is not
+     * blamed if absent members cause a tie. */
     int for_leader = 0;
     for (const struct census_row *at = census->rows; at < census->rows + census->n; at++) {
         const int weight = 2 * REPLICA_MEMBERS_MAX + !at->differs;

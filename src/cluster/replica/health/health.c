@@ -7,7 +7,8 @@
  * reads and deletes, and refuses other writes. It also refuses them if no majority has space,
  * because nothing could be committed.
  *
- * A cold disk that does not work makes a node unhealthy, too. But such a leader refuses no write.
+ * A node is also unhealthy if the cold tier's disk does not work. But a leader refuses no write for
+ * that reason.
  *
  * Deletes free space, but need some first: in the log, and for pages of the warm tier. disk_room.h
  * keeps a reserve for them on every node.
@@ -36,8 +37,9 @@
 /* At most this many unapplied log entries are measured. The size of the others is estimated from
  * them. */
 #define ENTRIES_SAMPLED 1024
-/* Both are in election timeouts. A disk access counts as hanging after STALL_TIMEOUTS. Writes wait
- * HANDOVER_TIMEOUTS for a new leader, and then another handover is tried. */
+/* The next two limits are in election timeouts. A disk access counts as hanging after
+ * STALL_TIMEOUTS. Writes wait HANDOVER_TIMEOUTS for a new leader, and then another handover is
+ * tried. */
 #define STALL_TIMEOUTS    3
 #define HANDOVER_TIMEOUTS 3
 /* A flush of the storage engine counts as hanging after this time. It is longer than a large flush
@@ -345,8 +347,8 @@ static void disk_refusal(const struct replica *replica, char ret_text[REPLICA_RE
     }
 }
 
-/* Appends the advice to lower warm-bytes to the message, if moving values to the cold disk would
- * free enough space. */
+/* Appends to `text` the advice to lower the setting warm-bytes, if moving values to the cold disk
+ * would free enough space. */
 static void warm_advice_add(const struct replica *replica, char text[REPLICA_REFUSAL_BYTES])
 {
     const struct disk_room *room = &replica->health.room;
@@ -466,8 +468,8 @@ static void set_refusal(struct replica *replica, const char *refusal)
     atomic_store(&replica->health.no_space_at_all, deletes_too);
     snprintf(replica->health.refusal, sizeof(replica->health.refusal), "%s", refusal);
     /* Also refuse the writes that are admitted but not proposed yet, because they could wait
-     * indefinitely. On a former leader they may stay: there they only wait until the next leader is
-     * known. */
+     * indefinitely. A node that has lost leadership keeps them, because they then only wait until
+     * the next leader is known. */
     if (refuses && driver_is_leader(&replica->driver)) {
         batcher_refuse(replica, deletes_too, REPLICA_NO_SPACE);
     }

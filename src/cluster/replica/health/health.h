@@ -20,9 +20,8 @@ struct health {
     struct disk_room room;
     /* Id of the last defragmentation, as returned by tiers_defragment; 0: none. */
     uint64_t packing_ticket;
-    /* Records the last time that a shortage of space made this node ask the storage engine for a
-     * flush, as 1 + the log index that was durable then. It prevents a second request for the same
-     * flush. */
+    /* 1 + the log index that was durable when a shortage of space last made this node ask the
+     * storage engine for a flush. The value prevents a second request for the same flush. */
     raft_index flush_asked;
     uint64_t appends_done, looks_without_append;
     uint64_t durable_index, looks_without_flush;

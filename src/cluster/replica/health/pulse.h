@@ -36,8 +36,9 @@
 
 /* The state of both sides of the protocol. Initialize it with zeros. Only pulse.c writes it. */
 struct pulse {
-    /* The results: the leader does not hear this node; this node's state differs from that of most
-     * members; and how far, at least, its wall clock is ahead of theirs. */
+    /* The results. `unheard`: the leader does not hear this node. `state_differs`: this node's
+     * state differs from that of most members. `clock_skew_ms`: how far, at least, this node's wall
+     * clock is ahead of the clocks of most members. */
     bool unheard, state_differs;
     int64_t clock_skew_ms;
 
@@ -45,7 +46,7 @@ struct pulse {
     /* `leader` has sent an echo. Also true if the cluster version was too old for pulses when this
      * node learned of that leader. */
     bool is_answered;
-    uint64_t turns; /* Calls of pulse_turn under this leader */
+    uint64_t turns; /* Number of calls of pulse_turn since `leader` was set */
     /* Calls of pulse_turn since the oldest unanswered pulse; 0: none is unanswered. */
     uint64_t turns_unanswered;
     struct census_clock clock; /* This node's clock offset, measured with the last echo */

@@ -40,8 +40,8 @@ bool replica_is_held_up(const struct replica_status *status, enum replica_obstac
         return status->role == REPLICA_LEADER && !status->leads;
     case REPLICA_OBSTACLE_NO_SPACE:
         return status->no_space;
-    /* A new cluster is "forming" until enough nodes have joined. Count that only after catching up,
-     * because replaying an old log passes through this phase again. */
+    /* A new cluster is "forming" until enough nodes have joined. Report that obstacle only once the
+     * node has caught up, because replaying an old log passes through this phase again. */
     case REPLICA_OBSTACLE_FORMING:
         return status->forming && status->caught_up;
     case REPLICA_OBSTACLES_N:

@@ -226,8 +226,8 @@ static void source_choose(struct replica *replica, const struct history_status *
     }
 }
 
-/* Whether this node may start a copy. It must be a member that has caught up with the log, because
- * only then does it know who the other members are. */
+/* Whether this node may start a copy. The node must be a member that has caught up with the log,
+ * because only then does it know who the other members are. */
 static bool may_copy(const struct replica *replica)
 {
     return history_sharing_is_possible(replica) && own_member_is_registered(replica) &&

@@ -1,5 +1,6 @@
-/* Connects the sharing of histories between members (sharing.h) to the Raft loop. Sends frames, and
- * dispatches received frames, loop turns and timer ticks to the other files of this folder. */
+/* Connects the sharing of histories between members (sharing.h) to the Raft loop. Sends "frames",
+ * which are the messages between members. Passes received frames, the loop's iterations and timer
+ * ticks on to the other files of this folder. */
 #include "cluster/replica/history/sharing.h"
 
 #include "cluster/replica/replica_private.h"

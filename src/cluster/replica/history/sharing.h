@@ -149,7 +149,7 @@ struct history_copier {
      * is chosen. Each piece is first due (WANTS), then requested (FETCHES), received (HOLDS), and
      * written (STORES). After the last piece or a failure, the state is IDLE again. */
     enum { COPIER_IDLE, COPIER_WANTS, COPIER_FETCHES, COPIER_HOLDS, COPIER_STORES } state;
-    uint64_t copied_bytes; /* Total since the replica started */
+    uint64_t copied_bytes; /* Bytes copied since the replica started */
     /* The revision up to which the history wants a copy (history_status.wanted). When it changes,
      * all fields below are reset. */
     uint64_t wanted;
@@ -172,8 +172,8 @@ struct history_copier {
 
 /* Returns the log index and the revision that this node has applied. */
 struct history_moment history_moment_now(const struct replica *replica);
-/* Asks the member `to` for the piece that `next` describes. The copier and the repairer both use
- * this. Returns false if memory runs out. */
+/* Asks the member `to` for the piece that `next` describes. copier.c and repairer.c both use this
+ * function. Returns false if memory runs out. */
 bool history_piece_ask(struct replica *replica, struct history_asking *asking,
                        struct history_copy *next, raft_id to);
 /* Applies the rate limit: postpones *after_ms, the earliest time for the next piece, in proportion
@@ -243,7 +243,8 @@ void history_sharing_send(struct replica *replica, enum forward_kind kind, raft_
                           size_t n);
 /* Handles a received frame of one of the four kinds listed at the top of this file. */
 void history_sharing_receive(struct replica *replica, const struct forward_frame *frame);
-/* Advances all lookups, queries, copies and repairs. Call it once in each turn of the Raft loop. */
+/* Advances all lookups, queries, copies and repairs. Call it once in each iteration of the Raft
+ * loop. */
 void history_sharing_turn(struct replica *replica);
 /* Handles timeouts and retries, and starts copies and repairs. Call it every
  * REPLICA_HOUSEKEEPING_MS. */

@@ -22,8 +22,8 @@
 /* Only leases with a TTL longer than this have their remaining time written to the Raft log. */
 #define NOTED_TTL_MS  120000
 #define NOTE_EVERY_MS 60000
-/* A new leader writes the remaining times to the Raft log after this short delay. Otherwise long
- * leases would never expire if leaders change often. */
+/* A new leader writes the remaining times to the Raft log after this short delay. With a longer
+ * delay, long leases would never expire if leaders change often. */
 #define NOTE_FIRST_MS 5000
 #define NOTE_LESS_MS  1000 /* A remaining time is logged only if it has shrunk by this much */
 #define ENDS_AT_ONCE  1024

@@ -9,13 +9,14 @@
  * - A former leader that runs an earlier release asks no majority, and may accept renewals until
  *   its leader lease ends. So no TTL starts to count before then (driver_former_lease_ms).
  * - Once a minute, the leader logs the remaining time of long leases. Before it acknowledges the
- *   renewal of such a lease, it logs the full TTL again. Otherwise a later leader would end the
+ *   renewal of such a lease, it logs the full TTL again, so that a later leader does not end the
  *   lease too early.
  *
  * So a lease that is renewed in time never expires. Any other lease expires after its TTL, plus the
  * time that failovers add. Time in which the leader's process was paused does not count.
  *
- * If memory runs out, a turn does nothing, and the next turn tries again. Runs on the Raft loop.
+ * If memory runs out, leases_turn() does nothing, and its next call tries again. Runs on the Raft
+ * loop.
  */
 #ifndef TIERKV_CLUSTER_REPLICA_LEASE_LEASES_H
 #define TIERKV_CLUSTER_REPLICA_LEASE_LEASES_H

@@ -27,7 +27,7 @@ struct session_orphans {
  * applied. */
 void session_orphans_wake(struct session_orphans *orphans);
 /* Completes finished reads, and on the leader starts the next batch when it is due. Call it in each
- * turn of the Raft loop. */
+ * iteration of the Raft loop. */
 void session_orphans_turn(struct replica *replica);
 void session_orphans_close(struct session_orphans *orphans);
 

@@ -205,7 +205,7 @@ static void voters_find(struct replica *replica, struct voters *ret_voters)
 }
 
 /* Starts the clock for this leader's term, if the node knows the time or has enough wall clocks to
- * estimate it. Otherwise a later turn tries again. */
+ * estimate it. If it has neither, a later call tries again. */
 static void start_leader_clock(struct replica *replica, struct expiry_reading now,
                                const struct voters *voters)
 {

@@ -59,8 +59,8 @@ struct timekeeper_time {
  * past changes) is opened. */
 void timekeeper_publish(struct replica *replica);
 void timekeeper_close(struct timekeeper *timekeeper);
-/* Does the leader's periodic work when it is due, and publishes the time. Call it once in each turn
- * of the Raft loop. */
+/* Does the leader's periodic work when it is due, and publishes the time. Call it once in each
+ * iteration of the Raft loop. */
 void timekeeper_turn(struct replica *replica);
 /* On the leader, sends the time at once to a member that has just made contact. Otherwise that
  * member might become the next leader without knowing the time. */

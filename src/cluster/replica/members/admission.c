@@ -3,7 +3,7 @@
  *
  * A node without a cluster joins the first cluster whose member addresses it by its id. It stores
  * the cluster's id before it accepts the connection. From then on it refuses connections from other
- * clusters. Otherwise a moved directory or a reused address could mix two logs.
+ * clusters. So a moved directory or a reused address cannot mix the logs of two clusters.
  */
 #include "cluster/replica/members/admission.h"
 

@@ -1,7 +1,7 @@
 /* Carries out membership changes: join, removal, replacement, change of role, and transfer of
  * leadership. Runs on the Raft loop.
  *
- * A change names only a goal. In each turn of the loop, the leader compares the goal with the
+ * A change names only a goal. In each iteration of the loop, the leader compares the goal with the
  * committed member table and Raft's configuration, and takes the next missing step. So a repeated
  * request continues where the last one ended, even on another leader.
  *

@@ -23,7 +23,7 @@ struct change {
     /* Position in the serving order: the change with the lowest number is served first. */
     uint64_t turn;
     uint64_t began_ms, deadline_ms;
-    /* The leader checks in numbered rounds of messages that a majority still follows it. This is
+    /* The leader checks in numbered rounds of messages that a majority still follows it. `nonce` is
      * the number of the first round that began after the request arrived. */
     uint64_t nonce;
     /* This change has proposed an update of the member table. Reset once the table has changed. */
@@ -38,7 +38,7 @@ struct change {
     bool found_dead;         /* The member did not answer the probes in time */
     uint64_t probed_ms;      /* join.c: when the new node was last sent a probe; 0: never */
     bool found;              /* removal.c: the member to remove existed */
-    bool observes;           /* join.c: a new member gets no vote */
+    bool observes;           /* join.c: the new member joins as an observer, without a vote */
     raft_id handover_to;     /* handover.c: the voter that was last offered leadership; 0: none */
 };
 
@@ -61,7 +61,7 @@ struct changes {
 
 /* Takes over an operation that changes the membership, and starts the change. */
 void change_take(struct replica *replica, struct replica_operation *operation);
-/* Does the next step of each change. The loop calls it once per turn. */
+/* Does the next step of each change. The Raft loop calls it once in each iteration. */
 void change_advance(struct replica *replica);
 /* Lets the changes continue that wait for a proposed row. Call it when the member table has
  * changed. */

@@ -16,7 +16,7 @@ unsigned cluster_version_of_release(const char *release);
 /* The oldest release that knows this cluster version. */
 const char *cluster_version_first_release(unsigned version);
 /* Reports a newly applied cluster version, and on the leader raises the version when possible. Call
- * it once in each turn of the Raft loop. */
+ * it once in each iteration of the Raft loop. */
 void cluster_version_turn(struct replica *replica);
 /* Proposes this program's cluster version at once, without asking the members. Call it only on a
  * leader that has no other members. */

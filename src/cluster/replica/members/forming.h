@@ -4,8 +4,8 @@
  *
  * The founder's first configuration contains the "mark": a dummy server without a vote, whose id
  * encodes how many voters are needed. The leader removes the mark once these voters are committed.
- * Until then, every later leader and every restart finds it. It never returns, even if the cluster
- * shrinks. force_new_cluster replaces the configuration, and so drops the mark.
+ * Until then, every later leader and every restart finds it. The mark is never added again, even if
+ * the cluster shrinks. force_new_cluster replaces the configuration, and so drops the mark.
  *
  * Runs on the Raft loop, or on the thread that starts the loop.
  */
@@ -29,8 +29,8 @@ int forming_mark_add(struct raft_configuration *configuration, unsigned n_voters
 /* Whether the server id belongs to the mark, and not to a real member. */
 bool forming_is_mark(raft_id id);
 bool forming_is_under_way(const struct replica *replica);
-/* On the leader, removes the mark once enough voters have joined. Call it once in each turn of the
- * Raft loop, before other changes of the configuration. */
+/* On the leader, removes the mark once enough voters have joined. Call it once in each iteration of
+ * the Raft loop, before other changes of the configuration. */
 void forming_turn(struct replica *replica);
 
 #endif

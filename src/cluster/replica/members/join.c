@@ -234,8 +234,8 @@ static void probe_send(struct driver *driver, struct change *change,
 static int check_release(struct replica *replica, struct change *change, uint64_t raft_id)
 {
     if (!cluster_version_refuses(replica, "0.3")) {
-        /* Do not ask: the cluster may accept a release before 0.4, and those cannot report their
-         * version. */
+        /* Do not ask the node: this cluster still accepts releases before 0.4, and those cannot
+         * report their version. */
         return 0;
     }
     const char *release = releases_ask(replica, raft_id);

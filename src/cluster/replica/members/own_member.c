@@ -1,9 +1,9 @@
 /* Keeps this node's own row in the member table up to date: its addresses and its version. Runs on
  * the Raft loop.
  *
- * Once a term, a leader sets its own row, and the cluster's id if there is none. If it is refused
- * its addresses, it retries until it has them. Other nodes repeat their join (node/joiner.c) until
- * their row is up to date.
+ * Once a term, a leader sets its own row, and the cluster's id if there is none. If the update of
+ * its addresses is refused, the leader retries until it succeeds. Other nodes repeat their join
+ * (node/joiner.c) until their row is up to date.
  */
 #include "cluster/replica/members/own_member.h"
 

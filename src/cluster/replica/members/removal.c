@@ -8,14 +8,14 @@
  *   neither, change committed       done
  *
  * Unless the request is forced, a vote is taken only if a quorum of the remaining voters answers.
- * Otherwise the change itself might still be committed, but no later entry would.
+ * Without that quorum the change itself might still be committed, but no later entry would.
  */
 #include "cluster/replica/replica_private.h"
 
 #include <string.h>
 
-/* Voters may leave at their own request only while there are more than this many. Otherwise
- * stopping all nodes would leave the only copy of the data with the last one. */
+/* Voters may leave at their own request only while there are more than this many. Without this
+ * limit, stopping all nodes would leave the only copy of the data with the last node. */
 #define STAYING_VOTERS 3
 
 /* Whether a majority of the voters other than `leaving` answers. With `force`, it is enough that
@@ -57,8 +57,8 @@ static int prepare_to_take_vote(struct replica *replica, struct change *change,
         return driver_newly_elected(driver) ? CHANGE_WAITS : REPLICA_CONFLICT;
     }
     if (server->id == driver->raft.id) {
-        /* The leader first hands over. The requester is then sent to the new leader, and asks there
-         * again. */
+        /* The leader first hands leadership to another voter. The requester is then sent to the new
+         * leader, and asks there again. */
         int result = handover_step(replica, change, "");
         return result == 0 ? CHANGE_WAITS : result;
     }

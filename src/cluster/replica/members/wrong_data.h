@@ -1,6 +1,6 @@
 /* Records on disk that this node runs on the wrong data directory: the member's real directory was
  * lost, or this one is a copy. Without the record, the node would serve after each start, until a
- * peer tells it again.
+ * peer reveals the mistake again.
  *
  * The file DIR/node.wrong has the reason as text. While it exists, the replica starts in the failed
  * state: it neither leads nor votes, and talks to no peer.

@@ -7,8 +7,9 @@
  * functions do no I/O.
  *
  * Each rule has a second account, the "rollout account", for the copies of its keys under
- * FORM_STAGE (".rollout/"). So a rollout is bounded, but does not use up the quota of the real
- * keys. That account is counted only when a write needs it.
+ * FORM_STAGE (".rollout/"). A rollout stages new values there before they replace the real ones. So
+ * a rollout is bounded, but does not use up the quota of the real keys. The rollout account is
+ * counted only when a write needs it.
  */
 #ifndef TIERKV_CLUSTER_REPLICA_QUOTA_LEDGER_H
 #define TIERKV_CLUSTER_REPLICA_QUOTA_LEDGER_H

@@ -176,8 +176,8 @@ static int write_delay(struct replica *replica, struct replica_operation *operat
     if (behind != NULL) {
         return write_park(replica, operation, behind, REPLICA_BUSY);
     }
-    /* Limit the queue only while the disk is being read. Otherwise the write waits only until the
-     * end of this iteration of the loop. */
+    /* Limit the queue only while the disk is being read. When no read is running, the write waits
+     * only until the end of this iteration of the loop. */
     if (replica->quotas.preloads &&
         !queue_may_hold(&replica->queue, &replica->quotas.fresh, OPERATION_WAITS_FOR_QUOTA)) {
         return REPLICA_BUSY;

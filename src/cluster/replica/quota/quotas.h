@@ -2,10 +2,10 @@
  * usage in a ledger (ledger.h). The leader checks each write before it is proposed, whichever node
  * has sent it.
  *
- * Most writes pass or are refused at once. Near a limit, a write waits until the end of the loop's
- * turn, or until the present sizes of its keys are in memory. It is "parked" if it has to wait
- * longer: for the count of a quota's keys, for writes in flight, or for the confirmation of this
- * leader.
+ * Most writes pass or are refused at once. Near a limit, a write waits until the end of the Raft
+ * loop's iteration, or until the present sizes of its keys are in memory. It is "parked" if it has
+ * to wait longer: for the count of a quota's keys, for writes in flight, or for the confirmation of
+ * this leader.
  *
  * Failure: a write returns as REPLICA_BUSY after four election timeouts, or at once if too many
  * writes wait (limit.h). The parked writes of one rule may take a quarter of that limit. Runs on
@@ -66,8 +66,8 @@ static inline void quotas_applying(struct quotas *quotas, uint64_t index)
 {
     quotas->applying = index;
 }
-/* Advances the counting and the held writes, and publishes the usage. Call it in each turn of the
- * Raft loop, before writes are proposed. */
+/* Advances the counting and the held writes, and publishes the usage. Call it in each iteration of
+ * the Raft loop, before writes are proposed. */
 void quotas_turn(struct replica *replica);
 /* Returns the time by which quotas_turn() must run again, or 0 if there is no deadline. */
 uint64_t quotas_due_ms(const struct quotas *quotas);

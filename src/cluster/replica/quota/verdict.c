@@ -58,7 +58,7 @@ static bool is_charged(const struct command_op *op)
 
 /* Whether the operation writes the key of an etcd mutex, which ends with the id of its lease.
  * HashiCorp Vault, for example, writes its name to that key once it has the lock, and that write
- * must count as a lock write too. */
+ * must use the token bucket for locks. */
 static bool is_of_mutex(const struct command_op *op)
 {
     char end[sizeof("/") + 16];

@@ -8,8 +8,8 @@
  *
  * The rate limit is a token bucket that holds one second's worth of bytes. A write of any size
  * passes unless the bucket is overdrawn. A write of a different size class than the last one passes
- * even if it is overdrawn by up to one second. So a client that writes in a loop cannot starve such
- * writes.
+ * even if the bucket is overdrawn by up to one second. So a client that writes in a loop cannot
+ * starve such writes.
  *
  * Deletes, and lock releases without a value, are never charged or refused. A lock release that
  * makes nothing larger is never refused either.

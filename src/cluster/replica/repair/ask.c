@@ -18,7 +18,7 @@
  * room for another attempt.
  *
  * A member that is ahead in the log and has another version has overwritten the key. This node will
- * do so too, and then needs no copy.
+ * overwrite the key when it catches up, and then needs no copy.
  *
  * Waits are counted in timer ticks, so that a pause of this process does not make a member look
  * silent.

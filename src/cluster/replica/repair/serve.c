@@ -2,7 +2,7 @@
  *
  * An "errand" is the work on one requested value. It reads the key, and keeps a copy that matches
  * the digest until the last part is sent, or until the requester has been silent for FORGET_MS. A
- * request may arrive twice, because members retry when frames get lost.
+ * request may arrive twice, because members retry when messages get lost.
  */
 #include "cluster/replica/repair/private.h"
 #include "cluster/replica/replica_private.h"

@@ -402,8 +402,8 @@ static void serving_resume(struct transfer_serving *serving, uint64_t offset, in
     thread_unlock(&serving->thread);
 }
 
-/* Returns the peer's slot, or else a free one. If all are in use, returns NULL, and makes their
- * transfers wait less long for receivers that have disconnected. */
+/* Returns the peer's slot, or else a free one. If all are in use, returns NULL, and shortens the
+ * time for which the running transfers wait for disconnected receivers. */
 static struct transfer_serving *slot_for(struct replica *replica, uint64_t peer)
 {
     for (size_t i = 0; i < TRANSFERS_MAX; i++) {
@@ -431,8 +431,8 @@ static void slot_free(struct transfer_serving *serving)
 /* Whether this node's state is trustworthy enough to be sent.
  *
  * A follower must first get a read index, because that exchange compares its state with the
- * leader's. Without a leader it sends anyway: no comparison is possible, and the election may need
- * the node that asks.
+ * leader's. If no leader is known, the follower sends anyway: no comparison is possible, and the
+ * election may need the node that asks.
  */
 static bool may_send(const struct replica *replica)
 {

@@ -223,8 +223,8 @@ void locks_lease_ended(struct replica *replica, uint64_t lease)
  *
  * - has timed out. It is proposed once more, so that the log decides whether it gets the lock,
  *   because this leader may have been deposed;
- * - has the lease that holds the lock. It is proposed too, since it may repeat the request that
- *   took the lock;
+ * - has the lease that holds the lock. Such a write is proposed once more, since it may repeat the
+ *   request that took the lock;
  * - has a lease that has ended, as happens when its requester goes away. It fails with
  *   REPLICA_NO_LEASE. That is certain without the log, because this node has seen the lease before.
  *

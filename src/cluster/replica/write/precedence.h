@@ -7,7 +7,7 @@
  *    `contender` in operation.h.
  * 2. If a marked command is refused, the leader reserves the keys of its guards.
  * 3. Later writes of these keys wait here, until a command of the contender succeeds. Contenders
- *    get their turns in the order of their first refusals.
+ *    are served in the order of their first refusals.
  *
  * A reservation lasts one election timeout at most, and so no write waits longer. Correctness
  * depends on none of this: a leader before release 0.4 ignores the mark. Runs on the Raft loop.

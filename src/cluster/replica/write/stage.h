@@ -29,7 +29,7 @@ enum write_stage {
 
 /* Acts on the `answer` that `stage` has given for a write. A REPLICA_ code fails the write, and
  * STAGE_HOLD does nothing. After STAGE_PASS, the write continues with the next stage, within this
- * turn of the loop and before any write that arrives later. */
+ * iteration of the loop and before any write that arrives later. */
 void stage_end(struct replica *replica, struct replica_operation *write, enum write_stage stage,
                int answer);
 
