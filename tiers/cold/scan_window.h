@@ -43,7 +43,8 @@ int scan_window_open(struct scan_window *window, struct cold *cold, uint64_t id)
  * so the caller must not free it. */
 bool scan_window_close(struct scan_window *window);
 
-/* Makes the window hold `need` bytes from `position` on, and returns their address. */
+/* Makes the window hold `need` bytes from file offset `position` on, and sets *ret_bytes to their
+ * address. Returns 0 or a TIERS_ error code. */
 int scan_window_hold(struct scan_window *window, uint64_t position, size_t need,
                      const unsigned char **ret_bytes);
 /* Reports damage at this offset of the segment. Returns TIERS_CORRUPT. */

@@ -1,6 +1,7 @@
-/* Simulates memory and SSD as two caches, each with an eviction policy. Each read and write brings
- * its value into memory. A value is offered to the SSD only when it leaves memory, so the tiers
- * waste little space on copies. The SSD's policy sees every access to the values on the SSD. */
+/* Simulates memory and SSD as two caches, each with an eviction policy. Each read and write offers
+ * its value to memory. A value is offered to the SSD only when memory evicts or refuses it, so the
+ * tiers waste little space on copies. The SSD's policy sees every access to the values on the
+ * SSD. */
 #include "tierbench/tiers/classical.h"
 
 #include "tierbench/tiers/room.h"

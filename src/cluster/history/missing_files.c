@@ -450,7 +450,8 @@ static int reconcile_folder(struct volume_folder *site, struct terms terms)
 
 /* ---- Handling all folders of each period ---- */
 
-/* Runs reconcile_folder for the journal and each version store of one period. */
+/* Runs reconcile_folder for each folder of one period: the journal, and the version stores, which
+ * hold single versions of keys that are older than the journal. */
 static int reconcile_parts(const char *directory, const char *period, struct terms terms)
 {
     int error = 0;

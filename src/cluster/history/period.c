@@ -21,7 +21,8 @@
 /* A key prefix is busy if its recently replaced versions add up to more than 1/BUSY_SHARE of the
  * size limit. */
 #define BUSY_SHARE 64
-/* A generous estimate of a stored version's size, without its key, value and note. */
+/* A generous estimate of a stored version's size, without its key, its value, and the note that the
+ * writer attached to the change. */
 #define VERSION_BYTES 256
 
 static int write_incomplete_upto(struct period *period, uint64_t revision)

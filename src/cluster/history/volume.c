@@ -243,7 +243,8 @@ static int memory_reserve(struct entry_reader *reader, size_t bytes)
 }
 
 /* Decodes an entry, and the outcome that may precede it. Returns false if they are incomplete or
- * damaged, and sets *ret_needed like log_group_decode. */
+ * damaged. *ret_needed is then the number of bytes, counted from `bytes`, that another attempt
+ * needs. It is 0 if they are damaged, or if even the first header is incomplete. */
 static bool entry_decode(const struct volume *volume, const unsigned char *bytes, size_t n,
                          struct log_entry *ret_outcome, struct log_group *ret_entry,
                          size_t *ret_needed)

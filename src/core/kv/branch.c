@@ -192,9 +192,10 @@ static bool request_op_read(struct kv_call *call, struct branch_op *op)
         need.at = request->range.revision > 0 ? (uint64_t)request->range.revision : 0;
         need.values = select_values(&request->range);
         need.may_be_folder = folder_is_asked(&request->range, &op->span);
-        /* Apply the request's limit and filters during the read only if no earlier write of this
-         * transaction affects the range. Otherwise the result must show those writes, and all rows
-         * of the range are needed to compute it. */
+        /* Apply the request's limit and filters during the read if the transaction writes nothing,
+         * if the read is at a given revision, or if it is a range with a limit that no earlier
+         * write of this transaction affects. Otherwise read all rows, because the result may have
+         * to show those writes. */
         if (!call->txn.writes || need.at != 0 ||
             (request->range.limit > 0 && !op->span.single &&
              !follows_change(call->branching, op))) {

@@ -64,8 +64,8 @@ struct kv_list {
     /* With skips_hidden, succeed even if the caller may read no key of the range. */
     bool allows_blind;
     bool takes_row; /* Return a single key with a small value as a row, without encoding it */
-    /* If the history cannot provide a consistent snapshot, accept rows that are newer than the
-     * page's revision. */
+    /* Rows that change during the read are normally corrected from the stored history of changes.
+     * If that fails repeatedly, accept rows that are newer than the page's revision. */
     bool accepts_inexact;
     /* Report a forbidden earlier value of a secret key as KV_COMPACTED, not KV_DENIED (see
      * secret.h). Set for clients that react to KV_COMPACTED by listing again. */

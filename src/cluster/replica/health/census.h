@@ -66,7 +66,7 @@ bool census_differs(const struct census *census, const struct census_row *row);
 bool census_disputes_leader(const struct census *census, bool was_disputed);
 
 /* Opens a ballot about the states at `index`. Returns false if the current ballot has the same
- * index, or still needs time. */
+ * index, or was opened less than 3 seconds ago. */
 bool census_ballot_open(struct census *census, uint64_t index, uint64_t now_ms);
 /* Returns the fingerprint that has won the ballot, or 0 if none has yet. No later vote can change
  * the winner. */

@@ -136,7 +136,9 @@ static bool is_open(h2o_socket_t *socket)
 /* Frames at the start of the input that the library may get together. */
 struct harmless {
     size_t bytes;
-    /* Number of requests that were begun and cancelled within the same read of the socket. */
+    /* Number of frames that count against the rate limit for cancelled requests: RST_STREAM for a
+     * request that began in the same read of the socket, and SETTINGS other than
+     * acknowledgements. */
     unsigned cancels;
     bool opens; /* The frames may open flow-control windows: call settle_windows() first */
     /* The frame or header block that follows these frames. Its kind is GUARD_WAIT if there is none.
