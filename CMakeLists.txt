@@ -107,6 +107,7 @@ if(TIERKV_PROGRAMS)
   pkg_check_modules(TIERKV_NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
   find_library(TIERKV_WSLAY_LIBRARY wslay REQUIRED) # Debian has no file for pkg-config
   pkg_check_modules(TIERKV_ZLIB REQUIRED IMPORTED_TARGET zlib)
+  pkg_check_modules(TIERKV_LZ4 REQUIRED IMPORTED_TARGET liblz4)
   pkg_check_modules(TIERKV_LZMA REQUIRED IMPORTED_TARGET liblzma)
   pkg_check_modules(TIERKV_OPENSSL REQUIRED IMPORTED_TARGET openssl)
   pkg_check_modules(TIERKV_ARGON2 REQUIRED IMPORTED_TARGET libargon2)

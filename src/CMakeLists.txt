@@ -32,7 +32,7 @@ tierkv_module(base/form tierkv_json tierkv_syntax PkgConfig::TIERKV_PCRE2)
 tierkv_module(runtime tierkv_base PRIVATE PkgConfig::TIERKV_YAML)
 tierkv_module(runtime/access_trace tierkv_runtime PkgConfig::TIERKV_OPENSSL)
 
-tierkv_module(state/command tierkv_tiers PkgConfig::TIERKV_JANSSON PkgConfig::TIERKV_ZSTD)
+tierkv_module(state/command tierkv_tiers PkgConfig::TIERKV_JANSSON PkgConfig::TIERKV_ZSTD PkgConfig::TIERKV_LZ4)
 tierkv_module(state/naming tierkv_base PkgConfig::TIERKV_XXHASH)
 tierkv_module(state/grants tierkv_base PkgConfig::TIERKV_JANSSON)
 tierkv_module(state/rules tierkv_form)

@@ -44,7 +44,7 @@
 /* Format versions of the file CURRENT. From version 2 on, the file has the state's number twice.
  * From version 3 on, it also repeats the version at its end. datadir_upgrade raises the version. */
 #define CURRENT_VERSION     2
-#define CURRENT_VERSION_MAX 5
+#define CURRENT_VERSION_MAX 6
 
 #define CURRENT_NAMES "CURRENT(\\.new)?"
 #define WRONG_NAMES   "node\\.wrong"

@@ -69,7 +69,8 @@ static void on_ready(void *context)
     }
 }
 
-/* A part has stopped. Returns whether the engine names a read error as the cause. The node then opens again. */
+/* A part has stopped. Returns whether the engine names a read error as the cause. The node then
+ * opens again. */
 static bool read_error_take(struct sim_node *node)
 {
     if (!sim_node_reads_fail(node) || node->tiers == NULL ||
@@ -332,7 +333,7 @@ static int tiers_start(struct sim_node *node, char *error, size_t error_size)
 
 const char *sim_node_version(const struct sim_node *node)
 {
-    return node->old ? "0.1.0" : "0.5.0";
+    return node->old ? "0.1.0" : "0.7.0";
 }
 
 static struct replica_options options_of(struct sim_node *node, bool bootstrap)
@@ -420,7 +421,8 @@ static enum damage_action action_of(const struct sim_node *node)
         &(struct damage_facts){.finding = node->finding, .sources = SOURCES_SOME});
 }
 
-/* The part of the server's start that a member with peers needs. Check and decision are the real ones. */
+/* The part of the server's start that a member with peers needs. Check and decision are the real
+ * ones. */
 static bool state_open_by_policy(struct sim_node *node, bool bootstrap, char *error,
                                  size_t error_size)
 {

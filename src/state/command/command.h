@@ -160,7 +160,8 @@ enum command_type {
  * also allows notes, COMMAND_KEEP_EXPIRY, and keys and range bounds longer than
  * TIERS_KEY_BYTES_MAX.
  */
-#define COMMAND_CLUSTER_VERSION_NOW 4
+#define COMMAND_CLUSTER_VERSION_NOW 5
+#define COMMAND_VERSION_OF_LZ4      5
 #define COMMAND_VERSION_OF_REPAIR   4
 #define COMMAND_VERSION_OF_ERASE    3
 #define COMMAND_VERSION_OF_IMPORT   3

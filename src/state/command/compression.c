@@ -1,20 +1,26 @@
-/* Compresses and decompresses whole log entries with zstd. compression.h has the format. */
+/* Compresses and decompresses whole log entries. compression.h has the format. */
 #include "state/command/compression.h"
 
 #include "base/bytes.h"
+#include "base/number.h"
 #include "state/command/codec.h"
 
+#include <lz4.h>
 #include <stdlib.h>
 #include <zstd.h>
 
-#define COMPRESSED_MAGIC UINT32_C(0x5a564b54) /* "TKVZ" */
-#define HEAD_BYTES       16
-#define ALIGNMENT        8
+#define MAGIC_ZSTD UINT32_C(0x5a564b54) /* "TKVZ" */
+#define MAGIC_LZ4  UINT32_C(0x4c564b54) /* "TKVL" */
+#define HEAD_BYTES 16
+#define ALIGNMENT  8
 
 /* The zstd level; negative levels are the fast ones. Level -3 shrinks JSON to a quarter. The
  * smaller entry is faster to checksum, which saves three times the time that compressing takes.
  * Level 1 shrinks JSON to a sixth, but takes twice as long. */
-#define LEVEL (-3)
+#define ZSTD_LEVEL (-3)
+/* How fast LZ4 skips bytes without a match. On JSON, 2 saves a tenth of the time of 1, for 1 % more
+ * bytes. */
+#define LZ4_ACCELERATION 2
 /* An entry must shrink by a quarter, or it stays uncompressed. A smaller saving costs more
  * processor time than it gains elsewhere. For example, entries with random values of 256 bytes
  * shrink by a sixth, only through their headers and keys. */
@@ -24,6 +30,7 @@
 #define SKIPPED_MAX 64u
 
 struct command_compressor {
+    bool uses_lz4;
     ZSTD_CCtx *context;
     unsigned char *bytes;
     size_t capacity;
@@ -106,6 +113,11 @@ static size_t aligned(size_t bytes)
     return (bytes + ALIGNMENT - 1) / ALIGNMENT * ALIGNMENT;
 }
 
+void command_compressor_use_lz4(struct command_compressor *compressor)
+{
+    compressor->uses_lz4 = true;
+}
+
 void command_compressor_resume(struct command_compressor *compressor)
 {
     compressor->n_skip = 0;
@@ -119,6 +131,18 @@ static void back_off(struct command_compressor *compressor)
     compressor->n_skip = compressor->n_skipped;
 }
 
+/* Compresses an entry into `frame`, and returns the frame's size. Returns 0 if it exceeds
+ * `room`. */
+static size_t frame_encode(struct command_compressor *compressor, const void *entry, size_t bytes,
+                           void *frame, size_t room)
+{
+    if (compressor->uses_lz4) {
+        return (size_t)LZ4_compress_fast(entry, frame, (int)bytes, (int)room, LZ4_ACCELERATION);
+    }
+    const size_t n = ZSTD_compressCCtx(compressor->context, frame, room, entry, bytes, ZSTD_LEVEL);
+    return ZSTD_isError(n) ? 0 : n;
+}
+
 size_t command_entry_compress(struct command_compressor *compressor, const void *entry,
                               size_t bytes, const void **ret_compressed)
 {
@@ -129,20 +153,19 @@ size_t command_entry_compress(struct command_compressor *compressor, const void 
         compressor->n_skip--;
         return 0;
     }
-    size_t bound = ZSTD_compressBound(bytes);
+    const size_t bound = number_most(ZSTD_compressBound(bytes), LZ4_COMPRESSBOUND(bytes));
     if (!reserve(&compressor->bytes, &compressor->capacity, HEAD_BYTES + aligned(bound))) {
         return 0;
     }
     unsigned char *head = compressor->bytes;
-    size_t frame =
-        ZSTD_compressCCtx(compressor->context, head + HEAD_BYTES, bound, entry, bytes, LEVEL);
-    size_t size = ZSTD_isError(frame) ? bytes : HEAD_BYTES + aligned(frame);
+    size_t frame = frame_encode(compressor, entry, bytes, head + HEAD_BYTES, bound);
+    size_t size = frame == 0 ? bytes : HEAD_BYTES + aligned(frame);
     if (size > bytes - bytes / SAVING_DIVISOR) {
         back_off(compressor);
         return 0;
     }
     compressor->n_skipped = 0;
-    little_endian_put(head, COMPRESSED_MAGIC, 4);
+    little_endian_put(head, compressor->uses_lz4 ? MAGIC_LZ4 : MAGIC_ZSTD, 4);
     little_endian_put(head + 4, (uint32_t)bytes, 4);
     little_endian_put(head + 8, (uint32_t)frame, 4);
     little_endian_put(head + 12, 0, 4);
@@ -153,13 +176,30 @@ size_t command_entry_compress(struct command_compressor *compressor, const void 
 
 static bool is_compressed(const void *entry, size_t bytes)
 {
-    return bytes >= HEAD_BYTES && little_endian_get(entry, 4) == COMPRESSED_MAGIC;
+    if (bytes < HEAD_BYTES) {
+        return false;
+    }
+    const uint64_t magic = little_endian_get(entry, 4);
+    return magic == MAGIC_ZSTD || magic == MAGIC_LZ4;
 }
 
 size_t command_entry_bytes(const void *entry, size_t bytes)
 {
     return is_compressed(entry, bytes) ? little_endian_get((const unsigned char *)entry + 4, 4)
                                        : bytes;
+}
+
+/* Decompresses the frame behind `head` into the decompressor's memory. Returns false unless that
+ * gives exactly `inside` bytes. */
+static bool frame_decode(struct command_decompressor *decompressor, const unsigned char *head,
+                         size_t frame, size_t inside)
+{
+    if (little_endian_get(head, 4) == MAGIC_LZ4) {
+        return LZ4_decompress_safe((const char *)head + HEAD_BYTES, (char *)decompressor->bytes,
+                                   (int)frame, (int)inside) == (int)inside;
+    }
+    return ZSTD_decompressDCtx(decompressor->context, decompressor->bytes, inside,
+                               head + HEAD_BYTES, frame) == inside;
 }
 
 int command_entry_decompress(struct command_decompressor *decompressor, const void *entry,
@@ -174,7 +214,7 @@ int command_entry_decompress(struct command_decompressor *decompressor, const vo
     size_t inside = little_endian_get(head + 4, 4);
     size_t frame = little_endian_get(head + 8, 4);
     if (inside < COMMAND_COMPRESS_BYTES_MIN || inside > COMMAND_COMPRESS_BYTES_MAX ||
-        frame > bytes - HEAD_BYTES || aligned(frame) != bytes - HEAD_BYTES ||
+        frame > inside || frame > bytes - HEAD_BYTES || aligned(frame) != bytes - HEAD_BYTES ||
         !command_padding_valid(head + 12, 4) ||
         !command_padding_valid(head + HEAD_BYTES + frame, bytes - HEAD_BYTES - frame)) {
         return TIERS_CORRUPT;
@@ -182,14 +222,12 @@ int command_entry_decompress(struct command_decompressor *decompressor, const vo
     if (!reserve(&decompressor->bytes, &decompressor->capacity, inside)) {
         return TIERS_NO_MEMORY;
     }
-    size_t made = ZSTD_decompressDCtx(decompressor->context, decompressor->bytes, inside,
-                                      head + HEAD_BYTES, frame);
-    if (ZSTD_isError(made) || made != inside ||
+    if (!frame_decode(decompressor, head, frame, inside) ||
         little_endian_get(decompressor->bytes, 4) != COMMAND_ENTRY_MAGIC) {
         return TIERS_CORRUPT;
     }
     *ret_entry = decompressor->bytes;
-    *ret_bytes = made;
+    *ret_bytes = inside;
     return 0;
 }
 

@@ -3,11 +3,11 @@
  *
  * A compressed entry (integers little-endian):
  *
- *   u32       magic "TKVZ"
+ *   u32       magic: "TKVZ" for zstd, or "TKVL" for LZ4
  *   u32       size of the entry inside
- *   u32       size of the zstd frame
+ *   u32       size of the frame
  *   u32       zero
- *             zstd frame, then zeros up to a multiple of 8 bytes
+ *             the frame (for LZ4: one block), then zeros up to a multiple of 8 bytes
  *
  * The entry inside has the format of command.h, and is not compressed again.
  *
@@ -37,6 +37,10 @@ void command_decompressor_free(struct command_decompressor *decompressor);
  * After entries that did not shrink, the compressor backs off, and skips the next entries. */
 size_t command_entry_compress(struct command_compressor *compressor, const void *entry,
                               size_t bytes, const void **ret_compressed);
+/* Makes the compressor use LZ4 instead of zstd from now on. On JSON, LZ4 takes two thirds of the
+ * time, and its result is about a tenth larger. Call it only from the cluster version
+ * COMMAND_VERSION_OF_LZ4 on, because earlier releases cannot read such entries. */
+void command_compressor_use_lz4(struct command_compressor *compressor);
 /* Ends the back-off, so that command_entry_compress tries the next entry. */
 void command_compressor_resume(struct command_compressor *compressor);
 

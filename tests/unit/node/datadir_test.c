@@ -141,7 +141,8 @@ static void a_member_leaves_only_if_it_can_use_both_directories(void **unused)
     datadir_close(&datadir);
 }
 
-/* A disk may get another device number at each mount. The node then reads its identity, as it does in a copy. */
+/* A disk may get another device number at each mount. The node then reads its identity, as it does
+ * in a copy. */
 static void an_identity_that_cannot_be_read_is_no_loss(void **unused)
 {
     char path[2 * PATH_BYTES];
@@ -209,8 +210,8 @@ static void an_unknown_version_or_damage_of_current_is_refused(void **unused)
 {
     struct datadir datadir = open_datadir("");
     datadir_close(&datadir);
-    write_current("tierkv-state 6\nsomething new\n", 29);
-    assert_refused("", "format version 6, which this program does not know");
+    write_current("tierkv-state 7\nsomething new\n", 29);
+    assert_refused("", "format version 7, which this program does not know");
     static const char *const damaged[] = {"",
                                           "tierkv-state 1\n",
                                           "tierkv-state 1\n0\n",

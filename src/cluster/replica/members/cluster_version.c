@@ -5,6 +5,7 @@
 
 #include "cluster/replica/replica_private.h"
 
+#include "base/number.h"
 #include "runtime/log.h"
 #include "state/command/signature.h"
 #include "state/grants/change.h"
@@ -16,20 +17,34 @@
 /* The first cluster version that allows long keys, COMMAND_OP_NOTE and COMMAND_KEEP_EXPIRY. */
 #define VERSION_OF_LONG_KEYS 2
 
-unsigned cluster_version_of_release(const char *release)
+/* For each cluster version, the first release that supports it. */
+static const char *const first_releases[COMMAND_CLUSTER_VERSION_NOW + 1] = {
+    "0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.7.0"};
+
+/* Returns a number that orders releases by major and minor version, or 0 if the text is no
+ * release. */
+static uint64_t release_order(const char *release)
 {
     unsigned major, minor;
-    bool read = sscanf(release, "%u.%u", &major, &minor) == 2;
-    if (!read || (major == 0 && minor < 2)) {
+    if (sscanf(release, "%u.%u", &major, &minor) != 2) {
         return 0;
     }
-    return major > 0 || minor >= 5 ? 4 : minor - 1;
+    return (uint64_t)major << 32 | minor;
+}
+
+unsigned cluster_version_of_release(const char *release)
+{
+    const uint64_t order = release_order(release);
+    unsigned version = COMMAND_CLUSTER_VERSION_NOW;
+    while (version > 0 && order < release_order(first_releases[version])) {
+        version--;
+    }
+    return version;
 }
 
 const char *cluster_version_first_release(unsigned version)
 {
-    static const char *const releases[] = {"0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0"};
-    return releases[version < COMMAND_CLUSTER_VERSION_NOW ? version : COMMAND_CLUSTER_VERSION_NOW];
+    return first_releases[number_least(version, COMMAND_CLUSTER_VERSION_NOW)];
 }
 
 /* Returns the highest cluster version that all members support, according to the member table. A

@@ -140,14 +140,19 @@ static struct write_batch *batch_gather(struct replica *replica, size_t n, void 
 
 /* Tries to compress an entry. On success, returns the compressed entry and passes the original
  * buffer to *ret_plain. Otherwise returns the original. */
-static struct raft_buffer entry_compress(struct command_compressor *compressor,
-                                         struct raft_buffer entry, void **ret_plain)
+static struct raft_buffer entry_compress(struct replica *replica, struct raft_buffer entry,
+                                         void **ret_plain)
 {
+    struct command_compressor *compressor = replica->batcher.compressor;
+    if (compressor == NULL) {
+        return entry;
+    }
+    if (state_cluster_version(replica->state) >= COMMAND_VERSION_OF_LZ4) {
+        command_compressor_use_lz4(compressor);
+    }
     const void *compressed = NULL;
     struct raft_buffer smaller = {0};
-    if (compressor != NULL) {
-        smaller.len = command_entry_compress(compressor, entry.base, entry.len, &compressed);
-    }
+    smaller.len = command_entry_compress(compressor, entry.base, entry.len, &compressed);
     if (smaller.len > 0) {
         smaller.base = raft_malloc(smaller.len);
     }
@@ -208,7 +213,7 @@ static bool batch_submit(struct replica *replica)
     if (!deletes) {
         /* Compress the entry, unless it holds only deletes that were batched separately because
          * disk space is short. Followers recognize such an entry by its uncompressed bytes. */
-        entry = entry_compress(batcher->compressor, entry, &plain);
+        entry = entry_compress(replica, entry, &plain);
     }
     struct driver *driver = &replica->driver;
     /* Register the batch before driver_submit(), which may apply the entry at once. */

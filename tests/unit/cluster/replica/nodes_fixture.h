@@ -317,7 +317,7 @@ static inline int teardown(void **state)
 static inline void nodes_know_all(struct fixture *fixture)
 {
     for (int i = 0; i < NODES; i++) {
-        fixture->nodes[i].version = "0.5.0";
+        fixture->nodes[i].version = "0.7.0";
     }
 }
 

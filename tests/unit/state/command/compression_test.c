@@ -33,6 +33,13 @@ static int set_up(void **state)
     return 0;
 }
 
+static int set_up_lz4(void **state)
+{
+    set_up(state);
+    command_compressor_use_lz4(((struct fixture *)*state)->compressor);
+    return 0;
+}
+
 static int tear_down(void **state)
 {
     struct fixture *f = *state;
@@ -231,6 +238,10 @@ static void an_entry_compressed_twice_is_refused(void **state)
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+#define TEST_LZ4(name)                                                                             \
+    {                                                                                              \
+#name "_with_lz4", name, set_up_lz4, tear_down, NULL                                       \
+    }
     const struct CMUnitTest tests[] = {
         TEST(an_entry_comes_back_as_it_was_and_is_several_times_smaller),
         TEST(an_entry_that_is_not_compressed_is_given_back_itself),
@@ -239,6 +250,11 @@ int main(void)
         TEST(what_is_not_wholly_a_compressed_entry_is_refused),
         TEST(a_flipped_bit_is_refused_or_leads_to_an_entry_of_the_same_size),
         TEST(an_entry_compressed_twice_is_refused),
+        TEST_LZ4(an_entry_comes_back_as_it_was_and_is_several_times_smaller),
+        TEST_LZ4(noise_stays_as_it_is_and_is_tried_ever_less),
+        TEST_LZ4(what_is_not_wholly_a_compressed_entry_is_refused),
+        TEST_LZ4(a_flipped_bit_is_refused_or_leads_to_an_entry_of_the_same_size),
+        TEST_LZ4(an_entry_compressed_twice_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -154,7 +154,8 @@ static uint64_t durable_index(const struct node *node)
     return position.index;
 }
 
-/* Answers the leader's question for the node, as a program of release 0.3 does. True: the row has that release. */
+/* Answers the leader's question for the node, as a program of release 0.3 does. True: the row has
+ * that release. */
 static bool rejection_counts(struct fixture *fixture, const struct node *node)
 {
     const struct node *leader = wait_for_leader(fixture);
@@ -221,15 +222,15 @@ static void an_earlier_release_gets_no_vote_if_the_request_names_none(void **sta
     struct node *old = &fixture->nodes[1];
     nodes_know_all(fixture);
     struct node *leader = node_lead(fixture, &fixture->nodes[0]);
-    WAIT_UNTIL(status_of(leader).cluster_version == 4);
-    node_restart_with(old, "0.4.0");
+    WAIT_UNTIL(status_of(leader).cluster_version == 5);
+    node_restart_with(old, "0.6.0");
     struct replica_change change = {.join = join_request(old)};
     change.join.version[0] = '\0';
     assert_int_equal(change_as(leader, REPLICA_JOIN, &change), REPLICA_CONFLICT);
-    assert_non_null(strstr(change.detail, "needs 0.5.0"));
+    assert_non_null(strstr(change.detail, "needs 0.7.0"));
     assert_int_equal(status_of(leader).n_voters, 1);
 
-    node_restart_with(old, "0.5.0");
+    node_restart_with(old, "0.7.0");
     WAIT_UNTIL(change_as(leader, REPLICA_JOIN, &change) == 0);
 }
 
