@@ -263,12 +263,48 @@ const struct tiers_record *engine_short_record(struct warm_read *read, const voi
     return record;
 }
 
+const struct tiers_packed *engine_short_packed(struct warm_read *read, const struct warm_item *item)
+{
+    if (item->cold || item->value_len > SHORT_VALUE_BYTES_MAX || item->frame == NULL) {
+        return NULL;
+    }
+    return warm_packed(read, item);
+}
+
+/* Gives the version `current` to the observer of tiers/packed.h. Returns false if that is not
+ * wanted, or if the version is not at hand in compressed form. */
+static bool notify_packed(struct tiers *tiers, const struct tiers_record *by,
+                          const struct engine_current *current)
+{
+    if (!engine_wants_packed(tiers)) {
+        return false;
+    }
+    const struct tiers_packed *made = NULL;
+    if (current->item != NULL) {
+        made = engine_short_packed(tiers->apply_read, current->item);
+    }
+    const struct tiers_packed *packed = made != NULL ? made : current->packed;
+    if (packed == NULL) {
+        return false;
+    }
+    tiers->replaced.call_packed(tiers->replaced.context, by, packed);
+    tiers_packed_release(made);
+    return true;
+}
+
 /* Tells the observers of tiers/replaced.h that the record `by` replaces the version `current`. */
 static void notify_replaced(struct tiers *tiers, const struct tiers_record *by,
                             const struct engine_current *current)
 {
     const uint64_t revision = current->meta.mod_revision;
     const bool is_wanted = revision - 1 < tiers->replaced.revision_max;
+    if (is_wanted) {
+        tiers->kept->by = by;
+        tiers->kept->revision = revision;
+        if (notify_packed(tiers, by, current)) {
+            return;
+        }
+    }
     const struct tiers_record *old = NULL;
     if (current->item != NULL && (is_wanted || tiers->wants_formers)) {
         old = engine_short_record(tiers->apply_read, tiers_record_key(by), by->key_len,
@@ -278,8 +314,6 @@ static void notify_replaced(struct tiers *tiers, const struct tiers_record *by,
     if (is_wanted) {
         struct tiers_position durable;
         tiers_position_durable(tiers, &durable);
-        tiers->kept->by = by;
-        tiers->kept->revision = revision;
         tiers->replaced.call(tiers->replaced.context, by, revision, record,
                              revision <= durable.revision);
     }
@@ -616,6 +650,11 @@ void tiers_apply_observe_replaced(struct tiers *tiers, uint64_t revision_max,
     tiers->replaced.revision_max = revision_max;
     tiers->replaced.call = replaced;
     tiers->replaced.context = context;
+}
+
+void tiers_apply_observe_packed(struct tiers *tiers, tiers_replaced_packed replaced)
+{
+    tiers->replaced.call_packed = replaced;
 }
 
 void tiers_apply_observe_sizes(struct tiers *tiers, tiers_resized resized, void *context)

@@ -38,6 +38,7 @@
 #include "reader/vacancies.h"
 #include "record/record.h"
 #include "tiers/finding.h"
+#include "tiers/packed.h"
 #include "tiers/replaced.h"
 #include "tiers/sizes.h"
 #include "tiers/tiers.h"
@@ -196,6 +197,7 @@ struct tiers {
     struct { /* Callback for each replaced version whose revision is at most revision_max. */
         uint64_t revision_max;
         tiers_replaced call;
+        tiers_replaced_packed call_packed; /* Takes the compressed ones instead; or NULL */
         void *context;
     } replaced;
 
@@ -344,6 +346,9 @@ struct engine_current {
     /* The version's record if the hot tier or a preload has it, else NULL. Saves a second look-up.
      */
     const struct tiers_record *record;
+    /* The version with its compressed value, if a preload has that instead of a record. The preload
+     * owns it. */
+    const struct tiers_packed *packed;
     /* The key's index entry if the applier itself has looked it up, else NULL. Valid until the
      * applier's next look-up. */
     const struct warm_item *item;
@@ -362,6 +367,17 @@ static inline struct engine_current engine_current_of(const struct warm_item *it
  * value is short, intact and in the warm tier. The caller releases the record. */
 const struct tiers_record *engine_short_record(struct warm_read *read, const void *key,
                                                size_t key_len, const struct warm_item *item);
+/* Like engine_short_record, but leaves the value compressed. Returns NULL unless the value is
+ * short, compressed and in the warm tier. */
+const struct tiers_packed *engine_short_packed(struct warm_read *read,
+                                               const struct warm_item *item);
+
+/* Whether replaced versions should stay compressed. They do not if an observer needs their plain
+ * values anyway. */
+static inline bool engine_wants_packed(const struct tiers *tiers)
+{
+    return tiers->replaced.call_packed != NULL && !tiers->wants_formers;
+}
 
 /* Looks up a key's current version in the hot tier. Returns false if the hot tier does not know the
  * key. Only the applier may call this. */

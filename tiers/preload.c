@@ -48,7 +48,8 @@
 
 struct item {
     uint64_t hash;
-    /* The key's version, valid once `is_known` is set. The item owns current.record. */
+    /* The key's version, valid once `is_known` is set. The item owns current.record and
+     * current.packed. */
     struct engine_current current;
     /* Offset of the key in `keys`. For a range, the upper bound follows the lower bound there. */
     uint32_t key_at;
@@ -88,6 +89,7 @@ struct tiers_preload {
     /* The program's callbacks want a replaced value if it was written at or before this
      * revision. */
     uint64_t replaced_max;
+    bool wants_packed; /* Those callbacks take a compressed value as it is */
     size_t taken_at_once;
     _Atomic uint64_t records_bytes;
     atomic_size_t taken;         /* Index of the next item that a thread will take */
@@ -206,22 +208,27 @@ void engine_preloaded_written(struct tiers *tiers, uint64_t hash, const struct t
 
 /* ---- Reading, on any thread ---- */
 
-/* Makes a record of the found version, for the observers of replaced versions. Returns NULL if no
- * observer wants it, RECORDS_BYTES_MAX is reached, or the value is not short and warm. */
-static const struct tiers_record *record_keep(struct tiers_preload *preload,
-                                              struct warm_read *snapshot, const struct query *query,
-                                              const struct warm_item *found)
+/* Copies the found version into `current`, for the observers of replaced versions. Does nothing if
+ * no observer wants it, RECORDS_BYTES_MAX is reached, or the value is not short and warm. */
+static void version_keep(struct tiers_preload *preload, struct warm_read *snapshot,
+                         const struct query *query, const struct warm_item *found,
+                         struct engine_current *current)
 {
     if (query->space != TIERS_SPACE_USER || found->meta.mod_revision > preload->replaced_max ||
         preload->records_bytes >= RECORDS_BYTES_MAX) {
-        return NULL;
+        return;
     }
-    const struct tiers_record *record =
-        engine_short_record(snapshot, query->key, query->key_len, found);
-    if (record != NULL) {
-        preload->records_bytes += record->charge;
+    if (preload->wants_packed) {
+        current->packed = engine_short_packed(snapshot, found);
     }
-    return record;
+    if (current->packed != NULL) {
+        preload->records_bytes += sizeof(*current->packed) + current->packed->frame_len;
+        return;
+    }
+    current->record = engine_short_record(snapshot, query->key, query->key_len, found);
+    if (current->record != NULL) {
+        preload->records_bytes += current->record->charge;
+    }
 }
 
 static void key_read(struct tiers_preload *preload, struct warm_read *snapshot, struct item *item)
@@ -237,7 +244,7 @@ static void key_read(struct tiers_preload *preload, struct warm_read *snapshot, 
         /* Keep only a value that is stored inline. A large value has pages of its own, for which
          * the applier must not wait. */
         if (former.kind == RECORD_FORMER_INLINE) {
-            item->current.record = record_keep(preload, snapshot, &query, &found);
+            version_keep(preload, snapshot, &query, &found, &item->current);
         }
     }
     item->current.former = former;
@@ -438,6 +445,7 @@ bool tiers_preload_key(struct tiers_preload *preload, enum tiers_space space, co
     }
     preload->replaced_max =
         preload->tiers->wants_formers ? UINT64_MAX : preload->tiers->replaced.revision_max;
+    preload->wants_packed = engine_wants_packed(preload->tiers);
     item->hash = hash;
     item_index(preload, preload->n - 1);
     return true;
@@ -505,6 +513,7 @@ static void records_release(struct tiers_preload *preload)
         if (preload->items[i].current.record != NULL) {
             tiers_record_release(preload->items[i].current.record);
         }
+        tiers_packed_release(preload->items[i].current.packed);
     }
     preload->records_bytes = 0;
 }

@@ -8,6 +8,7 @@
 
 #include "base/damage_site.h"
 #include "base/entropy.h"
+#include "record/packed.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -136,6 +137,13 @@ int warm_encoder_train(struct warm_encoder *encoder, const struct warm_dictionar
 
 /* ---- Decoding ---- */
 
+/* Returns the dictionary of the item's frame, which the set must have, or NULL if it needs none. */
+static const struct tiers_dictionary *dictionary_of(const struct warm_dictionaries *set,
+                                                    const struct warm_item *item)
+{
+    return item->dictionary != 0 ? set->readable[item->dictionary - 1] : NULL;
+}
+
 void warm_decoder_free(struct warm_decoder *decoder)
 {
     ZSTD_freeDCtx(decoder->context);
@@ -152,9 +160,9 @@ int warm_decode_to(struct warm_decoder *decoder, const struct warm_dictionaries 
     if (decoder->context == NULL && (decoder->context = ZSTD_createDCtx()) == NULL) {
         return TIERS_NO_MEMORY;
     }
-    size_t n = ZSTD_decompress_usingDDict(
-        decoder->context, ret_bytes, item->value_len, item->frame, item->frame_len,
-        item->dictionary != 0 ? set->decompressors[item->dictionary - 1] : NULL);
+    size_t n =
+        ZSTD_decompress_usingDDict(decoder->context, ret_bytes, item->value_len, item->frame,
+                                   item->frame_len, packed_decompressor(dictionary_of(set, item)));
     if (n != item->value_len) {
         return DAMAGE_FOUND(TIERS_CORRUPT);
     }
@@ -176,4 +184,20 @@ int warm_decode(struct warm_decoder *decoder, const struct warm_dictionaries *se
         *ret_value = decoder->value.bytes;
     }
     return error;
+}
+
+const struct tiers_packed *warm_frame_copy(const struct warm_dictionaries *set,
+                                           const struct warm_item *item)
+{
+    assert(!item->cold && item->frame != NULL);
+    if (item->dictionary > set->n) {
+        return NULL;
+    }
+    return packed_copy(&(struct tiers_packed){.meta = item->meta,
+                                              .claims = item->claims,
+                                              .digest = item->digest,
+                                              .value_len = item->value_len,
+                                              .frame_len = item->frame_len,
+                                              .frame = item->frame,
+                                              .dictionary = dictionary_of(set, item)});
 }

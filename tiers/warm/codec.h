@@ -75,5 +75,9 @@ int warm_decode_to(struct warm_decoder *decoder, const struct warm_dictionaries 
  * The value is valid until the next call. Fails like warm_decode_to. */
 int warm_decode(struct warm_decoder *decoder, const struct warm_dictionaries *set,
                 const struct warm_item *item, const void **ret_value);
+/* Copies an item with a frame into a packed version, which the caller releases. Returns NULL if
+ * memory runs out, or if the item is damaged and names no dictionary of the set. */
+const struct tiers_packed *warm_frame_copy(const struct warm_dictionaries *set,
+                                           const struct warm_item *item);
 
 #endif

@@ -20,7 +20,7 @@
 void warm_dictionaries_free(struct warm_dictionaries *set)
 {
     for (unsigned i = 0; i < set->n; i++) {
-        ZSTD_freeDDict(set->decompressors[i]);
+        tiers_dictionary_release(set->readable[i]);
     }
     ZSTD_freeCDict(set->compressor);
     cold_dictionary_release(set->newest);
@@ -40,10 +40,10 @@ int warm_dictionaries_add(struct warm_dictionaries *set, struct cold_dictionary 
         return TIERS_NO_MEMORY;
     }
     ZSTD_CDict *compressor = ZSTD_createCDict(dictionary->bytes, n_bytes, WARM_COMPRESSION_LEVEL);
-    ZSTD_DDict *decompressor = ZSTD_createDDict(dictionary->bytes, n_bytes);
-    if (compressor == NULL || decompressor == NULL) {
+    const struct tiers_dictionary *readable = tiers_dictionary_new(dictionary->bytes, n_bytes);
+    if (compressor == NULL || readable == NULL) {
         ZSTD_freeCDict(compressor);
-        ZSTD_freeDDict(decompressor);
+        tiers_dictionary_release(readable);
         return TIERS_NO_MEMORY;
     }
     little_endian_put(set->entries + set->entries_bytes, n_bytes, SIZE_BYTES);
@@ -54,7 +54,7 @@ int warm_dictionaries_add(struct warm_dictionaries *set, struct cold_dictionary 
     cold_dictionary_release(set->newest);
     set->newest = dictionary;
     set->compressor = compressor;
-    set->decompressors[set->n] = decompressor;
+    set->readable[set->n] = readable;
     set->ids[set->n] = dictionary->id;
     set->checksums[set->n] = dictionary->checksum;
     set->n++;

@@ -3,7 +3,7 @@
  * An *item* (a key's entry in the index) names its dictionary by a number, from 1. A dictionary is
  * durable no later than the first item that names it. A purge, which erases old values from disk,
  * may remove all dictionaries, but only when no item of any snapshot names one. So readers need no
- * lock. Each dictionary takes 60 KiB of memory.
+ * lock. Each dictionary takes 76 KiB of memory.
  *
  * The row has, for each dictionary, its size as a little-endian u32 and its bytes. It ends with the
  * XXH3-64 of all bytes before. A second row may hold a duplicate (warm/duplicates.h).
@@ -12,6 +12,7 @@
 #define TIERS_WARM_DICTIONARIES_H
 
 #include "cold/dictionary.h"
+#include "tiers/packed.h"
 
 #include <lmdb.h>
 
@@ -22,7 +23,7 @@
 /* A set of dictionaries. A zeroed struct is the empty set. */
 struct warm_dictionaries {
     _Atomic unsigned n; /* Number of dictionaries. Any thread may use the first `n` */
-    struct ZSTD_DDict_s *decompressors[WARM_DICTIONARIES_MAX];
+    const struct tiers_dictionary *readable[WARM_DICTIONARIES_MAX]; /* For decompression */
     /* The id of each dictionary, which cold_dictionary_id derives from its checksum. */
     uint32_t ids[WARM_DICTIONARIES_MAX];
     /* Only the thread of the write transaction uses the following fields. */

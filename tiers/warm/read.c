@@ -262,6 +262,11 @@ int warm_value_copy(struct warm_read *read, const struct warm_item *item, void *
     return warm_decode_to(&read->decoder, &read->view.warm->dictionaries, item, ret_bytes);
 }
 
+const struct tiers_packed *warm_packed(struct warm_read *read, const struct warm_item *item)
+{
+    return warm_frame_copy(&read->view.warm->dictionaries, item);
+}
+
 int warm_value(struct warm_read *read, const struct warm_item *item, const void **ret_value)
 {
     return warm_decode(&read->decoder, &read->view.warm->dictionaries, item, ret_value);

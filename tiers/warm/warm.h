@@ -247,6 +247,9 @@ void warm_value_prefetch(const struct warm_item *item);
  */
 int warm_value_copy(struct warm_read *read, const struct warm_item *item, void *ret_bytes);
 int warm_value(struct warm_read *read, const struct warm_item *item, const void **ret_value);
+/* Copies an inline item that has a frame, without decompressing it. Needs an open snapshot. The
+ * caller releases the result (tiers/packed.h), which is NULL after damage or without memory. */
+const struct tiers_packed *warm_packed(struct warm_read *read, const struct warm_item *item);
 /* Works like warm_value, but also returns TIERS_CORRUPT if the value does not match its digest. */
 int warm_value_checked(struct warm_read *read, enum tiers_space space, const void *key,
                        size_t key_len, const struct warm_item *item, const void **ret_value);

@@ -1,5 +1,5 @@
 /* Encodes a copy of the history (copy_format.h). Entries are verified, and sent as stored, but
- * without erased values.
+ * without erased values and dictionaries (rewrite.h).
  *
  * Periods (period.h) that touch or overlap form one run, which is sent in this order:
  * 1. The changes of the journals, each change once.
@@ -26,6 +26,7 @@
 #include "cluster/history/copy_format.h"
 #include "cluster/history/delete_summary.h"
 #include "cluster/history/rewrite.h"
+#include "state/command/compression.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -51,6 +52,7 @@ _Static_assert(sizeof(struct cursor) == HISTORY_CURSOR_WORDS * sizeof(uint64_t),
 struct piece {
     struct history_copy *copy;
     struct period *present;
+    struct command_compressor *compressor; /* For entries that cannot be sent as they are stored */
     uint64_t resumes; /* If not 0, the changes from the cursor up to this revision are lost */
     size_t capacity;
     /* The piece has at least one entry. Until then the size limit is ignored, so that each piece
@@ -129,14 +131,12 @@ static int entry_put(struct piece *piece, struct volume_series *series, const st
                      bool is_version_store, uint64_t revision)
 {
     struct entry_reader *reader = &series->reader;
-    struct log_entry entry[2] = {reader->stored_outcome, reader->stored};
     unsigned char *rewritten;
     int error =
         rewrite_entry(piece->present, reader, volume, is_version_store, revision, &rewritten);
-    if (rewritten != NULL) {
-        entry[1] = (struct log_entry){.payload = rewritten, .bytes = reader->plain_bytes};
-    }
     if (error == 0) {
+        const struct log_entry entry[2] = {reader->stored_outcome,
+                                           rewrite_compress(piece->compressor, reader, rewritten)};
         error = record_put(piece, COPY_ENTRY, entry[0].bytes, entry[1].bytes, entry);
     }
     free(rewritten);
@@ -504,15 +504,19 @@ static int copy_export(struct piece *piece, uint64_t source)
 
 int history_export(struct period *present, uint64_t source, struct history_copy *copy)
 {
-    struct piece piece = {.copy = copy, .present = present};
+    struct piece piece = {.copy = copy, .present = present, .compressor = command_compressor_new()};
     copy->bytes = NULL;
     copy->n = 0;
+    if (piece.compressor == NULL) {
+        return -ENOMEM;
+    }
     int error;
     if (copy->cursor[0] == HISTORY_CURSOR_PATCHES) {
         error = patches_export(&piece);
     } else {
         error = copy_export(&piece, source);
     }
+    command_compressor_free(piece.compressor);
     if (error != 0) {
         free(copy->bytes);
         copy->bytes = NULL;

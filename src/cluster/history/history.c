@@ -160,6 +160,17 @@ bool history_replaced(struct history *history, uint64_t index, const struct tier
     return is_crowded;
 }
 
+bool history_replaced_packed(struct history *history, uint64_t index, const struct tiers_record *by,
+                             const struct tiers_packed *version)
+{
+    thread_lock(&history->thread);
+    (void)replaced_add_packed(&history->intake.replaced, history->options.tiers, index, by,
+                              version);
+    const bool is_crowded = history->intake.replaced.bytes > REPLACED_BYTES_MANY;
+    thread_unlock(&history->thread);
+    return is_crowded;
+}
+
 uint64_t history_progress(const struct history *history)
 {
     return atomic_load_explicit(&history->intake.n_engine_reads, memory_order_relaxed);
@@ -252,6 +263,11 @@ void history_copy_end(struct history *history, uint64_t wanted)
 void history_inventory_begin(struct history *history)
 {
     atomic_store(&history->has_inventory, true);
+}
+
+void history_lz4_begin(struct history *history)
+{
+    atomic_store_explicit(&history->allows_lz4, true, memory_order_relaxed);
 }
 
 void history_copy_again(struct history *history)

@@ -26,6 +26,7 @@
 #include "cluster/history/place.h"
 #include "cluster/history/versions.h"
 #include "cluster/log/log.h"
+#include "tiers/packed.h"
 
 struct stored_change;
 struct entry_change;
@@ -100,6 +101,11 @@ uint64_t history_report_limit(struct history *history, uint64_t index);
  * lost. */
 bool history_replaced(struct history *history, uint64_t index, const struct tiers_record *by,
                       uint64_t revision, const struct tiers_record *record, bool is_durable);
+/* Like history_replaced, for a version whose value is still compressed (tiers/packed.h). The
+ * history stores its dictionary too. So do not call this while the engine has yet to finish an
+ * erasure: the dictionary may contain pieces of erased values. Needs cluster version 5. */
+bool history_replaced_packed(struct history *history, uint64_t index, const struct tiers_record *by,
+                             const struct tiers_packed *version);
 /* Returns a counter that grows while the history reads replaced versions from the engine. A flush
  * has to wait for these reads. */
 uint64_t history_progress(const struct history *history);
@@ -168,6 +174,9 @@ void history_copy_again(struct history *history);
 /* Makes the history keep an inventory of its files (inventory.h). Call it only once no downgrade is
  * possible: releases before 0.5.0 would remove files without updating the inventory. */
 void history_inventory_begin(struct history *history);
+/* Lets the history compress with LZ4. Call it only from cluster version 5 on, because members copy
+ * the history, and earlier releases cannot read such entries. */
+void history_lz4_begin(struct history *history);
 /* Announces that a piece of a history copy was requested from a member, or that no more will be.
  * The removal of erased values waits a while for an expected piece, so that it cleans that piece
  * too. */

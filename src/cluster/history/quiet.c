@@ -33,6 +33,10 @@
 #define RANK_OUTDATED (QUIET_RANKS - 1)
 /* The lowest rank for authorship without an author or a note. */
 #define RANK_NAMELESS (QUIET_RANKS / 2 - 1)
+/* In an overfull store, a version pushes out only those whose rank is higher by more than this:
+ * their keys have about twice its writes. Otherwise a flood of writes to similar keys would keep
+ * replacing the store's contents, and each compaction would copy them. */
+#define LEAD_RANKS    3
 #define RISING_WRITES 50
 #define SPARED_SHARE  8
 /* A key prefix is quiet if its recently replaced versions add up to at most 1/PREFIX_SHARE of the
@@ -284,11 +288,20 @@ static uint64_t busier_bytes(const struct quiet *quiet, unsigned rank, uint64_t 
            (uint64_t)((double)without(files_bytes, all) * (double)busier / (double)(all + 1));
 }
 
+static bool is_overfull(const struct quiet *quiet)
+{
+    return quiet_bytes(quiet) > limit_of(quiet) + limit_of(quiet) / WORTH;
+}
+
 static int item_admit(struct quiet *quiet, const struct stored_change *version, uint64_t stamp,
                       unsigned rank, uint64_t bytes)
 {
     const uint64_t then = quiet_bytes(quiet) + bytes;
-    if (then > limit_of(quiet) + busier_bytes(quiet, rank, then - bytes) ||
+    /* The rank up to which the version may push out no other. */
+    const unsigned rival = rank < PREFIX_LEVELS || !is_overfull(quiet)
+                               ? rank
+                               : (unsigned)number_least(rank + LEAD_RANKS, RANK_BUSIEST);
+    if (then > limit_of(quiet) + busier_bytes(quiet, rival, then - bytes) ||
         then > EXCESS_MAX * limit_of(quiet)) {
         return 0;
     }
@@ -392,11 +405,6 @@ static int item_visit(void *context, const struct version_store_item *item)
         return error;
     }
     return is_spent(step);
-}
-
-static bool is_overfull(const struct quiet *quiet)
-{
-    return quiet_bytes(quiet) > limit_of(quiet) + limit_of(quiet) / WORTH;
 }
 
 /* Whether a compaction should begin. A compaction copies all versions that stay, so even a store

@@ -1,6 +1,7 @@
 /* Carries replaced versions from the applier to the history's files (replaced.h).
  *
- * 1. The applier appends each version to a list, with a reference to its record.
+ * 1. The applier appends each version to a list, with a reference to its record, or to its
+ *    compressed form if the SSD has given that.
  * 2. The history's thread takes the versions of the entries that it is about to add.
  * 3. It stores those that are older than the journal, and syncs them.
  *
@@ -30,7 +31,10 @@
 
 struct replaced {
     uint64_t revision, until;
-    const struct tiers_record *record; /* May be NULL only if the engine has flushed the version */
+    /* At most one of these two is set. Both may be NULL only if the engine has flushed the
+     * version. */
+    const struct tiers_record *record;
+    const struct tiers_packed *packed;
     size_t key_len;
     unsigned char key[];
 };
@@ -49,6 +53,15 @@ struct replaced_chunk {
 static size_t size_of(size_t key_len)
 {
     return sizeof(struct replaced) + (key_len + 7) / 8 * 8;
+}
+
+/* Returns the memory of the record or packed version that `version` references. */
+static size_t charge_of(const struct replaced *version)
+{
+    if (version->packed != NULL) {
+        return sizeof(*version->packed) + version->packed->frame_len;
+    }
+    return version->record != NULL ? version->record->charge : 0;
 }
 
 static void append(struct replaced_list *list, struct replaced_chunk *chunk)
@@ -106,11 +119,14 @@ static void cursor_prefetch(struct cursor *ahead, size_t n_versions, bool is_who
 {
     for (const struct replaced *version;
          n_versions-- > 0 && (version = cursor_next(ahead)) != NULL;) {
-        const size_t bytes = version->record == NULL ? 0
-                             : is_whole ? number_least(version->record->charge, PREFETCH_BYTES_MAX)
-                                        : 1;
+        const uintptr_t start =
+            version->record != NULL ? (uintptr_t)version->record : (uintptr_t)version->packed;
+        size_t bytes = start != 0;
+        if (is_whole) {
+            bytes = number_least(charge_of(version), PREFETCH_BYTES_MAX);
+        }
         for (size_t at = 0; at < bytes; at += 64) {
-            __builtin_prefetch((const void *)((uintptr_t)version->record + at));
+            __builtin_prefetch((const void *)(start + at));
         }
     }
 }
@@ -124,33 +140,36 @@ static void lost_add(struct replaced_list *list, uint64_t n, uint64_t revision, 
     list->lost.n += n;
 }
 
-bool replaced_add(struct replaced_list *list, struct tiers *tiers, uint64_t index,
-                  const struct tiers_record *by, uint64_t revision,
-                  const struct tiers_record *record, bool is_durable)
+/* Implements replaced_add and replaced_add_packed. `given` has the version's revision, and its
+ * record or packed form if there is one. */
+static bool version_add(struct replaced_list *list, struct tiers *tiers, uint64_t index,
+                        const struct tiers_record *by, struct replaced *given, bool is_durable)
 {
-    if (is_durable && record != NULL && list->held_bytes + record->charge > HELD_BYTES_MAX) {
-        record = NULL;
+    if (is_durable && list->held_bytes + charge_of(given) > HELD_BYTES_MAX) {
+        given->record = NULL;
+        given->packed = NULL;
     }
-    const size_t size = size_of(by->key_len), charge = record != NULL ? record->charge : 0;
+    given->until = tiers_record_meta(by)->mod_revision;
+    given->key_len = by->key_len;
+    const size_t size = size_of(by->key_len), charge = charge_of(given);
     const size_t held_bytes = is_durable ? charge : 0, bytes = size + charge - held_bytes;
     const bool fits = list->bytes + bytes <= REPLACED_BYTES_MAX;
-    if ((record == NULL || !fits) && tiers != NULL && tiers_keep(tiers)) {
+    if ((charge == 0 || !fits) && tiers != NULL && tiers_keep(tiers)) {
         return true;
     }
     if (!fits || !chunk_reserve(list, index, size)) {
-        lost_add(list, 1, revision, tiers_record_meta(by)->mod_revision);
+        lost_add(list, 1, given->revision, given->until);
         return false;
     }
     struct replaced_chunk *chunk = list->last;
     struct replaced *version = (void *)(chunk->versions + chunk->used);
-    *version = (struct replaced){.revision = revision,
-                                 .until = tiers_record_meta(by)->mod_revision,
-                                 .record = record,
-
-                                 .key_len = by->key_len};
+    *version = *given;
     memcpy(version->key, tiers_record_key(by), by->key_len);
-    if (record != NULL) {
-        tiers_record_retain(record);
+    if (given->record != NULL) {
+        tiers_record_retain(given->record);
+    }
+    if (given->packed != NULL) {
+        tiers_packed_retain(given->packed);
     }
     chunk->used += size;
     chunk->bytes += bytes;
@@ -158,6 +177,21 @@ bool replaced_add(struct replaced_list *list, struct tiers *tiers, uint64_t inde
     list->bytes += bytes;
     list->held_bytes += held_bytes;
     return true;
+}
+
+bool replaced_add(struct replaced_list *list, struct tiers *tiers, uint64_t index,
+                  const struct tiers_record *by, uint64_t revision,
+                  const struct tiers_record *record, bool is_durable)
+{
+    struct replaced given = {.revision = revision, .record = record};
+    return version_add(list, tiers, index, by, &given, is_durable);
+}
+
+bool replaced_add_packed(struct replaced_list *list, struct tiers *tiers, uint64_t index,
+                         const struct tiers_record *by, const struct tiers_packed *packed)
+{
+    struct replaced given = {.revision = packed->meta.mod_revision, .packed = packed};
+    return version_add(list, tiers, index, by, &given, true);
 }
 
 void replaced_move(struct replaced_list *from, struct replaced_list *to, uint64_t index_max)
@@ -192,6 +226,7 @@ void replaced_clear(struct replaced_list *list)
         if (version->record != NULL) {
             tiers_record_release(version->record);
         }
+        tiers_packed_release(version->packed);
     }
     for (struct replaced_chunk *chunk = list->first, *next; chunk != NULL; chunk = next) {
         next = chunk->next;
@@ -202,27 +237,36 @@ void replaced_clear(struct replaced_list *list)
 
 /* ---- Writing the listed versions to the history's files ---- */
 
+/* Returns the history's form of a version, without its value. */
+static struct stored_change change_of(const struct tiers_kept *version,
+                                      const struct tiers_meta *meta, size_t value_len)
+{
+    return (struct stored_change){.key = version->key,
+                                  .key_len = version->key_len,
+                                  .revision = version->revision,
+                                  .until = version->until,
+                                  .entry.op = {.type = COMMAND_OP_PUT,
+                                               .value_len = value_len,
+                                               .flags = meta->flags,
+                                               .expires_ms = meta->expires_ms},
+                                  .entry.put = {.created = meta->create_revision,
+                                                .version = meta->version,
+                                                .flags = meta->flags}};
+}
+
 struct stored_change replaced_change(const struct tiers_kept *version,
                                      const struct tiers_record *record)
 {
-    struct stored_change change = {
-        .key = version->key,
-        .key_len = version->key_len,
-        .revision = version->revision,
-        .until = version->until,
-        .entry.op = {.type = COMMAND_OP_PUT, .expires_ms = COMMAND_ERASED},
-        .is_lost = record == NULL};
-    if (record != NULL) {
-        const struct tiers_meta *meta = tiers_record_meta(record);
-        change.entry.op.value = tiers_record_value(record);
-        change.entry.op.value_len = record->value_len;
-        change.entry.op.flags = change.entry.put.flags = meta->flags;
-        change.entry.op.expires_ms = meta->expires_ms;
-        change.entry.put.created = meta->create_revision;
-        change.entry.put.version = meta->version;
-        if (record->has_claims) {
-            change.entry.put.claims = *tiers_record_claims(record);
-        }
+    if (record == NULL) {
+        struct stored_change lost =
+            change_of(version, &(struct tiers_meta){.expires_ms = COMMAND_ERASED}, 0);
+        lost.is_lost = true;
+        return lost;
+    }
+    struct stored_change change = change_of(version, tiers_record_meta(record), record->value_len);
+    change.entry.op.value = tiers_record_value(record);
+    if (record->has_claims) {
+        change.entry.put.claims = *tiers_record_claims(record);
     }
     return change;
 }
@@ -243,6 +287,22 @@ struct saving {
     int error;
 };
 
+static void change_save(struct saving *saving, const struct stored_change *version)
+{
+    saving->error = period_keep_replaced(saving->period, version);
+    if (saving->error == 0) {
+        saving->error = replaced_keep_quiet(saving->period, version, saving->now_ms);
+    }
+}
+
+static void packed_save(struct saving *saving, const struct tiers_packed *packed)
+{
+    struct stored_change version = change_of(&saving->version, &packed->meta, packed->value_len);
+    version.entry.put.claims = packed->claims;
+    version.packed = packed;
+    change_save(saving, &version);
+}
+
 /* Stores one version, or counts it as lost if it was not read. The engine may have overwritten it,
  * if a flush could not wait for the history. */
 static void version_save(void *context, size_t i, int status, const struct tiers_record *record)
@@ -254,10 +314,7 @@ static void version_save(void *context, size_t i, int status, const struct tiers
         return;
     }
     const struct stored_change version = replaced_change(&saving->version, record);
-    saving->error = period_keep_replaced(saving->period, &version);
-    if (saving->error == 0) {
-        saving->error = replaced_keep_quiet(saving->period, &version, saving->now_ms);
-    }
+    change_save(saving, &version);
 }
 
 int replaced_save(const struct replaced_list *list, struct period *period, uint64_t now_ms,
@@ -291,8 +348,10 @@ int replaced_save(const struct replaced_list *list, struct period *period, uint6
                                              .revision = version->revision,
                                              .until = version->until};
         if (version_store_bytes(&period->replaced) > bytes_max ||
-            (version->record == NULL && !period_has_room(period, version->key, version->key_len))) {
+            (charge_of(version) == 0 && !period_has_room(period, version->key, version->key_len))) {
             period_count_lost(period, version->until, 1);
+        } else if (version->packed != NULL) {
+            packed_save(&saving, version->packed);
         } else if (version->record != NULL) {
             version_save(&saving, 0, 0, version->record);
         } else {

@@ -38,6 +38,9 @@ struct replaced_list {
 bool replaced_add(struct replaced_list *list, struct tiers *tiers, uint64_t index,
                   const struct tiers_record *by, uint64_t revision,
                   const struct tiers_record *record, bool is_durable);
+/* Like replaced_add, for the tiers_replaced_packed callback (tiers/packed.h). */
+bool replaced_add_packed(struct replaced_list *list, struct tiers *tiers, uint64_t index,
+                         const struct tiers_record *by, const struct tiers_packed *packed);
 /* Moves the versions of the entries up to `index_max`, and the count of lost ones, to the end of
  * `to`. */
 void replaced_move(struct replaced_list *from, struct replaced_list *to, uint64_t index_max);

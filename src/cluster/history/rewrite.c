@@ -1,7 +1,7 @@
 /* Rewrites a volume without its erased values and its damage (rewrite.h).
  *
  * For a sound volume:
- * 1. Read the entries. If none has an erased value, the volume stays as it is.
+ * 1. Read the entries. If none has an erased value or a dictionary, the volume stays as it is.
  * 2. Otherwise start again, and copy each entry to a draft file, with those values zeroed.
  * 3. Replace the volume by the draft, with one rename.
  *
@@ -35,7 +35,7 @@ struct entry {
     struct period *present;
     const struct volume *volume;
     bool is_version_store;
-    /* A copy of the entry without erased values; NULL: none was erased so far. */
+    /* A plain copy of the entry without erased values; NULL: none was needed so far. */
     unsigned char *copy;
 };
 
@@ -72,16 +72,22 @@ static int put_is_erased(struct entry *entry, struct tree_row row, const struct 
     return result < 0 ? result : result == 0;
 }
 
-static int put_erase(struct entry *entry, const unsigned char *op)
+static int copy_make(struct entry *entry)
 {
     const struct entry_reader *reader = entry->reader;
-    if (entry->copy == NULL) {
-        if ((entry->copy = malloc(reader->plain_bytes)) == NULL) {
-            return -ENOMEM;
-        }
-        memcpy(entry->copy, reader->plain, reader->plain_bytes);
+    if ((entry->copy = malloc(reader->plain_bytes)) == NULL) {
+        return -ENOMEM;
     }
-    command_op_erase(entry->copy + (op - (const unsigned char *)reader->plain));
+    memcpy(entry->copy, reader->plain, reader->plain_bytes);
+    return 0;
+}
+
+static int put_erase(struct entry *entry, const unsigned char *op)
+{
+    if (entry->copy == NULL && copy_make(entry) != 0) {
+        return -ENOMEM;
+    }
+    command_op_erase(entry->copy + (op - (const unsigned char *)entry->reader->plain));
     return 0;
 }
 
@@ -154,7 +160,10 @@ int rewrite_entry(struct period *present, struct entry_reader *reader, const str
 {
     struct entry entry = {reader, present, volume, is_version_store, NULL};
     int error = 0;
-    if (erasures_wait(present->journal.options.erasures)) {
+    if (reader->is_packed) {
+        error = copy_make(&entry);
+    }
+    if (error == 0 && erasures_wait(present->journal.options.erasures)) {
         error = erase_in_entry(&entry, revision);
     }
     if (error != 0) {
@@ -162,6 +171,20 @@ int rewrite_entry(struct period *present, struct entry_reader *reader, const str
     }
     *ret_copy = error == 0 ? entry.copy : NULL;
     return error;
+}
+
+struct log_entry rewrite_compress(struct command_compressor *compressor,
+                                  const struct entry_reader *reader, const unsigned char *copy)
+{
+    if (copy == NULL) {
+        return reader->stored;
+    }
+    const struct log_entry plain = {reader->stored.term, reader->stored.type, copy,
+                                    reader->plain_bytes};
+    struct log_entry entry = plain;
+    command_compressor_resume(compressor);
+    entry.bytes = command_entry_compress(compressor, copy, plain.bytes, &entry.payload);
+    return entry.bytes > 0 ? entry : plain;
 }
 
 /* ---- Writing the draft file that will replace the volume ---- */
@@ -197,14 +220,7 @@ static int draft_add(struct rewrite *rewrite, uint64_t index, const unsigned cha
 {
     assert(rewrite->has_draft && !rewrite->is_spoiled);
     const struct entry_reader *reader = &rewrite->reader;
-    struct log_entry entry = reader->stored;
-    if (copy != NULL) {
-        const struct log_entry plain = {entry.term, entry.type, copy, reader->plain_bytes};
-        command_compressor_resume(rewrite->compressor);
-        entry.bytes =
-            command_entry_compress(rewrite->compressor, copy, plain.bytes, &entry.payload);
-        entry = entry.bytes > 0 ? entry : plain;
-    }
+    const struct log_entry entry = rewrite_compress(rewrite->compressor, reader, copy);
     rewrite->draft.place.index = index - 1;
     const struct outline *outline = outline_make(&rewrite->draft.outline, reader->entry);
     return writer_add(&rewrite->draft, index, &entry, outline, reader->stored_outcome.payload,

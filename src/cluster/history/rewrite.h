@@ -4,7 +4,8 @@
  * At first the volume is only read. The first erased value begins a draft file, which finally
  * replaces the volume. An erased put stays there, with zeros as its value and the mark
  * COMMAND_ERASED. So the changes keep their revisions. Commands that have failed lose their values,
- * too.
+ * too. A dictionary (packed_entry.h) may contain pieces of any value, so it counts as erased, and
+ * the entries that need it are compressed anew without it.
  *
  * A damaged volume always gets a draft, and so a new index. A version store (version_store.h) drops
  * its damaged entries. In the journal, members' entries (patches.h) replace them. Without a patch,
@@ -47,8 +48,14 @@ int rewrite_step(struct rewrite *rewrite, struct period *present, struct period_
 void rewrite_close(struct rewrite *rewrite);
 
 /* Makes a decompressed copy of the reader's entry without its erased values. The caller frees
- * *ret_copy, which is NULL if nothing is erased. `revision` is the revision before the entry. */
+ * *ret_copy, which is NULL if the stored entry can serve: nothing is erased, and it is not packed.
+ * `revision` is the revision before the entry. */
 int rewrite_entry(struct period *present, struct entry_reader *reader, const struct volume *volume,
                   bool is_version_store, uint64_t revision, unsigned char **ret_copy);
+/* Returns the reader's entry in the form to store: the result `copy` of rewrite_entry, compressed
+ * if that pays, or the stored entry if `copy` is NULL. The result borrows from all three
+ * arguments. */
+struct log_entry rewrite_compress(struct command_compressor *compressor,
+                                  const struct entry_reader *reader, const unsigned char *copy);
 
 #endif

@@ -490,6 +490,7 @@ void history_files_open(struct history *history)
         .free_bytes_min = options->free_bytes_min,
         .log_free_bytes_min = options->log_free_bytes_min,
         .command_type = options->command_type,
+        .allows_lz4 = &history->allows_lz4,
         .erasures = &history->erase.state.waiting,
         .inventory = &history->inventory};
     uint64_t wanted = 0;

@@ -1,6 +1,7 @@
-/* Stores single versions of keys in a series of volumes. version_store.h has the format.
+/* Stores single versions of keys in a series of volumes. version_codec.h has the format.
  *
- * 1. version_store_add encodes a version as a command, and buffers it in an entry.
+ * 1. version_store_add encodes a version as a command, and buffers it in an entry. A value that is
+ *    already compressed stays so (packed_entry.h).
  * 2. A full entry is compressed, unless its values look random, and appended to the series. Only
  *    then can its versions be found.
  * 3. version_store_sync makes the entries durable.
@@ -12,8 +13,6 @@
  */
 #include "cluster/history/version_store.h"
 
-#include "base/array.h"
-#include "base/bytes.h"
 #include "base/damage_site.h"
 #include "base/entropy.h"
 #include "state/command/compression.h"
@@ -25,24 +24,13 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Versions are compressed together up to this size. A look-up of one version reads all versions
- * that were compressed with it. */
-#define ENTRY_BYTES (32u << 10)
+/* Versions are compressed together up to this plain size. A look-up of one version reads all
+ * versions that were compressed with it. */
+#define ENTRY_BYTES (64u << 10)
+/* The approximate size of a version's command, without its keys, metadata and value. */
+#define COMMAND_BYTES 72
 /* Small values are sampled: only one value in this many bytes is tested for entropy. */
 #define PROBE_BYTES 2048
-
-#define NUMBERS(X)                                                                                 \
-    X(entry.time_ms)                                                                               \
-    X(entry.put.created)                                                                           \
-    X(entry.put.version)                                                                           \
-    X(entry.put.claims.lease)                                                                      \
-    X(entry.put.claims.holder)                                                                     \
-    X(entry.put.claims.lock_index)                                                                 \
-    X(entry.put.claims.lock_token)
-
-#define METADATA_BYTES_MAX                                                                         \
-    (14 * VARINT_BYTES_MAX + COMMAND_NOTE_BYTES_MAX + COMMAND_AUTHOR_BYTES_MAX +                   \
-     COMMAND_ADDRESS_BYTES + COMMAND_USER_BYTES_MAX)
 
 /* ---- Opening and closing the store's folder ---- */
 
@@ -75,7 +63,8 @@ void version_store_close(struct version_store *store)
         volume_series_close(&store->series);
     }
     command_compressor_free(store->compressor);
-    free(store->entry);
+    version_entry_free(&store->entry);
+    packing_close(&store->packing);
     free(store->directory);
     *store = (struct version_store){0};
 }
@@ -102,63 +91,38 @@ bool version_store_follows(const struct version_store *store, const struct versi
 
 /* ---- Adding versions ---- */
 
-static void text_put(struct bytes_writer *out, const void *text, size_t n)
+/* Replaces the entry's payload by its compressed form, if that is worthwhile. */
+static void entry_compress(struct version_store *store, struct log_entry *entry)
 {
-    bytes_put_varint(out, n);
-    bytes_put_string(out, text, n);
-}
-
-static size_t encode_metadata(const struct stored_change *version,
-                              unsigned char bytes[METADATA_BYTES_MAX])
-{
-    const struct command_signature *signature = &version->entry.signature;
-    struct bytes_writer out = bytes_writer_of(bytes, METADATA_BYTES_MAX);
-    bytes_put_varint(&out, version->revision);
-    bytes_put_varint(&out, version->until);
-    bytes_put_varint(&out, version->entry.op.type == COMMAND_OP_DELETE);
-#define X(member) bytes_put_varint(&out, version->member);
-    NUMBERS(X)
-#undef X
-    text_put(&out, version->entry.author, version->entry.author_len);
-    text_put(&out, signature->address, signature->address != NULL ? COMMAND_ADDRESS_BYTES : 0);
-    text_put(&out, signature->user, signature->user_len);
-    if (version->entry.note_len > 0) {
-        text_put(&out, version->entry.note, version->entry.note_len);
+    if (store->random_bytes >= entry->bytes / 8 * 5) {
+        return;
     }
-    return (size_t)(out.at - bytes);
-}
-
-static size_t entry_bytes(const struct version_store *store)
-{
-    return store->writer.next != NULL ? (size_t)(store->writer.next - store->entry) : 0;
-}
-
-/* Compresses the buffered entry if that is worthwhile, and appends it to the series. Creates the
- * folder on first use. */
-static int entry_end(struct version_store *store)
-{
-    struct log_entry entry = {
-        .type = store->options.command_type, .payload = store->entry, .bytes = entry_bytes(store)};
-    const void *compressed;
-    if (entry.bytes == 0) {
-        return 0;
-    }
-    command_entry_end(&store->writer);
-    store->writer.next = NULL;
     if (store->compressor == NULL) {
         store->compressor = command_compressor_new();
     }
-    if (store->compressor != NULL && store->is_dense) {
+    if (store->compressor == NULL) {
+        return;
+    }
+    command_compressor_accept_less(store->compressor);
+    if (store->is_dense) {
         command_compressor_resume(store->compressor);
+    } else if (store->options.allows_lz4 != NULL && atomic_load(store->options.allows_lz4)) {
+        command_compressor_use_lz4(store->compressor);
     }
-    size_t bytes = 0;
-    if (store->compressor != NULL && store->random_bytes < entry.bytes / 8 * 5) {
-        bytes = command_entry_compress(store->compressor, entry.payload, entry.bytes, &compressed);
-    }
-    store->random_bytes = 0;
+    const void *compressed;
+    const size_t bytes =
+        command_entry_compress(store->compressor, entry->payload, entry->bytes, &compressed);
     if (bytes > 0) {
-        entry.payload = compressed;
-        entry.bytes = bytes;
+        entry->payload = compressed;
+        entry->bytes = bytes;
+    }
+}
+
+/* Appends the buffered entry to the series. Creates the folder on first use. */
+static int entry_end(struct version_store *store)
+{
+    if (version_entry_bytes(&store->entry) == 0) {
+        return 0;
     }
     if (!store->is_open) {
         const int error = open_series(store);
@@ -167,65 +131,82 @@ static int entry_end(struct version_store *store)
         }
     }
     struct writer *writer = &store->series.writer;
-    const struct command_entry_view view = {.count = store->writer.count,
-                                            .next = store->entry + command_entry_begin_size()};
+    struct log_entry entry = {.type = store->options.command_type,
+                              .payload = store->entry.bytes,
+                              .bytes = version_entry_end(&store->entry)};
+    entry_compress(store, &entry);
+    store->random_bytes = store->plain_bytes = 0;
+    const int error =
+        packing_end(&store->packing, &writer->carriers, writer->volume.entries_end, &entry);
+    if (error != 0) {
+        return error;
+    }
+    const struct command_entry_view view = {.count = store->entry.writer.count,
+                                            .next =
+                                                store->entry.bytes + command_entry_begin_size()};
     return volume_series_add_outlined(&store->series, writer->place.index + 1, &entry,
                                       outline_make(&writer->outline, view), NULL, 0);
+}
+
+/* Counts the bytes of a plain value, just added, that will not compress. */
+static void randomness_note(struct version_store *store, const struct command_op *put)
+{
+    store->unprobed_bytes += put->value_len;
+    if (store->is_dense || store->entry.writer.count == 1 || store->unprobed_bytes >= PROBE_BYTES) {
+        store->is_random = entropy_is_high(put->value, put->value_len);
+        store->unprobed_bytes = 0;
+    }
+    store->random_bytes += store->is_random ? put->value_len : 0;
+}
+
+static bool is_erased(const struct version_store *store, const struct stored_change *version)
+{
+    const struct erasures *erasures = store->options.erasures;
+    if (version->entry.op.expires_ms == COMMAND_ERASED && !version->is_lost) {
+        return true;
+    }
+    return version->entry.op.type != COMMAND_OP_DELETE && erasures_wait(erasures) &&
+           version->until <= erasures_revision(erasures, version->key, version->key_len);
 }
 
 int version_store_add(struct version_store *store, const struct stored_change *version,
                       uint64_t stamp, unsigned rank)
 {
-    unsigned char metadata[METADATA_BYTES_MAX];
-    const struct command_op *op = &version->entry.op;
-    if ((op->expires_ms == COMMAND_ERASED && !version->is_lost) ||
-        (op->type != COMMAND_OP_DELETE && erasures_wait(store->options.erasures) &&
-         version->until <=
-             erasures_revision(store->options.erasures, version->key, version->key_len))) {
+    if (is_erased(store, version)) {
         return 0;
     }
-    struct command_op ops[2] = {
-        {.value = metadata, .value_len = encode_metadata(version, metadata), .flags = rank},
+    unsigned char metadata[VERSION_METADATA_BYTES_MAX];
+    const struct command_op *op = &version->entry.op;
+    struct command_op puts[2] = {
+        {.value = metadata, .value_len = version_metadata_encode(version, metadata), .flags = rank},
         {.value = op->value,
          .value_len = op->value_len,
          .flags = op->flags,
          .expires_ms = op->expires_ms}};
     for (size_t i = 0; i < 2; i++) {
-        ops[i].type = COMMAND_OP_PUT;
-        ops[i].key = version->key;
-        ops[i].key_len = version->key_len;
+        puts[i].type = COMMAND_OP_PUT;
+        puts[i].key = version->key;
+        puts[i].key_len = version->key_len;
     }
-    const size_t bytes = command_size(COMMAND_WRITE, ops, 2);
-    const size_t item_bytes = command_entry_item_size(bytes);
-    if (entry_bytes(store) + item_bytes > ENTRY_BYTES) {
-        const int error = entry_end(store);
-        if (error != 0) {
-            return error;
-        }
+    const size_t plain_bytes =
+        COMMAND_BYTES + 2 * version->key_len + puts[0].value_len + op->value_len;
+    int error = 0;
+    if (store->plain_bytes + plain_bytes > ENTRY_BYTES || packing_is_full(&store->packing)) {
+        error = entry_end(store);
     }
-    if (entry_bytes(store) == 0) {
-        const size_t room =
-            command_entry_begin_size() + (item_bytes > ENTRY_BYTES ? item_bytes : ENTRY_BYTES);
-        if (!array_reserve(&store->entry, &store->capacity, room)) {
-            return -ENOMEM;
-        }
+    if (error == 0 && version->packed != NULL) {
+        error = packing_add(&store->packing, version->packed, puts);
     }
-    void *command = malloc(bytes);
-    if (command == NULL) {
-        return -ENOMEM;
+    if (error == 0) {
+        error = version_entry_add(&store->entry, puts, stamp);
     }
-    if (entry_bytes(store) == 0) {
-        command_entry_begin(&store->writer, store->entry);
+    if (error != 0) {
+        return error;
     }
-    command_encode(COMMAND_WRITE, ops, 2, stamp, command);
-    command_entry_add(&store->writer, command, bytes);
-    free(command);
-    store->unprobed_bytes += op->value_len;
-    if (store->is_dense || store->writer.count == 1 || store->unprobed_bytes >= PROBE_BYTES) {
-        store->is_random = entropy_is_high(op->value, op->value_len);
-        store->unprobed_bytes = 0;
+    store->plain_bytes += plain_bytes;
+    if (version->packed == NULL) {
+        randomness_note(store, op);
     }
-    store->random_bytes += store->is_random ? op->value_len : 0;
     return 0;
 }
 
@@ -244,9 +225,7 @@ int version_store_sync(struct version_store *store, bool finish)
 {
     const struct writer *writer = &store->series.writer;
     const int error = entry_end(store);
-    free(store->entry); /* Free the buffer, which a large value may have grown */
-    store->entry = NULL;
-    store->capacity = 0;
+    version_entry_free(&store->entry); /* A large value may have grown its buffers */
     if (error != 0 || !has_begun(store)) {
         return error;
     }
@@ -307,46 +286,16 @@ int version_store_remove_upto(struct version_store *store, uint64_t place)
 uint64_t version_store_bytes(const struct version_store *store)
 {
     const bool has_files = has_begun(store) || (store->is_open && store->series.n_volumes > 0);
-    return entry_bytes(store) + (has_files ? volume_series_bytes(&store->series) : 0);
+    return version_entry_bytes(&store->entry) +
+           (has_files ? volume_series_bytes(&store->series) : 0);
 }
 
 /* ---- Finding and decoding versions ---- */
 
-/* Decodes a string after its length, and returns NULL if it is empty. Fails the reader if it is
- * longer than `most`. */
-static const void *text_get(struct bytes_reader *in, size_t most, size_t *ret_n)
-{
-    *ret_n = (size_t)bytes_get_varint_lax(in);
-    in->failed = in->failed || *ret_n > most;
-    if (*ret_n == 0) {
-        return NULL;
-    }
-    return bytes_take(in, *ret_n);
-}
-
-static bool decode_metadata(const struct command_op *metadata, struct stored_change *version)
-{
-    struct bytes_reader in = bytes_reader_of(metadata->value, metadata->value_len);
-    struct entry_change *entry = &version->entry;
-    size_t address_len;
-    version->revision = bytes_get_varint_lax(&in);
-    version->until = bytes_get_varint_lax(&in);
-    entry->op.type = bytes_get_varint_lax(&in) != 0 ? COMMAND_OP_DELETE : COMMAND_OP_PUT;
-#define X(member) version->member = bytes_get_varint_lax(&in);
-    NUMBERS(X)
-#undef X
-    entry->put.flags = entry->op.flags;
-    entry->author = text_get(&in, COMMAND_AUTHOR_BYTES_MAX, &entry->author_len);
-    entry->signature.address = text_get(&in, COMMAND_ADDRESS_BYTES, &address_len);
-    entry->signature.user = text_get(&in, COMMAND_USER_BYTES_MAX, &entry->signature.user_len);
-    entry->note = text_get(&in, COMMAND_NOTE_BYTES_MAX, &entry->note_len);
-    return !in.failed && bytes_left(&in) == 0 && address_len % COMMAND_ADDRESS_BYTES == 0;
-}
-
 bool version_store_is_erased(const struct command_op *metadata, uint64_t revision)
 {
     struct stored_change version = {0};
-    return !decode_metadata(metadata, &version) ||
+    return !version_metadata_decode(metadata, &version) ||
            (version.entry.op.type != COMMAND_OP_DELETE && version.until <= revision);
 }
 
@@ -360,7 +309,7 @@ bool version_store_item_read(const struct stored_change *found, struct version_s
         .stamp = command.time_ms,
         .rank = (unsigned)metadata.flags,
         .bytes = 2 * found->key_len + metadata.value_len + found->entry.op.value_len};
-    return decode_metadata(&metadata, &ret_item->version);
+    return version_metadata_decode(&metadata, &ret_item->version);
 }
 
 struct search {

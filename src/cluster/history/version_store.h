@@ -1,13 +1,8 @@
 /* A version store holds single versions of keys, which outlast the journal's volumes: see period.h.
  *
- * It is a series of volumes (volume_series.h) with entries of its own. A version is a command with
- * two puts of its key: first the metadata, then the value. The metadata are varints: revision,
- * until, 1 for a delete, time, created, version, lease, holder, lock_index, lock_token. The author,
- * the client's address, the user and an optional note follow, each after its length.
- *
- * The command's time holds the version's `stamp`, a number by which it expires. The flags of the
- * first put hold its `rank` (quiet.h). The command's revision is only a sequence number, called
- * `place`.
+ * It is a series of volumes (volume_series.h) with entries of its own, in which each version is one
+ * command (version_codec.h). A version has a `stamp`, a number by which it expires, and a `rank`
+ * (quiet.h). The command's revision is only a sequence number, called `place`.
  *
  * The functions return 0 or a negative errno number. After a failure only version_store_close may
  * follow.
@@ -18,6 +13,7 @@
 #ifndef TIERKV_CLUSTER_HISTORY_VERSION_STORE_H
 #define TIERKV_CLUSTER_HISTORY_VERSION_STORE_H
 
+#include "cluster/history/version_codec.h"
 #include "cluster/history/volume_series.h"
 
 /* The approximate size of a stored version without its key and value. */
@@ -33,21 +29,20 @@ struct version_store_item {
 struct version_store {
     struct volume_series_options options;
     char *directory;
-    /* Try to compress every entry, so that versions keep their size when they are moved to another
-     * store. */
+    /* Try to compress every entry, and with zstd, so that versions keep their size when they are
+     * moved to another store. */
     bool is_dense;
     bool is_open; /* The series is open. An empty store may have no folder */
     struct volume_series series;
     struct command_compressor *compressor;
-    unsigned char *entry; /* The buffered versions, which the series does not have yet */
-    size_t capacity;
-    size_t random_bytes; /* The size of the buffered values that will not compress */
+    struct version_entry entry; /* The buffered versions, which the series does not have yet */
+    struct packing packing;     /* Serves those of them whose values are compressed */
+    size_t plain_bytes;         /* The size of the buffered versions, if no value were compressed */
+    size_t random_bytes;        /* The size of the buffered values that will not compress */
     /* The size of the values added since a value was last tested for looking random, and so
      * incompressible. */
     size_t unprobed_bytes;
     bool is_random; /* The last value that was tested looked random, and so incompressible. */
-    /* Fills `entry`. Its `next` is NULL if nothing is buffered. */
-    struct command_entry_writer writer;
 };
 
 /* Opens the store in the folder `name` below options->directory. Zero the struct first. */

@@ -313,6 +313,80 @@ static int entry_read(struct entry_reader *reader, const struct volume *volume, 
     }
 }
 
+/* Gives the reader the dictionary `id`, from the entry at `position`. */
+static int dictionary_read(struct entry_reader *reader, const struct volume *volume,
+                           uint64_t position, uint64_t id)
+{
+    struct entry_reader other = {0};
+    struct log_entry outcome;
+    struct log_group group;
+    int error = entry_read(&other, volume, position, &outcome, &group);
+    if (error == 0) {
+        error = unpacking_learn(&reader->unpacking, &group.entry, id);
+    }
+    reader->has_read_error |= error == -EIO;
+    free(other.memory);
+    return error;
+}
+
+/* Gives the reader a dictionary from either of the two entries that hold it, unless it has it
+ * already. */
+static int dictionary_find(struct entry_reader *reader, const struct volume *volume,
+                           const struct dictionary_places *places)
+{
+    if (unpacking_use(&reader->unpacking, places->id)) {
+        return 0;
+    }
+    const int error = dictionary_read(reader, volume, places->positions[0], places->id);
+    if (volume_is_damage(error) && places->positions[1] != 0) {
+        return dictionary_read(reader, volume, places->positions[1], places->id);
+    }
+    return error;
+}
+
+/* Decompresses the values of the packed entry `stored`. reader->entry has its commands, and then
+ * those with the plain values. */
+static int entry_unpack(struct entry_reader *reader, const struct volume *volume,
+                        const struct log_entry *stored)
+{
+    struct dictionary_places needed[ENTRY_DICTIONARIES_MAX];
+    const size_t n = packed_entry_needs(stored, needed);
+    int error = 0;
+    for (size_t i = 0; i < n && error == 0; i++) {
+        error = dictionary_find(reader, volume, &needed[i]);
+    }
+    if (error == 0) {
+        error = unpacking_expand(&reader->unpacking, needed, n, reader->entry, &reader->plain,
+                                 &reader->plain_bytes);
+    }
+    if (error != 0) {
+        return error;
+    }
+    return command_entry_decode(reader->plain, reader->plain_bytes, &reader->entry) == 0
+               ? 0
+               : DAMAGE_FOUND(-EBADMSG);
+}
+
+/* Sets reader->plain and reader->entry from an entry as the file has it. */
+static int entry_expand(struct entry_reader *reader, const struct volume *volume,
+                        const struct log_entry *stored)
+{
+    const struct log_entry inner = packed_entry_inner(stored);
+    int error = command_entry_decompress(reader->decompressor, inner.payload, inner.bytes,
+                                         &reader->plain, &reader->plain_bytes);
+    if (error == 0) {
+        error = command_entry_decode(reader->plain, reader->plain_bytes, &reader->entry);
+    }
+    if (error != 0) {
+        return error == TIERS_NO_MEMORY ? -ENOMEM : DAMAGE_FOUND(-EBADMSG);
+    }
+    reader->is_packed = inner.payload != stored->payload;
+    if (reader->is_packed) {
+        return entry_unpack(reader, volume, stored);
+    }
+    return 0;
+}
+
 int entry_load(struct entry_reader *reader, const struct volume *volume, uint64_t position)
 {
     if (reader->volume == volume->number && reader->position == position) {
@@ -326,19 +400,13 @@ int entry_load(struct entry_reader *reader, const struct volume *volume, uint64_
         return error;
     }
     const struct log_entry stored = group.entry;
-    const void *entry;
-    size_t bytes;
-    error = command_entry_decompress(reader->decompressor, stored.payload, stored.bytes, &entry,
-                                     &bytes);
-    if (error == 0) {
-        error = command_entry_decode(entry, bytes, &reader->entry);
-    }
+    error = entry_expand(reader, volume, &stored);
     reader->outcome = (struct outcome_reader){0};
     reader->is_puts = true;
     reader->n_marks = 0;
     reader->n_loads++;
     if (error != 0) {
-        return error == TIERS_NO_MEMORY ? -ENOMEM : DAMAGE_FOUND(-EBADMSG);
+        return error;
     }
     if (outcome.bytes > 0) {
         reader->is_puts = !outcome_is_needed(reader->entry);
@@ -349,15 +417,13 @@ int entry_load(struct entry_reader *reader, const struct volume *volume, uint64_
     }
     reader->volume = volume->number;
     reader->position = position;
-    reader->entry_bytes = bytes + outcome.bytes;
+    reader->entry_bytes = reader->plain_bytes + outcome.bytes;
     reader->stored_bytes = stored.bytes;
     reader->index = group.index;
     reader->end = position + log_group_bytes(stored.bytes) +
                   (outcome.type == VOLUME_OUTCOME ? log_group_bytes(outcome.bytes) : 0);
     reader->stored = stored;
     reader->stored_outcome = outcome.bytes > 0 ? outcome : (struct log_entry){0};
-    reader->plain = entry;
-    reader->plain_bytes = bytes;
     return 0;
 }
 
@@ -408,6 +474,7 @@ int entry_hole_skip(struct entry_reader *reader, const struct volume *volume, bo
 void entry_reader_close(struct entry_reader *reader)
 {
     command_decompressor_free(reader->decompressor);
+    unpacking_close(&reader->unpacking);
     free(reader->memory);
     free(reader->marks);
     free(reader->keys);

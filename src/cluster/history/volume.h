@@ -4,7 +4,8 @@
  *             first entry, cluster id, and the id before the last reset
  *   entries   the log's own, as groups of log/format.h, without padding. Before an entry comes its
  *             outcome (command/outcome.h), as a group of type VOLUME_OUTCOME with the same index.
- *             An entry with only plain puts may have no outcome
+ *             An entry with only plain puts may have no outcome. A version store's entry may have
+ *             the form of packed_entry.h
  *   tree      the index of the keys (tree.h), from the next block on
  *   filter    the Bloom filter of the keys (filter.h)
  *   trailer   one block that says where these parts are
@@ -19,6 +20,7 @@
 
 #include "base/damage_site.h"
 #include "base/read_failures.h"
+#include "cluster/history/packed_entry.h"
 #include "cluster/history/tree.h"
 #include "cluster/log/log.h"
 #include "state/command/outcome.h"
@@ -141,6 +143,10 @@ struct entry_reader {
     struct log_entry stored, stored_outcome;
     const void *plain;
     size_t plain_bytes;
+    /* The stored entry is packed (packed_entry.h). It is valid only in its volume, so copy `plain`
+     * instead. */
+    bool is_packed;
+    struct unpacking unpacking;
     struct outcome_reader outcome; /* Points at the entry's first change; zeros for no outcome */
     bool is_puts; /* The entry has only plain puts or no outcome, so no outcome names its keys */
 

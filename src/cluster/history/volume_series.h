@@ -19,6 +19,8 @@
 #include "cluster/history/inventory.h"
 #include "cluster/history/writer.h"
 
+#include <stdatomic.h>
+
 /* One volume covers about 1/VOLUME_SERIES_PARTS of the size limit or the age limit. Old changes are
  * normally deleted a whole volume at a time, so the limits are met only to within one volume. */
 #define VOLUME_SERIES_PARTS 8
@@ -33,6 +35,9 @@ struct volume_series_options {
     uint64_t log_free_bytes_min;
     uint8_t command_type; /* The type of the log entries that hold commands */
     bool is_version_store;
+    /* Points to whether a version store may compress with LZ4, which earlier releases cannot read.
+     * NULL means no. */
+    const atomic_bool *allows_lz4;
     /* Pending requests to erase keys from the history; may be NULL. */
     const struct erasures *erasures;
     /* The list of files that the history must have (inventory.h), if it includes this series;
@@ -141,6 +146,9 @@ struct stored_change {
     /* The value was unreadable. Such a version has the flag COMMAND_ERASED, like an erased version,
      * but version_store_add still stores it. */
     bool is_lost;
+    /* Set only for version_store_add: the value in compressed form. entry.op then has its plain
+     * length, but no value. */
+    const struct tiers_packed *packed;
 };
 
 /* Callback for each change that a search finds. Returns 0 to go on, a positive number to stop, or a

@@ -57,6 +57,7 @@ static void volume_forget(struct writer *writer)
     writer->volume = (struct volume){.fd = -1, .unsaved = writer->buffer};
     writer->direct_fd = -1;
     writer->used = 0;
+    writer->carriers = (struct dictionary_carriers){0};
     rows_clear(&writer->rows);
     if (writer->rows.keys_capacity > KEYS_BYTES_MAX) {
         rows_free(&writer->rows);
@@ -196,8 +197,9 @@ static int entry_outline(struct writer *writer, const struct log_entry *entry,
     const void *plain;
     size_t bytes;
     struct command_entry_view view;
-    int error = command_entry_decompress(writer->decompressor, entry->payload, entry->bytes, &plain,
-                                         &bytes);
+    const struct log_entry inner = packed_entry_inner(entry);
+    int error =
+        command_entry_decompress(writer->decompressor, inner.payload, inner.bytes, &plain, &bytes);
     if (error != 0 || (error = command_entry_decode(plain, bytes, &view)) != 0) {
         return error;
     }

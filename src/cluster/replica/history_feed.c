@@ -21,6 +21,7 @@
 #include "state/command/outline.h"
 #include "tiers/backlog.h"
 #include "tiers/kept.h"
+#include "tiers/purge.h"
 #include "tiers/replaced.h"
 
 #include <stdlib.h>
@@ -266,24 +267,54 @@ static void make_next_entry_wait(struct replica *replica, raft_index index)
     feed->large_ms = replica_now_ms(replica);
 }
 
-/* The engine's callback for a replaced version. Passes the version to the history, which needs it
- * before the engine flushes the current entry.
+/* Holds back the flush of the current entry until the history has the version that the entry has
+ * just replaced.
  *
- * If too many versions are queued, the next entry waits. If such a wait has timed out, no entry
- * waits again until the history has reached the entry that caused it. So a slow disk does not hold
- * up every entry.
+ * If too many versions are queued (`is_crowded`), the next entry waits. If such a wait has timed
+ * out, no entry waits again until the history has reached the entry that caused it. So a slow disk
+ * does not hold up every entry.
  */
+static void replaced_await(struct replica *replica, bool is_crowded)
+{
+    struct history_feed *feed = &replica->history_feed;
+    history_feed_applying(replica, feed->applying);
+    feed->needed = feed->applying;
+    if (is_crowded && feed->limit > feed->large) {
+        make_next_entry_wait(replica, feed->applying);
+    }
+}
+
+/* The engine's two callbacks for a replaced version, which pass it to the history. */
 static void replaced(void *context, const struct tiers_record *by, uint64_t revision,
                      const struct tiers_record *record, bool is_durable)
 {
     struct replica *replica = context;
-    struct history_feed *feed = &replica->history_feed;
-    history_feed_applying(replica, feed->applying);
-    feed->needed = feed->applying;
-    if (history_replaced(feed->history, feed->applying, by, revision, record, is_durable) &&
-        feed->limit > feed->large) {
-        make_next_entry_wait(replica, feed->applying);
+    const struct history_feed *feed = &replica->history_feed;
+    const bool is_crowded =
+        history_replaced(feed->history, feed->applying, by, revision, record, is_durable);
+    replaced_await(replica, is_crowded);
+}
+
+static void replaced_packed(void *context, const struct tiers_record *by,
+                            const struct tiers_packed *version)
+{
+    struct replica *replica = context;
+    const struct history_feed *feed = &replica->history_feed;
+    const bool is_crowded = history_replaced_packed(feed->history, feed->applying, by, version);
+    replaced_await(replica, is_crowded);
+}
+
+/* Lets the history use LZ4, and take compressed values as they are, if the cluster version allows
+ * it. The latter pauses while the engine carries out an erasure, because its dictionaries may still
+ * contain pieces of the erased values. */
+static void formats_choose(struct replica *replica)
+{
+    const bool is_allowed = state_cluster_version(replica->state) >= COMMAND_VERSION_OF_LZ4;
+    const bool is_erasing = tiers_purged(replica->tiers) < replica->eraser.last;
+    if (is_allowed) {
+        history_lz4_begin(replica->history_feed.history);
     }
+    tiers_apply_observe_packed(replica->tiers, is_allowed && !is_erasing ? replaced_packed : NULL);
 }
 
 /* Lets the engine keep replaced versions, and the history keep an inventory of its files, if the
@@ -304,6 +335,7 @@ void history_feed_begin(struct replica *replica, raft_index index)
     struct history_feed *feed = &replica->history_feed;
     if (feed->history != NULL) {
         keeping_begin(replica);
+        formats_choose(replica);
         feed->applying = index;
         const uint64_t horizon = history_report_limit(feed->history, index);
         tiers_apply_observe_replaced(replica->tiers,

@@ -31,6 +31,7 @@
 
 struct command_compressor {
     bool uses_lz4;
+    size_t saving_divisor; /* An entry must shrink by this part of its size */
     ZSTD_CCtx *context;
     unsigned char *bytes;
     size_t capacity;
@@ -50,6 +51,7 @@ struct command_compressor *command_compressor_new(void)
     if (compressor == NULL) {
         return NULL;
     }
+    compressor->saving_divisor = SAVING_DIVISOR;
     compressor->context = ZSTD_createCCtx();
     if (compressor->context == NULL) {
         free(compressor);
@@ -118,6 +120,11 @@ void command_compressor_use_lz4(struct command_compressor *compressor)
     compressor->uses_lz4 = true;
 }
 
+void command_compressor_accept_less(struct command_compressor *compressor)
+{
+    compressor->saving_divisor = 2 * (size_t)SAVING_DIVISOR;
+}
+
 void command_compressor_resume(struct command_compressor *compressor)
 {
     compressor->n_skip = 0;
@@ -160,7 +167,7 @@ size_t command_entry_compress(struct command_compressor *compressor, const void 
     unsigned char *head = compressor->bytes;
     size_t frame = frame_encode(compressor, entry, bytes, head + HEAD_BYTES, bound);
     size_t size = frame == 0 ? bytes : HEAD_BYTES + aligned(frame);
-    if (size > bytes - bytes / SAVING_DIVISOR) {
+    if (size > bytes - bytes / compressor->saving_divisor) {
         back_off(compressor);
         return 0;
     }

@@ -41,6 +41,9 @@ size_t command_entry_compress(struct command_compressor *compressor, const void 
  * time, and its result is about a tenth larger. Call it only from the cluster version
  * COMMAND_VERSION_OF_LZ4 on, because earlier releases cannot read such entries. */
 void command_compressor_use_lz4(struct command_compressor *compressor);
+/* Makes the compressor accept entries that shrink by only an eighth, for a caller to whom space
+ * matters more than time. */
+void command_compressor_accept_less(struct command_compressor *compressor);
 /* Ends the back-off, so that command_entry_compress tries the next entry. */
 void command_compressor_resume(struct command_compressor *compressor);
 

@@ -1,0 +1,381 @@
+/* Writes and reads entries whose versions have compressed values. packed_entry.h has the format.
+ *
+ * Writing:
+ * 1. packing_add gives each such version its frame as the value, and notes the dictionary.
+ * 2. packing_end puts the list of dictionaries before the finished entry. It includes the bytes of
+ *    those that have no two copies shortly before in the volume.
+ *
+ * Reading:
+ * 1. The reader gets the list from packed_entry_needs, and passes the entries that hold these
+ *    dictionaries to unpacking_learn.
+ * 2. unpacking_expand decompresses and verifies each value, and builds an ordinary entry.
+ *
+ * An entry that does not have this format gives -EBADMSG.
+ */
+#include "cluster/history/packed_entry.h"
+
+#include "base/array.h"
+#include "base/damage_site.h"
+#include "cluster/history/volume_series.h"
+#include "state/command/codec.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define MAGIC UINT32_C(0x50564b54) /* "TKVP" */
+/* The expires_ms of a packed version's first put. */
+#define PACKED_MARK 1
+
+#define HEAD_BYTES       8
+#define LISTING_BYTES    32 /* A dictionary's item in the list, without its bytes */
+#define VALUE_HEAD_BYTES 13
+/* A volume repeats a dictionary after this many bytes. */
+#define CARRIER_DISTANCE_BYTES (1u << 20)
+
+static size_t padded(size_t bytes)
+{
+    return (bytes + 7) / 8 * 8;
+}
+
+/* ---- Writing ---- */
+
+bool packing_is_full(const struct packing *packing)
+{
+    return packing->n_dictionaries == ENTRY_DICTIONARIES_MAX;
+}
+
+/* Returns the dictionary's number in the entry's list, from 1. Adds it to the list if necessary. */
+static size_t dictionary_number(struct packing *packing, const struct tiers_dictionary *dictionary)
+{
+    for (size_t i = 0; i < packing->n_dictionaries; i++) {
+        if (packing->dictionaries[i]->id == dictionary->id) {
+            return i + 1;
+        }
+    }
+    assert(!packing_is_full(packing));
+    tiers_dictionary_retain(dictionary);
+    packing->dictionaries[packing->n_dictionaries++] = dictionary;
+    return packing->n_dictionaries;
+}
+
+int packing_add(struct packing *packing, const struct tiers_packed *version,
+                struct command_op puts[2])
+{
+    const size_t bytes = VALUE_HEAD_BYTES + version->frame_len;
+    if (!array_reserve(&packing->bytes, &packing->capacity, bytes)) {
+        return -ENOMEM;
+    }
+    size_t number = 0;
+    if (version->dictionary != NULL) {
+        number = dictionary_number(packing, version->dictionary);
+    }
+    struct bytes_writer out = bytes_writer_of(packing->bytes, bytes);
+    bytes_put(&out, version->digest, 8);
+    bytes_put(&out, version->value_len, 4);
+    bytes_put(&out, number, 1);
+    bytes_put_string(&out, version->frame, version->frame_len);
+    puts[0].expires_ms = PACKED_MARK;
+    puts[1].value = packing->bytes;
+    puts[1].value_len = bytes;
+    packing->is_needed = true;
+    return 0;
+}
+
+/* Finds the dictionary in the volume's table, or adds it without a carrier. */
+static struct dictionary_places *places_of(struct dictionary_carriers *carriers, uint64_t id)
+{
+    for (size_t i = 0; i < ENTRY_DICTIONARIES_MAX; i++) {
+        if (carriers->places[i].id == id) {
+            return &carriers->places[i];
+        }
+    }
+    struct dictionary_places *places =
+        &carriers->places[carriers->n_added++ % ENTRY_DICTIONARIES_MAX];
+    *places = (struct dictionary_places){.id = id};
+    return places;
+}
+
+/* Lists a dictionary in the entry at `position`. Makes that entry a carrier if one is due. */
+static void listing_put(struct bytes_writer *out, const struct tiers_dictionary *dictionary,
+                        struct dictionary_carriers *carriers, uint64_t position)
+{
+    static const unsigned char zeros[8];
+    struct dictionary_places *places = places_of(carriers, dictionary->id);
+    const bool carries =
+        places->positions[1] == 0 || position - places->positions[0] >= CARRIER_DISTANCE_BYTES;
+    const size_t n_bytes = carries ? dictionary->n_bytes : 0;
+    if (carries) {
+        places->positions[1] = places->positions[0];
+        places->positions[0] = position;
+    }
+    bytes_put(out, dictionary->id, 8);
+    bytes_put(out, places->positions[0], 8);
+    bytes_put(out, places->positions[1], 8);
+    bytes_put(out, n_bytes, 8);
+    bytes_put_string(out, dictionary->bytes, n_bytes);
+    bytes_put_string(out, zeros, padded(n_bytes) - n_bytes);
+}
+
+static void dictionaries_release(struct packing *packing)
+{
+    while (packing->n_dictionaries > 0) {
+        tiers_dictionary_release(packing->dictionaries[--packing->n_dictionaries]);
+    }
+}
+
+int packing_end(struct packing *packing, struct dictionary_carriers *carriers, uint64_t position,
+                struct log_entry *entry)
+{
+    if (!packing->is_needed) {
+        return 0;
+    }
+    size_t room = HEAD_BYTES + entry->bytes;
+    for (size_t i = 0; i < packing->n_dictionaries; i++) {
+        room += LISTING_BYTES + padded(packing->dictionaries[i]->n_bytes);
+    }
+    if (!array_reserve(&packing->bytes, &packing->capacity, room)) {
+        return -ENOMEM;
+    }
+    struct bytes_writer out = bytes_writer_of(packing->bytes, room);
+    bytes_put(&out, MAGIC, 4);
+    bytes_put(&out, packing->n_dictionaries, 4);
+    for (size_t i = 0; i < packing->n_dictionaries; i++) {
+        listing_put(&out, packing->dictionaries[i], carriers, position);
+    }
+    bytes_put_string(&out, entry->payload, entry->bytes);
+    entry->payload = packing->bytes;
+    entry->bytes = (size_t)(out.at - packing->bytes);
+    dictionaries_release(packing);
+    packing->is_needed = false;
+    return 0;
+}
+
+void packing_close(struct packing *packing)
+{
+    dictionaries_release(packing);
+    free(packing->bytes);
+    *packing = (struct packing){0};
+}
+
+/* ---- Reading the head of an entry ---- */
+
+struct head {
+    size_t n;
+    struct dictionary_places places[ENTRY_DICTIONARIES_MAX];
+    struct {
+        const void *bytes;
+        size_t n_bytes; /* 0: the entry does not hold this dictionary */
+    } carried[ENTRY_DICTIONARIES_MAX];
+    struct log_entry inner;
+};
+
+/* Returns false if the entry is not packed, or if its head is damaged. */
+static bool head_decode(const struct log_entry *entry, struct head *ret_head)
+{
+    struct bytes_reader in = bytes_reader_of(entry->payload, entry->bytes);
+    if (bytes_get(&in, 4) != MAGIC) {
+        return false;
+    }
+    ret_head->n = bytes_get(&in, 4);
+    if (ret_head->n > ENTRY_DICTIONARIES_MAX) {
+        return false;
+    }
+    for (size_t i = 0; i < ret_head->n; i++) {
+        ret_head->places[i].id = bytes_get(&in, 8);
+        ret_head->places[i].positions[0] = bytes_get(&in, 8);
+        ret_head->places[i].positions[1] = bytes_get(&in, 8);
+        const size_t n_bytes = bytes_get(&in, 8);
+        ret_head->carried[i].n_bytes = n_bytes;
+        ret_head->carried[i].bytes = bytes_take(&in, n_bytes);
+        (void)bytes_take(&in, padded(n_bytes) - n_bytes);
+    }
+    ret_head->inner = *entry;
+    ret_head->inner.payload = in.at;
+    ret_head->inner.bytes = bytes_left(&in);
+    return !in.failed;
+}
+
+struct log_entry packed_entry_inner(const struct log_entry *entry)
+{
+    struct head head;
+    return head_decode(entry, &head) ? head.inner : *entry;
+}
+
+size_t packed_entry_needs(const struct log_entry *entry,
+                          struct dictionary_places ret_needed[ENTRY_DICTIONARIES_MAX])
+{
+    struct head head;
+    if (!head_decode(entry, &head)) {
+        return 0;
+    }
+    memcpy(ret_needed, head.places, head.n * sizeof(*ret_needed));
+    return head.n;
+}
+
+/* ---- Remembering dictionaries ---- */
+
+/* Returns the dictionary's index in `known`, or ENTRY_DICTIONARIES_MAX. */
+static size_t known_find(const struct unpacking *unpacking, uint64_t id)
+{
+    for (size_t i = 0; i < ENTRY_DICTIONARIES_MAX && unpacking->known[i] != NULL; i++) {
+        if (unpacking->known[i]->id == id) {
+            return i;
+        }
+    }
+    return ENTRY_DICTIONARIES_MAX;
+}
+
+/* Puts a dictionary first in `known`. Those before index `i` move back, over that element. */
+static void known_put_first(struct unpacking *unpacking, const struct tiers_dictionary *dictionary,
+                            size_t i)
+{
+    for (; i > 0; i--) {
+        unpacking->known[i] = unpacking->known[i - 1];
+    }
+    unpacking->known[0] = dictionary;
+}
+
+bool unpacking_use(struct unpacking *unpacking, uint64_t id)
+{
+    const size_t i = known_find(unpacking, id);
+    if (i == ENTRY_DICTIONARIES_MAX) {
+        return false;
+    }
+    known_put_first(unpacking, unpacking->known[i], i);
+    return true;
+}
+
+int unpacking_learn(struct unpacking *unpacking, const struct log_entry *entry, uint64_t id)
+{
+    struct head head;
+    if (!head_decode(entry, &head)) {
+        return DAMAGE_FOUND(-EBADMSG);
+    }
+    for (size_t i = 0; i < head.n; i++) {
+        if (head.places[i].id != id || head.carried[i].n_bytes == 0) {
+            continue;
+        }
+        const struct tiers_dictionary *dictionary =
+            tiers_dictionary_new(head.carried[i].bytes, head.carried[i].n_bytes);
+        if (dictionary == NULL) {
+            return -ENOMEM;
+        }
+        tiers_dictionary_release(unpacking->known[ENTRY_DICTIONARIES_MAX - 1]);
+        known_put_first(unpacking, dictionary, ENTRY_DICTIONARIES_MAX - 1);
+        return 0;
+    }
+    return DAMAGE_FOUND(-EBADMSG);
+}
+
+/* ---- Restoring the plain values ---- */
+
+/* Decodes the two puts of a packed version, and sets *ret_number to the number of its dictionary.
+ * Returns false if they are damaged. */
+static bool version_decode(const struct command_op puts[2], struct tiers_packed *ret_packed,
+                           size_t *ret_number)
+{
+    struct stored_change version = {.entry.op = puts[1]};
+    if (!version_metadata_decode(&puts[0], &version)) {
+        return false;
+    }
+    *ret_packed = (struct tiers_packed){.meta = {.create_revision = version.entry.put.created,
+                                                 .mod_revision = version.revision,
+                                                 .version = version.entry.put.version,
+                                                 .flags = puts[1].flags,
+                                                 .expires_ms = puts[1].expires_ms},
+                                        .claims = version.entry.put.claims};
+    struct bytes_reader in = bytes_reader_of(puts[1].value, puts[1].value_len);
+    ret_packed->digest = bytes_get(&in, 8);
+    ret_packed->value_len = (uint32_t)bytes_get(&in, 4);
+    *ret_number = bytes_get(&in, 1);
+    ret_packed->frame = in.at;
+    ret_packed->frame_len = (uint32_t)bytes_left(&in);
+    return !in.failed && ret_packed->value_len <= TIERS_VALUE_BYTES_MAX;
+}
+
+/* Turns the two puts of a packed version into those of an ordinary one, or of a lost one. */
+static int version_unpack(struct unpacking *unpacking, const struct dictionary_places *needed,
+                          size_t n, struct command_op puts[2])
+{
+    struct tiers_packed packed;
+    size_t number;
+    if (!version_decode(puts, &packed, &number) || number > n) {
+        return DAMAGE_FOUND(-EBADMSG);
+    }
+    if (number > 0) {
+        const size_t i = known_find(unpacking, needed[number - 1].id);
+        if (i == ENTRY_DICTIONARIES_MAX) {
+            return DAMAGE_FOUND(-EBADMSG);
+        }
+        packed.dictionary = unpacking->known[i];
+    }
+    if (!array_reserve(&unpacking->value, &unpacking->value_capacity,
+                       packed.value_len + (size_t)1)) {
+        return -ENOMEM;
+    }
+    puts[0].expires_ms = 0;
+    puts[1].value = unpacking->value;
+    puts[1].value_len = packed.value_len;
+    if (tiers_unpack(unpacking->unpacker, puts[1].key, puts[1].key_len, &packed,
+                     unpacking->value) != 0) {
+        puts[1].value_len = 0;
+        puts[1].expires_ms = COMMAND_ERASED;
+    }
+    return 0;
+}
+
+/* Appends the version that `command` holds to the ordinary entry. */
+static int version_expand(struct unpacking *unpacking, const struct dictionary_places *needed,
+                          size_t n, struct command_view command)
+{
+    struct command_op puts[2];
+    if (command.type != COMMAND_WRITE || command.n_ops != 2) {
+        return DAMAGE_FOUND(-EBADMSG);
+    }
+    command_view_next(&command, &puts[0]);
+    command_view_next(&command, &puts[1]);
+    if (puts[0].expires_ms == PACKED_MARK) {
+        const int error = version_unpack(unpacking, needed, n, puts);
+        if (error != 0) {
+            return error;
+        }
+    }
+    const int error = version_entry_add(&unpacking->plain, puts, command.time_ms);
+    return error == -EINVAL ? DAMAGE_FOUND(-EBADMSG) : error;
+}
+
+int unpacking_expand(struct unpacking *unpacking, const struct dictionary_places *needed, size_t n,
+                     struct command_entry_view inner, const void **ret_entry, size_t *ret_bytes)
+{
+    if (inner.count == 0) {
+        return DAMAGE_FOUND(-EBADMSG);
+    }
+    if (unpacking->unpacker == NULL && (unpacking->unpacker = tiers_unpacker_new()) == NULL) {
+        return -ENOMEM;
+    }
+    for (size_t i = 0; i < inner.count; i++) {
+        struct command_view command;
+        command_entry_view_next(&inner, &command);
+        const int error = version_expand(unpacking, needed, n, command);
+        if (error != 0) {
+            version_entry_free(&unpacking->plain);
+            return error;
+        }
+    }
+    *ret_bytes = version_entry_end(&unpacking->plain);
+    *ret_entry = unpacking->plain.bytes;
+    return 0;
+}
+
+void unpacking_close(struct unpacking *unpacking)
+{
+    for (size_t i = 0; i < ENTRY_DICTIONARIES_MAX; i++) {
+        tiers_dictionary_release(unpacking->known[i]);
+    }
+    tiers_unpacker_free(unpacking->unpacker);
+    free(unpacking->value);
+    version_entry_free(&unpacking->plain);
+    *unpacking = (struct unpacking){0};
+}

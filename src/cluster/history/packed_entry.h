@@ -1,0 +1,101 @@
+/* Stores replaced versions of keys with the compressed values that the engine has handed over
+ * (tiers/packed.h), and restores their plain values for readers. Does no I/O.
+ *
+ * An entry of a version store (version_store.h) that has such a version is *packed*. Its values
+ * need zstd dictionaries, which some entries of the same volume, the same file, hold. These are
+ * the *carriers*. Each entry names two of them, and a volume gets a further one after each
+ * megabyte. So a damaged entry does not cost others their dictionary.
+ *
+ * A packed entry has these parts. Integers are little-endian.
+ *
+ *   u32       magic "TKVP"
+ *   u32       number of dictionaries
+ *             for each of them: u64 id, twice u64 offset of a carrier or 0, u64 size, and that many
+ *             bytes, padded to 8. The size is 0 unless this entry is a carrier
+ *             the inner entry, which may be compressed (command/compression.h)
+ *
+ * A packed version has the two puts of version_codec.h, and the first has expires_ms 1. The value
+ * of the second is: u64 digest, u32 size of the plain value, u8 number of the dictionary from 1 (0:
+ * none), zstd frame.
+ *
+ * Each struct belongs to one thread; initialize it with zeros. The functions return 0 or a negative
+ * errno number, unless marked otherwise.
+ */
+#ifndef TIERKV_CLUSTER_HISTORY_PACKED_ENTRY_H
+#define TIERKV_CLUSTER_HISTORY_PACKED_ENTRY_H
+
+#include "cluster/history/version_codec.h"
+#include "cluster/log/log.h"
+#include "tiers/packed.h"
+
+#define ENTRY_DICTIONARIES_MAX 16
+#define DICTIONARY_COPIES      2
+
+/* Where a volume has a dictionary. */
+struct dictionary_places {
+    uint64_t id;
+    uint64_t positions[DICTIONARY_COPIES]; /* Offsets of carriers, the newest first; 0: none */
+};
+
+/* ---- Writing ---- */
+
+/* The carriers of the volume that is being written. If the table is full, a new dictionary replaces
+ * the oldest. */
+struct dictionary_carriers {
+    struct dictionary_places places[ENTRY_DICTIONARIES_MAX];
+    size_t n_added;
+};
+
+/* What the entry that is being filled needs to become a packed one. */
+struct packing {
+    bool is_needed; /* The entry has a packed version */
+    const struct tiers_dictionary *dictionaries[ENTRY_DICTIONARIES_MAX]; /* Each is referenced */
+    size_t n_dictionaries;
+    unsigned char *bytes; /* The result of the last packing_add or packing_end */
+    size_t capacity;
+};
+
+/* Whether the entry has no room for another dictionary, and must end before the next
+ * packing_add. */
+bool packing_is_full(const struct packing *packing);
+/* Turns the two puts of a version into those of a packed one, with the value of `version`. The puts
+ * are valid until the next call. */
+int packing_add(struct packing *packing, const struct tiers_packed *version,
+                struct command_op puts[2]);
+/* Turns `entry` into a packed entry if it has packed versions. The caller must then write it at
+ * `position` of the volume with these carriers. The entry is valid until the next call. */
+int packing_end(struct packing *packing, struct dictionary_carriers *carriers, uint64_t position,
+                struct log_entry *entry);
+void packing_close(struct packing *packing);
+
+/* ---- Reading ---- */
+
+/* Returns the inner entry of a packed entry. Returns any other entry as it is, and so a packed one
+ * whose head is damaged. */
+struct log_entry packed_entry_inner(const struct log_entry *entry);
+/* Lists the dictionaries of a packed entry, and returns their number. */
+size_t packed_entry_needs(const struct log_entry *entry,
+                          struct dictionary_places ret_needed[ENTRY_DICTIONARIES_MAX]);
+
+/* A reader's memory for packed entries. */
+struct unpacking {
+    /* The dictionaries that were last used, the latest first. */
+    const struct tiers_dictionary *known[ENTRY_DICTIONARIES_MAX];
+    struct tiers_unpacker *unpacker;
+    unsigned char *value; /* The plain value of one version */
+    size_t value_capacity;
+    struct version_entry plain; /* The result of unpacking_expand */
+};
+
+/* Takes the dictionary `id` from a carrier. It pushes out the one that was unused the longest. */
+int unpacking_learn(struct unpacking *unpacking, const struct log_entry *entry, uint64_t id);
+/* Returns whether the dictionary is known, and marks it as used. */
+bool unpacking_use(struct unpacking *unpacking, uint64_t id);
+/* Makes an ordinary entry with the versions of `inner`, whose n dictionaries must be known. It is
+ * valid until the next call. A value that fails its digest was damaged in the engine; its version
+ * is marked as lost. */
+int unpacking_expand(struct unpacking *unpacking, const struct dictionary_places *needed, size_t n,
+                     struct command_entry_view inner, const void **ret_entry, size_t *ret_bytes);
+void unpacking_close(struct unpacking *unpacking);
+
+#endif
