@@ -102,7 +102,8 @@ __attribute__((format(printf, 2, 3))) static bool request_leaks(const char *addr
 
 #define WAYS 8
 
-/* In how many ways the node returns the value that app/db got at that revision, and lost at the next. */
+/* In how many ways the node returns the value that app/db got at that revision, and lost at the
+ * next. */
 static unsigned leaks(struct cluster *cluster, size_t node, uint64_t at)
 {
     const char *address = cluster_address(cluster, node);
@@ -351,6 +352,94 @@ static void the_bytes_leave_all_files_of_all_members(void **state)
     cluster_stop(cluster);
 }
 
+#define DOCUMENT_BYTES 1000
+#define BULK_KEYS      100
+
+/* The documents of one `kind` have the same first half. Valid until the next call. */
+static const char *document_of(uint64_t kind, size_t number)
+{
+    static char document[DOCUMENT_BYTES + 1];
+    random_text(kind, document, DOCUMENT_BYTES / 2 + 1);
+    random_text(100 + number, document + DOCUMENT_BYTES / 2, DOCUMENT_BYTES / 2 + 1);
+    return document;
+}
+
+/* Writes n keys below the prefix, and waits for their flush. */
+static void documents_put(struct cluster *cluster, const char *prefix, uint64_t kind, size_t n)
+{
+    static char body[BULK_KEYS * (DOCUMENT_BYTES + 64)];
+    for (size_t first = 0; first < n; first += BULK_KEYS) {
+        char *end = body;
+        for (size_t i = first; i < first + BULK_KEYS; i++) {
+            end += sprintf(end, "%c\"%s%04zu\":\"%s\"", i == first ? '{' : ',', prefix, i,
+                           document_of(kind, i));
+        }
+        *end++ = '}';
+        write_bytes(cluster, "POST /key", body, (size_t)(end - body));
+    }
+    const uint64_t applied = cluster_status_number(cluster, 0, "applied_index");
+    WAIT_UNTIL(cluster_status_number(cluster, 0, "durable_index") >= applied);
+}
+
+static void documents_expect(struct cluster *cluster, size_t n, uint64_t revision)
+{
+    for (size_t i = 0; i < n; i += 7) {
+        expect(NODE(cluster, 0), "GET /key/app/%04zu?raw&revision=%" PRIu64, 200,
+               textf("=%s", document_of(2, i)), i, revision);
+    }
+}
+
+/* The secret trains the dictionary, and reaches the history only with the versions of other
+ * keys. */
+static void a_dictionary_in_the_history_is_neither_copied_nor_left_by_an_erasure(void **state)
+{
+    enum { KEYS = 1000, DELETED_FIRST = 100 };
+    unsigned char secret[MARK_BYTES];
+    memcpy(secret, document_of(1, 0) + 100, MARK_BYTES);
+    struct cluster *cluster = cluster_start(
+        1, (const char *const[]){"--history-bytes=2MiB", "--flush-interval=50ms", NULL});
+    documents_put(cluster, "secret/", 1, 2000);
+    WAIT_UNTIL(files_have(cluster, 0, "state", secret));
+    documents_put(cluster, "app/", 2, KEYS);
+    const uint64_t written = cluster_status_number(cluster, 0, "revision");
+    documents_put(cluster, "busy/", 3, 6000);
+    WAIT_UNTIL(ask(NODE(cluster, 0), "GET /watch?prefix=app/&wait=1ms&after=%" PRIu64,
+                   written - 1) == 410);
+    WAIT_UNTIL(!files_have(cluster, 0, "cold/history", secret));
+    cluster_node_stop(cluster, 0); /* Afterwards no value is in memory */
+    cluster_node_run(cluster, 0);
+    const uint64_t before = cluster_status_number(cluster, 0, "revision");
+    write_text(cluster, "DELETE /key?prefix=app/00");
+    WAIT_UNTIL(files_have(cluster, 0, "cold/history/replaced", secret));
+    cluster_node_kill(cluster, 0);
+    cluster_node_run(cluster, 0);
+    documents_expect(cluster, DELETED_FIRST, before);
+
+    char file[PATH_BYTES], flag[PATH_BYTES + 16];
+    snprintf(file, sizeof(file), "%s/backup", temp_folder);
+    snprintf(flag, sizeof(flag), "--restore=%s", file);
+    expect_run(TIERKV(cluster, "backup", "--history", file), 0, "");
+
+    /* These versions are replaced while the engine still has the dictionary. */
+    write_text(cluster, "DELETE /key?prefix=secret/");
+    write_text(cluster, "DELETE /history?prefix=secret/");
+    for (size_t i = DELETED_FIRST;
+         i < KEYS && cluster_status_number(cluster, 0, "erasures_pending") > 0; i++) {
+        write_text(cluster, textf("DELETE /key/app/%04zu", i));
+    }
+    wait_finished(cluster, 0, 1);
+    documents_expect(cluster, KEYS, before);
+    if (files_have(cluster, 0, ".", secret)) {
+        fail_msg("the secret is in %s", searched);
+    }
+    cluster_stop(cluster);
+
+    cluster = cluster_start(1, (const char *const[]){flag, NULL});
+    documents_expect(cluster, DELETED_FIRST, before);
+    assert_false(files_have(cluster, 0, "cold/history", secret));
+    cluster_stop(cluster);
+}
+
 static void a_member_that_was_down_erases_by_the_log_or_by_a_transfer(void **state)
 {
     static struct secret secret;
@@ -421,6 +510,7 @@ int main(void)
         TEST(later_backups_lack_it_and_earlier_ones_cannot_be_resumed),
         TEST(an_erasure_needs_admin_and_is_audited),
         TEST(the_bytes_leave_all_files_of_all_members),
+        TEST(a_dictionary_in_the_history_is_neither_copied_nor_left_by_an_erasure),
         TEST(a_member_that_was_down_erases_by_the_log_or_by_a_transfer),
         TEST(waiting_erasures_are_bounded_and_outlast_a_crash),
     };

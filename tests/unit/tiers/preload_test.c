@@ -105,7 +105,8 @@ static void counts_expect(struct fixture *f)
     model_expect_all(f->model, f->tiers);
 }
 
-/* In the second round values become cold after the preload, and in the third they are cold before it. */
+/* In the second round values become cold after the preload, and in the third they are cold before
+ * it. */
 static void a_flush_takes_the_old_items_from_the_preload_unless_they_have_moved(void **state)
 {
     struct fixture *f = *state;
@@ -131,7 +132,8 @@ static void a_flush_takes_the_old_items_from_the_preload_unless_they_have_moved(
     }
 }
 
-/* The hot tier has room for all of these keys. Their values grow, shrink, and become cold behind its back. */
+/* The hot tier has room for all of these keys. Their values grow, shrink, and become cold behind
+ * its back. */
 static void a_flush_takes_the_old_items_from_hot_records_unless_they_have_moved(void **state)
 {
     struct fixture *f = *state;
@@ -195,6 +197,63 @@ static void an_index_beyond_memory_is_read_once_for_a_write(void **state)
     /* In sectors of 512 bytes. The blocks alone have 400. */
     assert_in_range(after.ru_inblock - before.ru_inblock, 0, 200);
     counts_expect(f);
+}
+
+static void packed_count(void *context, const struct tiers_record *by,
+                         const struct tiers_packed *version)
+{
+    unsigned char value[VALUE_BYTES];
+    struct tiers_unpacker *unpacker = tiers_unpacker_new();
+    assert_true(version->value_len == VALUE_BYTES && version->frame_len < VALUE_BYTES);
+    assert_int_equal(tiers_unpack(unpacker, tiers_record_key(by), by->key_len, version, value), 0);
+    assert_int_equal(tiers_unpack(unpacker, "other", 5, version, value), TIERS_CORRUPT);
+    tiers_unpacker_free(unpacker);
+    ++*(size_t *)context;
+}
+
+static void replaced_refuse(void *context, const struct tiers_record *by, uint64_t revision,
+                            const struct tiers_record *record, bool is_durable)
+{
+    fail_msg("revision %llu was decompressed", (unsigned long long)revision);
+}
+
+static void zeros_put(struct fixture *f)
+{
+    static const char zeros[VALUE_BYTES];
+    struct tiers_position position;
+    tiers_position_applied(f->tiers, &position);
+    tiers_apply_begin(f->tiers, position.index + 1);
+    for (size_t i = 0; i < KEYS; i++) {
+        char key[32];
+        assert_int_equal(tiers_put(f->tiers, TIERS_SPACE_USER, key, model_key_text(i, key), zeros,
+                                   sizeof(zeros), 0, 0, position.revision + 1),
+                         0);
+    }
+    tiers_apply_end(f->tiers);
+}
+
+static void a_compressed_version_is_handed_over_as_it_is_with_and_without_a_preload(void **state)
+{
+    struct fixture *f = *state;
+    tiers_compression_begin(f->tiers);
+    zeros_put(f);
+    for (int preloads = 0; preloads < 2; preloads++) {
+        size_t n_packed = 0;
+        struct tiers_preload *preload = NULL;
+        fixture_reopen(f, false);
+        tiers_compression_begin(f->tiers);
+        tiers_apply_observe_replaced(f->tiers, UINT64_MAX, replaced_refuse, &n_packed);
+        tiers_apply_observe_packed(f->tiers, packed_count);
+        if (preloads) {
+            preload = keys_announce(f);
+            REPEAT_UNTIL(tiers_preload_run(preload));
+        }
+        zeros_put(f);
+        if (preloads) {
+            tiers_preload_close(preload);
+        }
+        assert_int_equal(n_packed, KEYS);
+    }
 }
 
 static void the_applier_is_told_when_the_reads_have_ended(void **state)
@@ -305,6 +364,7 @@ int main(void)
         TEST(a_flush_takes_the_old_items_from_the_preload_unless_they_have_moved),
         TEST(a_flush_takes_the_old_items_from_hot_records_unless_they_have_moved),
         TEST(an_index_beyond_memory_is_read_once_for_a_write),
+        TEST(a_compressed_version_is_handed_over_as_it_is_with_and_without_a_preload),
         TEST(a_run_leaves_missing_pages_to_the_threads),
         TEST(a_prefetch_inside_a_group_changes_no_result),
         TEST(the_applier_is_told_when_the_reads_have_ended),

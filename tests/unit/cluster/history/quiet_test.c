@@ -207,6 +207,17 @@ static void a_burst_gets_all_the_room_of_busier_keys(void **state)
     assert_int_equal(versions_of(n_keys - 1), 1);
 }
 
+static void an_overfull_store_takes_only_much_quieter_keys(void **state)
+{
+    flood(settled(4));
+    for (size_t i = 0; i < 200; i++) {
+        add(settled(3));
+    }
+    assert_in_range(quiet_bytes(&period.quiet), LIMIT, LIMIT + LIMIT / 4);
+    restart(); /* Now all stored versions count as busy */
+    assert_int_equal(versions_of(add(settled(3))), 1);
+}
+
 static void a_few_busier_keys_stay_beside_many_quieter_ones(void **state)
 {
     const size_t few = add(settled(40));
@@ -280,7 +291,8 @@ static void a_move_goes_on_after_a_start(void **state)
     }
 }
 
-/* Under steady writes a version store is always overfull again soon, and each move copies all of it. */
+/* Under steady writes a version store is always overfull again soon, and each move copies all of
+ * it. */
 static void a_large_version_store_takes_quieter_versions_while_it_rests(void **state)
 {
     bytes_max = 64 * LIMIT;
@@ -389,6 +401,7 @@ int main(void)
         TEST(new_keys_that_are_still_written_take_only_a_part),
         TEST(they_still_come_before_much_busier_keys),
         TEST(a_burst_gets_all_the_room_of_busier_keys),
+        TEST(an_overfull_store_takes_only_much_quieter_keys),
         TEST(a_few_busier_keys_stay_beside_many_quieter_ones),
         TEST(writes_before_the_age_do_not_count),
         TEST(versions_count_as_they_are_stored),
