@@ -133,8 +133,7 @@ const struct tiers_rule *tiers_library_rule(void *handle, char *error_text, size
     if (exported == NULL || exported->rule == NULL) {
         error_text_print(error_text, error_text_size,
                          "exports no rule; after `const struct tiers_rule mine = {...};` add the "
-                         "line `TIERS_RULE_EXPORT(mine);`. An eviction policy needs "
-                         "TIERS_POLICY_EXPORT");
+                         "line `TIERS_RULE_EXPORT(mine);`");
         return NULL;
     }
     const struct tiers_rule *rule = exported->rule;

@@ -10,6 +10,7 @@
 #include "tierbench/plugin/watch.h"
 #include "tiers/tiers.h"
 
+#include <dlfcn.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -94,7 +95,11 @@ static const struct tiers_rule *rule_of(const struct library *library)
     const struct tiers_rule *rule = tiers_library_rule(library->handle, reason, sizeof(reason));
 
     if (rule == NULL) {
-        library_refuse(library->path, "%s", reason);
+        /* A library without any export may be meant as an eviction policy, which tierbench takes
+         * too. */
+        const bool exports_rule = dlsym(library->handle, LIBRARY_RULE_SYMBOL) != NULL;
+        library_refuse(library->path, "%s%s", reason,
+                       exports_rule ? "" : ". An eviction policy needs TIERS_POLICY_EXPORT");
         return NULL;
     }
     return name_is_free(library, rule->name) ? rule : NULL;
@@ -126,14 +131,38 @@ static const void *examine_library(const struct library *library)
     return &plugin->guarded;
 }
 
+/* Appends the names of eviction policies to `text`, each after a comma. */
+static void policies_append(const struct policy_type *(*policy_of)(size_t i), char *text,
+                            size_t size)
+{
+    for (size_t i = 0; policy_of(i) != NULL; i++) {
+        const size_t used = strlen(text);
+        snprintf(text + used, size - used, ", %s", policy_of(i)->name);
+    }
+}
+
+/* Prints that `word` is unknown, with the names that --placement takes. */
+static void refuse_unknown(const char *word)
+{
+    char why[512] = "no such placement policy; give a library such as ./mine.so, or one of: "
+                    "all, default";
+
+    for (size_t i = 0; tiers_placement_rule_at(i) != NULL; i++) {
+        const size_t used = strlen(why);
+        snprintf(why + used, sizeof(why) - used, ", %s", tiers_placement_rule_at(i));
+    }
+    policies_append(policy_at, why, sizeof(why));
+    policies_append(tiers_policy_extra_at, why, sizeof(why));
+    (void)options_refuse("placement", word, why);
+}
+
 const struct tiers_rule *plugin_rule(const char *word)
 {
     const struct tiers_rule *rule = tiers_rule_find(word);
     const char *slash = strrchr(word, '/');
-    char why[256] = "no such rule; give a file such as ./mine.so, or one of:";
 
     if (strchr(slash != NULL ? slash : word, '=') != NULL) {
-        (void)options_refuse("placement", word, "a rule takes no parameters");
+        (void)options_refuse("placement", word, "a placement policy takes no parameters");
         return NULL;
     }
     if (plugin_is_path(word)) {
@@ -144,11 +173,7 @@ const struct tiers_rule *plugin_rule(const char *word)
         return library_load(&plugins[n_plugins].library, word, examine_library);
     }
     if (rule == NULL) {
-        for (size_t i = 0; tiers_placement_rule_at(i) != NULL; i++) {
-            size_t used = strlen(why);
-            snprintf(why + used, sizeof(why) - used, " %s", tiers_placement_rule_at(i));
-        }
-        (void)options_refuse("placement", word, why);
+        refuse_unknown(word);
     }
     return rule;
 }

@@ -65,6 +65,7 @@ static void a_wrong_library_stops_the_start(void **state)
         const char *source, *cause;
     } cases[] = {
         {"", "exports no rule"},
+        {"", "`TIERS_RULE_EXPORT(mine);`\n"}, /* No hint at an eviction policy follows */
         {RULE(".rank = rank"), "has no name"},
         {RULE(".name = \"mine\""), "rank is NULL"},
         {RULE("\"a\\nb\", rank"), "rule a?b: a name begins"},

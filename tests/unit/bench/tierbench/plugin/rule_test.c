@@ -1,4 +1,5 @@
-/* Placement policies that the real tierbench must load or refuse. One library has all the defects. */
+/* Placement policies that the real tierbench must load or refuse. One library has all the
+ * defects. */
 #include "broken_fixture.h"
 
 #include "lib/temp_folder.h"
@@ -88,13 +89,17 @@ static void a_binary_of_the_first_interface_still_works(void **state)
 static void wrong_words_and_files_are_refused(void **state)
 {
     static const char *const mistakes[][3] = {
-        {"none", "mine", "mine: no such rule; give a file such as ./mine.so, or one of: "},
-        {"none", "./mine.so:x=1", "a rule takes no parameters"},
+        {"none", "mine", "mine: no such placement policy; give a library such as ./mine.so, or "},
+        {"none", "mine", "one of: all, default, frequency, "},
+        {"none", "mine", ", s3fifo"},
+        {"none", "mine", ", lirs"},
+        {"none", "./mine.so:x=1", "a placement policy takes no parameters"},
         {"none", "./absent.so", "./absent.so: No such file"},
         {"none", "mine.c", "mine.c: not a shared library"},
         {"none", "belady.so", "its name is taken by another row"},
         {"name:broken", BROKEN_PATH ",mine.so", "its name is taken by another row"},
         {"none", POLICIES_FOLDER "/unexported.so", "add the line `TIERS_RULE_EXPORT(mine);`"},
+        {"none", POLICIES_FOLDER "/unexported.so", "An eviction policy needs TIERS_POLICY_EXPORT"},
         {"version", "mine.so", "mine.so: built for version 2 of the rule interface"},
         {"no rank", "mine.so", "mine.so: rule mine: rank is NULL"},
         {"name:", "mine.so", "mine.so: the rule has no name"},
