@@ -15,6 +15,7 @@
 #include "tierbench/page/member.h"
 #include "tierbench/plugin/plugin.h"
 #include "tierbench/tiers/league.h"
+#include "tierbench/tiers/trend.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -50,6 +51,12 @@ static bool server_can_run(const struct placement_row *row)
     return strcmp(row->policy, "auto") == 0;
 }
 
+static bool case_has_sizes(const struct placement_case *of, const struct candidate *candidate)
+{
+    return of->hot_bytes == of->trace->hot_bytes[candidate->hot] &&
+           of->warm_bytes == of->trace->warm_bytes[candidate->warm];
+}
+
 /* Fills in the candidate's score, share of cold reads, and mean latency. Sets `row` to NULL if the
  * measurement failed on a trace, or if no trace has reads. Returns 0, or -1 if out of memory. */
 static int candidate_rate(const struct placement_result *result, const json_t *results,
@@ -60,9 +67,7 @@ static int candidate_rate(const struct placement_result *result, const json_t *r
     int error = 0;
 
     for (size_t i = 0; i < result->n_cases; i++) {
-        const struct placement_case *of = &result->cases[i];
-        if (of->hot_bytes != of->trace->hot_bytes[candidate->hot] ||
-            of->warm_bytes != of->trace->warm_bytes[candidate->warm]) {
+        if (!case_has_sizes(&result->cases[i], candidate)) {
             continue;
         }
         const json_t *row = placement_row_find(results, i, candidate->row->name);
@@ -219,6 +224,21 @@ static json_t *command_json(const char *placement, const char *policy,
     return command;
 }
 
+/* Appends a warning to `advice` for each trace that is too short for the candidate. */
+static void short_traces_explain(const struct placement_result *result,
+                                 const struct candidate *best, json_t *advice)
+{
+    /* All cases have their rows in the same order. */
+    const ptrdiff_t row_index = best->row - result->rows;
+
+    for (size_t i = 0; i < result->n_cases; i++) {
+        const struct placement_case *of = &result->cases[i];
+        if (case_has_sizes(of, best)) {
+            placement_trend_tell(of->trace->title, &of->rows[row_index].figures, advice);
+        }
+    }
+}
+
 /* Returns the recommended settings as the JSON value for "server", or NULL if out of memory.
  * Appends explanations for the user to `advice`. */
 static json_t *server_json(const struct placement_result *result, const struct candidate *best,
@@ -248,6 +268,7 @@ static json_t *server_json(const struct placement_result *result, const struct c
     }
     size_explain(&hot, &result->options->hot.sizes[best->hot], advice);
     size_explain(&warm, &result->options->warm.sizes[best->warm], advice);
+    short_traces_explain(result, best, advice);
     results_say(advice, "The best row that a server can run predicts %.2f %% cold reads%s:",
                 100 * best->cold_share, result->n_traces > 1 ? ", on average" : "");
 

@@ -25,6 +25,8 @@ struct play {
     struct tiers_cold_traffic traffic;
     struct workload_random random;
     unsigned char *value;
+    bool *was_read; /* One flag for each stored key */
+    uint64_t first_reads;
     uint64_t now_ms;
     uint64_t index;
     int error; /* Set if the engine's background work fails */
@@ -98,6 +100,8 @@ static int read_key(struct play *play, uint64_t number)
         tiers_reader_get_wait(play->reader, TIERS_SPACE_USER, key, WORKLOAD_KEY_BYTES, &record);
     if (error == 0) {
         tiers_record_release(record);
+        play->first_reads += !play->was_read[number];
+        play->was_read[number] = true;
     }
     return error == TIERS_NOT_FOUND ? 0 : error;
 }
@@ -172,6 +176,19 @@ static struct placement_figures totals_since(const struct play *play,
     return figures;
 }
 
+/* Returns the reads since the moment of `before`. With zeros, that is the start of the trace. */
+static struct placement_reads reads_since(const struct play *play, struct placement_reads before)
+{
+    struct tiers_stats stats;
+
+    tiers_stats(play->tiers, &stats);
+    return (struct placement_reads){
+        .all = stats.hits_hot + stats.hits_warm + stats.hits_cold - before.all,
+        .cold = stats.hits_cold - before.cold,
+        .first = play->first_reads - before.first,
+    };
+}
+
 static void sizes_add(const struct play *play, struct placement_figures *sums)
 {
     struct tiers_stats stats;
@@ -190,6 +207,7 @@ static int measure(struct play *play, struct placement_figures *figures)
     const double rate = play->of->trace->rate;
     const uint64_t half = play->source->requests_max / 2, stride = half / SIZE_SAMPLES + 1;
     struct placement_figures before = {0}, sums = {0};
+    struct placement_reads at_half = {0}, at_last_quarter = {0}, third_quarter = {0};
     struct source_cursor cursor;
     struct source_request request;
     uint64_t samples = 0;
@@ -203,6 +221,11 @@ static int measure(struct play *play, struct placement_figures *figures)
         error = step(play, placement_keys(play->of->trace) + i);
         if (i == half) {
             before = totals(play);
+            at_half = reads_since(play, (struct placement_reads){0});
+        }
+        if (i == half + half / 2) {
+            third_quarter = reads_since(play, at_half);
+            at_last_quarter = reads_since(play, (struct placement_reads){0});
         }
         if (i >= half && (i - half) % stride == 0) {
             sizes_add(play, &sums);
@@ -220,6 +243,8 @@ static int measure(struct play *play, struct placement_figures *figures)
     }
     if (error == 0 && samples > 0) {
         *figures = totals_since(play, &before);
+        figures->third_quarter = third_quarter;
+        figures->last_quarter = reads_since(play, at_last_quarter);
         figures->warm_values = sums.warm_values / samples;
         figures->hot_used_bytes = sums.hot_used_bytes / samples;
         figures->warm_used_bytes = sums.warm_used_bytes / samples;
@@ -272,17 +297,22 @@ int placement_play(const struct placement_case *of, const struct placement_row *
                    const char *dir, _Atomic uint64_t *steps, struct placement_figures *ret_figures)
 {
     struct play play = {.of = of, .source = &of->trace->source, .now_ms = CLOCK_START_MS};
+    int error = -1;
 
     play.steps = steps;
     workload_random_init(&play.random, 1);
     play.value = malloc(source_value_bytes_max(play.source) + sizeof(uint64_t));
-    if (play.value == NULL) {
+    play.was_read = calloc(placement_keys(of->trace), sizeof(*play.was_read));
+    if (play.value == NULL || play.was_read == NULL) {
         fputs("tierbench: out of memory\n", stderr);
-        return -1;
+        goto done;
     }
     tiers_cold_traffic_count(&play.traffic);
-    int error = play_in(&play, row, dir, ret_figures);
+    error = play_in(&play, row, dir, ret_figures);
     tiers_cold_traffic_count(NULL);
+
+done:
+    free(play.was_read);
     free(play.value);
     return error;
 }

@@ -58,6 +58,12 @@ static inline uint32_t placement_value_bytes(const struct placement_trace *trace
     X(cold_written_bytes)                                                                          \
     X(warm_commits)
 
+/* The reads of stored keys in a part of a trace. */
+struct placement_reads {
+    uint64_t all, cold;
+    uint64_t first; /* Reads of a key that the trace had not read before */
+};
+
 /* The measurements of one row. A row without the engine has only the reads and `warm_values`. */
 struct placement_figures {
     uint64_t hot_reads, warm_reads, cold_reads;
@@ -69,6 +75,7 @@ struct placement_figures {
     PLACEMENT_COUNTERS(X)
 #undef X
     uint64_t warm_pages[PLACEMENT_CAUSES_N];
+    struct placement_reads third_quarter, last_quarter;
 };
 
 enum placement_kind { PLACEMENT_ENGINE, PLACEMENT_CLASSICAL, PLACEMENT_LRU, PLACEMENT_BELADY };

@@ -76,7 +76,8 @@ static void a_loop_defeats_lru_but_not_belady(void **state)
                      figure(results, "belady", "warm_values") / LOOP_KEYS) < 0.01);
     assert_true(figure(results, "recency", "cold_share") > cold + 0.1);
     assert_int_equal(figure(results, "default", "reads"), LOOPS / 2 * LOOP_KEYS);
-    /* Shares are rounded to nine digits. So each of the three may be off by half of the last one. */
+    /* Shares are rounded to nine digits. So each of the three may be off by half of the last
+     * one. */
     assert_true(fabs(cold + figure(results, "default", "warm_share") +
                      figure(results, "default", "hot_share") - 1) < 3 * 0.5e-9);
     assert_true(cold > 0.2);
@@ -628,6 +629,40 @@ static void a_tie_goes_to_the_default_and_to_the_smaller_sizes(void **state)
         "  tierkvd --placement default --policy lru --hot-bytes 2MiB --warm-bytes 3000001\n");
 }
 
+/* Plays a trace of four quarters, and checks that the advice for a server begins with `start`. Each
+ * quarter loops over the number of keys that `keys` gives for it. */
+static void assert_advice(const size_t keys[4], const char *warm_bytes, const char *start)
+{
+    snprintf(trace_path, sizeof(trace_path), "%s/quarters.txt", temp_folder);
+    FILE *file = fopen(trace_path, "we");
+    assert_non_null(file);
+    for (size_t i = 0; i < (size_t)4 * LOOP_KEYS; i++) {
+        fprintf(file, "%zu\n", 1 + i % LOOP_KEYS % keys[i / LOOP_KEYS]);
+    }
+    assert_int_equal(fclose(file), 0);
+    json_t *results = parsed(tiers(trace_path, "--value-bytes=8000", "--warm-bytes", warm_bytes,
+                                   "--placement=default", "--format=json", NULL));
+    const char *advice = json_string_value(element(results, "server_advice", 0));
+    if (strncmp(advice, start, strlen(start)) != 0) {
+        fail_msg("\"%s\" does not begin with \"%s\"", advice, start);
+    }
+    json_decref(results);
+}
+
+static void a_trace_that_ends_too_early_asks_for_a_longer_recording(void **state)
+{
+    const char *no_warning = "The best row that a server can run predicts";
+    const size_t all = LOOP_KEYS;
+
+    assert_advice((size_t[]){all, all, all, 1}, "1MiB",
+                  "On quarters.txt, the best row's cold reads were still falling");
+    assert_advice((size_t[]){all, all, 1, all}, "1MiB", no_warning);
+    assert_advice((size_t[]){all, all, 1, 1}, "1MiB", no_warning);
+    assert_advice((size_t[]){1, 1, all * 2 / 3, all}, "1MiB",
+                  "On quarters.txt, the policy was still learning");
+    assert_advice((size_t[]){1, 1, all * 2 / 3, all}, "16MiB", no_warning);
+}
+
 static void the_sizes_for_a_sample_are_scaled_to_all_keys(void **state)
 {
     snprintf(trace_path, sizeof(trace_path), "%s/sample.csv", temp_folder);
@@ -686,6 +721,7 @@ int main(void)
         TEST(the_baseline_holds_as_many_values_in_memory_as_the_engine),
         TEST(the_server_gets_the_best_row_that_it_can_run),
         TEST(a_tie_goes_to_the_default_and_to_the_smaller_sizes),
+        TEST(a_trace_that_ends_too_early_asks_for_a_longer_recording),
         TEST(the_sizes_for_a_sample_are_scaled_to_all_keys),
         TEST(the_start_of_a_trace_gives_the_rows_of_a_file_that_ends_there),
 #undef TEST
