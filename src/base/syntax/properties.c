@@ -165,6 +165,9 @@ size_t syntax_document_folder_len(const struct setting *setting)
 
 bool syntax_properties_split(const struct settings *settings)
 {
+    if (settings->is_for_spring) {
+        return true;
+    }
     for (size_t i = 0; i < settings->n; i++) {
         const struct setting *setting = &settings->list[i];
         const size_t skip = syntax_document_folder_len(setting);

@@ -47,6 +47,9 @@ struct settings {
     struct setting *list;
     size_t n, capacity;
     size_t n_max; /* The most settings that a parser may add; 0 means SETTINGS_NAMES_MAX */
+    /* The folders ---2/ and so on are documents that Spring reads in order, even if none of them
+     * has an activation condition. */
+    bool is_for_spring;
 };
 
 struct format_error {

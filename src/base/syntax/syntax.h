@@ -119,8 +119,8 @@ size_t syntax_document_folder_len(const struct setting *setting);
  * a dot. */
 bool syntax_is_condition(const char *name, size_t n, bool is_nested);
 /* Returns whether syntax_write_properties() writes these settings as several documents with a line
- * "#---" between them. It does so if any setting is one with which the Spring framework activates a
- * document, such as spring.config.activate.on-profile. */
+ * "#---" between them. It does so if settings->is_for_spring is set, or if any setting is one with
+ * which the Spring framework activates a document, such as spring.config.activate.on-profile. */
 bool syntax_properties_split(const struct settings *settings);
 
 #endif

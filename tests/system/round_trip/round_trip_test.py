@@ -22,6 +22,7 @@ BARE = [*BARE_NAMES, "Yes", "OFF", "True", "null", "1_000", "+1", "-0", ".5", "1
 NAMES = ["off", "443", "k8s.io/name", "^/api/", "/v/2/x", "b", "a", "a-b", "é 😀", "#", "null", "n" * 200]
 TEXTS = [*BARE, *NAMES, "", " ", "[1]", "[1, 2]", "{}", '{"a":1}', "a: b", "x\n", '"', "\\", '["no" ]',
          "\x7f\x85\u2028", "\t\0", "<<", "- x", "${HOME}"]
+CONDITIONS = ("spring.config.activate.", "spring.profiles")
 
 
 def ordered(value: Any) -> Any:
@@ -58,7 +59,7 @@ def activated(documents: list[Any], active: tuple[str, ...]) -> dict[str, Any]:
 
     result: dict[str, Any] = {}
     for document in map(flattened, documents):
-        conditions = [document.pop(name) for name in list(document) if name.startswith("spring.")]
+        conditions = [document.pop(name) for name in list(document) if name.startswith(CONDITIONS)]
         if all(map(holds, conditions)):
             result.update(document)
     return result
@@ -341,8 +342,10 @@ class RoundTrip(unittest.TestCase):
             lines = [self.dice.choice(one) for one in self.dice.sample(fields, self.dice.randint(1, 2))]
             return "\n".join([condition, *lines, ""]).replace("N", str(self.dice.randrange(1000)))
 
-        for _ in range(ROUNDS):
+        for number in range(ROUNDS):
             chosen = self.dice.sample(conditions, 2)
+            if number % 3 == 2:
+                chosen = ["spring.main.banner-mode: log"]  # No document has a condition
             files = [self.dice.choices(["", *chosen], k=self.dice.choice([1, 1, 3, 5])) for _ in range(3)]
             self.dice.choice(files)[-1] = chosen[0]
             texts = ["---\n".join(map(document, file)) for file in files]
@@ -352,6 +355,31 @@ class RoundTrip(unittest.TestCase):
             for active in itertools.product(["", "a"], ["", "b"], ["", "kubernetes"]):
                 self.assertEqual(activated(nested, active), activated(before, active), texts)
                 self.assertEqual(activated(dotted, active), activated(before, active), texts)
+
+    def test_a_respelled_property_leaves_the_overlay_in_force(self) -> None:
+        for head in ("spring.application.name=shop\n", ""):
+            base = f"{head}app.maxSize=1\nport=80\nl[0]=a\nl[1]=b\n"
+            overlay = "app.max-size=2\nport=443\nl[0]=c\n"
+            self.assertEqual(self.overlaid(base, overlay, kind="properties"),
+                             f"{head}app.maxSize=1\n#---\n{overlay}")
+            self.assertEqual(self.said, "")
+        self.assertEqual(self.overlaid("a-b=1\n", "aB=2\n", "a-b=3\n", kind="properties"),
+                         "aB=2\n#---\na-b=3\n")
+
+    def test_properties_separate_documents_without_conditions(self) -> None:
+        for head, first, *options in (("spring.a: 1", "spring.a=1"), ("a: 1", "a=1", "--dotted"),
+                                      ("spring: {a: 1}", "spring.a=1", "--dotted")):
+            self.overlaid(f"{head}\nport: 1\nx: 1\n---\nx: 2\n", "port: 3\n")
+            self.assertEqual(self.layers_render(2, "properties", *options),
+                             f"{first}\n#---\nx=2\nport=3\n")
+            self.assertEqual(self.tierkv("export", self.prefix + "0/", "--format", "properties", *options),
+                             f"{first}\nport=1\n#---\nx=2\n")
+
+    def test_a_condition_that_keeps_its_slashes_activates_no_document(self) -> None:
+        self.overlaid("port: 1\n---\nspring: {profiles: a}\nport: 2\n", "port: 3\n")
+        self.assertEqual(self.layers_render(2, "properties"),
+                         "port=3\n---2/spring/profiles=a\n---2/port=2\n")
+        self.assertIn("--dotted", self.said)
 
     def test_properties_keep_their_documents_with_any_condition(self) -> None:
         for condition in ("spring.profiles=a", "spring.config.activate.on-profile=a"):

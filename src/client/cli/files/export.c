@@ -6,6 +6,7 @@
 #include "client/cli/files/tree.h"
 #include "client/cli/formats/dotted.h"
 #include "client/cli/formats/formats.h"
+#include "client/cli/formats/layers.h"
 #include "client/cli/options.h"
 #include "client/cli/rows.h"
 
@@ -38,20 +39,19 @@ static int text_print(const struct format *format, const struct settings *settin
 static int properties_print(const struct cli *cli, const struct format *format,
                             const struct settings *settings)
 {
-    struct settings dotted = {0};
+    const bool is_dotted = cli_item(cli, "dotted") != NULL;
+    struct settings properties = {0};
     struct format_error error;
     int code = CLI_FAILED;
-    if (cli_item(cli, "dotted") == NULL) {
-        if (dotted_is_advised(settings, &error)) {
-            fprintf(stderr, "tierkv: warning: %s\n", error.message);
-        }
-        code = text_print(format, settings);
-    } else if (dotted_make(settings, &dotted, &error)) {
-        code = text_print(format, &dotted);
+    if (!is_dotted && dotted_is_advised(settings, &error)) {
+        fprintf(stderr, "tierkv: warning: %s\n", error.message);
+    }
+    if (layers_merge(settings, 1, format, is_dotted, &properties, &error)) {
+        code = text_print(format, &properties);
     } else {
         fprintf(stderr, "tierkv: %s\n", error.message);
     }
-    settings_free(&dotted);
+    settings_free(&properties);
     return code;
 }
 

@@ -144,8 +144,8 @@ bool format_keeps_all(const struct format *format, const struct settings *settin
 
     for (size_t i = 0; i < settings->n; i++) {
         const char *loss = joins && syntax_document_of(&settings->list[i]) != 0
-                               ? "is in a further document, but keeps its folder: .properties has "
-                                 "documents only with spring.config.activate"
+                               ? "is in a further document, but keeps its folder; --dotted writes "
+                                 "documents as Spring reads them"
                                : loss_of(format, &settings->list[i]);
         if (loss != NULL) {
             return syntax_fail(ret_warning, 0, "\"%.300s\" %s", settings->list[i].name, loss);

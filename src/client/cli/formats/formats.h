@@ -25,7 +25,8 @@ bool format_read(const struct format *format, const char *bytes, size_t n,
                  struct settings *ret_settings, struct format_error *ret_error);
 /* Writes settings, which must be sorted by name, as the text of a file. Each setting's `place`
  * field gives its position in the text. format_read() returns the same settings from that text,
- * except that JSON output respells values that only YAML can leave unquoted (~ becomes null). Fails
+ * except that JSON output respells values that only YAML can leave unquoted (~ becomes null), and
+ * that .properties documents without an activation condition are read back as one document. Fails
  * if the format cannot express a setting; the error then names the setting. The caller frees
  * *ret_text. */
 bool format_write(const struct format *format, const struct settings *settings, char **ret_text,

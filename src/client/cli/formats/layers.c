@@ -7,7 +7,8 @@
  *
  * - Spring reads the active documents in order, and the last value wins. So appending is always
  *   right, and a document gets a partner only if merging means the same under every set of
- *   profiles.
+ *   profiles. A .properties file without conditions also suits readers that take "#---" for a
+ *   comment, because each name stays only in the last document that sets it.
  * - A Kubernetes object's partner has the same kind and name. The merge fails if the partner is
  *   ambiguous, or if an incomplete object has none.
  * - All other layers are merged key by key, which pairs their documents by number.
@@ -356,31 +357,68 @@ static bool object_partner_find(const struct merger *merger, const struct docume
 
 /* ---- Merging the layers ---- */
 
-/* Chooses how documents are paired, by whether the keys look like Spring settings or Kubernetes
- * objects. Only YAML and .properties files can have several documents. */
-static enum pairing pairing_find(const struct settings *layers, size_t n,
-                                 const struct format *format, bool is_dotted)
-{
-    const bool is_yaml = format == format_named("yaml");
-    enum pairing pairing = PAIRING_NUMBER;
+/* The signs that tell which kind of file the layers are. */
+struct traits {
+    bool has_condition;      /* An activation condition, whose name may have slashes for its dots */
+    bool has_flat_condition; /* An activation condition whose name has dots */
+    bool has_spring;         /* A name below "spring" */
+    bool has_object;         /* A layer that begins with a Kubernetes object */
+    bool has_documents;      /* A layer with several documents */
+};
 
-    if (!is_yaml && format != format_named("properties")) {
-        return PAIRING_NUMBER;
-    }
+static struct traits traits_find(const struct settings *layers, size_t n)
+{
+    struct traits traits = {0};
+
     for (const struct settings *layer = layers; layer < layers + n; layer++) {
         for (size_t i = 0; i < layer->n; i++) {
-            if (is_condition(&layer->list[i], is_yaml || is_dotted)) {
-                return PAIRING_CONDITION;
-            }
-            if (pairing == PAIRING_NUMBER && is_below_spring(&layer->list[i])) {
-                pairing = PAIRING_CONDITION;
-            }
+            const struct setting *one = &layer->list[i];
+            traits.has_condition |= is_condition(one, true);
+            traits.has_flat_condition |= is_condition(one, false);
+            traits.has_spring |= is_below_spring(one);
+            traits.has_documents |= syntax_document_of(one) != 0;
         }
-        if (is_yaml && is_object(layer)) {
-            pairing = PAIRING_OBJECT;
-        }
+        traits.has_object |= is_object(layer);
     }
-    return pairing;
+    return traits;
+}
+
+static enum pairing yaml_pairing_find(const struct traits *traits)
+{
+    if (traits->has_condition) {
+        return PAIRING_CONDITION;
+    }
+    if (traits->has_object) {
+        return PAIRING_OBJECT;
+    }
+    return traits->has_spring ? PAIRING_CONDITION : PAIRING_NUMBER;
+}
+
+/* Pairs .properties documents as Spring's, unless that would activate a document by mistake. With
+ * PAIRING_NUMBER the further documents keep their folders, where they override nothing. */
+static enum pairing properties_pairing_find(const struct traits *traits, bool is_dotted)
+{
+    if (is_dotted || traits->has_flat_condition) {
+        return PAIRING_CONDITION;
+    }
+    /* Spring does not recognize a condition whose name keeps its slashes. */
+    if (traits->has_condition) {
+        return PAIRING_NUMBER;
+    }
+    return traits->has_spring || !traits->has_documents ? PAIRING_CONDITION : PAIRING_NUMBER;
+}
+
+/* Chooses how documents are paired. Only YAML and .properties files can have several documents. */
+static enum pairing pairing_find(const struct traits *traits, const struct format *format,
+                                 bool is_dotted)
+{
+    if (format == format_named("yaml")) {
+        return yaml_pairing_find(traits);
+    }
+    if (format == format_named("properties")) {
+        return properties_pairing_find(traits, is_dotted);
+    }
+    return PAIRING_NUMBER;
 }
 
 /* Merges the document into `partner`, or appends it to the result if `partner` is NULL. */
@@ -400,6 +438,8 @@ static bool document_lay(struct merger *merger, const struct document *upper,
     return true;
 }
 
+/* Converts the document to dotted names. That precedes the merge, so that server.port in one layer
+ * replaces server/port in another. */
 static bool document_dot(struct document *document, struct format_error *error)
 {
     struct settings nested = document->settings;
@@ -437,25 +477,26 @@ static bool layer_add_by_document(struct merger *merger, const struct settings *
     return ok;
 }
 
-static bool layer_add_by_key(const struct merger *merger, const struct settings *layer,
-                             struct settings *joined)
+/* Removes each property that a later document sets again. All documents must be without conditions.
+ * Returns false if out of memory. */
+static bool overridden_drop(struct documents *documents)
 {
-    struct settings dotted = {0};
-    /* Convert to dotted names before merging, so that server.port in one layer replaces server/port
-     * in another. */
-    bool ok = !merger->is_dotted || dotted_make(layer, &dotted, merger->error);
-
-    if (ok && !overlay_add(joined, merger->is_dotted ? &dotted : layer, merger->kind)) {
-        ok = syntax_fail_memory(merger->error);
+    for (size_t upper = 1; upper < documents->n; upper++) {
+        for (size_t lower = 0; lower < upper; lower++) {
+            if (!overlay_subtract(&documents->list[lower].settings,
+                                  &documents->list[upper].settings, OVERLAY_INDEXED)) {
+                return false;
+            }
+        }
     }
-    settings_free(&dotted);
-    return ok;
+    return true;
 }
 
 bool layers_merge(const struct settings *layers, size_t n, const struct format *format,
                   bool is_dotted, struct settings *joined, struct format_error *ret_error)
 {
-    struct merger merger = {.pairing = pairing_find(layers, n, format, is_dotted),
+    const struct traits traits = traits_find(layers, n);
+    struct merger merger = {.pairing = pairing_find(&traits, format, is_dotted),
                             .kind = OVERLAY_FLAT,
                             .is_dotted = is_dotted,
                             .error = ret_error};
@@ -466,14 +507,18 @@ bool layers_merge(const struct settings *layers, size_t n, const struct format *
     }
     for (size_t i = 0; ok && i < n; i++) {
         if (merger.pairing == PAIRING_NUMBER) {
-            ok = layer_add_by_key(&merger, &layers[i], joined);
+            ok = overlay_add(joined, &layers[i], merger.kind) || syntax_fail_memory(ret_error);
         } else {
             ok = layer_add_by_document(&merger, &layers[i]);
         }
     }
+    if (ok && merger.kind == OVERLAY_INDEXED && !traits.has_condition) {
+        ok = overridden_drop(&merger.result) || syntax_fail_memory(ret_error);
+    }
     for (size_t i = 0; ok && i < merger.result.n; i++) {
         ok = document_store(&merger.result.list[i], joined) || syntax_fail_memory(ret_error);
     }
+    joined->is_for_spring = merger.pairing == PAIRING_CONDITION;
     settings_sort(joined);
     documents_free(&merger.result);
     return ok;
@@ -508,8 +553,11 @@ static bool respelling_find(const struct settings *lower, const struct settings 
 bool layers_have_respelling(const struct settings *layers, size_t n, const struct format *format,
                             struct format_error *ret_warning)
 {
-    if (format != format_named("yaml") ||
-        pairing_find(layers, n, format, false) != PAIRING_NUMBER) {
+    if (format != format_named("yaml")) {
+        return false;
+    }
+    const struct traits traits = traits_find(layers, n);
+    if (yaml_pairing_find(&traits) != PAIRING_NUMBER) {
         return false;
     }
     for (size_t upper = 1; upper < n; upper++) {

@@ -7,7 +7,7 @@
 
 /* Merges `n` sorted layers into the empty list `joined`, which ends up sorted. Later layers win.
  * `format` is the output file's format, or NULL if the settings will fill a template. `is_dotted`
- * turns names like a/b into a.b.
+ * turns names like a/b into a.b, and needs the format .properties.
  *
  * Fails if two names become equal in that way. Also fails if the YAML documents are Kubernetes
  * objects, and it is unclear which of them a later layer's document overrides. Free `joined` even

@@ -189,3 +189,24 @@ bool overlay_add(struct settings *lower, const struct settings *upper, enum over
     *lower = all;
     return true;
 }
+
+bool overlay_subtract(struct settings *lower, const struct settings *upper, enum overlay_kind kind)
+{
+    struct settings stems = {0};
+    size_t n_kept = 0;
+
+    if (!stems_collect(upper, kind, &stems)) {
+        settings_free(&stems);
+        return false;
+    }
+    for (size_t i = 0; i < lower->n; i++) {
+        if (is_replaced(&lower->list[i], kind, &stems)) {
+            free(lower->list[i].name);
+        } else {
+            lower->list[n_kept++] = lower->list[i];
+        }
+    }
+    lower->n = n_kept;
+    settings_free(&stems);
+    return true;
+}

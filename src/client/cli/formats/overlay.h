@@ -18,5 +18,8 @@ enum overlay_kind {
  * order, a setting takes the position of the setting that it replaces, and new settings come last.
  * Returns false if out of memory, and then leaves `lower` unchanged. */
 bool overlay_add(struct settings *lower, const struct settings *upper, enum overlay_kind kind);
+/* Removes from `lower` the settings that overlay_add() would replace, and adds none. Returns false
+ * if out of memory, and then leaves `lower` unchanged. */
+bool overlay_subtract(struct settings *lower, const struct settings *upper, enum overlay_kind kind);
 
 #endif
