@@ -386,6 +386,29 @@ class RoundTrip(unittest.TestCase):
             self.assertEqual(self.overlaid(f"{condition}\nx=1\n#--- \ny=1\n", "y=2\n", kind="properties"),
                              f"{condition}\nx=1\n#---\ny=2\n")
 
+    def test_a_slash_in_brackets_belongs_to_the_name(self) -> None:
+        names = ["app.url[/a/b]", "cors.[/**].allowed-origins", "m[a[0]/1/b].c[/]"]
+        text = "".join(f"{name}=x\n" for name in names)
+        self.assertEqual(self.overlaid(text, kind="properties"), text)
+        self.assertEqual(self.said, "")
+        self.assertEqual(self.layers_render(1, "properties", "--dotted"), text)
+        for kind in ("yaml", "json"):
+            self.assertEqual(yaml.safe_load(self.layers_render(1, kind)), dict.fromkeys(names, "x"))
+
+    def test_properties_replace_a_name_in_brackets_from_yaml(self) -> None:
+        self.overlaid('app: {url: {"[/a/b]": 1}}\n')
+        self.stage.write("in.properties", "app.url[/a/b]=2\n")
+        self.tierkv("import", "in.properties", "--into", self.prefix + "1/")
+        self.assertEqual(self.layers_render(2, "properties", "--dotted"), "app.url[/a/b]=2\n")
+
+    def test_only_matching_brackets_hide_a_level(self) -> None:
+        document = {"[a]": {"[b]": 1}, "[0,5)": {"l[]": 1}, "c]": {"d]": 1}}
+        self.publish("in.json", json.dumps(document))
+        self.assertEqual(self.said, "")
+        self.assertEqual(json.loads(self.export("json")), document)
+        self.publish("in.json", '{"a[": {"b]": 1}}')
+        self.assertIn("has [ and ] in different names", self.said)
+
     def test_a_key_that_is_put_names_its_document(self) -> None:
         text = "x: 1\n---\nspring.profiles: a\nx: 2\n"
         self.overlaid(text)

@@ -1,6 +1,7 @@
 /* Writes a flat list of settings as nested JSON or YAML.
  *
- * - Each slash in a name opens a level: the setting a/b becomes {"a": {"b": ...}}.
+ * - Each slash in a name opens a level: the setting a/b becomes {"a": {"b": ...}}. A slash between
+ *   square brackets opens none, because Spring writes the key of a map that way: urls[/a/b].
  * - Names appear in the order of the original file. A level appears at the position of its earliest
  *   setting.
  * - A value is written without quotes if it is JSON that an import would read back byte for byte.
@@ -344,13 +345,11 @@ static void value_write(const struct writer *writer, const struct setting *setti
  *
  * - If a part of the name begins there, the bit says that the part was unquoted.
  * - If a slash is there, the bit says that the slash does not separate levels.
- *
- * If `marks` is set, each such slash that is passed on the way is replaced by INNER_SLASH.
  */
-static bool decode_name_bits(const struct setting *setting, size_t offset, bool marks)
+static bool decode_name_bits(const struct setting *setting, size_t offset)
 {
     uint32_t bits = setting->shape / SHAPE_NAME;
-    char *name = setting->name;
+    const char *name = setting->name;
 
     for (size_t end = setting->name_len; bits != 0; bits >>= 1) {
         size_t begin = end;
@@ -370,8 +369,27 @@ static bool decode_name_bits(const struct setting *setting, size_t offset, bool 
         if (end == offset) {
             return (bits & 1) != 0;
         }
-        if (marks && (bits & 1) != 0) {
-            name[end] = INNER_SLASH;
+    }
+    return false;
+}
+
+/* Returns whether the byte at `offset` in the setting's name lies between a [ and its matching
+ * ]. */
+static bool is_in_brackets(const struct setting *setting, size_t offset)
+{
+    size_t depth = 0, depth_at_offset = 0;
+
+    for (size_t i = 0; i < setting->name_len; i++) {
+        if (i == offset) {
+            depth_at_offset = depth;
+        }
+        if (setting->name[i] == '[') {
+            depth++;
+        } else if (setting->name[i] == ']' && depth > 0) {
+            depth--;
+        }
+        if (depth < depth_at_offset) {
+            return true;
         }
     }
     return false;
@@ -379,7 +397,19 @@ static bool decode_name_bits(const struct setting *setting, size_t offset, bool 
 
 bool outline_opens_level(const struct setting *setting, size_t offset)
 {
-    return setting->name[offset] == '/' && !decode_name_bits(setting, offset, false);
+    return setting->name[offset] == '/' && !decode_name_bits(setting, offset) &&
+           !is_in_brackets(setting, offset);
+}
+
+bool outline_loses_level(const struct setting *setting)
+{
+    for (size_t at = 0; at < setting->name_len; at++) {
+        if (setting->name[at] == '/' && is_in_brackets(setting, at) &&
+            !decode_name_bits(setting, at)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* Returns the end offset of the name's part that begins at `folder_len`: the next slash, or the end
@@ -455,7 +485,7 @@ static bool write_child(const struct writer *writer, const struct turn *turn, si
     const size_t end = name_end(first, folder_len, level), n = end - folder_len;
     const char *name = first->name + folder_len;
     const struct setting *value = settings_find(writer->settings, first->name, end);
-    bool is_bare = value != NULL && decode_name_bits(value, folder_len, false);
+    bool is_bare = value != NULL && decode_name_bits(value, folder_len);
 
     if (turn->document != 0) {
         line_begin(writer, level);
@@ -463,7 +493,7 @@ static bool write_child(const struct writer *writer, const struct turn *turn, si
         return folder_write(writer, turn, end + 1, level);
     }
     for (size_t i = 0; i < turn->n && !is_bare; i++) {
-        is_bare = decode_name_bits(&first[i], folder_len, false);
+        is_bare = decode_name_bits(&first[i], folder_len);
     }
     name_write(writer, name, n, level, is_bare && hint_is_typed(name, n));
     if (end == first->name_len) {
@@ -509,11 +539,16 @@ static bool folder_write(const struct writer *writer, const struct turn *folder,
 static bool slashes_mark(const struct settings *settings, struct settings *marked)
 {
     for (size_t i = 0; i < settings->n; i++) {
-        struct setting *to = settings_copy(marked, &settings->list[i]);
+        const struct setting *from = &settings->list[i];
+        struct setting *to = settings_copy(marked, from);
         if (to == NULL) {
             return false;
         }
-        decode_name_bits(to, SIZE_MAX, true);
+        for (size_t at = 0; at < from->name_len; at++) {
+            if (from->name[at] == '/' && !outline_opens_level(from, at)) {
+                to->name[at] = INNER_SLASH;
+            }
+        }
     }
     settings_sort(marked);
     return true;

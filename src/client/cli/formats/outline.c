@@ -256,6 +256,23 @@ static uint32_t array_shape(const struct setting *array)
                : 0;
 }
 
+/* Returns a warning if an export cannot restore the setting as the file has it, or else NULL.
+ * `has_all_bits` says that the shape had room for all bits of the name. */
+static const char *loss_find(const struct setting *setting, const struct outline_node *value,
+                             bool has_all_bits)
+{
+    if (value->lacks_tag) {
+        return "loses the tag !!float; write the number with a point";
+    }
+    if (!has_all_bits) {
+        return "is nested too deeply to keep the slashes and types of its outer names";
+    }
+    if (outline_loses_level(setting)) {
+        return "has [ and ] in different names, which an export joins into one name";
+    }
+    return NULL;
+}
+
 /* Adds a setting for each value below `object`, recursively. An array or an empty object is one
  * value, stored as JSON text. `path` holds the names that lead to the object, each followed by a
  * slash. `above` holds the result of name_bits_append() for these names. */
@@ -292,11 +309,7 @@ static bool flatten(const struct outline_node *object, struct text *path, uint64
             const bool is_array = value->kind == OUTLINE_ARRAY || value->kind == OUTLINE_PACKED;
             setting->shape = (uint32_t)(bits % bits_end) * SHAPE_NAME |
                              (is_array ? array_shape(setting) : outline_shape(value));
-            setting->loss =
-                value->lacks_tag  ? "loses the tag !!float; write the number with a point"
-                : bits < bits_end ? NULL
-                                  : "is nested too deeply to keep the slashes and types "
-                                    "of its outer names";
+            setting->loss = loss_find(setting, value, bits < bits_end);
         }
     }
     free(text.bytes);

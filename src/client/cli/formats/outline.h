@@ -118,8 +118,12 @@ bool outline_is_empty_map(const struct setting *setting);
  * there are keys below its name. */
 bool outline_is_vacant(const struct setting *setting);
 /* Returns whether the byte at `offset` in the setting's name is a slash that separates two levels
- * of nesting, as opposed to a slash inside the name of one JSON or YAML member. */
+ * of nesting, as opposed to a slash inside the name of one JSON or YAML member. A slash between
+ * square brackets is always inside a name. */
 bool outline_opens_level(const struct setting *setting, size_t offset);
+/* Returns whether a setting from JSON or YAML has a [ in one name and the matching ] in a deeper
+ * one. An export joins these names into one. */
+bool outline_loses_level(const struct setting *setting);
 /* Parses a file and adds its settings. */
 bool outline_read(outline_parser *parse, struct cursor *cursor, struct settings *settings);
 
