@@ -198,6 +198,33 @@ class Rivals(Fixture):
         self.tierkv(1, "would abort", "diff", "rival.json", "--into=up/mid/")
         self.tierkv(0, "aborted", "rollback", "--prefix", "up/", str(self.row("up/mid/v")["mod_revision"]))
 
+    def test_an_import_reports_its_own_end_whatever_is_written_later(self) -> None:
+        host, = self.fleet("own", 1)
+
+        @contextmanager
+        def overtaken(value: str) -> Iterator[subprocess.Popen[str]]:
+            """Starts a rollout, which sees nothing of the block before the block has ended."""
+            driver = self.start("put", "own/v", value, "--rollout=1", "--bake=1h")
+            wait(lambda: host.has(value))
+            driver.send_signal(signal.SIGSTOP)
+            try:
+                yield driver
+            finally:
+                driver.send_signal(signal.SIGCONT)
+
+        with overtaken("a") as driver:
+            self.load(0, "aborted the rollout", "own/", {"v": "a", "w": 1}, "--delete")
+        self.finish(driver, 1, "a later import.*aborted.*nothing was written")
+        self.tierkv(1, "was aborted", "rollout", "status", "own")
+        with overtaken("b") as driver:
+            self.load(0, "aborted the rollout", "own/", {"v": "b"}, "--hosts=h0")
+            self.tierkv(0, "", "rollout", "promote", "own", "--force")
+        self.finish(driver, 1, "a later import.*aborted")
+        with overtaken("c") as driver:
+            promoted = json.loads(self.tierkv(0, "", "rollout", "promote", "own", "--force", "--json"))
+            self.tierkv(0, "", "put", "own/v", "hotfix")
+        self.finish(driver, 0, f"revision {promoted['revision']}$")
+
     def test_a_revert_beside_another_change_wins_with_any_options(self) -> None:
         host, = self.fleet("last", 1)
         self.load(0, "", "last/", {"v": "old"})

@@ -123,10 +123,9 @@ static struct returns returns_count(struct driver *driver, bool prints)
     return returns;
 }
 
-/* Checks whether a rollout whose plan has vanished was promoted. Returns 0 if each key has changed
- * since the start, and now has the candidate's value or is deleted as planned. Returns
- * TIERKV_CHANGED if not. */
-static int promotion_check(const struct driver *driver)
+/* Returns 0 if each key has changed since the start, and now has the candidate's value or is
+ * deleted as planned. Returns TIERKV_CHANGED if not. */
+static int values_check(const struct driver *driver)
 {
     const struct plan *changes = driver->changes;
     struct tierkv_condition *conditions = calloc(2 * changes->n, sizeof(*conditions));
@@ -148,6 +147,38 @@ static int promotion_check(const struct driver *driver)
                                 &changes->changes->revision);
     free(conditions);
     return status;
+}
+
+static struct ending own_ending_find(const struct driver *driver)
+{
+    const struct tierkv_operation *change = &driver->changes->operations[0];
+    return ending_find(driver->cli->client, driver->prefix, driver->stage.revision, change->key,
+                       change->key_len);
+}
+
+/* Checks whether a rollout whose plan has vanished was promoted. If so, returns 0 and records the
+ * revision. Returns TIERKV_CHANGED if it was aborted.
+ *
+ * The history decides, as it does for `tierkv rollout status`. The keys' values count only where
+ * the history has no answer, because another client may have written them since the end.
+ */
+static int promotion_check(const struct driver *driver)
+{
+    const struct ending ending = own_ending_find(driver);
+    if (ending.outcome == ENDING_UNKNOWN) {
+        const int status = values_check(driver);
+        if (status == 0) {
+            fputs("tierkv: warning: the keys have the new values, but the history does not tell "
+                  "whether the rollout was promoted or another client wrote them\n",
+                  stderr);
+        }
+        return status;
+    }
+    if (ending.outcome == ENDING_ABORTED) {
+        return TIERKV_CHANGED;
+    }
+    driver->changes->changes->revision = ending.revision;
+    return 0;
 }
 
 static int return_await(struct driver *driver)
@@ -373,9 +404,9 @@ static int round_run(struct driver *driver)
 {
     const int status = stage_check(driver);
     if (status == TIERKV_NOT_FOUND) {
-        const struct ending ending = ending_read(driver->cli->client, driver->prefix);
+        const struct ending ending = own_ending_find(driver);
         return abort_for(driver,
-                         ending.revision > driver->stage.revision && *ending.cause != '\0'
+                         ending.outcome == ENDING_ABORTED && *ending.cause != '\0'
                              ? ending.cause
                              : "somebody has aborted the rollout, or its lease has run out");
     }
