@@ -17,13 +17,16 @@
 
 struct connection {
     struct h2_client *client;
-    bool due; /* The connection is in `crowd.due`, or is being processed */
+    struct ssl_st *handshake; /* NULL unless the TLS handshake is in progress */
+    bool due;                 /* The connection is in `crowd.due`, or is being processed */
     struct connection *next;
 };
 
 static struct {
     struct connection *connections, *due;
-    const char *token;
+    const char *address, *token;
+    bool tls;
+    size_t n_handshakes; /* In progress */
     char bearer[512];
     int epoll;
 } crowd;
@@ -53,6 +56,26 @@ static void connection_schedule(struct connection *connection)
     }
 }
 
+/* Continues the handshake, or else receives and sends. Returns whether output is left over. */
+static bool connection_work(struct connection *connection)
+{
+    if (connection->handshake != NULL) {
+        const int awaited = tls_transport_handshake(connection->handshake);
+        if (awaited < 0) {
+            crowd_fail("a TLS handshake failed");
+        }
+        if (awaited > 0) {
+            return awaited == POLLOUT;
+        }
+        connection->handshake = NULL;
+        crowd.n_handshakes--;
+    }
+    if (!h2_client_work(connection->client)) {
+        crowd_fail("a connection ended");
+    }
+    return (h2_client_events(connection->client) & POLLOUT) != 0;
+}
+
 static void connections_work(void)
 {
     struct connection *next = crowd.due;
@@ -61,11 +84,9 @@ static void connections_work(void)
     while (next != NULL) {
         struct connection *connection = next;
         next = connection->next;
-        if (!h2_client_work(connection->client)) {
-            crowd_fail("a connection ended");
-        }
+        const bool has_output = connection_work(connection);
         connection->due = false;
-        if ((h2_client_events(connection->client) & POLLOUT) != 0) {
+        if (has_output) {
             connection_schedule(connection);
         }
     }
@@ -80,22 +101,39 @@ void crowd_open(const char *address, size_t n, bool tls, const char *token)
         setrlimit(RLIMIT_NOFILE, &limit);
     }
     signal(SIGPIPE, SIG_IGN);
+    crowd.address = address;
+    crowd.tls = tls;
     crowd.token = token;
     snprintf(crowd.bearer, sizeof(crowd.bearer), "Bearer %s", token);
     crowd.epoll = epoll_create1(EPOLL_CLOEXEC);
     crowd.connections = crowd_allocate(n, sizeof(*crowd.connections));
-    for (size_t i = 0; i < n; i++) {
-        struct connection *connection = &crowd.connections[i];
-        struct epoll_event event = {.events = EPOLLIN, .data.ptr = connection};
-        if (h2_client_open(address, PATIENCE_MS, &connection->client) != 0 ||
-            (tls && !tls_transport_add(connection->client, PATIENCE_MS)) ||
-            epoll_ctl(crowd.epoll, EPOLL_CTL_ADD, h2_client_fd(connection->client), &event) != 0) {
-            crowd_fail("no connection");
-        }
-        connection_schedule(connection);
-        /* Send the HTTP/2 preface now, because a server waits only a few seconds for it. */
-        crowd_turn(0);
+}
+
+void crowd_connect(size_t connection)
+{
+    struct connection *opened = &crowd.connections[connection];
+    struct epoll_event event = {.events = EPOLLIN, .data.ptr = opened};
+
+    if (h2_client_open(crowd.address, PATIENCE_MS, &opened->client) != 0 ||
+        epoll_ctl(crowd.epoll, EPOLL_CTL_ADD, h2_client_fd(opened->client), &event) != 0) {
+        crowd_fail("no connection");
     }
+    if (crowd.tls) {
+        opened->handshake = tls_transport_begin(opened->client);
+        if (opened->handshake == NULL) {
+            crowd_fail("TLS cannot be set up");
+        }
+        crowd.n_handshakes++;
+    }
+    /* Send the first bytes now, because a server waits only a few seconds for them. */
+    if (connection_work(opened)) {
+        connection_schedule(opened);
+    }
+}
+
+void crowd_await_handshakes(void)
+{
+    crowd_await(&crowd.n_handshakes);
 }
 
 void crowd_submit(size_t connection, struct h2_request *request)

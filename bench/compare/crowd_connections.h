@@ -13,9 +13,16 @@ void crowd_fail(const char *what) __attribute__((noreturn));
 /* Allocates zeroed memory like calloc(), but exits on failure. */
 void *crowd_allocate(size_t n, size_t bytes);
 
-/* Opens `n` connections to `address`. All requests will carry `token`, unless it is empty. The
- * token is borrowed. */
+/* Prepares `n` connections to `address`, but opens none. All requests will carry `token`, unless it
+ * is empty. Both strings are borrowed. */
 void crowd_open(const char *address, size_t n, bool tls, const char *token);
+
+/* Opens a connection, and only begins its TLS handshake: crowd_turn() continues it. Requests may be
+ * queued at once. */
+void crowd_connect(size_t connection);
+
+/* Runs the event loop until all handshakes are complete. Exits after 30 s. */
+void crowd_await_handshakes(void);
 
 /* Queues a request on a connection. The next crowd_turn() sends it. */
 void crowd_submit(size_t connection, struct h2_request *request);

@@ -1,7 +1,8 @@
 /* A load generator for TierKV and etcd, used by bench/server. Its clients read ("load") folders of
  * 50 keys over HTTP/2, watch them, or wait for a folder's next change. It reports the rate and cost
- * of the reads, or the time from a write until all blocking queries are answered. With
- * --value-bytes the clients read one value of that size instead.
+ * of the reads, the time from a write until all blocking queries are answered, or the time that
+ * clients need if all connect at once. With --value-bytes the clients read one value of that size
+ * instead.
  *
  * A response must contain the folder's last key, and the folder's last write that was acknowledged
  * before the request. Every 64th response is checked for all keys, and for each byte of their JSON
@@ -32,7 +33,8 @@
 #define FOLDER_LOAD_OPTIONS(X)                                                                     \
     X(text, endpoint, "", 0, 0, "HOST:PORT of the server")                                         \
     X(text, api, "native", 0, 0, "native, consul or etcd (gRPC)")                                  \
-    X(text, measure, "loads", 0, 0, "loads, wake (blocking queries of consul), or fill (by etcd)") \
+    X(text, measure, "loads", 0, 0,                                                                \
+      "loads, wake (blocking queries of consul), reconnect, or fill (by etcd)")                    \
     X(count, tls, "0", 0, 1, "1: connections have TLS")                                            \
     X(text, token, "", 0, 0, "of all requests")                                                    \
     X(count, folders, "1", 1, FOLDERS_MAX, "more than one need a fill first")                      \
@@ -44,7 +46,7 @@
     X(count, rate, "0", 0, 1e6, "loads per second; 0: as many as go")                              \
     X(text, processes, "", 0, 0, "of the servers, with spaces between them")                       \
     X(real, warmup, "0.5", 0, 1e6, "seconds before the measurement")                               \
-    X(count, in_flight, "128", 1, 10000, "requests at a time")                                     \
+    X(count, in_flight, "128", 1, 40000, "requests at a time; reconnect: one for each watch")      \
     X(count, value_bytes, "0", 0, 32768, "reads one value of this size; 0: the folder")            \
     X(count, writes_per_second, "0", 0, 1000, "changes during the loads")                          \
     X(count, seconds, "5", 1, 1e6, "length of the loads")
@@ -64,7 +66,7 @@ static const struct option_entry option_entries[] = {
 };
 
 enum api { NATIVE, CONSUL, ETCD };
-enum measure { LOADS, WAKE, FILL };
+enum measure { LOADS, WAKE, RECONNECT, FILL };
 
 struct reader {
     struct h2_request request;
@@ -99,6 +101,14 @@ static struct {
     uint64_t random, answered, refused, written, answer_bytes, last_answer_ns;
     struct latency latency;
 } load;
+
+/* The state of --measure reconnect. */
+static struct {
+    uint64_t began_ns;
+    size_t n_waiting;       /* Clients that lack a watch or a folder */
+    size_t *n_loaded;       /* Folders that have arrived, indexed by client */
+    struct latency latency; /* From `began_ns` until a client has all its folders */
+} reconnect;
 
 /* ---- Writing the keys of folders ---- */
 
@@ -183,6 +193,18 @@ static void fill_all(void)
     crowd_await(&load.writing);
 }
 
+/* Changes one key in every folder, and waits until all writes are acknowledged. */
+static void change_all(void)
+{
+    for (size_t folder = 0; folder < load.options.folders; folder++) {
+        write_begin(folder, folder % FOLDER_KEYS, false);
+        if (load.writing == FOLDER_KEYS) {
+            crowd_await(&load.writing);
+        }
+    }
+    crowd_await(&load.writing);
+}
+
 /* ---- Reading folders and verifying the responses ---- */
 
 /* Finds a key's name in [from, end), and returns the position after it. Exits if the key is
@@ -243,11 +265,11 @@ static void on_read(struct h2_request *request)
     }
 }
 
-/* Lets reader `i` request a random folder, or the single value of --value-bytes. */
-static void read_begin(size_t i, uint64_t began_ns)
+/* Lets reader `i` request a folder, or the single value of --value-bytes. */
+static void read_folder(size_t i, size_t folder, uint64_t began_ns,
+                        void (*done)(struct h2_request *request))
 {
     struct reader *reader = &load.readers[i];
-    const size_t folder = writes_random(&load.random) % load.options.folders;
     const bool grpc = load.api == ETCD;
 
     *reader = (struct reader){.request = {.method = grpc ? "POST" : "GET",
@@ -256,7 +278,7 @@ static void read_begin(size_t i, uint64_t began_ns)
                                           .answer = load.answers + i * load.room,
                                           .answer_max = load.room,
                                           .grpc = grpc,
-                                          .done = on_read,
+                                          .done = done,
                                           .owner = reader},
                               .busy = true,
                               .folder = folder,
@@ -276,6 +298,12 @@ static void read_begin(size_t i, uint64_t began_ns)
     }
     load.reading++;
     crowd_submit(1 + i % load.options.connections, &reader->request);
+}
+
+/* Lets reader `i` request a random folder. */
+static void read_begin(size_t i, uint64_t began_ns)
+{
+    read_folder(i, writes_random(&load.random) % load.options.folders, began_ns, on_read);
 }
 
 /* ---- Running the measurements and printing their results ---- */
@@ -335,14 +363,41 @@ static struct usage usage_read(void)
     return usage;
 }
 
+/* Prints the processor time for each of `n` loads or clients, and the servers' memory. */
+static void usage_print(const struct usage *before, const struct usage *after, double n)
+{
+    printf("servers_us %.1f\n", (after->servers_us - before->servers_us) / n);
+    printf("client_us %.1f\n", (after->client_us - before->client_us) / n);
+    printf("resident_mib %" PRIu64 "\n", after->resident_kib >> 10);
+    printf("anonymous_mib %" PRIu64 "\n", after->anonymous_kib >> 10);
+}
+
+static void latency_print(const struct latency *latency)
+{
+    printf("p50_ms %.2f\n", latency_quantile_us(latency, 0.5) / 1000);
+    printf("p99_ms %.2f\n", latency_quantile_us(latency, 0.99) / 1000);
+}
+
+/* Opens the readers' connections, one after the other. */
+static void readers_connect(void)
+{
+    for (size_t i = 0; i < load.options.connections; i++) {
+        crowd_connect(1 + i);
+        crowd_await_handshakes();
+    }
+}
+
 static void loads_measure(void)
 {
+    readers_connect();
     if (load.options.watches > 0) {
         folder_watch_open(load.options.connections, load.options.watches, load.options.folders,
-                          load.api == ETCD);
+                          load.api == ETCD, NULL);
+        for (size_t client = 0; client < load.options.connections; client++) {
+            folder_watch_begin(client);
+        }
+        folder_watch_await();
     }
-    snprintf(load.query, sizeof(load.query), "%s",
-             load.options.consistent ? "&level=consistent" : "");
     load.repeats = load.options.rate == 0;
     for (size_t i = 0; load.repeats && i < load.options.in_flight; i++) {
         read_begin(i, clock_now_ns());
@@ -357,15 +412,77 @@ static void loads_measure(void)
     const double loads = load.answered > 0 ? (double)load.answered : 1;
     printf("per_second %.0f\n", (double)load.answered / seconds);
     printf("writes_per_second %.0f\n", (double)load.written / seconds);
-    printf("servers_us %.1f\n", (after.servers_us - before.servers_us) / loads);
-    printf("client_us %.1f\n", (after.client_us - before.client_us) / loads);
-    printf("resident_mib %" PRIu64 "\n", after.resident_kib >> 10);
-    printf("anonymous_mib %" PRIu64 "\n", after.anonymous_kib >> 10);
+    usage_print(&before, &after, loads);
     load.repeats = false;
     crowd_await(&load.reading);
     crowd_await(&load.writing);
-    printf("p50_ms %.2f\n", latency_quantile_us(&load.latency, 0.5) / 1000);
-    printf("p99_ms %.2f\n", latency_quantile_us(&load.latency, 0.99) / 1000);
+    latency_print(&load.latency);
+    folder_watch_report(load.folders);
+}
+
+/* Takes a folder of a client that reconnects. The client repeats a refused load, because it needs
+ * all its folders. */
+static void on_reconnect_read(struct h2_request *request)
+{
+    const struct reader *reader = request->owner;
+    const size_t i = (size_t)(reader - load.readers), client = i % load.options.connections;
+
+    on_read(request);
+    if (request->status != 200) {
+        read_folder(i, reader->folder, reconnect.began_ns, on_reconnect_read);
+        return;
+    }
+    reconnect.n_loaded[client]++;
+    if (reconnect.n_loaded[client] == load.options.watches) {
+        latency_add(&reconnect.latency, load.last_answer_ns - reconnect.began_ns);
+        reconnect.n_waiting--;
+    }
+}
+
+/* Loads the folders that a client watches. An earlier load could miss a change. */
+static void on_watches_confirmed(size_t client)
+{
+    for (size_t i = 0; i < load.options.watches; i++) {
+        read_folder(client + i * load.options.connections, folder_watch_folder(client, i),
+                    reconnect.began_ns, on_reconnect_read);
+    }
+}
+
+/* Lets all clients connect at once, set up their watches and load their folders. All times count
+ * from the same start. */
+static void reconnect_measure(void)
+{
+    const size_t n_clients = load.options.connections;
+
+    /* These writes invalidate all cached responses, and each response must contain one of them. The
+     * watches begin later, and must not expect their events. */
+    change_all();
+    for (size_t folder = 0; folder < load.options.folders; folder++) {
+        load.folders[folder].writes = load.folders[folder].stamps_sum = 0;
+    }
+    loads_run((uint64_t)(load.options.warmup * (double)NS_PER_SECOND));
+    folder_watch_open(n_clients, load.options.watches, load.options.folders, load.api == ETCD,
+                      on_watches_confirmed);
+    reconnect.n_loaded = crowd_allocate(n_clients, sizeof(*reconnect.n_loaded));
+    reconnect.n_waiting = n_clients;
+    /* Touch the buffers now, so that their page faults do not count for the servers. */
+    memset(load.answers, 0, load.options.in_flight * load.room);
+
+    const struct usage before = usage_read();
+    reconnect.began_ns = clock_now_ns();
+    for (size_t client = 0; client < n_clients; client++) {
+        crowd_connect(1 + client);
+        folder_watch_begin(client);
+    }
+    crowd_await(&reconnect.n_waiting);
+    const struct usage after = usage_read();
+    printf("last_ms %.2f\n", (double)(load.last_answer_ns - reconnect.began_ns) / 1e6);
+    latency_print(&reconnect.latency);
+    usage_print(&before, &after, (double)n_clients);
+
+    /* Verify that every watch delivers. */
+    folder_watch_measure();
+    change_all();
     folder_watch_report(load.folders);
 }
 
@@ -437,6 +554,7 @@ static void wakes_measure(void)
 {
     uint64_t times_ns[WAKES];
 
+    readers_connect();
     wake(); /* Warm up, so that client and server allocate their memory */
     for (size_t i = 0; i < WAKES; i++) {
         times_ns[i] = wake();
@@ -456,6 +574,11 @@ static bool options_fit(const struct folder_load_options *options, enum measure 
         ((alone || measure == WAKE) && options->writes_per_second > 0)) {
         return false;
     }
+    if (measure == RECONNECT &&
+        (options->watches == 0 || options->rate > 0 || options->writes_per_second > 0 ||
+         options->in_flight != options->connections * options->watches)) {
+        return false;
+    }
     if (alone) {
         return !fleet && load.api != ETCD && options->value_bytes >= FOLDER_STAMP_DIGITS;
     }
@@ -468,6 +591,7 @@ static void load_open(const char *address)
     const size_t needed = (options->in_flight + STREAMS_MAX - 1) / STREAMS_MAX;
     const size_t each = options->json_bytes > 0 ? options->json_bytes : VALUE_BYTES;
 
+    snprintf(load.query, sizeof(load.query), "%s", options->consistent ? "&level=consistent" : "");
     /* Seed from the clock, so that each run changes different folders. */
     load.random = WRITES_RANDOM ^ clock_now_ns();
     load.value_bytes = options->value_bytes > 0 ? options->value_bytes : each;
@@ -478,6 +602,8 @@ static void load_open(const char *address)
     load.bodies = crowd_allocate(FOLDER_KEYS, load.room);
     options->connections = needed > options->connections ? needed : options->connections;
     crowd_open(address, 1 + options->connections, options->tls != 0, options->token);
+    crowd_connect(0);
+    crowd_await_handshakes();
 }
 
 int main(int argc, char **argv)
@@ -488,7 +614,7 @@ int main(int argc, char **argv)
         .entries = option_entries,
         .n = sizeof(option_entries) / sizeof(option_entries[0])};
     static const char *const apis[] = {"native", "consul", "etcd", NULL};
-    static const char *const measures[] = {"loads", "wake", "fill", NULL};
+    static const char *const measures[] = {"loads", "wake", "reconnect", "fill", NULL};
     char address[H2_ADDRESS_BYTES];
     const int rv = options_parse(&table, &load.options, argc, argv, NULL);
 
@@ -519,6 +645,8 @@ int main(int argc, char **argv)
     }
     if (measure == LOADS) {
         loads_measure();
+    } else if (measure == RECONNECT) {
+        reconnect_measure();
     } else {
         wakes_measure();
     }

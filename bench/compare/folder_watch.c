@@ -25,7 +25,13 @@ struct stream {
 
 static struct {
     struct stream *streams;
-    size_t n_streams, n_folders, folders_each, unconfirmed;
+    size_t n_streams, n_folders;
+    size_t streams_each;    /* Streams of one client */
+    size_t folders_each;    /* Folders of one stream */
+    size_t *unconfirmed_of; /* Watches that await their confirmation, indexed by client */
+    size_t unconfirmed;     /* The sum of `unconfirmed_of` */
+    bool grpc;
+    void (*confirmed)(size_t client);
     uint64_t measured_ns;
     struct latency delay;
 } watch;
@@ -52,12 +58,23 @@ static size_t message_bytes(const struct stream *stream)
     return n <= stream->input_bytes ? n : 0;
 }
 
+static void confirmation_take(const struct stream *stream)
+{
+    const size_t client = (size_t)(stream - watch.streams) / watch.streams_each;
+
+    watch.unconfirmed--;
+    watch.unconfirmed_of[client]--;
+    if (watch.unconfirmed_of[client] == 0 && watch.confirmed != NULL) {
+        watch.confirmed(client);
+    }
+}
+
 static void message_take(struct stream *stream, const char *at, const char *end)
 {
     if (stream->messages++ < watch.folders_each) {
         /* The first message for each folder confirms its watch: etcd's "created", or TierKV's first
          * "progress". */
-        watch.unconfirmed--;
+        confirmation_take(stream);
     }
     while ((at = memmem(at, (size_t)(end - at), FOLDER_ROOT, strlen(FOLDER_ROOT))) != NULL) {
         const uint64_t stamp = folder_stamp(at++, end, false);
@@ -92,20 +109,37 @@ static void on_ended(struct h2_request *request)
     crowd_fail(request->status == 200 ? "a watch has ended" : "a watch was refused");
 }
 
-void folder_watch_open(size_t connections, size_t each, size_t n_folders, bool grpc)
+void folder_watch_open(size_t n_clients, size_t each, size_t n_folders, bool grpc,
+                       void (*confirmed)(size_t client))
 {
     watch.n_folders = n_folders;
+    watch.grpc = grpc;
+    watch.confirmed = confirmed;
     watch.folders_each = grpc ? each : 1;
-    watch.n_streams = grpc ? connections : connections * each;
+    watch.streams_each = grpc ? 1 : each;
+    watch.n_streams = n_clients * watch.streams_each;
     watch.streams = crowd_allocate(watch.n_streams, sizeof(*watch.streams));
-    watch.unconfirmed = connections * each;
+    watch.unconfirmed_of = crowd_allocate(n_clients, sizeof(*watch.unconfirmed_of));
     watch.measured_ns = UINT64_MAX;
-    for (size_t i = 0; i < watch.n_streams; i++) {
+}
+
+size_t folder_watch_folder(size_t client, size_t i)
+{
+    return folder_of(client * watch.streams_each, i);
+}
+
+void folder_watch_begin(size_t client)
+{
+    const bool grpc = watch.grpc;
+
+    watch.unconfirmed_of[client] = watch.streams_each * watch.folders_each;
+    watch.unconfirmed += watch.unconfirmed_of[client];
+    for (size_t i = client * watch.streams_each; i < (client + 1) * watch.streams_each; i++) {
         struct stream *stream = &watch.streams[i];
         size_t n = 0;
         snprintf(stream->asked, sizeof(stream->asked), "/watch?prefix=" FOLDER_PREFIX,
                  folder_of(i, 0));
-        for (size_t j = 0; grpc && j < each; j++) {
+        for (size_t j = 0; grpc && j < watch.folders_each; j++) {
             n += folder_range(folder_of(i, j), true, stream->asked + n);
         }
         stream->request =
@@ -117,8 +151,12 @@ void folder_watch_open(size_t connections, size_t each, size_t n_folders, bool g
                                 .received = on_received,
                                 .done = on_ended,
                                 .owner = stream};
-        crowd_submit(1 + i * watch.folders_each / each, &stream->request);
+        crowd_submit(1 + client, &stream->request);
     }
+}
+
+void folder_watch_await(void)
+{
     crowd_await(&watch.unconfirmed);
 }
 

@@ -9,9 +9,20 @@
 
 #define FOLDER_WATCHES_MAX 16 /* Watches on one connection */
 
-/* Watches `each` folders on every connection from 1 to `connections`. Returns when the server has
- * confirmed all watches. */
-void folder_watch_open(size_t connections, size_t each, size_t n_folders, bool grpc);
+/* Prepares `each` watches for every client. Clients are numbered from 0, and client i has
+ * connection i + 1. `confirmed` may be NULL; it runs when the server has confirmed all watches of
+ * a client. */
+void folder_watch_open(size_t n_clients, size_t each, size_t n_folders, bool grpc,
+                       void (*confirmed)(size_t client));
+
+/* Returns the folder of a client's watch number `i`. */
+size_t folder_watch_folder(size_t client, size_t i);
+
+/* Queues the requests for a client's watches. */
+void folder_watch_begin(size_t client);
+
+/* Runs the event loop until the server has confirmed all watches that were begun. */
+void folder_watch_await(void);
 
 /* Starts to measure the delay of events. Only writes that begin after this call count. */
 void folder_watch_measure(void);

@@ -44,37 +44,58 @@ static void tls_close(void *tls)
     SSL_free(tls);
 }
 
-bool tls_transport_add(struct h2_client *client, unsigned timeout_ms)
+SSL *tls_transport_begin(struct h2_client *client)
 {
     static const struct h2_transport transport = {tls_receive, tls_send, tls_close};
     static char groups[] = "X25519:P-256:P-384";
     static SSL_CTX *context;
-    struct pollfd polled = {.fd = h2_client_fd(client)};
 
     if (context == NULL) {
         context = SSL_CTX_new(TLS_client_method());
     }
     if (context == NULL) {
-        return false;
+        return NULL;
     }
     SSL *tls = SSL_new(context);
     if (tls == NULL) {
-        return false;
+        return NULL;
     }
     h2_client_use(client, &transport, tls);
     SSL_set_mode(tls, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
     SSL_set_read_ahead(tls, 1);
     /* Prefer X25519. The machine's default may be P-384, with which a thousand handshakes take many
      * seconds. */
-    if (SSL_set1_groups_list(tls, groups) != 1 || SSL_set_fd(tls, polled.fd) != 1 ||
+    if (SSL_set1_groups_list(tls, groups) != 1 || SSL_set_fd(tls, h2_client_fd(client)) != 1 ||
         SSL_set_alpn_protos(tls, (const unsigned char *)"\2h2", 3) != 0) {
+        return NULL;
+    }
+    return tls;
+}
+
+int tls_transport_handshake(SSL *tls)
+{
+    if (result_of(tls, SSL_connect(tls)) > 0) {
+        return 0;
+    }
+    if (errno != EAGAIN) {
+        return -1;
+    }
+    return SSL_want_write(tls) ? POLLOUT : POLLIN;
+}
+
+bool tls_transport_add(struct h2_client *client, unsigned timeout_ms)
+{
+    SSL *tls = tls_transport_begin(client);
+    int awaited;
+
+    if (tls == NULL) {
         return false;
     }
-    while (result_of(tls, SSL_connect(tls)) < 0) {
-        polled.events = SSL_want_write(tls) ? POLLOUT : POLLIN;
-        if (errno != EAGAIN || poll(&polled, 1, (int)timeout_ms) <= 0) {
+    while ((awaited = tls_transport_handshake(tls)) > 0) {
+        struct pollfd polled = {.fd = h2_client_fd(client), .events = (short)awaited};
+        if (poll(&polled, 1, (int)timeout_ms) <= 0) {
             return false;
         }
     }
-    return true;
+    return awaited == 0;
 }
