@@ -3,7 +3,7 @@
 # The part `fleet` of bench/server: many clients load and watch many folders, with TLS and tokens.
 # docs/internals/benchmarks.md has the method.
 
-fleet_measures=(rush grpc paced gets)
+fleet_measures=(rush grpc paced reconnect gets)
 # The number of watches of each client.
 fleet_watches=4
 # The leader's address, indexed by "SIDE API". A side is a store under test: tierkv, etcd or other.
@@ -63,14 +63,12 @@ fleet_start() {
     fleet_run etcd --measure fill
 }
 
-# fleet_loads rush|grpc|paced: measures folder reads on the store $side once, and records the figures
-fleet_loads() {
-    local api=native figure pace=0
+# fleet_measure KIND OPTION…: runs the clients against the store $side once, and records the figures
+fleet_measure() {
+    local api=native figure
     if [[ $1 == grpc || $side == etcd ]]; then api=etcd; fi
-    if [[ $1 == paced ]]; then pace=$rate; fi
-    fleet_run "$api" --connections "$clients" --in-flight "$clients" --watches "$fleet_watches" --consistent 1 \
-        --rate "$pace" --writes-per-second 100 --warmup $((seconds * 400))e-3 --seconds "$seconds" \
-        --processes "${pids[${side}1]} ${pids[${side}2]} ${pids[${side}3]}"
+    fleet_run "$api" --connections "$clients" --watches "$fleet_watches" --consistent 1 --warmup $((seconds * 400))e-3 \
+        --processes "${pids[${side}1]} ${pids[${side}2]} ${pids[${side}3]}" "${@:2}"
     while read -r figure result; do
         keep "$1 $figure"
         if [[ $figure == missed || $figure == refused ]]; then
@@ -78,6 +76,16 @@ fleet_loads() {
         fi
     done <"$work/writes"
 }
+
+# fleet_loads rush|grpc|paced: measures folder reads while values change
+fleet_loads() {
+    local pace=0
+    if [[ $1 == paced ]]; then pace=$rate; fi
+    fleet_measure "$1" --in-flight "$clients" --rate "$pace" --writes-per-second 100 --seconds "$seconds"
+}
+
+# Measures clients that all connect at once.
+fleet_reconnect() { fleet_measure reconnect --measure reconnect --in-flight $((clients * fleet_watches)); }
 
 # fleet_gets identity|gzip: warms the cache of the store $side, then measures GETs with this encoding
 fleet_gets() {
@@ -91,11 +99,43 @@ fleet_gets() {
     nodes_processor_us && result=$(share_of $((result - us)) "$answers") && keep "$1 servers_us"
 }
 
+# fleet_figures KIND: prints a line "FIGURE TITLE" for each row below the first
+fleet_figures() {
+    if [[ $1 == reconnect ]]; then
+        cat <<'ROWS'
+p50_ms until a client is ready: p50, ms
+p99_ms until a client is ready: p99, ms
+servers_us processor time of the servers for a client, us
+client_us processor time of the load generator for a client, us
+ROWS
+    else
+        cat <<'ROWS'
+p50_ms p50, ms
+p99_ms p99, ms
+servers_us processor time of the servers for each, us
+client_us processor time of the client for each, us
+writes_per_second changes, /s
+delay_p50_ms change to watcher: p50, ms
+delay_p99_ms change to watcher: p99, ms
+ROWS
+    fi
+    cat <<'ROWS'
+missed events missed
+refused loads refused
+resident_mib resident memory of the servers, MiB
+anonymous_mib the same without mapped files, MiB
+ROWS
+}
+
 # fleet_rows KIND TITLE: reports TierKV's figures, with the store $side as the baseline
 fleet_rows() {
     local figure title baseline
     declare -A names=([tierkv]="" [etcd]=", beside etcd" [other]=", other tierkvd")
-    steady_row "(fleet) $2, /s${names[$side]}" "$1 per_second"
+    if [[ $1 == reconnect ]]; then
+        steady_row "(fleet) $2, ms${names[$side]}" "$1 last_ms"
+    else
+        steady_row "(fleet) $2, /s${names[$side]}" "$1 per_second"
+    fi
     while read -r figure title; do
         # Report failures as sums, because a median would hide a bad round.
         if [[ -n ${failures[tierkv $1 $figure]:-} ]]; then
@@ -105,19 +145,7 @@ fleet_rows() {
         elif [[ -n $(kept tierkv "$1 $figure") ]]; then
             steady_row "    $title" "$1 $figure"
         fi
-    done <<'ROWS'
-p50_ms p50, ms
-p99_ms p99, ms
-servers_us processor time of the servers for each, us
-client_us processor time of the client for each, us
-writes_per_second changes, /s
-delay_p50_ms change to watcher: p50, ms
-delay_p99_ms change to watcher: p99, ms
-missed events missed
-refused loads refused
-resident_mib resident memory of the servers, MiB
-anonymous_mib the same without mapped files, MiB
-ROWS
+    done < <(fleet_figures "$1")
 }
 
 # fleet_compare LOAD KIND TITLE BASELINE…: runs the function LOAD on TierKV and each baseline, and reports the results.
@@ -152,6 +180,7 @@ part_fleet() {
     if measured rush; then fleet_compare fleet_loads rush "folder loads, all at once" "${peers[@]}"; fi
     if measured grpc; then fleet_compare fleet_loads grpc "folder loads, all at once, gRPC" "${peers[@]}"; fi
     if measured paced; then fleet_compare fleet_loads paced "folder loads, open loop of $rate" "${peers[@]}"; fi
+    if measured reconnect; then fleet_compare fleet_reconnect reconnect "$clients clients reconnect, the last" "${peers[@]}"; fi
     if measured gets; then
         shuf -r -n $((50 * folders)) <(seq -f '/key?prefix=folder/%05.0f/' 0 $((folders - 1))) >"$work/gets"
         fleet_compare fleet_gets identity "GET among $folders folders" ${other:+other}

@@ -4,6 +4,7 @@
 # each keeps working after its load, and the disk's counter covers all processes. docs/internals/benchmarks.md has the
 # method.
 
+steady_measures=(closed open restart space)
 # The results of all rounds, indexed by "SIDE FIGURE".
 declare -A steady_figures=()
 steady_seed=0
@@ -129,11 +130,37 @@ nodes_processor_us() {
     result=$sum
 }
 
+# history_sample SECONDS: prints every 2 s how many revisions the leader's history reaches back. One curl fetches both
+# numbers, because the samples take processor time from the servers. Without a history, the oldest revision is 0.
+history_sample() {
+    local left
+    for ((left = $1; left > 0; left -= 2)); do
+        curl -sf -m 10 "http://$tierkv_leader/metrics" "http://$tierkv_leader/status" | awk '
+            $1 == "tierkv_history_oldest_revision" { oldest = $2 }
+            match($0, /"revision": *[0-9]+/) { revision = substr($0, RSTART + 11, RLENGTH - 11) }
+            END { if (oldest != "" && revision != "") printf "%.0f\n", (oldest > 0 ? revision - oldest : 0) }' || true
+        sleep 2
+    done
+}
+
+# store_write_sampled SECONDS: runs store_write, and records the mean reach of the history meanwhile
+store_write_sampled() {
+    history_sample "$1" >"$work/reach" 2>/dev/null &
+    pids["sampler"]=$!
+    disown
+    store_write "$1"
+    stop_hard sampler
+    [[ -s $work/reach ]] || fail "$side has not told how far its history reaches"
+    result=$(awk '{ sum += $1 } END { printf "%.0f", sum / NR }' "$work/reach")
+    keep reach
+}
+
+# closed_loop [FUNCTION]: measures writes at the highest rate. FUNCTION writes in place of store_write.
 closed_loop() {
     local bytes="" us puts figure
     if device_bytes; then bytes=$result; fi
     nodes_processor_us && us=$result
-    store_write "$seconds"
+    "${1:-store_write}" "$seconds"
     told acknowledged && puts=$result
     nodes_processor_us && result=$(share_of $((result - us)) "$puts") && keep us
     if device_bytes; then result=$(((result - bytes) / puts / 3)) && keep device; fi
@@ -160,6 +187,33 @@ kill_under_load() {
     stop_hard load
 }
 
+# disk_bytes_of FOLDER: prints the folder's disk usage. Ignores errors, because the node may remove a file meanwhile.
+disk_bytes_of() { { du -s -B 1 "$1" 2>/dev/null || true; } | cut -f 1; }
+
+# Sets $result to the mean disk usage of the three nodes, in MiB.
+node_space_mib() {
+    local i sum=0
+    for i in 1 2 3; do sum=$((sum + $(disk_bytes_of "$work/$side$i"))); done
+    result=$((sum / 3 >> 20))
+}
+
+# Records the space of an idle node, once it has stayed within 1 MiB for 15 s. A shorter time would not do: tierkvd
+# tolerates more garbage until 10 s after a flood of writes.
+space_at_rest() {
+    local calm_s=15 wait_s=120 began=$SECONDS changed=$SECONDS settled_mib
+    node_space_mib && settled_mib=$result
+    while ((SECONDS - changed < calm_s)); do
+        if ((SECONDS - began >= wait_s)); then
+            note "$side, $keys keys: the nodes are NOT at rest after $wait_s s"
+            break
+        fi
+        sleep 1
+        node_space_mib
+        if ((result < settled_mib - 1 || result > settled_mib + 1)); then settled_mib=$result changed=$SECONDS; fi
+    done
+    keep space
+}
+
 # steady_row NAME FIGURE [TARGET [at-most]]: reports a figure of TierKV. Unless $side is tierkv, that store is the
 # baseline.
 steady_row() {
@@ -177,51 +231,85 @@ steady_row() {
     fi
 }
 
+# closed_loop_rows [LABEL]: LABEL begins the name of each row. Such a load has no target for its device bytes, because
+# that target is for small values.
 closed_loop_rows() {
-    steady_row "    p99, ms" p99_ms
-    steady_row "    longest pause, ms" longest_gap_ms 250 at-most
-    steady_row "    device bytes for a put and node" device 2000 at-most
-    steady_row "    processor time of the servers for a put, us" us
-    steady_row "    puts that were sent again" repeated
+    local label=${1:-} device_target=(2000 at-most)
+    if [[ -n $label ]]; then device_target=(); fi
+    steady_row "    ${label}p99, ms" p99_ms
+    steady_row "    ${label}longest pause, ms" longest_gap_ms 250 at-most
+    steady_row "    ${label}device bytes for a put and node" device "${device_target[@]}"
+    steady_row "    ${label}processor time of the servers for a put, us" us
+    steady_row "    ${label}puts that were sent again" repeated
 }
 
 # ------------------------------------------------------------------------------------- the parts
 
+# steady_rows TARGET [KIND]: reports a load, with the store $side as the baseline. TARGET is the ratio to etcd's rate.
+# KIND becomes part of each row's name.
 steady_rows() {
-    local name="(steady) PUT $value_bytes B, $keys keys, /s"
+    local name="(steady) PUT $value_bytes B${2:+ of $2}, $keys keys, /s" label=${2:+$2: }
     case $side in
-    tierkv) steady_row "$name" per_second ;;
-    etcd) compare "$name, beside etcd" "$(kept tierkv per_second)" "$(kept etcd per_second)" 5 ;;
-    other) steady_row "$name, other tierkvd" per_second ;;
+    etcd) name+=", beside etcd" ;;
+    other) name+=", other tierkvd" ;;
     esac
-    closed_loop_rows
-    steady_row "    open loop of $rate/s: p50, ms" open_p50_ms
-    steady_row "    open loop of $rate/s: p99, ms" open_p99_ms
-    steady_row "    open loop of $rate/s: p99.9, ms" open_p999_ms
-    case $side in
-    tierkv | other) steady_row "    follower ready after kill -9 under full load, s" ready 5 at-most ;;&
-    other) note "the other tierkvd: $("$other/src/tierkvd" --version) of $other" ;;
-    esac
+    if ! measured closed; then
+        row "$name" "" "" "" "" "left out by --measure"
+    elif is_tierkvd; then
+        steady_row "$name" per_second
+    else
+        compare "$name" "$(kept tierkv per_second)" "$(kept etcd per_second)" "$1"
+    fi
+    if measured closed; then closed_loop_rows "$label"; fi
+    if measured open; then
+        steady_row "    ${label}open loop of $rate/s: p50, ms" open_p50_ms
+        steady_row "    ${label}open loop of $rate/s: p99, ms" open_p99_ms
+        steady_row "    ${label}open loop of $rate/s: p99.9, ms" open_p999_ms
+    fi
+    is_tierkvd || return 0
+    if measured restart; then steady_row "    ${label}follower ready after kill -9 under full load, s" ready 5 at-most; fi
+    if measured closed; then steady_row "    ${label}revisions that the history reaches back" reach; fi
+    if measured space; then steady_row "    ${label}space of a node at rest, MiB" space; fi
+    if [[ $side == other ]]; then note "the other tierkvd: $("$other/src/tierkvd" --version) of $other"; fi
 }
 
-part_steady() {
-    local rounds seconds keys value_bytes values rate memory memory_mib data limited_by side round
-    local flags=(--hot-bytes 256MiB --history-bytes 256MiB) sides=(tierkv ${other:+other})
+# Fills the store $side, and measures it once.
+steady_turn() {
+    local write=store_write
+    if is_tierkvd; then write=store_write_sampled; fi
+    store_prepare 3
+    if measured closed; then closed_loop "$write"; fi
+    if measured open; then open_loop; fi
+    if is_tierkvd && measured restart; then kill_under_load; fi
+    if is_tierkvd && measured space; then space_at_rest; fi
+    store_discard
+}
+
+# steady_load TARGET [KIND]: measures one load on all $sides, in turns. The arguments are those of steady_rows.
+steady_load() {
+    local round side
     steady_figures=()
-    store_defaults rounds=1 seconds=60 keys=1000000 value_bytes=256 values=random rate=2000 memory=0
-    store_limit "$memory"
-    if $have_etcd && wanted etcd; then sides+=(etcd); fi
     note "steady: $rounds round(s) of $seconds s, one store at a time; values $values; ${flags[*]}${given_flags[*]:+ ${given_flags[*]}}; $limited_by"
     for ((round = 1; round <= rounds; round++)); do
         for side in "${sides[@]}"; do
-            store_prepare 3
-            closed_loop
-            open_loop
-            if is_tierkvd; then kill_under_load; fi
-            store_discard
-            if ((round == rounds)); then steady_rows; fi
+            steady_turn
+            if ((round == rounds)); then steady_rows "$@"; fi
         done
     done
+}
+
+part_steady() {
+    local rounds seconds keys value_bytes values rate memory memory_mib data limited_by chosen
+    local flags=(--hot-bytes 256MiB --history-bytes 256MiB) sides=(tierkv ${other:+other})
+    # If --measure names only measures of other parts, this part runs in full.
+    measures_choose "${steady_measures[@]}"
+    local measures=("${chosen[@]}")
+    store_defaults rounds=1 seconds=60 keys=300000 value_bytes=1024 values=json rate=2000 memory=0
+    store_limit "$memory"
+    if $have_etcd && wanted etcd && { measured closed || measured open; }; then sides+=(etcd); fi
+    if [[ -z ${given[keys]:-}${given[value_bytes]:-}${given[values]:-} ]]; then steady_load 2.4 JSON; fi
+    store_defaults keys=1000000 value_bytes=256 values=random
+    steady_load 5
     $have_etcd || note "$no_etcd"
 }
 
@@ -247,9 +335,6 @@ part_growth() {
         "$(kept tierkv per_second)" "$(kept small per_second)" 0.6
     closed_loop_rows
 }
-
-# disk_bytes_of FOLDER: prints the folder's disk usage. Ignores errors, because the node may remove a file meanwhile.
-disk_bytes_of() { { du -s -B 1 "$1" 2>/dev/null || true; } | cut -f 1; }
 
 # cost_row NAME BYTES: reports a size in MiB
 cost_row() { row "    $1, MiB" $(($2 >> 20)) "" "" "" ""; }
