@@ -26,7 +26,6 @@
 #include "front/server/server.h"
 #include "front/server/stand_by.h"
 #include "node/dns_service.h"
-#include "node/huge_pages.h"
 #include "node/placement.h"
 #include "node/rival_search.h"
 #include "node/tracing.h"
@@ -41,6 +40,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/prctl.h>
 
 #define EXIT_USAGE 2
 
@@ -87,7 +87,6 @@ static bool must_reopen(void *context)
     if (node->state == NODE_SERVING) {
         tracing_describe(node->trace, node->storage.tiers);
     }
-    huge_pages_turn();
     return triage_turn(&program.triage);
 }
 
@@ -408,10 +407,17 @@ static int node_run(struct node *node, int argc, char **argv)
     }
 }
 
-/* Sets up the use of huge memory pages at the very start of the process. An entry in .preinit_array
- * runs even before the constructors of libraries, which already allocate memory. */
+/* Turns transparent huge pages off for the process, also on a host that gives them unasked. They
+ * would make memory resident that nobody has touched, such as most of each connection's buffer. */
+static void huge_pages_refuse(void)
+{
+    (void)prctl(PR_SET_THP_DISABLE, 1ul, 0ul, 0ul, 0ul);
+}
+
+/* An entry in .preinit_array runs even before the constructors of libraries, which already allocate
+ * memory. */
 __attribute__((section(".preinit_array"),
-               used)) static void (*const first_step)(void) = huge_pages_open;
+               used)) static void (*const first_step)(void) = huge_pages_refuse;
 
 /* Reads and validates the settings, and loads the placement policy, which may be a shared library.
  * Changes no file. */

@@ -17,7 +17,5 @@ void memory_share(const struct config *config, unsigned loops, struct memory_bud
  * error_text if a larger hot tier does not fit. *budget is then unchanged. */
 int memory_reshare(const struct config *config, unsigned loops, struct memory_budget *budget,
                    char *error_text, size_t error_text_size);
-/* Tunes the allocator for the memory settings. Call it after a new budget has been applied. */
-void memory_allocator_fit(const struct config *config);
 
 #endif

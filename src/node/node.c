@@ -164,7 +164,6 @@ int node_resize(void *context, char *error_text, size_t error_text_size)
         node->memory = before;
         return -1;
     }
-    memory_allocator_fit(config);
     return 0;
 }
 

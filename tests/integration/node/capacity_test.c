@@ -33,7 +33,7 @@ static void loops_and_clients_leave_descriptors_for_files(void **state)
     globfree(&open_files);
 }
 
-static void an_empty_node_refuses_huge_pages(void **state)
+static void a_node_refuses_huge_pages(void **state)
 {
     char status[8192];
     assert_true(file_load(AT_FDCWD, proc_path("status"), status, sizeof(status)) > 0);
@@ -66,7 +66,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(loops_and_clients_leave_descriptors_for_files),
-        cmocka_unit_test(an_empty_node_refuses_huge_pages),
+        cmocka_unit_test(a_node_refuses_huge_pages),
         cmocka_unit_test(no_thread_has_a_lower_priority),
     };
     return cmocka_run_group_tests(tests, node_start, cluster_teardown);

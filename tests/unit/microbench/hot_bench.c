@@ -20,10 +20,6 @@
 #include <string.h>
 #include <time.h>
 
-/* As tierkvd has it; read by jemalloc. */
-extern const char *malloc_conf;
-const char *malloc_conf = "thp:always";
-
 #define KEY_BYTES      64
 #define GETS_DEFAULT   4000000
 #define DRAWN          (1u << 20)
