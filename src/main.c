@@ -86,6 +86,7 @@ static bool must_reopen(void *context)
     const struct node *node = context;
     if (node->state == NODE_SERVING) {
         tracing_describe(node->trace, node->storage.tiers);
+        http_server_tiers_measure(program.http);
     }
     return triage_turn(&program.triage);
 }

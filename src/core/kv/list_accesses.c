@@ -12,6 +12,7 @@
 #include "base/number.h"
 #include "core/kv/call.h"
 #include "core/kv/list_sizes.h"
+#include "tiers/fit.h"
 #include "tiers/lists.h"
 #include "tiers/observer.h"
 
@@ -31,6 +32,10 @@
 #define SAMPLE_FIRST    8
 #define SAMPLE_STRIDE   64
 #define SAMPLE_PAUSE_MS 250
+/* While the tiers are roomy, these replace SAMPLE_FIRST and SAMPLE_PAUSE_MS. The stride stays, so
+ * that popular folders still get more heat than others. */
+#define ROOMY_FIRST    1
+#define ROOMY_PAUSE_MS 5000
 /* Most keys that are looked up in the engine for one use of a shared response, or for one list that
  * was cancelled while reading. The lookups block the event loop. */
 #define STEP_KEYS_MAX 8192
@@ -308,7 +313,18 @@ static void keys_observe(struct tiers_reader *reader, const struct kv_page *page
     }
 }
 
-void folder_count_shared(struct kv_call *call, const struct kv_page *page, uint64_t now_ms)
+static bool is_under_half(struct tiers_fit_tier tier)
+{
+    return tier.bytes < tier.moves_from_bytes / 2;
+}
+
+bool folder_tiers_are_roomy(const struct tiers_fit *fit)
+{
+    return fit->tier == TIERS_TIER_HOT && is_under_half(fit->hot) && is_under_half(fit->warm);
+}
+
+void folder_count_shared(struct kv_call *call, const struct kv_page *page, bool is_roomy,
+                         uint64_t now_ms)
 {
     if (page->n_keys == 0 || !is_counted(call)) {
         return;
@@ -319,8 +335,10 @@ void folder_count_shared(struct kv_call *call, const struct kv_page *page, uint6
     }
     struct sample *sample = (void *)page->keys->parts->bytes;
     const uint64_t turn = ++sample->n_answers;
-    const bool is_sampled = turn <= SAMPLE_FIRST || turn % SAMPLE_STRIDE == 0 ||
-                            now_ms >= sample->touched_ms + SAMPLE_PAUSE_MS;
+    const uint64_t n_first = is_roomy ? ROOMY_FIRST : SAMPLE_FIRST;
+    const uint64_t pause_ms = is_roomy ? ROOMY_PAUSE_MS : SAMPLE_PAUSE_MS;
+    const bool is_sampled =
+        turn <= n_first || turn % SAMPLE_STRIDE == 0 || now_ms >= sample->touched_ms + pause_ms;
     if (is_sampled) {
         /* Record the list up to twice in list_sizes, the table of recent lists. A long list counts
          * as a read of each key only when that table sees it again. The use of a shared response is

@@ -12,6 +12,8 @@
 #include "core/kv/request.h"
 #include "core/kv/step.h"
 
+struct tiers_fit;
+
 /* Returns whether the request lists a range of keys with their values. `span` is the request's key
  * range. */
 bool folder_is_asked(const struct kv_range *range, const struct kv_span *span);
@@ -44,8 +46,14 @@ void folder_abandon(struct kv_call *call, bool is_reading);
  * if out of memory. */
 bool folder_keys_note(struct kv_call *call, const struct folder_answer *answer);
 
+/* Returns whether the tiers are "roomy": the data would have to double before any value leaves
+ * memory or the SSD. Until then, the heat of a key decides nothing. */
+bool folder_tiers_are_roomy(const struct tiers_fit *fit);
+
 /* Counts the use of a page that another call has read. Every use counts in the hit rates, but only
- * for a sample of the uses is each key reported to the tiers as accessed. */
-void folder_count_shared(struct kv_call *call, const struct kv_page *page, uint64_t now_ms);
+ * for a sample of the uses is each key reported to the tiers as accessed. That sample is smaller
+ * while the tiers are roomy. */
+void folder_count_shared(struct kv_call *call, const struct kv_page *page, bool is_roomy,
+                         uint64_t now_ms);
 
 #endif

@@ -51,6 +51,7 @@ struct http_server {
     struct cold_turns *cold_turns;   /* Schedules the list requests that read the cold disk */
     struct range_cache *range_cache; /* Caches the encoded results of list requests */
     struct list_sizes *list_sizes;   /* The result sizes of recent large list requests */
+    atomic_bool tiers_are_roomy;     /* As of the last http_server_tiers_measure() */
     /* The number of requests in progress that scan many keys, to search them or to sum their sizes.
      */
     _Atomic unsigned scans;
@@ -147,6 +148,7 @@ struct loop {
     /* Signals queries from other members; set only in the first loop. */
     h2o_socket_t *questions_socket;
     struct inbox *inbox; /* Replies of the replica */
+    bool has_replies;    /* libh2o has reported that `inbox` is readable */
     uint64_t replies_us; /* When the current replies were taken from the inbox */
     h2o_socket_t *passwords_socket;
     struct inbox *passwords; /* Results from the password thread (passwords.c) */

@@ -14,6 +14,17 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+/* libh2o takes a buffer of 80 KiB for each connection that has a response to send, and keeps only
+ * 16 spare buffers. So responses are sent after this many connections, while their memory is still
+ * in the processor's cache. */
+#define UNSENT_CLIENTS_MAX 8
+
+/* The connections whose responses to consistent reads are not yet written to their sockets. */
+struct unsent {
+    const void *last_client;
+    size_t n_clients;
+};
+
 /* The consistent reads that wait for one REPLICA_READ_INDEX operation, which completes once a local
  * read is linearizable. */
 struct read_batch {
@@ -323,9 +334,35 @@ static const struct request *prefetch_keys(struct loop *loop, const struct reque
     return request;
 }
 
-/* Gives the operation's result to each read of the batch, and frees the batch. */
+/* Makes libh2o write its pending responses, and free their buffers. That may end any request. Must
+ * not run inside a callback of libh2o. */
+static void responses_send(struct loop *loop)
+{
+    h2o_context_t *context = &loop->context;
+
+    h2o_timeout__do_post_callback(context->loop);
+    h2o_timeout_run(context->loop, &context->zero_timeout, h2o_now(context->loop));
+}
+
+/* Counts the connection of a request that is about to be answered. If that is one too many, sends
+ * the earlier responses first. So the caller must hold a reference to the request. */
+static void unsent_add(struct unsent *unsent, const struct request *request)
+{
+    if (request->client == unsent->last_client) {
+        return;
+    }
+    if (unsent->n_clients == UNSENT_CLIENTS_MAX) {
+        responses_send(request->loop);
+        unsent->n_clients = 0;
+    }
+    unsent->last_client = request->client;
+    unsent->n_clients++;
+}
+
+/* Gives the operation's result to each read of the batch, and frees the batch. If `unsent` is NULL,
+ * all responses wait for libh2o's next iteration. */
 static void batch_replied(struct loop *loop, struct read_batch *batch,
-                          const struct replica_operation *operation)
+                          const struct replica_operation *operation, struct unsent *unsent)
 {
     struct request *request = batch->requests;
     const struct request *announced = request;
@@ -333,6 +370,9 @@ static void batch_replied(struct loop *loop, struct read_batch *batch,
     free(batch);
     while (request != NULL) {
         struct request *next = request->next;
+        if (unsent != NULL && request->waits) {
+            unsent_add(unsent, request);
+        }
         if (request == announced && next != NULL && operation->status == 0) {
             announced = prefetch_keys(loop, request);
         }
@@ -373,7 +413,7 @@ void request_consistent_flush(struct loop *loop)
     if (failed.status != 0) {
         replica_operation_free(operation);
         loop->replies_us = clock_now_us();
-        batch_replied(loop, batch, &failed);
+        batch_replied(loop, batch, &failed, NULL);
     }
 }
 
@@ -396,7 +436,8 @@ static void operation_replied(struct request *request, struct replica_operation 
     request->replied(request, operation);
 }
 
-void request_replies(struct loop *loop)
+/* Passes each operation in the inbox to its requests. */
+static void replies_deliver(struct loop *loop, struct unsent *unsent)
 {
     struct inbox_item *item = inbox_take(loop->inbox);
 
@@ -405,7 +446,7 @@ void request_replies(struct loop *loop)
         struct replica_operation *operation = (struct replica_operation *)item;
         item = item->next;
         if (operation->type == REPLICA_READ_INDEX) {
-            batch_replied(loop, operation->owner, operation);
+            batch_replied(loop, operation->owner, operation, unsent);
         } else {
             struct request *request = operation->owner;
             if (request->passage != NULL && !gate_returned(request, operation)) {
@@ -419,6 +460,17 @@ void request_replies(struct loop *loop)
         }
         replica_operation_free(operation);
     }
+}
+
+void request_replies(struct loop *loop)
+{
+    replies_deliver(loop, &(struct unsent){0});
+    responses_send(loop);
+}
+
+void request_replies_drop(struct loop *loop)
+{
+    replies_deliver(loop, NULL);
 }
 
 /* ---- Reading single keys from the storage engine ---- */

@@ -54,7 +54,8 @@ struct request {
      * connection, have been validated against the configured formats and schemas. Otherwise NULL.
      */
     struct passage *passage;
-    /* Identifies the connection, to keep its writes in order. Never dereferenced. May be NULL. */
+    /* Identifies the connection, to keep its writes in order and to count connections. Never
+     * dereferenced. May be NULL. */
     const void *client;
     /* If the request waits to acquire the lock on a key, that wait may continue after the client
      * has disconnected. runner_new_lasting() creates such requests. */
@@ -160,7 +161,11 @@ void request_hold(struct request *request);
 void request_let_go(struct request *request);
 
 /* ---- Functions with which the event loop serves the waiting requests ---- */
+/* Passes the replica's replies to their requests, and sends the responses. Must not run inside a
+ * callback of libh2o. */
 void request_replies(struct loop *loop);
+/* Frees the replies that have arrived after the loop was closed. */
+void request_replies_drop(struct loop *loop);
 /* Retries the reads that got TIERS_BUSY, in order, until the engine is busy again. */
 void request_busy_retry(struct loop *loop);
 void request_consistent_flush(struct loop *loop);

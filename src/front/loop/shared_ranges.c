@@ -71,7 +71,7 @@ static bool page_give(struct kv_call *call, const struct kv_page *page, uint64_t
     call->page.present = is_past ? (page->present > least ? page->present : least) : page->revision;
     call->page.keys = NULL;
     blob_retain(page->blob);
-    folder_count_shared(call, page, now_ms);
+    folder_count_shared(call, page, runner_of(call)->loop->server->tiers_are_roomy, now_ms);
     metrics_add(METRIC_RANGES_SHARED, 1);
     return true;
 }

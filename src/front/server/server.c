@@ -2,6 +2,7 @@
 #include "front/server/server.h"
 
 #include "base/clock.h"
+#include "core/kv/list_accesses.h"
 #include "core/kv/list_sizes.h"
 #include "core/watch/watcher_registry.h"
 #include "front/http/entry.h"
@@ -17,6 +18,7 @@
 #include "runtime/log.h"
 #include "security/login_term.h"
 #include "security/logins.h"
+#include "tiers/fit.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -191,6 +193,14 @@ uint16_t http_server_port(const struct http_server *server)
 uint16_t http_server_etcd_port(const struct http_server *server)
 {
     return server->etcd_port;
+}
+
+void http_server_tiers_measure(struct http_server *server)
+{
+    struct tiers_fit fit;
+
+    tiers_fit_measure(server->options.tiers, &fit);
+    server->tiers_are_roomy = folder_tiers_are_roomy(&fit);
 }
 
 void http_server_stop(struct http_server *server, uint32_t drain_ms)

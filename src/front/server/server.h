@@ -13,6 +13,9 @@ int http_server_start(const struct http_server_options *options, struct http_ser
 uint16_t http_server_port(const struct http_server *server);
 /* The port of etcd_listen, or 0 if there is none. */
 uint16_t http_server_etcd_port(const struct http_server *server);
+/* Measures how full the tiers are. While they have much room, cached lists report fewer accesses to
+ * them (core/kv/list_accesses.h). Call it several times a second, and not from an event loop. */
+void http_server_tiers_measure(struct http_server *server);
 /* Stops accepting connections. Waits at most `drain_ms` for requests in progress, and answers the
  * rest with 503. Then closes all connections and joins the threads. A client that does not read its
  * response can delay this by another second.

@@ -292,8 +292,10 @@ static void accept_resume(struct loop *loop)
 
 static void on_inbox(h2o_socket_t *socket, const char *error)
 {
+    struct loop *loop = socket->data;
+
     (void)error;
-    request_replies(socket->data);
+    loop->has_replies = true;
 }
 
 static void on_passwords(h2o_socket_t *socket, const char *error)
@@ -329,6 +331,10 @@ static void run_iteration(struct loop *loop)
         sleep_ms = runners_sleep_ms(loop, rooms_wait(loop) ? ROOMS_MS : ROUND_MS_MAX);
     }
     h2o_evloop_run(loop->context.loop, sleep_ms);
+    if (loop->has_replies) {
+        loop->has_replies = false;
+        request_replies(loop);
+    }
     if (rooms_wait(loop)) {
         buffers_recount(loop);
         rooms_turn(loop);
@@ -642,7 +648,7 @@ void loop_close(struct loop *loop)
 void loop_free(struct loop *loop)
 {
     if (loop->inbox != NULL) {
-        request_replies(loop);
+        request_replies_drop(loop);
     }
     if (loop->passwords != NULL) {
         password_replies(loop);

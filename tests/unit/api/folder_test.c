@@ -3,6 +3,7 @@
 
 #include "core/kv/list_sizes.h"
 #include "front/loop/loop.h"
+#include "tiers/fit.h"
 
 /* "app/" to "app0", "all/" to "all0" */
 #define APP "\"key\":\"YXBwLw==\",\"range_end\":\"YXBwMA==\""
@@ -22,7 +23,8 @@ static void hits_expect(struct fixture *f, uint64_t hits)
     assert_int_equal(hits_of(f), hits);
 }
 
-/* Asks over both versions of HTTP. The second request gets the answer of the first one, if that is shared. */
+/* Asks over both versions of HTTP. The second request gets the answer of the first one, if that is
+ * shared. */
 static void expect_counted(struct fixture *f, const char *method, const char *path,
                            const char *body, uint64_t n)
 {
@@ -300,6 +302,52 @@ static void a_cached_page_adds_heat_among_thousands_of_other_lists(void **state)
                heat_of(f, "/key?prefix=app/&details") > 1);
 }
 
+static unsigned folder_heat(struct fixture *f, const char *folder)
+{
+    static const char field[] = "\"heat\":";
+    char path[64];
+    unsigned sum = 0;
+
+    snprintf(path, sizeof(path), "%s&details&peek", folder);
+    struct http_answer answer = run(f, HTTP_1_1, "GET", path, NULL);
+    for (const char *at = answer.body; (at = strstr(at, field)) != NULL; at++) {
+        sum += (unsigned)strtoul(at + strlen(field), NULL, 10);
+    }
+    http_free(&answer);
+    return sum;
+}
+
+/* Returns the heat that eight uses of the folder's cached response add to its keys. */
+static unsigned heat_of_cached_uses(struct fixture *f, const char *folder)
+{
+    assert_int_equal(http_get_status(f->address, folder), 200);
+    const unsigned before = folder_heat(f, folder);
+    for (int i = 0; i < 8; i++) {
+        assert_int_equal(http_get_status(f->address, folder), 200);
+    }
+    return folder_heat(f, folder) - before;
+}
+
+static void a_cached_folder_adds_less_heat_until_a_tier_is_half_full(void **state)
+{
+    struct fixture *f = *state;
+    struct tiers_fit fit;
+
+    keys_write(f, "app/", 1000, 10);
+    keys_write(f, "all/", 1000, 10);
+    (void)start(state);
+    http_server_tiers_measure(f->server);
+    const unsigned while_roomy = heat_of_cached_uses(f, "/key?prefix=app/");
+
+    keys_write(f, "more/", 600, COLD_VALUE_BYTES);
+    tiers_fit_measure(f->tiers, &fit);
+    assert_int_equal(fit.tier, TIERS_TIER_HOT);
+    http_server_tiers_measure(f->server);
+    const unsigned when_half_full = heat_of_cached_uses(f, "/key?prefix=all/");
+    print_message("heat: %u, then %u\n", while_roomy, when_half_full);
+    assert_in_range(while_roomy, 1, when_half_full / 3);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -307,6 +355,7 @@ int main(void)
         COLD_TEST(every_shared_answer_counts),
         COLD_TEST(lists_beyond_the_rate_limit_of_lookups_add_hits_and_heat),
         COLD_TEST(a_cached_page_adds_heat_among_thousands_of_other_lists),
+        TEST(a_cached_folder_adds_less_heat_until_a_tier_is_half_full),
         COLD_TEST(long_and_paged_lists_count),
         COLD_TEST(repeated_scans_show_in_the_hits_and_move_nothing),
         COLD_TEST(a_folder_that_is_read_in_pages_leaves_the_cold_disk),
