@@ -14,10 +14,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Lets jemalloc use transparent huge pages, as in tierkvd. */
-extern const char *malloc_conf;
-const char *malloc_conf = "thp:always";
-
 #define DEPTH_MAX 1024
 
 static const struct {

@@ -225,7 +225,9 @@ int version_store_sync(struct version_store *store, bool finish)
 {
     const struct writer *writer = &store->series.writer;
     const int error = entry_end(store);
-    version_entry_free(&store->entry); /* A large value may have grown its buffers */
+    if (store->entry.capacity > 2 * ENTRY_BYTES) { /* A large value has grown the buffers */
+        version_entry_free(&store->entry);
+    }
     if (error != 0 || !has_begun(store)) {
         return error;
     }

@@ -226,7 +226,7 @@ static void zeros_put(struct fixture *f)
     for (size_t i = 0; i < KEYS; i++) {
         char key[32];
         assert_int_equal(tiers_put(f->tiers, TIERS_SPACE_USER, key, model_key_text(i, key), zeros,
-                                   sizeof(zeros), 0, 0, position.revision + 1),
+                                   sizeof(zeros), 0, 0, tiers_revision_next(f->tiers)),
                          0);
     }
     tiers_apply_end(f->tiers);
