@@ -2,7 +2,6 @@
 #include "security/grant_json.h"
 
 #include "base/base64.h"
-#include "base/key.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -40,9 +39,7 @@ static int bytes_write(json_t *object, const char *member, const unsigned char *
 
 static enum grant_extent extent_of(const struct grant *grant)
 {
-    unsigned char end[GRANTS_BOUND_BYTES_MAX];
-    const size_t end_len = grants_prefix_end(grant->from, grant->from_len, end);
-    if (key_compare(end, end_len, grant->to, grant->to_len) == 0) {
+    if (grant_is_prefix(grant)) {
         return GRANT_PREFIX;
     }
     return grant->to_len == grant->from_len + 1 && grant->to[grant->from_len] == '\0' &&

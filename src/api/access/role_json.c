@@ -128,10 +128,15 @@ static bool grant_read(h2o_req_t *req, struct loop *loop, const json_t *object, 
     }
     const bool of_keys = grant->space == GRANT_KEYS;
     if (!rights_read(json_object_get(object, "allow"),
-                     of_keys ? RIGHTS_ON_KEYS : RIGHT_READ | RIGHT_WRITE, &grant->rights) ||
+                     of_keys ? RIGHTS_ON_KEYS | RIGHT_SCHEMA : RIGHT_READ | RIGHT_WRITE,
+                     &grant->rights) ||
         (needs_rights && grant->rights == 0)) {
         return form_refuse(req, loop, "%s.allow must be a list of %s", place,
-                           of_keys ? "read, write, watch and lock" : "read and write");
+                           of_keys ? "read, write, watch, lock and schema" : "read and write");
+    }
+    if ((grant->rights & RIGHT_SCHEMA) != 0 && !grant_suits_schema(grant)) {
+        return form_refuse(req, loop, "%s allows schema, so it needs a prefix and must allow read",
+                           place);
     }
     return true;
 }

@@ -150,7 +150,7 @@ static void action_complete(struct cli *cli, const struct cli_verb *verb, char *
     } else if (of_user && (strcmp(words[at - 1], "--role") == 0 || (at == 3 && gives))) {
         names_print(cli, "roles", place);
     } else if (of_role && at == 3 && (gives || adds)) {
-        words_print("read write watch lock monitor join admin", words[at]);
+        words_print("read write watch lock schema monitor join admin", words[at]);
     } else if ((of_user || of_role) && at == 2 && !adds) {
         names_print(cli, of_user ? "users" : "roles", place);
     } else if (of_rule && strcmp(words[at - 1], "--format") == 0) {

@@ -323,6 +323,7 @@ static const char role_details[] =
     "\n"
     "RIGHTS have commas between them. read, write, watch and lock hold on the ranges that the\n"
     "options name. monitor, join and admin hold on the cluster. The role root has all rights.\n"
+    "schema, together with read, lets a role set the formats and schemas of a --prefix.\n"
     "\n"
     "  tierkv role grant app read,write,watch --prefix app/\n"
     "  tierkv role revoke app --prefix app/\n"

@@ -18,9 +18,9 @@ static struct grants empty;
 
 const char *right_name(unsigned rights)
 {
-    static const char *const names[] = {"read",    "write", "watch", "lock",
-                                        "monitor", "join",  "admin", "self"};
-    return names[__builtin_ctz(rights | RIGHT_SELF)];
+    static const char *const names[] = {"read", "write", "watch", "lock",  "monitor",
+                                        "join", "admin", "self",  "schema"};
+    return names[__builtin_ctz(rights != 0 ? rights : RIGHT_SELF)];
 }
 
 size_t grants_prefix_end(const void *prefix, size_t n, unsigned char *ret_end)
@@ -33,6 +33,19 @@ size_t grants_prefix_end(const void *prefix, size_t n, unsigned char *ret_end)
         ret_end[n - 1]++;
     }
     return n;
+}
+
+bool grant_is_prefix(const struct grant *grant)
+{
+    unsigned char end[GRANTS_BOUND_BYTES_MAX];
+    const size_t end_len = grants_prefix_end(grant->from, grant->from_len, end);
+    return key_compare(end, end_len, grant->to, grant->to_len) == 0;
+}
+
+bool grant_suits_schema(const struct grant *grant)
+{
+    return grant->space == GRANT_KEYS && (grant->rights & RIGHT_READ) != 0 &&
+           grant_is_prefix(grant);
 }
 
 bool grants_name_valid(const char *name, size_t n)

@@ -39,9 +39,13 @@ enum right {
     RIGHT_ADMIN = 64,   /* Includes all other rights */
     /* Every authenticated client has this right. No role can grant it. */
     RIGHT_SELF = 128,
+    /* Set the formats and schemas of a prefix (state/rules/change.h). RIGHTS_ON_KEYS omits it, so
+     * that a role has it only if it was granted by name. */
+    RIGHT_SCHEMA = 256,
 };
-#define RIGHTS_ON_KEYS    (RIGHT_READ | RIGHT_WRITE | RIGHT_WATCH | RIGHT_LOCK)
-#define RIGHTS_ON_CLUSTER (RIGHT_MONITOR | RIGHT_JOIN | RIGHT_ADMIN)
+#define RIGHT_SCHEMA_CLUSTER_VERSION 5
+#define RIGHTS_ON_KEYS               (RIGHT_READ | RIGHT_WRITE | RIGHT_WATCH | RIGHT_LOCK)
+#define RIGHTS_ON_CLUSTER            (RIGHT_MONITOR | RIGHT_JOIN | RIGHT_ADMIN)
 
 /* Returns the name of the lowest bit set in `rights`, such as "read". */
 const char *right_name(unsigned rights);
@@ -55,6 +59,13 @@ struct grant {
     const unsigned char *from, *to;
     size_t from_len, to_len;
 };
+
+/* Whether the grant's range is exactly the names that begin with `from`. */
+bool grant_is_prefix(const struct grant *grant);
+/* Whether the grant may have RIGHT_SCHEMA: it is on a prefix of keys, and includes RIGHT_READ.
+ * Whether a write fits a schema can depend on the stored value, so the schema's author could
+ * otherwise learn values without that right. */
+bool grant_suits_schema(const struct grant *grant);
 
 /* The common first member of struct grants_user and struct grants_role. */
 struct grants_item {

@@ -127,7 +127,8 @@ bool row_grant_read(json_t *json, unsigned char **room, struct grant *ret_grant)
     struct grant grant = {.from = *room};
     if (json_unpack(json, "{si si ss ss}", "space", &space, "rights", &rights, "from", &from, "to",
                     &to) != 0 ||
-        (space != GRANT_KEYS && space != GRANT_SERVICES) || (rights & ~RIGHTS_ON_KEYS) != 0 ||
+        (space != GRANT_KEYS && space != GRANT_SERVICES) ||
+        (rights & ~(RIGHTS_ON_KEYS | RIGHT_SCHEMA)) != 0 ||
         !bytes_read(from, GRANTS_BOUND_BYTES_MAX, *room, &grant.from_len) ||
         !bytes_read(to, GRANTS_BOUND_BYTES_MAX, *room + grant.from_len, &grant.to_len)) {
         return false;
@@ -135,6 +136,9 @@ bool row_grant_read(json_t *json, unsigned char **room, struct grant *ret_grant)
     grant.space = (enum grant_space)space;
     grant.rights = (unsigned)rights;
     grant.to = grant.from + grant.from_len;
+    if ((grant.rights & RIGHT_SCHEMA) != 0 && !grant_suits_schema(&grant)) {
+        return false;
+    }
     *room += grant.from_len + grant.to_len;
     *ret_grant = grant;
     return grant.to_len == 0 || key_compare(grant.from, grant.from_len, grant.to, grant.to_len) < 0;

@@ -100,7 +100,7 @@ static bool is_among(const char *word, const char *const *words)
 static int rights_sort(const char *text, json_t *on_cluster, json_t *on_ranges)
 {
     static const char *const of_cluster[] = {"monitor", "join", "admin", NULL};
-    static const char *const of_ranges[] = {"read", "write", "watch", "lock", NULL};
+    static const char *const of_ranges[] = {"read", "write", "watch", "lock", "schema", NULL};
     json_t *all = json_array();
     bool good = text == NULL || access_list_split(all, text);
     for (size_t i = 0; i < json_array_size(all) && good; i++) {
@@ -115,8 +115,8 @@ static int rights_sort(const char *text, json_t *on_cluster, json_t *on_ranges)
     }
     json_decref(all);
     if (!good) {
-        return cli_usage_error("RIGHTS are read, write, watch, lock, monitor, join and admin, "
-                               "with commas between them, not ",
+        return cli_usage_error("RIGHTS are read, write, watch, lock, schema, monitor, join and "
+                               "admin, with commas between them, not ",
                                text);
     }
     return CLI_OK;

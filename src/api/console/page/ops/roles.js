@@ -50,7 +50,7 @@ function grantEditor(grant) {
   /** @type {HTMLInputElement} */
   const end = h('input.key',
     {...bind('end', 'End, not included'), value: range.end, placeholder: 'the end', hidden: range.kind !== 'from'});
-  const rights = checkboxes('right', ['read', 'write', 'watch', 'lock'], grant.allow);
+  const rights = checkboxes('right', ['read', 'write', 'watch', 'lock', 'schema'], grant.allow);
   function drop() {
     element.closest('fieldset')?.querySelector('button')?.focus();
     element.remove();
