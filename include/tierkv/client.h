@@ -107,6 +107,9 @@ struct tierkv_security {
     const char *token; /* A user's token, or a session token from a login */
     const char *user;  /* User name. Give `user` and `password`, or else `token` */
     const char *password;
+    /* File with an ID token (a JWT) of a CI job or a pod, in place of `token` or `user`. Since
+     * release 0.7. */
+    const char *id_token_file;
 };
 
 /* Creates a client like tierkv_client_open(), with TLS settings and credentials. The strings are
@@ -115,6 +118,7 @@ struct tierkv_security {
  * - a key without a certificate;
  * - a user without a password, a password without a user, or a user name with a colon;
  * - a token together with a user, or a token with a control character;
+ * - `id_token_file` together with a token or a user;
  * - fields of `security` that this release of the library does not know.
  *
  * If `authority` or `certificate` is set, an endpoint without a scheme means https. If a node
@@ -125,6 +129,19 @@ struct tierkv_security {
  * (tierkv_client_status() is 401), if the user lacks the right (403), or after too many wrong
  * passwords (429). It returns TIERKV_TLS at once if TLS fails with the leader or with all
  * endpoints. tierkv_client_error_text() then names the cause and the remedy.
+ *
+ * With `id_token_file`, the first call exchanges the file's token for a session. Later calls renew
+ * the session after a third of its life, so it outlasts the token. After a 401, or if no call has
+ * renewed the session in time, the client reads the file and signs in again. If a sign-in fails,
+ * the call has changed nothing, and returns:
+ *
+ * - TIERKV_REFUSED with the code "no_trust" if no role trusts the token;
+ * - TIERKV_REFUSED with the code "bad_id_token" if the token is wrong or has expired;
+ * - TIERKV_INVALID with the code "id_token_file" if the file has no token;
+ * - TIERKV_UNAVAILABLE with the code "provider_unavailable" if the node lacks the provider's keys.
+ *
+ * Once the client has signed in, a bad token is TIERKV_UNAVAILABLE too. Watches and waits for locks
+ * then continue when the file gets a new token.
  */
 int tierkv_client_open_secure(const struct tierkv_client_options *options,
                               const struct tierkv_security *security,
@@ -398,7 +415,8 @@ struct tierkv_watch_options {
     size_t key_len;
     int is_prefix;  /* 1: all keys that begin with `key`, which may be empty */
     uint64_t after; /* Only changes after this revision; 0: from now on */
-    /* The watch's callback is called after this time even if there is no change; 0: 30 s. */
+    /* The watch's callback is called after this time even if there is no change; 0: 30 s. With
+     * `id_token_file` it may be called earlier. */
     uint32_t quiet_ms;
 };
 

@@ -118,6 +118,15 @@ static void make_idempotency_key(char *header, size_t size)
     snprintf(header, size, "Idempotency-Key: %016" PRIx64 "%016" PRIx64, random[0], random[1]);
 }
 
+void call_error_clear(struct tierkv_client *client)
+{
+    client->status = 0;
+    client->error_text[0] = '\0';
+    client->code[0] = client->reason[0] = client->place[0] = '\0';
+    client->foreign_status = 0;
+    client->was_cut = false;
+}
+
 int call_fail(struct tierkv_client *client, int error, const char *text)
 {
     snprintf(client->error_text, sizeof(client->error_text), "%s", text);
@@ -473,7 +482,8 @@ static enum verdict call_judge(struct tierkv_client *client, const struct call *
 
 void call_wait_tell(struct tierkv_client *client)
 {
-    if (client->wait_tell != NULL && strcmp(client->code, "quota_exceeded") == 0) {
+    if (client->wait_tell != NULL && (strcmp(client->code, "quota_exceeded") == 0 ||
+                                      strcmp(client->code, SESSION_TOKEN_CODE) == 0)) {
         client->wait_tell(client->error_text);
         client->wait_tell = NULL;
     }
@@ -635,27 +645,20 @@ static bool move_on(struct tierkv_client *client, const char *endpoint, enum ver
     return ++progress->n_failures < client->endpoints.n || pause_between_rounds(client, progress);
 }
 
-/* Sends the request until it succeeds, a retry is useless or unsafe, or the deadline passes.
- * Returns like call_run(). */
-static int tries_run(struct tierkv_client *client, const struct call *call,
-                     struct exchange_answer *ret_answer)
+uint64_t call_deadline_ms(const struct tierkv_client *client, const struct call *call)
 {
-    struct progress progress = {.deadline_ms = exchange_now_ms() + client->timeout_ms,
+    const uint64_t until_ms = exchange_now_ms() + client->timeout_ms;
+    return call->until_ms != 0 ? number_least(call->until_ms, until_ms) : until_ms;
+}
+
+int call_send(struct tierkv_client *client, const struct call *call, uint64_t until_ms,
+              struct exchange_answer *ret_answer)
+{
+    struct progress progress = {.deadline_ms = until_ms,
                                 .pause_ms = PAUSE_MS_MIN,
                                 .has_id = call->once || proxy_may_repeat(call),
                                 .error = TIERKV_TIMEOUT};
-    if (call->until_ms != 0 && call->until_ms < progress.deadline_ms) {
-        progress.deadline_ms = call->until_ms;
-    }
-    client->status = 0;
-    client->error_text[0] = '\0';
-    client->code[0] = client->reason[0] = client->place[0] = '\0';
-    client->foreign_status = 0;
-    client->was_cut = false;
-    if (!client->repeat) {
-        make_idempotency_key(client->once, sizeof(client->once));
-    }
-    client->repeat = false;
+    call_error_clear(client);
     uint64_t doubted_ms = 0; /* Start of the first attempt that may have been applied */
     for (;;) {
         uint64_t now = exchange_now_ms();
@@ -701,17 +704,30 @@ static int tries_run(struct tierkv_client *client, const struct call *call,
     return progress.unknown || progress.doubted ? TIERKV_OUTCOME_UNKNOWN : progress.error;
 }
 
+/* Sends the request with the client's credentials or its session. Chooses a new idempotency key,
+ * unless the request `repeats` the last call. Returns like call_run(). */
+static int tries_run(struct tierkv_client *client, const struct call *call, bool repeats,
+                     struct exchange_answer *ret_answer)
+{
+    if (!repeats) {
+        make_idempotency_key(client->once, sizeof(client->once));
+    }
+    if (client->session != NULL) {
+        return session_send(client, call, ret_answer);
+    }
+    return call_send(client, call, call_deadline_ms(client, call), ret_answer);
+}
+
 int call_run(struct tierkv_client *client, const struct call *call,
              struct exchange_answer *ret_answer)
 {
-    const bool repeat = client->repeat;
+    const bool repeats = client->repeat;
+    client->repeat = false;
     rotation_refresh(client);
-    int status = tries_run(client, call, ret_answer);
-    uint64_t until_ms = exchange_now_ms() + client->timeout_ms;
-    until_ms = call->until_ms != 0 && call->until_ms < until_ms ? call->until_ms : until_ms;
+    int status = tries_run(client, call, repeats, ret_answer);
+    const uint64_t until_ms = call_deadline_ms(client, call);
     for (unsigned n = 0; n < ROTATIONS_MAX && rotation_mends(client, status, until_ms); n++) {
-        client->repeat = repeat;
-        status = tries_run(client, call, ret_answer);
+        status = tries_run(client, call, repeats, ret_answer);
     }
     client->has_written |= call->write && (status == 0 || status == TIERKV_OUTCOME_UNKNOWN);
     return status;

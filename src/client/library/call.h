@@ -5,6 +5,7 @@
 
 #include "client/library/exchange.h"
 #include "client/library/rotation.h"
+#include "client/library/session.h"
 #include "tierkv/client.h"
 
 #include <jansson.h>
@@ -17,11 +18,15 @@
 #define CALL_BY_BYTES_MAX   ((size_t)64)
 #define CALL_NOTE_BYTES_MAX ((size_t)200)
 
+#define CALL_ERROR_TEXT_BYTES 1536
+
 struct tierkv_client {
     struct exchange *exchange;
     struct endpoints endpoints;
     struct credentials credentials;
     struct rotation rotation;
+    struct session *session; /* NULL unless the client signs in with an ID token */
+    uint64_t session_serial; /* Which of the session's tokens the client has used last */
     /* Try TLS first, even on plain endpoints. Nodes use this while their cluster migrates to TLS.
      */
     bool prefers_tls;
@@ -62,14 +67,14 @@ struct tierkv_client {
     /* Send the tierkv-values header, which tells the server to check each written value as the
      * contents of a whole file. */
     bool writes_files;
-    char error_text[1536];
-    /* Callback that gets the error text when the client first waits at a rate limit. May be NULL.
-     */
+    char error_text[CALL_ERROR_TEXT_BYTES];
+    /* Callback that gets the error text when the client first waits at a rate limit, or for a
+     * new ID token. May be NULL. */
     void (*wait_tell)(const char *reason);
 };
 
-/* Calls client->wait_tell, at most once, if the last attempt has hit a rate limit. Call it before
- * pausing for a retry. */
+/* Calls client->wait_tell, at most once, if the last attempt has hit a rate limit or had a bad ID
+ * token. Call it before pausing for a retry. */
 void call_wait_tell(struct tierkv_client *client);
 
 /* Whether the application may see a key or prefix of this length. Long keys need `long_keys`. */
@@ -123,6 +128,13 @@ extern const char *const call_levels[TIERKV_LEVEL_STALE + 1];
 int call_run(struct tierkv_client *client, const struct call *call,
              struct exchange_answer *ret_answer);
 
+/* The part of call_run() that sends the request, with the client's present credentials and
+ * idempotency key. Starts no attempt after `until_ms`, by exchange_now_ms(). */
+int call_send(struct tierkv_client *client, const struct call *call, uint64_t until_ms,
+              struct exchange_answer *ret_answer);
+/* Returns the deadline of a call that begins now, by exchange_now_ms(). */
+uint64_t call_deadline_ms(const struct tierkv_client *client, const struct call *call);
+
 /* Runs a read or write like call_run(), and parses the response as JSON. Call json_decref() on
  * *ret_root. */
 int call_write(struct tierkv_client *client, const struct call *call, json_t **ret_root);
@@ -147,6 +159,8 @@ int call_peek_row(struct tierkv_client *client, const void *key, size_t key_len,
 /* Sleeps for `ms` milliseconds, or until the client is cancelled. */
 void call_sleep(const struct tierkv_client *client, uint64_t ms);
 
+/* Forgets the status and the error of the last response. */
+void call_error_clear(struct tierkv_client *client);
 /* Sets the client's error text, and returns `error`. Use it for errors that the client detects
  * itself, such as an invalid argument or a malformed response. */
 int call_fail(struct tierkv_client *client, int error, const char *text);

@@ -87,6 +87,13 @@ int client_open_trusting(const struct tierkv_client_options *options,
             goto done;
         }
     }
+    if (credentials->id_token_file != NULL) {
+        client->session = session_open(credentials->id_token_file);
+        if (client->session == NULL) {
+            status = TIERKV_NO_MEMORY;
+            goto done;
+        }
+    }
     rotation_begin(client, (struct rotation){0});
     status = exchange_open(credentials, &client->exchange);
 done:
@@ -104,6 +111,7 @@ void tierkv_client_close(struct tierkv_client *client)
         return;
     }
     exchange_close(client->exchange);
+    session_close(client->session);
     endpoints_free(&client->endpoints);
     credentials_close(&client->credentials);
     free(client->change);

@@ -51,6 +51,9 @@ static bool security_is_valid(const struct tierkv_security *security)
     if (is_set(security->key) && !is_set(security->certificate)) {
         return false;
     }
+    if (is_set(security->id_token_file) && (is_set(security->token) || is_set(security->user))) {
+        return false;
+    }
     return is_set(security->user) ? security->password != NULL && !is_set(security->token) &&
                                         strchr(security->user, ':') == NULL
                                   : !is_set(security->password);
@@ -94,7 +97,8 @@ int credentials_open(const struct tierkv_security *security, struct credentials 
     }
     return path_copy(own.authority, &ret_credentials->authority) &&
                    path_copy(own.certificate, &ret_credentials->certificate) &&
-                   path_copy(own.key, &ret_credentials->key)
+                   path_copy(own.key, &ret_credentials->key) &&
+                   path_copy(own.id_token_file, &ret_credentials->id_token_file)
                ? 0
                : TIERKV_NO_MEMORY;
 }
@@ -116,11 +120,18 @@ bool credentials_secret_replace(struct credentials *credentials, const char *use
     return is_new;
 }
 
+void credentials_secret_drop(struct credentials *credentials)
+{
+    secret_free(credentials->authorization);
+    credentials->authorization = NULL;
+}
+
 void credentials_close(struct credentials *credentials)
 {
     free(credentials->authority);
     free(credentials->certificate);
     free(credentials->key);
+    free(credentials->id_token_file);
     free(credentials->authorities);
     secret_free(credentials->authorization);
     *credentials = (struct credentials){0};

@@ -11,6 +11,7 @@
 struct credentials {
     /* Paths of the CA file, the client certificate and its private key. */
     char *authority, *certificate, *key;
+    char *id_token_file;
     char *authorization; /* The complete Authorization header line */
     char *authorities;   /* CA certificates as PEM text; overrides `authority` */
     bool trusts_system;  /* Trust the system's CAs in addition to `authorities` */
@@ -23,6 +24,8 @@ int credentials_open(const struct tierkv_security *security, struct credentials 
  * NULL. Returns false and keeps the old header if the secret is unchanged or invalid. */
 bool credentials_secret_replace(struct credentials *credentials, const char *user,
                                 const char *secret);
+/* Removes the Authorization header. */
+void credentials_secret_drop(struct credentials *credentials);
 /* Frees the credentials, and zeroes the secret in memory. */
 void credentials_close(struct credentials *credentials);
 

@@ -126,7 +126,8 @@ int lock_turns_run(struct tierkv_client *client, const void *key, size_t key_len
     turns->met = turns->met || client->met;
     bool may_hold = false;
     for (;;) {
-        const uint64_t turn_began_ms = exchange_now_ms(), wait_ms = left_ms(turns);
+        const uint64_t turn_began_ms = exchange_now_ms();
+        const uint64_t wait_ms = session_limit_wait(client->session, left_ms(turns));
         status =
             turn_take(client, target, options, turns,
                       number_least(wait_ms, client->forwards ? FORWARDED_TURN_MS_MAX : TURN_MS_MAX),

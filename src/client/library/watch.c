@@ -30,16 +30,12 @@ struct watch {
     int result; /* The last return value of `changed`; not 0 ends the watch */
 };
 
-static char *poll_target(const struct watch *watch)
+static char *poll_target(const struct watch *watch, uint64_t wait_ms)
 {
     char query[64];
     if (watch->begun) {
-        uint32_t quiet_ms = watch->options->quiet_ms;
-        snprintf(query, sizeof(query), "&wait=%" PRIu32 "ms&after=%" PRIu64,
-                 watch->was_cut  ? 0
-                 : quiet_ms != 0 ? quiet_ms
-                                 : WAIT_MS,
-                 watch->after);
+        snprintf(query, sizeof(query), "&wait=%" PRIu64 "ms&after=%" PRIu64,
+                 watch->was_cut ? 0 : wait_ms, watch->after);
     } else { /* The first poll does not wait. It only fetches the current revision. */
         snprintf(query, sizeof(query), "&wait=0ms");
     }
@@ -81,18 +77,17 @@ done:
 static int poll_run(struct watch *watch)
 {
     struct exchange_answer answer;
-    char *target = poll_target(watch);
+    const uint32_t quiet_ms = watch->options->quiet_ms;
+    const uint64_t wait_ms =
+        session_limit_wait(watch->client->session, quiet_ms != 0 ? quiet_ms : WAIT_MS);
+    char *target = poll_target(watch, wait_ms);
     if (target == NULL) {
         return call_fail(watch->client, TIERKV_NO_MEMORY, tierkv_strerror(TIERKV_NO_MEMORY));
     }
-    int status =
-        call_run(watch->client,
-                 &(struct call){.method = "GET",
-                                .target = target,
-                                .anywhere = true,
-                                .wait_ms = watch->options->quiet_ms != 0 ? watch->options->quiet_ms
-                                                                         : WAIT_MS},
-                 &answer);
+    int status = call_run(
+        watch->client,
+        &(struct call){.method = "GET", .target = target, .anywhere = true, .wait_ms = wait_ms},
+        &answer);
     free(target);
     if (status != 0) {
         return status;
@@ -145,6 +140,7 @@ int tierkv_watch(struct tierkv_client *client, const struct tierkv_watch_options
         }
         const uint64_t took_ms = exchange_now_ms() - began_ms;
         if (status != 0 && took_ms < RETRY_MS) {
+            call_wait_tell(client);
             call_sleep(client, RETRY_MS - took_ms);
         }
     }
