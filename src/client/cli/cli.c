@@ -16,6 +16,10 @@ int cli_report(const struct cli *cli, int error)
     char what[64];
 
     progress_clear();
+    if (strcmp(code, SESSION_FILE_CODE) == 0) {
+        fprintf(stderr, "tierkv: %s\n", detail);
+        return CLI_FAILED;
+    }
     snprintf(what, sizeof(what), "%s", tierkv_strerror(error));
     /* TIERKV_NOT_FOUND may also mean a missing lease, user or the like, not a key. Take the noun
      * for the message from the server's error code, such as no_such_lease or no_user. */

@@ -161,6 +161,7 @@ int cli_run_get(struct cli *cli, char **arguments, int n);
 int cli_run_health(struct cli *cli, char **arguments, int n);
 int cli_run_history(struct cli *cli, char **arguments, int n);
 int cli_run_import(struct cli *cli, char **arguments, int n);
+int cli_run_issuer(struct cli *cli, char **arguments, int n);
 int cli_run_lease(struct cli *cli, char **arguments, int n);
 int cli_run_list(struct cli *cli, char **arguments, int n);
 int cli_run_lock(struct cli *cli, char **arguments, int n);

@@ -102,7 +102,7 @@ static void words_print(const char *words, const char *word)
     }
 }
 
-/* Asks the cluster for the names of `kind` ("users", "roles" or "rules"), and prints the matching
+/* Asks the cluster for the names of `kind` (such as "users" or "roles"), and prints the matching
  * ones as candidates. */
 static void names_print(struct cli *cli, const char *kind, const struct place *place)
 {
@@ -149,6 +149,9 @@ static void action_complete(struct cli *cli, const struct cli_verb *verb, char *
         words_print(verb->actions, words[at]);
     } else if (of_user && (strcmp(words[at - 1], "--role") == 0 || (at == 3 && gives))) {
         names_print(cli, "roles", place);
+    } else if ((of_role && strcmp(words[at - 1], "--issuer") == 0) ||
+               (strcmp(verb->name, "issuer") == 0 && at == 2 && strcmp(words[1], "list") != 0)) {
+        names_print(cli, "issuers", place);
     } else if (of_role && at == 3 && (gives || adds)) {
         words_print("read write watch lock schema monitor join admin", words[at]);
     } else if ((of_user || of_role) && at == 2 && !adds) {

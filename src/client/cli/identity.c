@@ -1,7 +1,7 @@
 /* Collects the credentials and TLS files of the command line, and opens clients with them.
  *
- * An option takes precedence over an environment variable. A token and a user exclude each other,
- * so an option for either one disables the environment variables of both.
+ * An option takes precedence over an environment variable. A token, an ID token and a user exclude
+ * each other, so an option for one of them disables the environment variables of all.
  */
 #include "client/cli/identity.h"
 
@@ -35,16 +35,41 @@ static void files_complete(struct tierkv_security *security)
     }
 }
 
+/* Returns how many ways to authenticate the command line has, not counting a certificate. */
+static int names_count(const struct cli *cli)
+{
+    const struct tierkv_security *security = &cli->security;
+    return (security->token != NULL) + (cli->token_file != NULL) +
+           (security->id_token_file != NULL) + (security->user != NULL);
+}
+
+/* Takes the first of the environment variables that is set, unless an option was given. A token
+ * comes first, so that the session token from `tierkv login` replaces the other credentials. */
 static void names_complete(struct cli *cli)
 {
     struct tierkv_security *security = &cli->security;
-    if (security->token == NULL && cli->token_file == NULL && security->user == NULL) {
-        security->token = variable("TIERKV_TOKEN");
-        cli->token_file = security->token == NULL ? variable("TIERKV_TOKEN_FILE") : NULL;
-        /* A token takes precedence over TIERKV_USER, so that the session token from `tierkv login`
-         * replaces the password. */
-        security->user =
-            security->token == NULL && cli->token_file == NULL ? variable("TIERKV_USER") : NULL;
+    const struct {
+        const char *name;
+        const char **value;
+    } variables[] = {
+        {"TIERKV_TOKEN", &security->token},
+        {"TIERKV_TOKEN_FILE", &cli->token_file},
+        {"TIERKV_ID_TOKEN_FILE", &security->id_token_file},
+        {"TIERKV_USER", &security->user},
+    };
+    for (size_t i = 0; i < sizeof(variables) / sizeof(variables[0]) && names_count(cli) == 0; i++) {
+        *variables[i].value = variable(variables[i].name);
+    }
+}
+
+void identity_login_complete(struct cli *cli)
+{
+    struct tierkv_security *security = &cli->security;
+    if (security->user == NULL && security->id_token_file == NULL) {
+        security->id_token_file = variable("TIERKV_ID_TOKEN_FILE");
+    }
+    if (security->user == NULL && security->id_token_file == NULL) {
+        security->user = variable("TIERKV_USER");
     }
 }
 
@@ -140,8 +165,14 @@ int identity_read(struct cli *cli, bool may_ask)
     if (remarks_check(cli) != CLI_OK) {
         return CLI_USAGE;
     }
-    if ((security->token != NULL) + (cli->token_file != NULL) + (security->user != NULL) > 1) {
-        return cli_usage_error("give only one of --token, --token-file and --user", "");
+    if (names_count(cli) > 1) {
+        return cli_usage_error(security->id_token_file != NULL
+                                   ? "--id-token-file excludes --token, --token-file and a user"
+                                   : "give only one of --token, --token-file and --user",
+                               "");
+    }
+    if (security->id_token_file != NULL && *security->id_token_file == '\0') {
+        return cli_usage_error("--id-token-file is empty", "");
     }
     if (security->token != NULL && *security->token == '\0') {
         /* An empty token would be ignored, and a client certificate would be used instead. */
@@ -149,6 +180,9 @@ int identity_read(struct cli *cli, bool may_ask)
     }
     files_complete(security);
     names_complete(cli);
+    if (security->id_token_file != NULL && strcmp(security->id_token_file, "-") == 0) {
+        security->id_token_file = "/dev/stdin";
+    }
     if (security->key != NULL && security->certificate == NULL) {
         return cli_usage_error("--key is the key file of a --certificate, which is missing", "");
     }
@@ -188,6 +222,15 @@ static void wait_tell(const char *reason)
     fprintf(stderr, "tierkv: waiting: %s\n", reason);
 }
 
+/* Gives a further client the session of cli->client. The ID token may have expired by now. */
+static void session_join(const struct cli *cli, struct tierkv_client *client)
+{
+    if (cli->client != NULL && cli->client != client && cli->client->session != NULL) {
+        session_close(client->session);
+        client->session = session_share(cli->client->session);
+    }
+}
+
 int identity_client_open(const struct cli *cli, const char *endpoints, uint64_t timeout_ms,
                          struct tierkv_client **ret_client)
 {
@@ -197,6 +240,7 @@ int identity_client_open(const struct cli *cli, const char *endpoints, uint64_t 
     if (status == 0) {
         const bool has_password = cli->password_file != NULL;
         (*ret_client)->wait_tell = wait_tell;
+        session_join(cli, *ret_client);
         identity_remarks_set(*ret_client, cli_item(cli, "by"), cli_item(cli, "note"));
         rotation_begin(*ret_client,
                        (struct rotation){

@@ -53,7 +53,8 @@ static int lease_renew(struct holding *holding)
     if (status == 0) {
         holding->limits = (struct job_limits){began_ms + share_ms(holding, TERM_PERCENT),
                                               began_ms + share_ms(holding, KILL_PERCENT)};
-        holding->renew_ms = began_ms + share_ms(holding, RENEW_PERCENT);
+        holding->renew_ms = began_ms + session_limit_wait(holding->cli->client->session,
+                                                          share_ms(holding, RENEW_PERCENT));
     } else {
         holding->renew_ms = cli_now_ms(JOB_CLOCK) + share_ms(holding, RETRY_PERCENT);
     }

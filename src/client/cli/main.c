@@ -127,7 +127,7 @@ static int command_line_read(struct cli *cli, int argc, char **argv,
         const char *option = cli->items[i].option;
         if (strcmp(option, "note") != 0 && strcmp(option, "by") != 0 &&
             strcmp(verb->name, "user") != 0 && strcmp(verb->name, "role") != 0 &&
-            strcmp(verb->name, "rule") != 0) {
+            strcmp(verb->name, "rule") != 0 && strcmp(verb->name, "issuer") != 0) {
             return cli_usage_error("only user and role take --", option);
         }
     }

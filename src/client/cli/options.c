@@ -86,6 +86,8 @@ static const struct cli_option options[] = {
      "TIERKV_TOKEN."},
     {"token-file", 0, "FILE", KIND_TEXT, AT(token_file), "",
      "The same from the first line of FILE (TIERKV_TOKEN_FILE)."},
+    {"id-token-file", 0, "FILE", KIND_TEXT, AT(security.id_token_file), "",
+     "Sign in with the JWT of a CI job or a pod, and renew the session (TIERKV_ID_TOKEN_FILE)."},
     {"user", 'u', "NAME", KIND_TEXT, AT(security.user), "",
      "Be this user (TIERKV_USER). The password comes from TIERKV_PASSWORD, or is asked for."},
     {"password-file", 0, "FILE", KIND_TEXT, AT(password_file), "",
@@ -205,6 +207,8 @@ static const struct cli_option options[] = {
     {"password-stdin", 0, NULL, ITEM, "user",
      "Read the new password from the first line of standard input."},
     {"label", 0, "TEXT", ITEM, "user", "A note on the new token, such as who has it."},
+    {"ttl", 0, "TIME", KIND_TTL, AT(ttl_ms), "user",
+     "The new token expires after this time, such as 12h or 90d. Default: never."},
     {"secret-stdin", 0, NULL, ITEM, "user",
      "Keep a token that clients have already: read it from standard input."},
     {"prefix", 0, "PREFIX", ITEM, "role", "All keys that begin so; '' means all keys."},
@@ -213,6 +217,22 @@ static const struct cli_option options[] = {
     {"to", 0, "KEY", ITEM, "role", "Ends the range of --from before this key."},
     {"service", 0, "NAME", ITEM, "role", "Only this service."},
     {"service-prefix", 0, "PREFIX", ITEM, "role", "All services whose names begin so."},
+    {"issuer", 0, "ISSUER", ITEM, "role", "The issuer whose tokens get the role."},
+    {"claim", 0, "NAME=VALUE", ITEM, "role",
+     "The token must have this claim, or an array with this value. May be repeated."},
+    {"url", 0, "URL", ITEM, "issuer", "The provider's address, exactly as in the claim iss."},
+    {"audience", 0, "TEXT", ITEM, "issuer", "Accept tokens that have this in the claim aud."},
+    {"client-id", 0, "ID", ITEM, "issuer",
+     "The console's id at the provider. It is an audience, and lets people sign in."},
+    {"client-secret-stdin", 0, NULL, ITEM, "issuer",
+     "Read the secret of that id from the first line of standard input."},
+    {"name-claim", 0, "CLAIM", ITEM, "issuer", "The claim that names the user (sub)."},
+    {"scope", 0, "SCOPE", ITEM, "issuer",
+     "One more scope for the console to ask for; repeat it, or use commas."},
+    {"authority", 0, "FILE", ITEM, "issuer",
+     "After the word issuer: the private CA of the provider. Before it: the CA of the cluster."},
+    {"keys", 0, "FILE", ITEM, "issuer",
+     "The provider's public keys (JWKS). The nodes then fetch none."},
     {"into", 0, "PREFIX", KIND_TEXT, OWN(import, into), "import diff",
      "The names of the file or directory lie below PREFIX."},
     {"format", 0, "FORMAT", KIND_FORMAT, AT(format), "import diff export render",
@@ -485,13 +505,25 @@ static bool is_taken(const struct cli_option *option, const struct cli_verb *ver
            has_word(former, option->name) || has_word(option->verbs, verb->name);
 }
 
+/* Ranks the rows that have one name. An option that all verbs accept wins before the verb. After
+ * the verb, the verb's own option wins over it. */
+static int precedence_of(const struct cli_option *option, const struct cli_verb *verb)
+{
+    if (!is_taken(option, verb)) {
+        return 0;
+    }
+    const bool is_general = option->verbs == NULL || *option->verbs == '\0';
+    return is_general == (verb == NULL) ? 2 : 1;
+}
+
 /* Returns whether to hide this row from getopt_long(), because another row with the same name
  * applies to the verb. An option whose meaning depends on the verb has several rows, and
  * getopt_long() would always find the first. */
 static bool is_hidden(size_t row, const struct cli_verb *verb)
 {
-    for (size_t i = 0; i < OPTIONS_N && !is_taken(&options[row], verb); i++) {
-        if (strcmp(options[i].name, options[row].name) == 0 && is_taken(&options[i], verb)) {
+    for (size_t i = 0; i < OPTIONS_N; i++) {
+        if (strcmp(options[i].name, options[row].name) == 0 &&
+            precedence_of(&options[i], verb) > precedence_of(&options[row], verb)) {
             return true;
         }
     }

@@ -320,6 +320,11 @@ static const char role_details[] =
     "  role grant NAME RIGHTS Add rights on the cluster, or replace those on a range.\n"
     "  role revoke NAME [RIGHTS]\n"
     "                         Take rights on the cluster away, or all those on a range.\n"
+    "  role trust NAME --issuer ISSUER --claim NAME=VALUE...\n"
+    "                         Give the role to each ID token that has all these claims.\n"
+    "  role distrust NAME --issuer ISSUER [--claim NAME=VALUE]...\n"
+    "                         Remove that trust, or all trusts in the issuer. This ends the\n"
+    "                         sessions of the issuer's users who have the role.\n"
     "\n"
     "RIGHTS have commas between them. read, write, watch and lock hold on the ranges that the\n"
     "options name. monitor, join and admin hold on the cluster. The role root has all rights.\n"
@@ -328,6 +333,18 @@ static const char role_details[] =
     "  tierkv role grant app read,write,watch --prefix app/\n"
     "  tierkv role revoke app --prefix app/\n"
     "  tierkv role add prometheus monitor\n";
+
+static const char issuer_details[] =
+    "  issuer set NAME        Add an issuer, or replace all its settings. Its trusts stay.\n"
+    "  issuer list            Print all issuers, with the roles that trust them.\n"
+    "  issuer remove NAME     Remove an issuer and its trusts.\n"
+    "\n"
+    "set needs --url, and --audience or --client-id. set and remove end the sessions of the\n"
+    "issuer's users. A token gets its roles by tierkv role trust:\n"
+    "\n"
+    "  tierkv issuer set ci --url https://ci.example --audience tierkv\n"
+    "  tierkv role trust shop-ci --issuer ci --claim sub=repo:acme/shop:ref:refs/heads/main\n"
+    "  tierkv --id-token-file job.jwt import web.yaml --into shop/\n";
 
 static const char rule_details[] =
     "  rule set PREFIX        Add or change a rule. What no option names stays as it is.\n"
@@ -358,7 +375,9 @@ static const char auth_details[] =
 static const char login_details[] =
     "The token ends after the servers' login-ttl. Until then commands need no password:\n"
     "\n"
-    "  TIERKV_TOKEN=$(tierkv login ann) && export TIERKV_TOKEN\n";
+    "  TIERKV_TOKEN=$(tierkv login ann) && export TIERKV_TOKEN\n"
+    "\n"
+    "With --id-token-file in place of NAME, it prints a session token for other clients.\n";
 
 #define VERB(verb, usage, least, most, function, ...)                                              \
     {                                                                                              \
@@ -431,13 +450,16 @@ const struct cli_verb cli_verbs[] = {
          .details = user_details,
          .actions = "add set list show remove password grant revoke token remove-token"),
     VERB("role", "ACTION", 1, 3, cli_run_role, "Manage roles and their rights.",
-         .details = role_details, .actions = "add list show remove grant revoke"),
+         .details = role_details, .actions = "add list show remove grant revoke trust distrust"),
+    VERB("issuer", "ACTION", 1, 2, cli_run_issuer, "Manage the providers of ID tokens (OIDC).",
+         .details = issuer_details, .actions = "set list remove"),
     VERB("rule", "ACTION", 1, 2, cli_run_rule, "Manage formats, quotas and secrets by prefix.",
          .details = rule_details, .actions = "set list get remove"),
     VERB("auth", "[enable|disable]", 0, 1, cli_run_auth, "Print or set whether rights are checked.",
          .details = auth_details, .actions = "enable disable"),
-    VERB("login", "[NAME]", 0, 1, cli_run_login, "Print a session token for a user's password.",
-         .details = login_details, .is_local = true),
+    VERB("login", "[NAME]", 0, 1, cli_run_login,
+         "Print a session token for a password or ID token.", .details = login_details,
+         .is_local = true),
     VERB("whoami", "", 0, 0, cli_run_whoami, "Print who this client is, and its roles."),
     {.name = "complete",
      .arguments = "",

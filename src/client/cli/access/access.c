@@ -1,5 +1,5 @@
-/* Shared code of the commands for users, roles and rules: chooses the action, sends its JSON
- * request, and prints the response. */
+/* Shared code of the commands for users, roles, issuers and rules: chooses the action, sends its
+ * JSON request, and prints the response. */
 #include "client/cli/access/access.h"
 
 #include "base/json/exact.h"
@@ -39,6 +39,32 @@ bool access_list_split(json_t *array, const char *text)
             return true;
         }
     }
+}
+
+/* ---- Strings and claims ---- */
+
+int access_text_set(json_t *body, const char *member, const char *text)
+{
+    if (json_object_set_new(body, member, json_string(text)) != 0) {
+        fprintf(stderr, "tierkv: the %s is not UTF-8\n", member);
+        return CLI_USAGE;
+    }
+    return CLI_OK;
+}
+
+void access_claims_print(const json_t *trust)
+{
+    json_t *claims = json_object_get(trust, "claims");
+    const char *name;
+    const json_t *value;
+    json_object_foreach(claims, name, value)
+    {
+        fputs(" --claim ", stdout);
+        cli_print_line(name, strlen(name), SIZE_MAX);
+        putchar('=');
+        cli_print_line(json_string_value(value), json_string_length(value), SIZE_MAX);
+    }
+    putchar('\n');
 }
 
 /* ---- Sending requests and printing their responses ---- */
@@ -86,6 +112,19 @@ int access_call(struct cli *cli, const struct call *call, json_t **ret_answer)
     return 0;
 }
 
+/* Returns what a node lacks if it does not know the path of the request. */
+static const char *lack_text(const struct access_request *request)
+{
+    if (strcmp(request->kind, "rules") == 0) {
+        return "rules: it needs version 0.4.0";
+    }
+    if (strcmp(request->kind, "issuers") == 0 ||
+        (request->part != NULL && strstr(request->part, "trust") != NULL)) {
+        return "issuers: it needs version 0.7.0";
+    }
+    return "users and roles: it needs version 0.2.0";
+}
+
 int access_ask(struct cli *cli, struct access_request request, json_t **ret_answer)
 {
     char *target = target_make(&request);
@@ -114,10 +153,7 @@ int access_ask(struct cli *cli, struct access_request request, json_t **ret_answ
     secret_free(body);
     free(target);
     if (status == TIERKV_NOT_FOUND && strcmp(cli->client->code, "no_such_path") == 0) {
-        fputs(strcmp(request.kind, "rules") == 0
-                  ? "tierkv: this node has no rules: it needs version 0.4.0\n"
-                  : "tierkv: this node has no users and roles: it needs version 0.2.0\n",
-              stderr);
+        fprintf(stderr, "tierkv: this node has no %s\n", lack_text(&request));
         return CLI_REFUSED;
     }
     if (status != 0) {
@@ -214,7 +250,8 @@ static bool action_fits(const struct cli *cli, const struct access_action *actio
                         int n)
 {
     if (n < action->n_least || n > action->n_most ||
-        (cli->dry_run && !usage_has(action->usage, "dry-run"))) {
+        (cli->dry_run && !usage_has(action->usage, "dry-run")) ||
+        (cli->ttl_ms != 0 && !usage_has(action->usage, "ttl"))) {
         return false;
     }
     const bool may_be_empty = strncmp(action->usage, "PREFIX", strlen("PREFIX")) == 0;

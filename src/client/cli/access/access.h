@@ -1,4 +1,4 @@
-/* Helpers that the subcommands for users, roles and validation rules share: sending an HTTP request
+/* Helpers that the subcommands for users, roles, issuers and rules share: sending an HTTP request
  * to the cluster, printing the response, and dispatching an action such as `user add`. Functions
  * return an exit code, and report their failures. */
 #ifndef TIERKV_CLIENT_CLI_ACCESS_ACCESS_H
@@ -42,6 +42,11 @@ int access_list_print(FILE *out, const json_t *texts);
 /* Splits `text` at commas, and appends the parts to the JSON array. Returns false if a part is
  * empty or not UTF-8. */
 bool access_list_split(json_t *array, const char *text);
+
+/* Sets a string member of a request body. Fails if `text` is not UTF-8. */
+int access_text_set(json_t *body, const char *member, const char *text);
+/* Prints the claims of a trust as the options that name them, and ends the line. */
+void access_claims_print(const json_t *trust);
 
 /* An action of a subcommand, such as `add` in `tierkv user add`. */
 struct access_action {

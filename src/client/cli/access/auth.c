@@ -3,8 +3,9 @@
 #include "client/cli/access/access.h"
 #include "client/cli/identity.h"
 #include "client/cli/options.h"
+#include "client/cli/secret.h"
+#include "client/library/call.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 static int auth_print(json_t *answer)
@@ -53,20 +54,42 @@ static int login_print(json_t *answer)
     return cli_print_text(row_text(answer, "token"));
 }
 
-/* Runs `tierkv login`: logs in with a password, and prints the session token. The user name is set
- * before connecting, because that makes the client ignore an earlier token in the environment. */
+static int id_token_login(struct cli *cli)
+{
+    struct exchange_answer answer;
+    const int status = session_sign_in(cli->client, &answer);
+    if (status != 0) {
+        return cli_report(cli, status);
+    }
+    json_t *root = row_json_load(answer.body, answer.body_len);
+    secret_free(answer.body);
+    int code;
+    if (cli->json) {
+        code = access_json_print(root);
+    } else {
+        code = login_print(root);
+    }
+    json_decref(root);
+    return code;
+}
+
+/* Runs `tierkv login`: logs in with a password or an ID token, and prints the session token. */
 int cli_run_login(struct cli *cli, char **arguments, int n)
 {
     struct tierkv_security *security = &cli->security;
-    security->user = n > 0                    ? arguments[0]
-                     : security->user != NULL ? security->user
-                                              : getenv("TIERKV_USER");
-    if (security->user == NULL || *security->user == '\0') {
-        return cli_usage_error("login needs the name of a user", "");
+    if (n > 0) {
+        security->user = arguments[0];
+    }
+    identity_login_complete(cli);
+    if (security->id_token_file == NULL && (security->user == NULL || *security->user == '\0')) {
+        return cli_usage_error("login needs the name of a user, or --id-token-file", "");
     }
     const int code = identity_connect(cli);
     if (code != CLI_OK) {
         return code;
+    }
+    if (security->id_token_file != NULL) {
+        return id_token_login(cli);
     }
     return access_show(
         cli, (struct access_request){.method = "POST", .kind = "login", .body = json_object()},
@@ -77,6 +100,9 @@ static int whoami_print(json_t *answer)
 {
     printf("user     %s\nby       %s\nroles    ", row_text(answer, "user"), row_text(answer, "by"));
     access_list_print(stdout, json_object_get(answer, "roles"));
+    if (*row_text(answer, "issuer") != '\0') {
+        printf("\nissuer   %s", row_text(answer, "issuer"));
+    }
     printf("\nchecked  %s\n", json_is_true(json_object_get(answer, "checked"))
                                   ? "yes"
                                   : "no: this client may do everything");

@@ -1,5 +1,6 @@
 /* tierkv role: shows and changes roles. A role has rights on the whole cluster, and grants. A grant
- * is a set of rights on a range of keys or services. See docs/operating/security.md. */
+ * is a set of rights on a range of keys or services. A trust gives the role to the ID tokens of an
+ * issuer that have certain claims. See docs/operating/security.md. */
 #include "client/cli/access/access.h"
 #include "client/cli/options.h"
 #include "client/library/row.h"
@@ -35,7 +36,7 @@ static void range_print(const json_t *grant)
     putchar('\n');
 }
 
-/* Prints a role: one line for its rights on the cluster, and one line for each grant. */
+/* Prints a role: one line for its rights on the cluster, and one line for each grant and trust. */
 static void role_lines_print(const json_t *role, int name_width)
 {
     const json_t *allow = json_object_get(role, "allow"), *grants = json_object_get(role, "grants");
@@ -50,6 +51,13 @@ static void role_lines_print(const json_t *role, int name_width)
         const int used = access_list_print(stdout, json_object_get(grant, "allow"));
         printf("%*s ", used < RIGHTS_WIDTH ? RIGHTS_WIDTH - used : 0, "");
         range_print(grant);
+    }
+    const json_t *trusts = json_object_get(role, "trusts");
+    for (size_t i = 0; i < json_array_size(trusts); i++) {
+        const json_t *trust = json_array_get(trusts, i);
+        printf("%-*s  %-*s  --issuer %s", name_width, row_text(role, "name"), RIGHTS_WIDTH, "trust",
+               row_text(trust, "issuer"));
+        access_claims_print(trust);
     }
 }
 
@@ -186,6 +194,46 @@ static int body_fill(const struct cli *cli, const char *rights, bool revokes, js
     return rights_check(revokes, on_ranges, body);
 }
 
+/* Adds the argument of one --claim, NAME=VALUE, to `claims`. Returns an exit code. */
+static int claim_add(json_t *claims, const char *text)
+{
+    const size_t n = strcspn(text, "=");
+    if (n == 0 || text[n] == '\0' || text[n + 1] == '\0') {
+        return cli_usage_error("--claim must be NAME=VALUE, not ", text);
+    }
+    if (json_object_getn(claims, text, n) != NULL) {
+        return cli_usage_error("a trust has one value for each claim; add another trust for ",
+                               text);
+    }
+    if (json_object_setn_new(claims, text, n, json_string(text + n + 1)) != 0) {
+        return cli_usage_error("--claim is not UTF-8", "");
+    }
+    return CLI_OK;
+}
+
+/* Fills the request body from --issuer and --claim. Returns an exit code. */
+static int trust_fill(const struct cli *cli, json_t *body)
+{
+    const char *issuer = cli_item(cli, "issuer");
+    if (issuer == NULL) {
+        return cli_usage_error("a trust needs --issuer", "");
+    }
+    int code = access_text_set(body, "issuer", issuer);
+    if (code != CLI_OK || cli_item(cli, "claim") == NULL) {
+        return code;
+    }
+    json_t *claims = json_object();
+    if (json_object_set_new(body, "claims", claims) != 0) {
+        return cli_no_memory();
+    }
+    for (size_t i = 0; i < cli->n_items && code == CLI_OK; i++) {
+        if (strcmp(cli->items[i].option, "claim") == 0) {
+            code = claim_add(claims, cli->items[i].text);
+        }
+    }
+    return code;
+}
+
 /* ---- Actions that change a role ---- */
 
 static int rights_send(struct cli *cli, char **arguments, struct access_request request)
@@ -230,6 +278,39 @@ static int role_remove(struct cli *cli, char **arguments)
                  .method = "DELETE", .kind = "roles", .name = arguments[0], .fragile = true});
 }
 
+static int trust_send(struct cli *cli, const char *role, struct access_request request)
+{
+    request.method = "POST";
+    request.kind = "roles";
+    request.name = role;
+    request.body = json_object();
+    if (request.body == NULL) {
+        return cli_no_memory();
+    }
+    const int code = trust_fill(cli, request.body);
+    if (code != CLI_OK) {
+        json_decref(request.body);
+        return code;
+    }
+    return access_change(cli, request);
+}
+
+static int role_trust(struct cli *cli, char **arguments)
+{
+    if (cli_item(cli, "claim") == NULL) {
+        return cli_usage_error("a trust needs a --claim, because an issuer may sign tokens for "
+                               "strangers too",
+                               "");
+    }
+    return trust_send(cli, arguments[0], (struct access_request){.part = "trust"});
+}
+
+static int role_distrust(struct cli *cli, char **arguments)
+{
+    return trust_send(cli, arguments[0],
+                      (struct access_request){.part = "distrust", .fragile = true});
+}
+
 #define RANGES                                                                                     \
     "[--prefix PREFIX|--exact KEY|--from KEY [--to KEY]|--service NAME|--service-prefix "          \
     "PREFIX]..."
@@ -243,6 +324,8 @@ int cli_run_role(struct cli *cli, char **arguments, int n)
         {"remove", "NAME", 1, 1, true, role_remove},
         {"grant", "NAME RIGHTS " RANGES, 2, 2, true, role_grant},
         {"revoke", "NAME [RIGHTS] " RANGES, 1, 2, true, role_revoke},
+        {"trust", "NAME --issuer ISSUER --claim NAME=VALUE...", 1, 1, true, role_trust},
+        {"distrust", "NAME --issuer ISSUER [--claim NAME=VALUE]...", 1, 1, true, role_distrust},
         {0},
     };
     return access_run(cli, "role", actions, arguments, n);

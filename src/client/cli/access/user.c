@@ -9,27 +9,108 @@
 
 /* ---- Printing users ---- */
 
+/* Prints a Unix time as local time. */
+static void time_print(uint64_t ms)
+{
+    const time_t seconds = (time_t)(ms / 1000);
+    struct tm local;
+    char text[32] = "?";
+    if (localtime_r(&seconds, &local) != NULL) {
+        strftime(text, sizeof(text), "%Y-%m-%d %H:%M:%S", &local);
+    }
+    fputs(text, stdout);
+}
+
+/* Returns the earliest expiry among the user's tokens, or 0 if none of them expires. */
+static uint64_t first_expiry_ms(const json_t *user)
+{
+    const json_t *tokens = json_object_get(user, "tokens");
+    uint64_t first_ms = 0;
+    for (size_t i = 0; i < json_array_size(tokens); i++) {
+        const uint64_t ms = row_number(json_array_get(tokens, i), "expires_ms");
+        if (ms != 0 && (first_ms == 0 || ms < first_ms)) {
+            first_ms = ms;
+        }
+    }
+    return first_ms;
+}
+
+/* The layout of `tierkv user list`. The columns for issuers and expiry appear only if needed. */
+struct columns {
+    int name_width, roles_width;
+    int issuer_width; /* 0: no user has an issuer */
+    bool has_expiry;
+};
+
+static int wider(int width, const char *text)
+{
+    return (int)strlen(text) > width ? (int)strlen(text) : width;
+}
+
+static struct columns columns_measure(const json_t *users)
+{
+    struct columns columns = {.name_width = wider(0, "name"), .roles_width = wider(0, "roles")};
+    for (size_t i = 0; i < json_array_size(users); i++) {
+        const json_t *user = json_array_get(users, i);
+        const int roles = access_list_print(NULL, json_object_get(user, "roles"));
+        columns.name_width = wider(columns.name_width, row_text(user, "name"));
+        columns.roles_width = roles > columns.roles_width ? roles : columns.roles_width;
+        columns.issuer_width = wider(columns.issuer_width, row_text(user, "issuer"));
+        columns.has_expiry |= first_expiry_ms(user) != 0;
+    }
+    if (columns.issuer_width > 0) {
+        columns.issuer_width = wider(columns.issuer_width, "issuer");
+    }
+    return columns;
+}
+
+static void user_line_print(const json_t *user, const struct columns *columns)
+{
+    printf("%-*s  ", columns->name_width, row_text(user, "name"));
+    const int used = access_list_print(stdout, json_object_get(user, "roles"));
+    const uint64_t expiry_ms = first_expiry_ms(user);
+    const bool goes_on = columns->issuer_width > 0 || expiry_ms != 0;
+    printf("%*s  %-8s  %-*zu", columns->roles_width - used, "",
+           json_is_true(json_object_get(user, "password")) ? "yes" : "no",
+           goes_on ? (int)strlen("tokens") : 0, json_array_size(json_object_get(user, "tokens")));
+    if (columns->issuer_width > 0) {
+        const char *issuer = row_text(user, "issuer");
+        printf("  %-*s", expiry_ms != 0 ? columns->issuer_width : 0,
+               *issuer != '\0' ? issuer : "-");
+    }
+    if (expiry_ms != 0) {
+        fputs("  ", stdout);
+        time_print(expiry_ms);
+    }
+    putchar('\n');
+}
+
 static int users_print(json_t *answer)
 {
     const json_t *users = json_object_get(answer, "users");
-    int name_width = (int)strlen("name"), roles_width = (int)strlen("roles");
-    for (size_t i = 0; i < json_array_size(users); i++) {
-        const json_t *user = json_array_get(users, i);
-        const int name = (int)strlen(row_text(user, "name"));
-        const int roles = access_list_print(NULL, json_object_get(user, "roles"));
-        name_width = name > name_width ? name : name_width;
-        roles_width = roles > roles_width ? roles : roles_width;
+    const struct columns columns = columns_measure(users);
+    printf("%-*s  %-*s  password  tokens", columns.name_width, "name", columns.roles_width,
+           "roles");
+    if (columns.issuer_width > 0) {
+        printf("  %-*s", columns.has_expiry ? columns.issuer_width : 0, "issuer");
     }
-    printf("%-*s  %-*s  password  tokens\n", name_width, "name", roles_width, "roles");
+    puts(columns.has_expiry ? "  first expiry" : "");
     for (size_t i = 0; i < json_array_size(users); i++) {
-        const json_t *user = json_array_get(users, i);
-        printf("%-*s  ", name_width, row_text(user, "name"));
-        const int used = access_list_print(stdout, json_object_get(user, "roles"));
-        printf("%*s  %-8s  %zu\n", roles_width - used, "",
-               json_is_true(json_object_get(user, "password")) ? "yes" : "no",
-               json_array_size(json_object_get(user, "tokens")));
+        user_line_print(json_array_get(users, i), &columns);
     }
     return cli_print_finish();
+}
+
+static void token_print(const json_t *token)
+{
+    const char *label = row_text(token, "label");
+    const uint64_t expires_ms = row_number(token, "expires_ms");
+    printf("token     %s%s%s", row_text(token, "id"), *label != '\0' ? "  " : "", label);
+    if (expires_ms != 0) {
+        fputs(expires_ms > cli_now_ms(CLOCK_REALTIME) ? "  expires " : "  expired ", stdout);
+        time_print(expires_ms);
+    }
+    putchar('\n');
 }
 
 static int user_print(json_t *user)
@@ -37,11 +118,12 @@ static int user_print(json_t *user)
     printf("name      %s\nroles     ", row_text(user, "name"));
     access_list_print(stdout, json_object_get(user, "roles"));
     printf("\npassword  %s\n", json_is_true(json_object_get(user, "password")) ? "yes" : "no");
+    if (*row_text(user, "issuer") != '\0') {
+        printf("issuer    %s\n", row_text(user, "issuer"));
+    }
     const json_t *tokens = json_object_get(user, "tokens");
     for (size_t i = 0; i < json_array_size(tokens); i++) {
-        const json_t *token = json_array_get(tokens, i);
-        const char *label = row_text(token, "label");
-        printf("token     %s%s%s\n", row_text(token, "id"), *label != '\0' ? "  " : "", label);
+        token_print(json_array_get(tokens, i));
     }
     return cli_print_finish();
 }
@@ -81,15 +163,6 @@ static int password_ask(const char *name, char **ret_password)
     return code;
 }
 
-static int text_set(json_t *body, const char *member, const char *text)
-{
-    if (json_object_set_new(body, member, json_string(text)) != 0) {
-        fprintf(stderr, "tierkv: the %s is not UTF-8\n", member);
-        return CLI_USAGE;
-    }
-    return CLI_OK;
-}
-
 /* Sets the password in the request body, according to --no-password or --password-stdin. Without
  * these options, prompts on the terminal if `asks` is set, and otherwise leaves the body unchanged.
  */
@@ -116,7 +189,7 @@ static int password_set(const struct cli *cli, const char *name, bool asks, json
         code = password_ask(name, &password);
     }
     if (code == CLI_OK) {
-        code = text_set(body, "password", password);
+        code = access_text_set(body, "password", password);
     }
     secret_free(password);
     return code;
@@ -233,12 +306,17 @@ static int token_remove(struct cli *cli, char **arguments)
     return part_change(cli, "DELETE", "tokens", arguments);
 }
 
-/* Fills the request body for a new token from --label and --secret-stdin. Returns an exit code. */
+/* Fills the request body for a new token from --ttl, --label and --secret-stdin. Returns an exit
+ * code. */
 static int token_body_fill(const struct cli *cli, json_t *body)
 {
+    if (cli->ttl_ms != 0 &&
+        json_object_set_new(body, "ttl_ms", json_integer((json_int_t)cli->ttl_ms)) != 0) {
+        return cli_no_memory();
+    }
     const char *label = cli_item(cli, "label");
     if (label != NULL) {
-        const int code = text_set(body, "label", label);
+        const int code = access_text_set(body, "label", label);
         if (code != CLI_OK) {
             return code;
         }
@@ -249,7 +327,7 @@ static int token_body_fill(const struct cli *cli, json_t *body)
     char *secret = NULL;
     int code = secret_read("-", &secret);
     if (code == CLI_OK) {
-        code = text_set(body, "secret", secret);
+        code = access_text_set(body, "secret", secret);
     }
     secret_free(secret);
     return code;
@@ -287,7 +365,7 @@ int cli_run_user(struct cli *cli, char **arguments, int n)
         {"password", "[NAME] " PASSWORD_OPTIONS, 0, 1, false, user_password},
         {"grant", "NAME ROLE", 2, 2, true, user_grant},
         {"revoke", "NAME ROLE", 2, 2, true, user_revoke},
-        {"token", "NAME [--label TEXT] [--secret-stdin]", 1, 1, true, token_add},
+        {"token", "NAME [--label TEXT] [--ttl TIME] [--secret-stdin]", 1, 1, true, token_add},
         {"remove-token", "NAME ID", 2, 2, true, token_remove},
         {0},
     };

@@ -799,6 +799,8 @@ int delivery_run(struct output *output, char **prefixes, size_t n)
     }
     delivery.census = (struct census){.cli = output->cli, .prefixes = &delivery.prefixes};
     spread_apply(output->cli, output->cli->client);
+    /* A host may start before its ID token is replaced. That must not cost it the cache. */
+    session_be_patient(output->cli->client->session);
     delivery.canary = (struct canary){
         .cli = output->cli, .prefixes = &delivery.prefixes, .standing = &delivery.standing};
     if (code != CLI_OK) {

@@ -70,12 +70,13 @@ static int poll_run(struct lookout *lookout, const char *query, uint64_t wait_ms
 static bool poll_is_quiet(struct lookout *lookout)
 {
     char query[80];
-    snprintf(query, sizeof(query), "&values=false&wait=%dms&after=%" PRIu64, WAIT_MS,
+    const uint64_t wait_ms = session_limit_wait(lookout->client->session, WAIT_MS);
+    snprintf(query, sizeof(query), "&values=false&wait=%" PRIu64 "ms&after=%" PRIu64, wait_ms,
              lookout->after);
     json_t *root = NULL;
     lookout->read = lookout->after;
     lookout->busy_ms = 0;
-    lookout->status = poll_run(lookout, query, WAIT_MS, &root);
+    lookout->status = poll_run(lookout, query, wait_ms, &root);
     lookout->after = row_number(root, "revision");
     const json_t *events = json_object_get(root, "events");
     const bool is_quiet = json_is_array(events) && json_array_size(events) == 0;

@@ -1,0 +1,218 @@
+/* tierkv issuer: manages the identity providers whose ID tokens the cluster accepts (see
+ * docs/operating/sign-in.md). A client secret is never passed as an argument, because other users
+ * of the machine could see it. */
+#include "client/cli/access/access.h"
+#include "client/cli/options.h"
+#include "client/cli/rows.h"
+#include "client/cli/secret.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* The largest file of --keys or --authority that is read. The server has its own limits. */
+#define FILE_BYTES_MAX ((size_t)1 << 20)
+
+/* The settings that are plain strings: each command-line option with its JSON member. */
+static const struct {
+    const char *option, *member;
+} texts[] = {
+    {"url", "url"},
+    {"audience", "audience"},
+    {"client-id", "client_id"},
+    {"name-claim", "name_claim"},
+};
+#define TEXTS_N (sizeof(texts) / sizeof(texts[0]))
+
+/* ---- Printing issuers ---- */
+
+static void setting_print(const char *label, const char *text)
+{
+    if (*text != '\0') {
+        printf("  %-14s ", label);
+        cli_print_line(text, strlen(text), SIZE_MAX);
+        putchar('\n');
+    }
+}
+
+static void issuer_print(const json_t *issuer)
+{
+    const char *name = row_text(issuer, "name");
+    cli_print_line(name, strlen(name), SIZE_MAX);
+    putchar('\n');
+    for (size_t i = 0; i < TEXTS_N; i++) {
+        setting_print(texts[i].option, row_text(issuer, texts[i].member));
+    }
+    const json_t *scopes = json_object_get(issuer, "scopes");
+    for (size_t i = 0; i < json_array_size(scopes); i++) {
+        const char *scope = json_string_value(json_array_get(scopes, i));
+        setting_print("scope", scope != NULL ? scope : "");
+    }
+    setting_print("client-secret",
+                  json_is_true(json_object_get(issuer, "client_secret")) ? "yes" : "");
+    setting_print("authority", json_is_true(json_object_get(issuer, "authority")) ? "yes" : "");
+    char keys[32];
+    snprintf(keys, sizeof(keys), "%zu stored", (size_t)row_number(issuer, "keys"));
+    setting_print("keys", row_number(issuer, "keys") != 0 ? keys : "fetched");
+    const json_t *trusts = json_object_get(issuer, "trusts");
+    for (size_t i = 0; i < json_array_size(trusts); i++) {
+        const json_t *trust = json_array_get(trusts, i);
+        printf("  %-14s %s", "role", row_text(trust, "role"));
+        access_claims_print(trust);
+    }
+}
+
+static int issuers_print(json_t *answer)
+{
+    const json_t *issuers = json_object_get(answer, "issuers");
+    for (size_t i = 0; i < json_array_size(issuers); i++) {
+        issuer_print(json_array_get(issuers, i));
+    }
+    return cli_print_finish();
+}
+
+static int issuer_list(struct cli *cli, char **arguments)
+{
+    (void)arguments;
+    return access_show(cli, (struct access_request){.kind = "issuers"}, issuers_print);
+}
+
+/* ---- Building the request body. Each function returns an exit code. ---- */
+
+static int texts_set(const struct cli *cli, json_t *body)
+{
+    if (cli_item(cli, "url") == NULL) {
+        return cli_usage_error("issuer set needs --url, the claim iss of the provider's tokens",
+                               "");
+    }
+    if (cli_item(cli, "audience") == NULL && cli_item(cli, "client-id") == NULL) {
+        return cli_usage_error("issuer set needs --audience or --client-id", "");
+    }
+    for (size_t i = 0; i < TEXTS_N; i++) {
+        const char *text = cli_item(cli, texts[i].option);
+        if (text != NULL && access_text_set(body, texts[i].member, text) != CLI_OK) {
+            return CLI_USAGE;
+        }
+    }
+    return CLI_OK;
+}
+
+static int scopes_set(const struct cli *cli, json_t *body)
+{
+    if (cli_item(cli, "scope") == NULL) {
+        return CLI_OK;
+    }
+    json_t *scopes = json_array();
+    if (json_object_set_new(body, "scopes", scopes) != 0) {
+        return cli_no_memory();
+    }
+    for (size_t i = 0; i < cli->n_items; i++) {
+        const struct cli_item *item = &cli->items[i];
+        if (strcmp(item->option, "scope") == 0 && !access_list_split(scopes, item->text)) {
+            return cli_usage_error("--scope must be names with commas between them, not ",
+                                   item->text);
+        }
+    }
+    return CLI_OK;
+}
+
+static int authority_set(const struct cli *cli, json_t *body)
+{
+    const char *path = cli_item(cli, "authority");
+    if (path == NULL) {
+        return CLI_OK;
+    }
+    char *text = NULL;
+    size_t n = 0;
+    int code = cli_file_read(path, FILE_BYTES_MAX, &text, &n);
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (memmem(text, n, "PRIVATE KEY-----", strlen("PRIVATE KEY-----")) != NULL) {
+        code = cli_file_fail(path, "it has a private key; --authority takes only certificates");
+    } else if (json_object_set_new(body, "authority", json_stringn(text, n)) != 0) {
+        code = cli_file_fail(path, "it is not in PEM format");
+    }
+    free(text);
+    return code;
+}
+
+static int keys_set(const struct cli *cli, json_t *body)
+{
+    const char *path = cli_item(cli, "keys");
+    if (path == NULL) {
+        return CLI_OK;
+    }
+    char *text = NULL;
+    size_t n = 0;
+    const int code = cli_file_read(path, FILE_BYTES_MAX, &text, &n);
+    if (code != CLI_OK) {
+        return code;
+    }
+    json_t *keys = json_loadb(text, n, 0, NULL);
+    free(text);
+    if (!json_is_array(json_object_get(keys, "keys"))) {
+        json_decref(keys);
+        return cli_file_fail(path, "it is no JSON Web Key Set, which looks like {\"keys\":[...]}");
+    }
+    if (json_object_set_new(body, "keys", keys) != 0) {
+        return cli_no_memory();
+    }
+    return CLI_OK;
+}
+
+static int secret_set(const struct cli *cli, json_t *body)
+{
+    if (cli_item(cli, "client-secret-stdin") == NULL) {
+        return CLI_OK;
+    }
+    char *secret = NULL;
+    int code = secret_read("-", &secret);
+    if (code == CLI_OK) {
+        code = access_text_set(body, "client_secret", secret);
+    }
+    secret_free(secret);
+    return code;
+}
+
+/* ---- Actions that change an issuer ---- */
+
+static int issuer_set(struct cli *cli, char **arguments)
+{
+    static int (*const steps[])(const struct cli *, json_t *) = {texts_set, scopes_set, secret_set,
+                                                                 authority_set, keys_set};
+    json_t *body = json_object();
+    if (body == NULL) {
+        return cli_no_memory();
+    }
+    for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
+        const int code = steps[i](cli, body);
+        if (code != CLI_OK) {
+            json_decref(body);
+            return code;
+        }
+    }
+    return access_change(
+        cli, (struct access_request){
+                 .method = "PUT", .kind = "issuers", .name = arguments[0], .body = body});
+}
+
+static int issuer_remove(struct cli *cli, char **arguments)
+{
+    return access_change(
+        cli, (struct access_request){
+                 .method = "DELETE", .kind = "issuers", .name = arguments[0], .fragile = true});
+}
+
+int cli_run_issuer(struct cli *cli, char **arguments, int n)
+{
+    static const struct access_action actions[] = {
+        {"set",
+         "NAME --url URL [--audience TEXT] [--client-id ID] [--client-secret-stdin] "
+         "[--name-claim CLAIM] [--scope SCOPE]... [--authority FILE] [--keys FILE]",
+         1, 1, true, issuer_set},
+        {"list", "", 0, 0, false, issuer_list},
+        {"remove", "NAME", 1, 1, true, issuer_remove},
+        {0},
+    };
+    return access_run(cli, "issuer", actions, arguments, n);
+}
