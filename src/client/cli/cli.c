@@ -21,6 +21,9 @@ int cli_report(const struct cli *cli, int error)
         return CLI_FAILED;
     }
     snprintf(what, sizeof(what), "%s", tierkv_strerror(error));
+    if (cli->client != NULL && session_was_refused(cli->client)) {
+        snprintf(what, sizeof(what), "cannot sign in");
+    }
     /* TIERKV_NOT_FOUND may also mean a missing lease, user or the like, not a key. Take the noun
      * for the message from the server's error code, such as no_such_lease or no_user. */
     if (error == TIERKV_NOT_FOUND && strncmp(code, "no_such_", 8) == 0) {

@@ -672,9 +672,10 @@ void cli_options_print(FILE *out, const struct cli_verb *verb)
         snprintf(name + n, sizeof(name) - (size_t)n, "--%s%s%s", option->name,
                  option->argument != NULL ? " " : "",
                  option->argument != NULL ? option->argument : "");
-        fprintf(out, "  %-*s ", HELP_COLUMN - 3, name);
         if (strlen(name) > HELP_COLUMN - 3) {
-            fprintf(out, "\n%*s", HELP_COLUMN, "");
+            fprintf(out, "  %s\n%*s", name, HELP_COLUMN, "");
+        } else {
+            fprintf(out, "  %-*s ", HELP_COLUMN - 3, name);
         }
         help_wrap(out, option->help);
     }

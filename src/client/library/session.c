@@ -248,13 +248,13 @@ static int id_token_send(struct tierkv_client *client, const struct call *call, 
                          struct exchange_answer *ret_answer)
 {
     char body[ID_TOKEN_BYTES + sizeof("{\"id_token\":\"\"}")];
+    credentials_secret_drop(&client->credentials);
     pthread_mutex_lock(&client->session->mutex);
     int status = body_write(client, body, sizeof(body));
     pthread_mutex_unlock(&client->session->mutex);
     if (status != 0) {
         return status;
     }
-    credentials_secret_drop(&client->credentials);
     status = login_send(client, call, body, until_ms, ret_answer);
     if (status == TIERKV_REFUSED && strcmp(client->code, SESSION_TOKEN_CODE) == 0) {
         refusal_store(client, body);
@@ -308,6 +308,13 @@ int session_sign_in(struct tierkv_client *client, struct exchange_answer *ret_an
 {
     const struct call call = {0};
     return sign_in(client, &call, call_deadline_ms(client, &call), ret_answer);
+}
+
+bool session_was_refused(const struct tierkv_client *client)
+{
+    /* A sign-in removes the Authorization header, and only its success restores it. */
+    return client->session != NULL && client->credentials.authorization == NULL &&
+           client->status >= 400;
 }
 
 /* ---- Sending a call ---- */

@@ -36,6 +36,10 @@ uint64_t session_limit_wait(struct session *session, uint64_t wait_ms);
  * the response of POST /login. */
 int session_sign_in(struct tierkv_client *client, struct exchange_answer *ret_answer);
 
+/* Whether a node has refused the sign-in of the client's last call, so that the HTTP status says
+ * nothing about the call's own request. False for a client without a session. */
+bool session_was_refused(const struct tierkv_client *client);
+
 /* Like call_send(), but signs in or renews the session first, and signs in again after a 401. */
 int session_send(struct tierkv_client *client, const struct call *call,
                  struct exchange_answer *ret_answer);

@@ -19,6 +19,7 @@
 #include "client/cli/rollout/rollout.h"
 #include "client/cli/rows.h"
 #include "client/library/row.h"
+#include "client/library/session.h"
 
 #include <fcntl.h>
 #include <stdlib.h>
@@ -187,7 +188,9 @@ int canary_read(void *context, uint64_t *ret_revision)
         if (status == 0) {
             status = consider_rollout(canary, i, &stage);
         }
-        canary->refused = status == TIERKV_REFUSED ? canary->prefixes->texts[i] : NULL;
+        const bool is_denied =
+            status == TIERKV_REFUSED && !session_was_refused(canary->cli->client);
+        canary->refused = is_denied ? canary->prefixes->texts[i] : NULL;
     }
     stage_free(&stage);
     return status;

@@ -108,7 +108,8 @@ static int snapshot_try(struct cli *cli, const struct prefixes *prefixes, uint64
         call_write(cli->client, &(struct call){.method = "GET", .target = "/whoami"}, &self);
     const uint64_t cluster_id = cluster_id_of(self);
     json_decref(self);
-    if (status == TIERKV_REFUSED && cli->client->credentials.authorization == NULL) {
+    if (status == TIERKV_REFUSED && cli->client->credentials.authorization == NULL &&
+        cli->client->session == NULL) {
         status = 0; /* A client without credentials may be allowed to read keys, but not /whoami */
     }
     if (status == 0 && cluster_id == snapshot->position.cluster_id &&

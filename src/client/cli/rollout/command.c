@@ -435,7 +435,8 @@ int cli_run_rollout(struct cli *cli, char **arguments, int n)
     } else {
         code = run(cli, prefix, &stage);
     }
-    if (code == CLI_REFUSED && tierkv_client_status(cli->client) == 403) {
+    if (code == CLI_REFUSED && tierkv_client_status(cli->client) == 403 &&
+        !session_was_refused(cli->client)) {
         fprintf(stderr, "tierkv: " STAGE_RIGHTS "%s and on %s%s\n", prefix, prefix,
                 run == status_run ? "; its status needs only read on both" : "");
     }

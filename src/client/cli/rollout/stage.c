@@ -61,7 +61,8 @@ void stage_free(struct stage *stage)
 
 bool stage_is_denied(const struct tierkv_client *client)
 {
-    return tierkv_client_status(client) == 401 || tierkv_client_status(client) == 403;
+    const long status = tierkv_client_status(client);
+    return (status == 401 || status == 403) && !session_was_refused(client);
 }
 
 /* ---- Choosing hosts ---- */
