@@ -106,7 +106,8 @@ static void entry_compress(struct version_store *store, struct log_entry *entry)
     command_compressor_accept_less(store->compressor);
     if (store->is_dense) {
         command_compressor_resume(store->compressor);
-    } else if (store->options.allows_lz4 != NULL && atomic_load(store->options.allows_lz4)) {
+    }
+    if (store->options.allows_lz4 != NULL && atomic_load(store->options.allows_lz4)) {
         command_compressor_use_lz4(store->compressor);
     }
     const void *compressed;

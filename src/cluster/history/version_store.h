@@ -29,8 +29,8 @@ struct version_store_item {
 struct version_store {
     struct volume_series_options options;
     char *directory;
-    /* Try to compress every entry, and with zstd, so that versions keep their size when they are
-     * moved to another store. */
+    /* Try to compress every entry, so that versions keep their size when they are moved to another
+     * store. */
     bool is_dense;
     bool is_open; /* The series is open. An empty store may have no folder */
     struct volume_series series;
