@@ -164,15 +164,6 @@ static int changes_read(struct past *past)
     return CLI_OK;
 }
 
-static void list_open(struct cli *cli, const char *prefix, uint64_t revision, bool keys_only,
-                      struct rows *ret_rows)
-{
-    rows_open(ret_rows, cli, prefix, strlen(prefix), revision);
-    ret_rows->options.keys_only = keys_only;
-    ret_rows->options.delimiter = NULL;
-    ret_rows->options.limit = 0;
-}
-
 /* Reports the changed keys by comparing the lists of both revisions. This is the fallback if the
  * cluster no longer has the changes: it may still be able to list the earlier revision. Returns an
  * exit code. */
@@ -181,8 +172,9 @@ static int lists_compare(const struct past *past)
     const struct past_range *range = past->range;
     const struct tierkv_row *before = NULL, *after = NULL;
     struct rows then, now;
-    list_open(past->cli, range->prefix, range->revision, false, &then);
-    list_open(past->cli, range->prefix, past->upto, range->keys_only, &now);
+    rows_open_all(&then, past->cli, range->prefix, range->revision);
+    rows_open_all(&now, past->cli, range->prefix, past->upto);
+    now.options.keys_only = range->keys_only;
     int code = rows_next(&then, &before);
     if (code != CLI_OK) {
         goto done;

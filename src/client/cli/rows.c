@@ -47,6 +47,14 @@ void rows_open(struct rows *rows, struct cli *cli, const char *prefix, size_t pr
                                       .peek = 1}};
 }
 
+void rows_open_all(struct rows *rows, struct cli *cli, const char *prefix, uint64_t revision)
+{
+    rows_open(rows, cli, prefix, strlen(prefix), revision);
+    rows->options.keys_only = 0;
+    rows->options.delimiter = NULL;
+    rows->options.limit = 0;
+}
+
 void rows_close(struct rows *rows)
 {
     tierkv_rows_free(rows->page);
@@ -323,14 +331,18 @@ static void side_print(const struct cli *cli, char sign, const struct tierkv_row
     putchar('\n');
 }
 
+static bool is_secret(struct cli *cli, const struct tierkv_row *row)
+{
+    return row != NULL && rulebook_hides(cli, row->key, row->key_len);
+}
+
 void row_difference_print(struct cli *cli, const struct tierkv_row *before,
                           const struct tierkv_row *after)
 {
     static const struct tierkv_row absent;
     const struct tierkv_row *old = before != NULL ? before : &absent;
     const struct tierkv_row *new = after != NULL ? after : &absent;
-    const struct tierkv_row *named = before != NULL ? old : new;
-    const bool is_hidden = named != &absent && rulebook_hides(cli, named->key, named->key_len);
+    const bool is_hidden = is_secret(cli, before) || is_secret(cli, after);
     const char *context = cli_item(cli, "context");
     const size_t n_context = context != NULL ? strtoul(context, NULL, 10) : CONTEXT_LINES;
     /* Show a line-by-line diff for multi-line values. With --json, which is for scripts, print

@@ -38,6 +38,9 @@ struct rows {
  * them count. */
 void rows_open(struct rows *rows, struct cli *cli, const char *prefix, size_t prefix_len,
                uint64_t revision);
+/* Like rows_open(), but yields all keys with their values, even if the command line has options of
+ * `tierkv list`, such as --keys or --delimiter. */
+void rows_open_all(struct rows *rows, struct cli *cli, const char *prefix, uint64_t revision);
 void rows_close(struct rows *rows);
 
 /* Sets *ret_row to the next row, or to NULL at the end. The row is valid until the next call.
@@ -76,7 +79,8 @@ int row_compare(const struct tierkv_row *a, const struct tierkv_row *b);
 bool row_equal(const struct tierkv_row *a, const struct tierkv_row *b, bool with_flags);
 
 /* Prints the diff of one key: a "-" line for `before` and a "+" line for `after`. For a multi-line
- * value, the changed lines follow. Either row may be NULL. Secret values are masked. */
+ * value, the changed lines follow. Either row may be NULL. If the key of either row is secret, both
+ * values are masked. */
 void row_difference_print(struct cli *cli, const struct tierkv_row *before,
                           const struct tierkv_row *after);
 /* Prints a row as a JSON object. Unless `type` is NULL, it becomes the first member. Returns false
