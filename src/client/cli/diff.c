@@ -1,8 +1,10 @@
-/* tierkv diff: shows how the stored keys differ from a file, or from an earlier revision. */
+/* tierkv diff: shows how the stored keys differ from a file, or from an earlier revision. For two
+ * prefixes, see prefix_diff.c. */
 #include "base/progress.h"
 #include "client/cli/files/import_flags.h"
 #include "client/cli/files/input.h"
 #include "client/cli/options.h"
+#include "client/cli/prefix_diff.h"
 #include "client/cli/revision_diff.h"
 #include "client/cli/rollout/rivals.h"
 
@@ -68,12 +70,19 @@ static int file_diff(struct cli *cli, const char *path, struct diff *diff)
 int cli_run_diff(struct cli *cli, char **arguments, int n)
 {
     struct diff diff = {.cli = cli};
+    if (n == 2 && (import_options.into != NULL || cli->format != NULL)) {
+        return cli_usage_error("--into and --format need one file, not two prefixes", "");
+    }
+    if (n == 2) {
+        return prefix_diff(cli, arguments[0], arguments[1]);
+    }
     if (cli->revision == 0 && n == 0) {
-        return cli_usage_error("diff needs a file, or --revision", "");
+        return cli_usage_error("diff needs a file, two prefixes, or --revision", "");
     }
     if (cli->revision == 0 && strcmp(arguments[0], "-") != 0 && access(arguments[0], F_OK) != 0) {
-        return cli_usage_error("diff needs --revision with a prefix; there is no file ",
-                               arguments[0]);
+        return cli_usage_error(
+            "diff needs --revision with a prefix, or a second prefix; there is no file ",
+            arguments[0]);
     }
     if (cli->revision != 0 && (import_options.into != NULL || cli->format != NULL)) {
         return cli_usage_error("--into and --format need a file, not --revision", "");

@@ -1,116 +1,34 @@
-/* tierkv history: one line for each version of a key. */
+/* tierkv history: one line for each version of a key. For --prefix, see prefix_history.c. */
+#include "client/cli/history_columns.h"
 #include "client/cli/options.h"
+#include "client/cli/prefix_history.h"
 #include "client/cli/rules/rulebook.h"
-#include "client/library/call.h"
 #include "client/library/row.h"
 
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #define VALUE_COLUMNS_MIN 12
 
-/* Widths of the columns for the user, the client address and the note. A width of 0 omits the
- * column, because no version has that field. */
-struct widths {
-    int user, from, note;
-};
-
-static int characters_count(const char *text)
+/* Prints the line of one version. `entry` is the same version in the JSON response. */
+static void version_print(const struct tierkv_key_version *version, const json_t *entry,
+                          struct history_columns widths, size_t columns, bool is_hidden)
 {
-    int n = 0;
+    size_t used = history_columns_print(widths, entry);
 
-    for (; text != NULL && *text != '\0'; text++) {
-        n += (*text & 0xc0) != 0x80;
-    }
-    return n;
-}
-
-static int width_for(int width, const char *text)
-{
-    return characters_count(text) > width ? characters_count(text) : width;
-}
-
-/* Returns whether `author` has the form "import SOURCE ID". An import from etcd or Consul sets this
- * author to recognise its own writes, so it names no person. */
-static bool is_mark_of_copy(const char *author)
-{
-    int n = 0;
-    return sscanf(author, "import %*s %*16[0-9a-f]%n", &n) == 0 && n > 16 && author[n] == '\0' &&
-           author[n - 17] == ' ';
-}
-
-/* The text "by AUTHOR: NOTE" of a version. It is escaped, which turns one byte into at most four.
- */
-struct reason {
-    char text[4 * (CALL_BY_BYTES_MAX + CALL_NOTE_BYTES_MAX) + sizeof("by : ")];
-};
-
-/* Formats the author (--by) and the note (--note) of version `i` of the response as one text. They
- * share a column of the table, so that scripts find the other columns in their usual places. */
-static struct reason reason_of(const json_t *root, size_t i)
-{
-    const json_t *version = json_array_get(json_object_get(root, "versions"), i);
-    const char *author = row_text(version, "by"), *note = row_text(version, "note");
-    struct reason reason = {""};
-    FILE *out = fmemopen(reason.text, sizeof(reason.text) - 1, "w");
-
-    if (out == NULL) {
-        return reason;
-    }
-    if (*author != '\0' && !is_mark_of_copy(author)) {
-        fputs("by ", out);
-        cli_write_line(out, author, strlen(author), SIZE_MAX);
-        fputs(*note != '\0' ? ": " : "", out);
-    }
-    cli_write_line(out, note, strlen(note), SIZE_MAX);
-    fclose(out);
-    return reason;
-}
-
-/* Prints a table cell padded to `width`, or nothing if `width` is 0. Returns the number of terminal
- * columns used. */
-static int cell_print(const char *text, int width)
-{
-    if (width == 0) {
-        return 0;
-    }
-    text = text != NULL && *text != '\0' ? text : "-";
-    cli_print_line(text, strlen(text), SIZE_MAX);
-    printf("%*s  ", width - characters_count(text), "");
-    return width + 2;
-}
-
-static void version_print(const struct tierkv_key_version *version, const char *reason,
-                          struct widths widths, size_t columns, bool is_hidden)
-{
-    char when[32] = "-";
-    time_t seconds = (time_t)(version->time_ms / 1000);
-    struct tm local;
-
-    if (version->time_ms != 0 && localtime_r(&seconds, &local) != NULL) {
-        strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S", &local);
-    }
-    int used = printf("%-10" PRIu64 "  %-19s  ", version->revision, when);
-    used += cell_print(version->user, widths.user);
-    used += cell_print(version->from, widths.from);
-    if (widths.note > 0) {
-        reason = *reason != '\0' ? reason : "-";
-        printf("%s%*s  ", reason, widths.note - characters_count(reason), "");
-        used += widths.note + 2;
-        /* If a long note leaves too little room for the value, let the line wrap instead of
-         * omitting the value. */
-        used = columns < (size_t)used + VALUE_COLUMNS_MIN ? 0 : used;
+    /* If a long note leaves too little room for the value, let the line wrap instead of omitting
+     * the value. */
+    if (widths.note > 0 && columns < used + VALUE_COLUMNS_MIN) {
+        used = 0;
     }
     if (version->deleted) {
         puts("(deleted)");
     } else if (is_hidden || version->secret) {
         puts(RULEBOOK_MASK);
     } else {
-        cli_print_line(version->value, version->value_len,
-                       columns > (size_t)used ? columns - (size_t)used : 1);
+        cli_print_line(version->value, version->value_len, columns > used ? columns - used : 1);
         putchar('\n');
     }
 }
@@ -141,21 +59,21 @@ static int masked_print(const char *json)
     return code;
 }
 
-int cli_run_history(struct cli *cli, char **arguments, int n)
+static int key_history(struct cli *cli, const char *key)
 {
     struct tierkv_versions *versions;
     size_t columns = cli_columns();
 
-    (void)n;
-    if (cli->limit > 1000) {
-        return cli_usage_error("--limit must be a number from 1 to 1000", "");
-    }
-    int status = tierkv_history(cli->client, arguments[0], strlen(arguments[0]), cli->level,
-                                cli->before, (unsigned)cli->limit, &versions);
+    int status = tierkv_history(cli->client, key, strlen(key), cli->level, cli->before,
+                                (unsigned)cli->limit, &versions);
     if (status != 0) {
-        return cli_report(cli, status);
+        const int failure = cli_report(cli, status);
+        if (status == TIERKV_NOT_FOUND && key[strlen(key) - 1] == '/') {
+            fputs("tierkv: for the changes of a folder, use history --prefix\n", stderr);
+        }
+        return failure;
     }
-    const bool is_hidden = rulebook_hides(cli, arguments[0], strlen(arguments[0]));
+    const bool is_hidden = rulebook_hides(cli, key, strlen(key));
     int code;
     if (cli->json) {
         if (is_hidden) {
@@ -165,14 +83,10 @@ int cli_run_history(struct cli *cli, char **arguments, int n)
         }
     } else {
         json_t *root = row_json_load(versions->json, strlen(versions->json));
-        struct widths widths = {0};
+        const json_t *entries = json_object_get(root, "versions");
+        const struct history_columns widths = history_columns_measure(entries);
         for (size_t i = 0; i < versions->n; i++) {
-            widths.user = width_for(widths.user, versions->versions[i].user);
-            widths.from = width_for(widths.from, versions->versions[i].from);
-            widths.note = width_for(widths.note, reason_of(root, i).text);
-        }
-        for (size_t i = 0; i < versions->n; i++) {
-            version_print(&versions->versions[i], reason_of(root, i).text, widths, columns,
+            version_print(&versions->versions[i], json_array_get(entries, i), widths, columns,
                           is_hidden);
         }
         code = cli_print_finish();
@@ -189,4 +103,16 @@ int cli_run_history(struct cli *cli, char **arguments, int n)
     }
     tierkv_versions_free(versions);
     return code;
+}
+
+int cli_run_history(struct cli *cli, char **arguments, int n)
+{
+    (void)n;
+    if (cli->limit > 1000) {
+        return cli_usage_error("--limit must be a number from 1 to 1000", "");
+    }
+    if (cli_item(cli, "prefix") != NULL) {
+        return prefix_history(cli, arguments[0]);
+    }
+    return key_history(cli, arguments[0]);
 }

@@ -102,8 +102,9 @@ static const struct cli_option options[] = {
     {"stale", 0, NULL, KIND_STALE, AT(level), "get list history backup export diff",
      "The same as --level stale."},
     {"limit", 0, "N", KIND_NUMBER, AT(limit), "history",
-     "At most N versions, up to 1000; else 100."},
-    {"before", 0, "REVISION", KIND_NUMBER, AT(before), "history", "Only versions before this one."},
+     "At most N versions or revisions, up to 1000; else 100."},
+    {"before", 0, "REVISION", KIND_NUMBER, AT(before), "history",
+     "Only those before this revision."},
     {"keys", 0, NULL, KIND_FLAG, AT(keys), "list", "Only the keys, without values."},
     {"long", 0, NULL, KIND_FLAG, OWN(list, details), "list",
      "In place of values: tier, heat (0 to 15), size in bytes and revision. Moves no data."},
@@ -116,6 +117,10 @@ static const struct cli_option options[] = {
      "The keys as they were at that revision, if the history still has them."},
     {"prefix", 0, NULL, KIND_FLAG, AT(prefix), "watch rollback del erase",
      "All keys that begin with KEY."},
+    /* Not cli->prefix, which is also set by a --prefix before the verb. Releases up to 0.6 ignore
+     * that one for history. */
+    {"prefix", 0, NULL, ITEM, "history",
+     "The revisions that changed any key that begins with KEY."},
     {"from-etcd", 0, "URL", KIND_TEXT, OWN(copy, from_etcd), "import",
      "Copy the keys of a running etcd: http://HOST:PORT, or several with commas between them."},
     {"from-consul", 0, "URL", KIND_TEXT, OWN(copy, from_consul), "import", "The same for Consul."},

@@ -187,6 +187,20 @@ static const char lease_details[] =
     "  lease get ID           Print how much time is left, and its keys.\n"
     "  lease end ID           End it, and its keys.\n";
 
+static const char history_details[] =
+    "Each line has the revision, the time, who made the change and why, and the value.\n"
+    "\n"
+    "With --prefix, the keys that a revision has put or deleted follow its line, without values.\n"
+    "Keys that you may not read are left out. Standard error says how to get older revisions, or\n"
+    "where the history ends. The exit code is 1 if the history has no change of the prefix.\n"
+    "\n"
+    "rollback --prefix returns to the state just after a revision. So to undo a revision, name "
+    "the\n"
+    "one below it in the list:\n"
+    "\n"
+    "  tierkv history --prefix shop/\n"
+    "  tierkv rollback --prefix shop/ 41 --dry-run\n";
+
 static const char rollback_details[] =
     "The key gets the value that it had at REVISION: see tierkv history. With --prefix all keys\n"
     "that begin with KEY become what they were. Nothing is changed that somebody else has changed\n"
@@ -259,7 +273,13 @@ static const char diff_details[] =
     "file,\n"
     "lines with + are in the cluster. With --revision it compares with an earlier revision "
     "instead,\n"
-    "and the argument is a prefix. The exit code is 1 if something differs.\n";
+    "and the argument is a prefix. The exit code is 1 if something differs.\n"
+    "\n"
+    "Two prefixes are compared by the names below them, both at the present revision or at\n"
+    "--revision. Lines with - belong to the first, lines with + to the second. You need the right\n"
+    "read on the whole of both. The exit code is 2 if one of them has no keys.\n"
+    "\n"
+    "  tierkv diff staging/shop/ prod/shop/ --context 3\n";
 
 static const char backup_details[] =
     "The file has all keys at one revision: all writes that were acknowledged before the\n"
@@ -415,7 +435,8 @@ const struct cli_verb cli_verbs[] = {
     VERB("lease", "ACTION ID|TIME", 2, 2, cli_run_lease,
          "Make or end a lease, with which keys end.", .details = lease_details,
          .actions = "grant renew get end"),
-    VERB("history", "KEY", 1, 1, cli_run_history, "Print the versions of a key, the newest first."),
+    VERB("history", "KEY", 1, 1, cli_run_history,
+         "Print the changes of a key or prefix, newest first.", .details = history_details),
     VERB("rollback", "KEY REVISION", 2, 2, cli_run_rollback, "Set a key to the value that it had.",
          .details = rollback_details),
     VERB("rollout", "ACTION PREFIX", 2, 2, cli_run_rollout,
@@ -427,8 +448,8 @@ const struct cli_verb cli_verbs[] = {
          "Print keys, write them to files, or copy them into etcd.", .details = export_details),
     VERB("import", "[FILE|DIR]", 0, 1, cli_run_import, "Copy keys from files, etcd or Consul.",
          .details = import_details),
-    VERB("diff", "[FILE|PREFIX]", 0, 1, cli_run_diff,
-         "Compare the keys with a file or an earlier revision.", .details = diff_details),
+    VERB("diff", "[FILE|PREFIX...]", 0, 2, cli_run_diff,
+         "Compare keys with a file, a revision or a prefix.", .details = diff_details),
     VERB("status", "", 0, 0, cli_run_status, "Print the state of the first node that answers."),
     VERB("health", "", 0, 0, cli_run_health, "Say whether writes are safe, and what to repair.",
          .details = health_details),

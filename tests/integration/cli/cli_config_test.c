@@ -495,6 +495,11 @@ static void bash_completes_commands_and_options(void **state)
     bash_offers("nothing", "\n");
     bash_offers("get e/te", "e/text\n");
     bash_offers("--json watch --prefix e", "e/\n");
+    bash_offers("history --pre", "--prefix\n");
+    bash_offers("history --prefix e/te", "e/text\n");
+    /* For diff, bash itself offers files if any match. */
+    bash_offers("diff a/ e/te", "e/text\n");
+    bash_offers("diff ''", "\n");
     /* Their common beginning must not end with the backslash. */
     free(RUN(0, "", "put", "half/1 a", "x"));
     free(RUN(0, "", "put", "half/1$b", "x"));
