@@ -420,14 +420,16 @@ static void a_dictionary_in_the_history_is_neither_copied_nor_left_by_an_erasure
     snprintf(flag, sizeof(flag), "--restore=%s", file);
     expect_run(TIERKV(cluster, "backup", "--history", file), 0, "");
 
-    /* These versions are replaced while the engine still has the dictionary. */
+    /* The engine pauses after the first erasure. So the history finishes the second one first, and
+     * the last versions are replaced while the engine still has the dictionary. */
     write_text(cluster, "DELETE /key?prefix=secret/");
+    write_text(cluster, "DELETE /history/busy/0000");
+    expect(NODE(cluster, 0), "GET /history/app/0000", 200, "");
     write_text(cluster, "DELETE /history?prefix=secret/");
-    for (size_t i = DELETED_FIRST;
-         i < KEYS && cluster_status_number(cluster, 0, "erasures_pending") > 0; i++) {
-        write_text(cluster, textf("DELETE /key/app/%04zu", i));
-    }
-    wait_finished(cluster, 0, 1);
+    expect(NODE(cluster, 0), "GET /history/app/0000", 200, "");
+    WAIT_UNTIL(!files_have(cluster, 0, "cold/history", secret));
+    write_text(cluster, "DELETE /key?prefix=app/");
+    wait_finished(cluster, 0, 2);
     documents_expect(cluster, KEYS, before);
     if (files_have(cluster, 0, ".", secret)) {
         fail_msg("the secret is in %s", searched);

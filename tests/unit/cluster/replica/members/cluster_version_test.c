@@ -5,9 +5,12 @@
 #include "cluster/peer/identity.h"
 #include "cluster/peer/messages.h"
 #include "cluster/peer/preamble.h"
+#include "lib/whole_file.h"
 #include "lib/wire.h"
 #include "state/grants/change.h"
 #include "state/rules/change.h"
+
+#include <glob.h>
 
 static char key[TIERS_KEY_BYTES_MAX + 2];
 
@@ -251,10 +254,51 @@ static void an_earlier_release_does_not_clear_a_members_place(void **state)
     expect_voters(wait_for_leader(fixture), 3);
 }
 
+/* Whether a file of the node's log has an entry with this magic number. */
+static bool log_has(const struct node *node, const char *magic)
+{
+    char pattern[sizeof(node->directory) + 8];
+    glob_t files;
+    bool has = false;
+    snprintf(pattern, sizeof(pattern), "%s/raft/*", node->directory);
+    assert_int_equal(glob(pattern, 0, NULL, &files), 0);
+    for (size_t i = 0; i < files.gl_pathc && !has; i++) {
+        size_t n;
+        char *bytes = whole_file_read(files.gl_pathv[i], &n);
+        has = memmem(bytes, n, magic, strlen(magic)) != NULL;
+        free(bytes);
+    }
+    globfree(&files);
+    return has;
+}
+
+static void lz4_begins_once_no_member_runs_release_0_6(void **state)
+{
+    static char value[8192];
+    struct fixture *fixture = *state;
+    struct node *old = &fixture->nodes[2];
+    memset(value, 'v', sizeof(value) - 1);
+    nodes_know_all(fixture);
+    fixture->nodes[0].version = old->version = "0.6.0";
+    three_nodes(fixture);
+    fixture->nodes[0].version = "0.7.0";
+    WAIT_UNTIL(join(wait_for_leader(fixture), &fixture->nodes[0]) == 0);
+    put_settled(fixture, "large", value);
+    WAIT_UNTIL(log_has(old, "TKVZ"));
+    assert_false(log_has(old, "TKVL"));
+
+    node_restart_with(old, "0.7.0");
+    WAIT_UNTIL(join(wait_for_leader(fixture), old) == 0);
+    WAIT_UNTIL(status_of(old).cluster_version == COMMAND_VERSION_OF_LZ4);
+    put_settled(fixture, "large", value);
+    WAIT_UNTIL(log_has(old, "TKVL"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(long_keys_begin_once_no_member_runs_release_0_2),
+        TEST(lz4_begins_once_no_member_runs_release_0_6),
         TEST(only_a_member_that_runs_the_release_counts_as_upgraded),
         TEST(an_earlier_release_does_not_clear_a_members_place),
         TEST(an_earlier_release_gets_no_vote_if_the_request_names_none),
