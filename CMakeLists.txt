@@ -111,6 +111,7 @@ if(TIERKV_PROGRAMS)
   pkg_check_modules(TIERKV_LZMA REQUIRED IMPORTED_TARGET liblzma)
   pkg_check_modules(TIERKV_OPENSSL REQUIRED IMPORTED_TARGET openssl)
   pkg_check_modules(TIERKV_ARGON2 REQUIRED IMPORTED_TARGET libargon2)
+  pkg_check_modules(TIERKV_CJOSE REQUIRED IMPORTED_TARGET cjose)
   pkg_check_modules(TIERKV_JEMALLOC IMPORTED_TARGET jemalloc)
 endif()
 

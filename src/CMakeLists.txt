@@ -41,7 +41,8 @@ tierkv_module(state/damage tierkv_state)
 tierkv_module(state/backup tierkv_base PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_ZSTD)
 
 tierkv_module(security tierkv_runtime tierkv_grants tierkv_rules tierkv_naming tierkv_command
-              PkgConfig::TIERKV_OPENSSL PkgConfig::TIERKV_ARGON2 PkgConfig::TIERKV_XXHASH)
+              PkgConfig::TIERKV_OPENSSL PkgConfig::TIERKV_ARGON2 PkgConfig::TIERKV_CJOSE PkgConfig::TIERKV_CURL
+              PkgConfig::TIERKV_XXHASH)
 
 tierkv_module(cluster/log tierkv_runtime PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_URING)
 tierkv_module(cluster/history tierkv_log tierkv_state PkgConfig::TIERKV_XXHASH)

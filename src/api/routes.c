@@ -145,6 +145,7 @@ static const struct route rows[] = {
     {ROUTE_AT("/defragment"),              .methods = "POST",   .rights = RIGHT_ADMIN,   .write = defragment_endpoint, .report = defragment_report},
     {ROUTE_AT("/import"),                  .methods = "POST",   .rights = RIGHT_ADMIN,   .write = import_endpoint},
 
+    {ROUTE_AT("/login"),                   .methods = READS,    .rights = RIGHTS_PUBLIC, .handler = login_get_endpoint},
     {ROUTE_AT("/login"),                   .methods = "POST",   .rights = RIGHTS_PUBLIC, .write = login_endpoint},
     {ROUTE_AT("/whoami"),                  .methods = READS,    .rights = RIGHT_SELF,    .handler = whoami_endpoint},
     {ROUTE_AT("/whoami/password"),         .methods = "PUT",    .rights = RIGHT_SELF,    .write = own_password_endpoint},
@@ -164,6 +165,12 @@ static const struct route rows[] = {
     {ROUTE_LIKE("/roles/", "*"),           .methods = "DELETE", .rights = RIGHT_ADMIN,   .write = role_remove_endpoint},
     {ROUTE_LIKE("/roles/", "*/grant"),     .methods = "POST",   .rights = RIGHT_ADMIN,   .write = role_grant_endpoint},
     {ROUTE_LIKE("/roles/", "*/revoke"),    .methods = "POST",   .rights = RIGHT_ADMIN,   .write = role_revoke_endpoint},
+    {ROUTE_LIKE("/roles/", "*/trust"),     .methods = "POST",   .rights = RIGHT_ADMIN,   .write = role_trust_endpoint},
+    {ROUTE_LIKE("/roles/", "*/distrust"),  .methods = "POST",   .rights = RIGHT_ADMIN,   .write = role_distrust_endpoint},
+    {ROUTE_LIKE("/issuers", ""),           .methods = READS,    .rights = RIGHT_ADMIN,   .handler = issuers_endpoint},
+    {ROUTE_LIKE("/issuers/", "*"),         .methods = READS,    .rights = RIGHT_ADMIN,   .rest_handler = issuer_get_endpoint},
+    {ROUTE_LIKE("/issuers/", "*"),         .methods = "PUT",    .rights = RIGHT_ADMIN,   .write = issuer_put_endpoint},
+    {ROUTE_LIKE("/issuers/", "*"),         .methods = "DELETE", .rights = RIGHT_ADMIN,   .write = issuer_remove_endpoint},
     {ROUTE_LIKE("/rules", ""),             .methods = READS,    .rights = RIGHT_READ | RIGHT_WRITE, .handler = rules_endpoint},
     {ROUTE_BELOW("/rules/"),               .methods = READS,    .rights = RIGHT_READ | RIGHT_WRITE, .rest_handler = rule_get_endpoint, .headers = HEADER_ETAGS},
     {ROUTE_BELOW("/rules/"),               .methods = "PUT",    .rights = RIGHT_ADMIN,   .write = rule_put_endpoint, .parameters = &of_rule, .headers = HEADER_ETAGS},
@@ -230,8 +237,8 @@ static void unknown(h2o_req_t *req, struct loop *loop)
     if (h2o_strstr(req->path.base, req->path.len, H2O_STRLIT("/users/")) == 0 ||
         h2o_strstr(req->path.base, req->path.len, H2O_STRLIT("/roles/")) == 0) {
         respond_error(req, loop, 404, "no_such_path",
-                      "below a user there are roles/ROLE and tokens, and below a role grant and "
-                      "revoke; write a / in a name as %2F",
+                      "below a user there are roles/ROLE and tokens, and below a role grant, "
+                      "revoke, trust and distrust; write a / in a name as %2F",
                       OUTCOME_NONE);
     } else {
         respond_no_such_path(req, loop);

@@ -311,6 +311,18 @@ void audit_login(struct audit *audit, const char *user, const struct source *sou
     }
 }
 
+void audit_sign_in(struct audit *audit, const char *user, const struct source *source,
+                   const char *refusal)
+{
+    if (refusal == NULL) {
+        audit_login(audit, user, source, true);
+    } else if (audit != NULL && refusal_is_told(audit)) {
+        struct audit_event event = event_of("sign_in_refused", user, source);
+        event.texts[1] = text_of("reason", refusal);
+        audit_file_put(audit->file, &event);
+    }
+}
+
 void audit_request(struct audit *audit, const struct client_identity *identity,
                    const struct source *source, const char *method, size_t method_len,
                    const char *path, size_t path_len)

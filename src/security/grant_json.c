@@ -2,6 +2,7 @@
 #include "security/grant_json.h"
 
 #include "base/base64.h"
+#include "runtime/expiry_time.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -78,6 +79,53 @@ json_t *grant_json_list(const struct grant *grants, size_t n)
     return list;
 }
 
+json_t *grant_json_issuer(const json_t *settings)
+{
+    json_t *shown = json_deep_copy(settings);
+    const json_t *keys = json_object_get(json_object_get(settings, "keys"), "keys");
+    json_t *summary =
+        json_pack("{sb sb sI}", "client_secret", json_object_get(settings, "client_secret") != NULL,
+                  "authority", json_object_get(settings, "authority") != NULL, "keys",
+                  (json_int_t)json_array_size(keys));
+    if (json_object_update_new(shown, summary) != 0) {
+        json_decref(shown);
+        return NULL;
+    }
+    return shown;
+}
+
+json_t *grant_json_issuer_of(const struct grants_user *user)
+{
+    if (user == NULL || grants_user_is_local(user)) {
+        return NULL;
+    }
+    return json_stringn(user->item.name, strcspn(user->item.name, ":"));
+}
+
+json_t *grant_json_expiry(const struct grants_token *token)
+{
+    if (token == NULL || token->expires_ms == 0) {
+        return NULL;
+    }
+    return json_integer((json_int_t)expiry_time_to_unix(token->expires_ms));
+}
+
+/* Adds the fields of a change of an issuer or a trust to `described`. */
+static void issuer_change_describe(const struct grants_change *change, json_t *described)
+{
+    if (change->settings != NULL) {
+        json_t *settings = json_loads(change->settings, 0, NULL);
+        json_object_update_new(described, grant_json_issuer(settings));
+        json_decref(settings);
+    }
+    if (change->issuer != NULL) {
+        json_object_set_new(described, "issuer", json_string(change->issuer));
+    }
+    if (change->claims != NULL) {
+        json_object_set_new(described, "claims", json_loads(change->claims, 0, NULL));
+    }
+}
+
 json_t *grant_json_change(const struct grants_change *change)
 {
     json_t *roles = NULL;
@@ -102,9 +150,12 @@ json_t *grant_json_change(const struct grants_change *change)
     }
     const char *name = *change->name != '\0' ? change->name : NULL;
     const char *label = token != NULL && *token->label != '\0' ? token->label : NULL;
-    json_t *has_password =
-        change->password != NULL ? json_boolean(*change->password != '\0') : NULL;
-    return json_pack("{ss* so* so* so* ss* so* so*}", "name", name, "roles", roles, "password",
-                     has_password, "token", token_id, "label", label, "allow", rights, "grants",
-                     grants);
+    const bool sets_password = change->password != NULL && change->verb != GRANTS_SIGN_IN;
+    json_t *has_password = sets_password ? json_boolean(*change->password != '\0') : NULL;
+    json_t *described =
+        json_pack("{ss* so* so* so* ss* so* so* so*}", "name", name, "roles", roles, "password",
+                  has_password, "token", token_id, "label", label, "expires_ms",
+                  grant_json_expiry(token), "allow", rights, "grants", grants);
+    issuer_change_describe(change, described);
+    return described;
 }

@@ -24,7 +24,14 @@ extern const struct grant_form grant_forms[GRANT_FORMS_N];
 
 json_t *grant_json_rights(unsigned rights);
 json_t *grant_json_list(const struct grant *grants, size_t n);
-/* Describes a change of a user or role, without its password hash or token secret. */
+/* Describes an issuer's settings. Of the client secret and the authority it says only whether they
+ * are set, and of the keys how many there are. */
+json_t *grant_json_issuer(const json_t *settings);
+/* Returns the name of a user's issuer, or NULL if the user is local or NULL. */
+json_t *grant_json_issuer_of(const struct grants_user *user);
+/* Returns a token's expiry as a Unix time, or NULL if it has none. `token` may be NULL. */
+json_t *grant_json_expiry(const struct grants_token *token);
+/* Describes a change of a user, role or issuer, without any hash or secret. */
 json_t *grant_json_change(const struct grants_change *change);
 
 #endif

@@ -3,6 +3,7 @@
 
 #include "base/base64.h"
 #include "base/bytes.h"
+#include "runtime/expiry_time.h"
 
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
@@ -176,7 +177,10 @@ struct login_term token_read(const struct grants *grants, const char *text, size
     if (place != NULL) {
         identity_set(identity, IDENTITY_TOKEN, place->user, grants_token_id(place->token));
     }
-    return (struct login_term){.until_ms = UINT64_MAX};
+    if (place == NULL || place->token->expires_ms == 0) {
+        return (struct login_term){.until_ms = UINT64_MAX};
+    }
+    return (struct login_term){.until_ms = expiry_time_to_unix(place->token->expires_ms)};
 }
 
 uint64_t token_identify(const struct grants *grants, const char *text, size_t n, uint64_t now_ms,

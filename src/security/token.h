@@ -1,6 +1,7 @@
 /* The credentials that a client sends instead of a password. Any thread.
  *
- * - An API token is a secret whose digest is stored with its user. It lasts until it is removed.
+ * - An API token is a secret whose digest is stored with its user. It lasts until it is removed,
+ *   or expires.
  * - A session token, called a login here, is "tkl." followed by base64url of its expiry, the user's
  *   name, and an HMAC of both. The HMAC's key is the hash of the user's password. So all nodes
  *   accept the token, and a new password invalidates it. In a renewed token, the name is followed

@@ -1,16 +1,19 @@
-/* The endpoints for users, roles and logins: /users, /roles, /auth, /login and /whoami. Any node
- * answers from its own state, because a change is in force on all nodes once it is acknowledged.
- * Runs on the event loop's thread. */
+/* The endpoints for users, roles and logins: /users, /roles, /issuers, /auth, /login and /whoami.
+ * Any node answers from its own state, because a change is in force on all nodes once it is
+ * acknowledged. Runs on the event loop's thread. */
 #ifndef TIERKV_API_ACCESS_ACCESS_H
 #define TIERKV_API_ACCESS_ACCESS_H
 
 #include "front/http/write.h"
 
-/* The GET endpoints. `path` is the rest of the URL path after /users/ or /roles/. */
+/* The GET endpoints. `path` is the rest of the URL path after /users/, /roles/ or /issuers/. */
 void users_endpoint(h2o_req_t *req, struct loop *loop);
 void user_get_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length);
 void roles_endpoint(h2o_req_t *req, struct loop *loop);
 void role_get_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length);
+void issuers_endpoint(h2o_req_t *req, struct loop *loop);
+void issuer_get_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length);
+void login_get_endpoint(h2o_req_t *req, struct loop *loop);
 void auth_get_endpoint(h2o_req_t *req, struct loop *loop);
 void whoami_endpoint(h2o_req_t *req, struct loop *loop);
 
@@ -24,6 +27,10 @@ void role_put_endpoint(const struct write_request *write);
 void role_remove_endpoint(const struct write_request *write);
 void role_grant_endpoint(const struct write_request *write);
 void role_revoke_endpoint(const struct write_request *write);
+void role_trust_endpoint(const struct write_request *write);
+void role_distrust_endpoint(const struct write_request *write);
+void issuer_put_endpoint(const struct write_request *write);
+void issuer_remove_endpoint(const struct write_request *write);
 void auth_put_endpoint(const struct write_request *write);
 void login_endpoint(const struct write_request *write);
 void own_password_endpoint(const struct write_request *write);

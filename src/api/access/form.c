@@ -80,6 +80,13 @@ static void body_dispose(void *pointer)
     json_decref(*(json_t **)pointer);
 }
 
+json_t *form_keep(h2o_req_t *req, json_t *json)
+{
+    json_t **kept = h2o_mem_alloc_shared(&req->pool, sizeof(*kept), body_dispose);
+    *kept = json;
+    return json;
+}
+
 json_t *form_body(h2o_req_t *req, struct loop *loop, const char *members)
 {
     return form_body_by(req, loop, members, json_loadb);

@@ -38,6 +38,16 @@ bool form_password(h2o_req_t *req, struct loop *loop, const json_t *body,
 bool form_refuse(h2o_req_t *req, struct loop *loop, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
+/* Releases `json` when the request ends, and returns it. */
+json_t *form_keep(h2o_req_t *req, json_t *json);
+
+/* Returns the text of a JSON string, or NULL if it is none, is empty, or contains a NUL. */
+static inline const char *form_string(const json_t *value)
+{
+    const char *text = json_string_value(value);
+    return text != NULL && *text != '\0' && strlen(text) == json_string_length(value) ? text : NULL;
+}
+
 static inline h2o_iovec_t form_text(const json_t *text)
 {
     return h2o_iovec_init(json_string_value(text), json_string_length(text));

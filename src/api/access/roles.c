@@ -1,5 +1,6 @@
 /* The endpoints /roles, which manages roles, and /auth, which turns authentication on and off. */
 #include "api/access/access.h"
+#include "api/access/issuers.h"
 #include "api/access/role_json.h"
 #include "api/access/submit.h"
 
@@ -18,10 +19,11 @@ void roles_endpoint(h2o_req_t *req, struct loop *loop)
         return;
     }
     const struct grants *grants = loop_grants(loop);
-    json_t *roles = json_pack("[o]", root_write());
+    json_t *roles = json_pack("[o]", issuers_add_trusts(grants, root_write()));
     for (size_t i = 0; i < grants->roles.n; i++) {
         if (strcmp(grants->roles.items[i]->name, GRANTS_ROOT) != 0) {
-            json_array_append_new(roles, role_json_write(grants_role_at(grants, i)));
+            json_array_append_new(
+                roles, issuers_add_trusts(grants, role_json_write(grants_role_at(grants, i))));
         }
     }
     respond_object(req, loop, json_pack("{so}", "roles", roles), JSON_COMPACT);
@@ -34,13 +36,14 @@ void role_get_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size
         return;
     }
     const char *name = form.parts[0];
-    const struct grants_role *role = grants_role(loop_grants(loop), name);
+    const struct grants *grants = loop_grants(loop);
+    const struct grants_role *role = grants_role(grants, name);
     if (strcmp(name, GRANTS_ROOT) == 0) {
-        respond_object(req, loop, root_write(), JSON_COMPACT);
+        respond_object(req, loop, issuers_add_trusts(grants, root_write()), JSON_COMPACT);
     } else if (role == NULL) {
         access_refuse(req, loop, GRANTS_NO_ROLE);
     } else {
-        respond_object(req, loop, role_json_write(role), JSON_COMPACT);
+        respond_object(req, loop, issuers_add_trusts(grants, role_json_write(role)), JSON_COMPACT);
     }
 }
 

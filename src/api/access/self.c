@@ -1,6 +1,7 @@
 /* The endpoints about the caller itself: /login, /whoami and /whoami/password. */
 #include "api/access/access.h"
 #include "api/access/form.h"
+#include "api/access/sign_in.h"
 #include "api/access/submit.h"
 #include "base/clock.h"
 #include "front/loop/credentials.h"
@@ -50,12 +51,13 @@ static void login_renew(h2o_req_t *req, struct loop *loop, h2o_iovec_t present)
 }
 
 /* POST /login. Issues a session token for a user name and password, which come in the body or by
- * Basic authentication. A request with only a session token renews that token. */
+ * Basic authentication. A request with only a session token renews that token. sign_in.c handles ID
+ * tokens and codes. */
 void login_endpoint(const struct write_request *write)
 {
     h2o_req_t *req = write->req;
     struct loop *loop = write->loop;
-    const json_t *body = form_body(req, loop, "user, password");
+    const json_t *body = form_body(req, loop, "user, password, " SIGN_IN_MEMBERS);
     if (body == NULL) {
         return;
     }
@@ -67,6 +69,8 @@ void login_endpoint(const struct write_request *write)
     h2o_iovec_t password = form_text(json_object_get(body, "password"));
     if (newcomer_is(loop)) {
         respond_unavailable(req, loop, "no_leader", NEWCOMER_TEXT, OUTCOME_NOT_APPLIED);
+    } else if (sign_in_is_wanted(body)) {
+        sign_in_begin(req, loop, body);
     } else if (token_is_login(token.base, token.len)) {
         login_renew(req, loop, token);
     } else if ((name.base != NULL && password.base != NULL) ||
@@ -131,15 +135,15 @@ void whoami_endpoint(h2o_req_t *req, struct loop *loop)
      * this handler was called. */
     (void)identity_rights(grants, identity, &held);
     const bool has_name = grants_name_valid(identity->name, strlen(identity->name));
-    respond_object(req, loop,
-                   json_pack("{ss ss so sb so so ss* so*}", "user",
-                             has_name ? identity->name : GRANTS_ANONYMOUS, "by",
-                             kinds[identity->kind], "roles", roles, "checked",
-                             identity_is_checked(grants, identity), "allow",
-                             grant_json_rights(held.rights & RIGHTS_ON_CLUSTER), "grants",
-                             held_grants_json(&held), "datacenter",
-                             loop->server->options.datacenter, "cluster_id", cluster_id_json(loop)),
-                   JSON_COMPACT);
+    respond_object(
+        req, loop,
+        json_pack("{ss ss so sb so so ss* so* so*}", "user",
+                  has_name ? identity->name : GRANTS_ANONYMOUS, "by", kinds[identity->kind],
+                  "roles", roles, "checked", identity_is_checked(grants, identity), "allow",
+                  grant_json_rights(held.rights & RIGHTS_ON_CLUSTER), "grants",
+                  held_grants_json(&held), "datacenter", loop->server->options.datacenter,
+                  "cluster_id", cluster_id_json(loop), "issuer", grant_json_issuer_of(user)),
+        JSON_COMPACT);
 }
 
 /* PUT /whoami/password changes the caller's own password. The caller must have authenticated with

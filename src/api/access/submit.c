@@ -11,6 +11,7 @@
 #include "front/http/respond.h"
 #include "front/loop/passwords.h"
 #include "front/loop/runner.h"
+#include "security/grant_json.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -33,13 +34,25 @@ void access_refuse(h2o_req_t *req, struct loop *loop, enum grants_refusal refusa
         int status;
         const char *code;
     } answers[GRANTS_REFUSALS_N] = {
-        [GRANTS_ACCEPTED] = {400, "invalid_body"}, [GRANTS_INVALID] = {400, "invalid_body"},
-        [GRANTS_USER_EXISTS] = {409, "exists"},    [GRANTS_NO_USER] = {404, "no_user"},
-        [GRANTS_ROLE_EXISTS] = {409, "exists"},    [GRANTS_NO_ROLE] = {404, "no_role"},
-        [GRANTS_ROLE_NOT_HELD] = {404, "no_role"}, [GRANTS_NO_GRANT] = {404, "no_grant"},
-        [GRANTS_TOKEN_EXISTS] = {409, "exists"},   [GRANTS_NO_TOKEN] = {404, "no_token"},
-        [GRANTS_NO_ADMIN] = {409, "last_admin"},   [GRANTS_BUILT_IN] = {409, "built_in"},
+        [GRANTS_ACCEPTED] = {400, "invalid_body"},
+        [GRANTS_INVALID] = {400, "invalid_body"},
+        [GRANTS_USER_EXISTS] = {409, "exists"},
+        [GRANTS_NO_USER] = {404, "no_user"},
+        [GRANTS_ROLE_EXISTS] = {409, "exists"},
+        [GRANTS_NO_ROLE] = {404, "no_role"},
+        [GRANTS_ROLE_NOT_HELD] = {404, "no_role"},
+        [GRANTS_NO_GRANT] = {404, "no_grant"},
+        [GRANTS_TOKEN_EXISTS] = {409, "exists"},
+        [GRANTS_NO_TOKEN] = {404, "no_token"},
+        [GRANTS_NO_ADMIN] = {409, "last_admin"},
+        [GRANTS_BUILT_IN] = {409, "built_in"},
         [GRANTS_TOO_MANY] = {409, "too_many"},
+        [GRANTS_NO_ISSUER] = {404, "no_issuer"},
+        [GRANTS_NO_TRUST] = {404, "no_trust"},
+        [GRANTS_TOO_MANY_TRUSTS] = {409, "too_many"},
+        [GRANTS_USER_OF_ISSUER] = {409, "user_of_issuer"},
+        [GRANTS_NAME_TAKEN] = {409, "exists"},
+        [GRANTS_OUTDATED] = {503, "unavailable"},
     };
     refusal = refusal < GRANTS_REFUSALS_N ? refusal : GRANTS_INVALID;
     respond_error(req, loop, answers[refusal].status, answers[refusal].code,
@@ -69,17 +82,22 @@ static void changed(struct runner *runner)
             OUTCOME_UNKNOWN);
         return;
     }
+    const struct grants *grants = loop_grants(loop);
     char id[TOKEN_ID_BYTES];
+    json_t *expiry = NULL;
     if (submission->secret != NULL) {
         access_token_id(submission->change.token, id);
+        /* A repeated request reports the expiry that its first attempt has stored. */
+        const struct grants_token_place *stored =
+            grants_token(grants, submission->change.token->digest);
+        expiry = grant_json_expiry(stored != NULL ? stored->token : submission->change.token);
     }
-    const struct grants *grants = loop_grants(loop);
     const bool is_kept = (operation->marks & COMMAND_KEPT) != 0;
-    json_t *answer =
-        json_pack("{sI sb ss* ss*}", "version",
-                  (json_int_t)(is_kept ? operation->present / 2 : grants->version), "enabled",
-                  is_kept ? operation->present % 2 != 0 : grants->enabled, "id",
-                  submission->secret != NULL ? id : NULL, "token", submission->secret);
+    json_t *answer = json_pack("{sI sb ss* ss* so*}", "version",
+                               (json_int_t)(is_kept ? operation->present / 2 : grants->version),
+                               "enabled", is_kept ? operation->present % 2 != 0 : grants->enabled,
+                               "id", submission->secret != NULL ? id : NULL, "token",
+                               submission->secret, "expires_ms", expiry);
     respond_confirmed(request_take(request), loop, answer, operation->lagging);
 }
 

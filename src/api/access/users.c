@@ -3,9 +3,14 @@
 #include "api/access/access.h"
 #include "api/access/form.h"
 #include "api/access/submit.h"
+#include "base/clock.h"
+#include "runtime/expiry_time.h"
+#include "security/grant_json.h"
 #include "security/token.h"
 
 #include <string.h>
+
+#define TOKEN_TTL_MS_MAX (100ll * 365 * 24 * 3600 * 1000)
 
 /* ---- Listing the users, and reading one user ---- */
 
@@ -19,10 +24,12 @@ static json_t *user_write(const struct grants_user *user)
         char id[TOKEN_ID_BYTES];
         access_token_id(&user->tokens[i], id);
         json_array_append_new(tokens,
-                              json_pack("{ss ss}", "id", id, "label", user->tokens[i].label));
+                              json_pack("{ss ss so*}", "id", id, "label", user->tokens[i].label,
+                                        "expires_ms", grant_json_expiry(&user->tokens[i])));
     }
-    return json_pack("{ss so sb so}", "name", user->item.name, "roles", roles, "password",
-                     user->password[0] != '\0', "tokens", tokens);
+    const bool has_password = grants_user_is_local(user) && user->password[0] != '\0';
+    return json_pack("{ss so sb so so*}", "name", user->item.name, "roles", roles, "password",
+                     has_password, "tokens", tokens, "issuer", grant_json_issuer_of(user));
 }
 
 void users_endpoint(h2o_req_t *req, struct loop *loop)
@@ -162,6 +169,14 @@ static bool secret_valid(h2o_iovec_t secret)
            !token_is_login(secret.base, secret.len);
 }
 
+/* Returns the time of the cluster's clock that is `ttl_ms` from now. */
+static uint64_t expiry_after(uint64_t ttl_ms)
+{
+    const uint64_t cluster_ms = expiry_time_at_most(UINT64_MAX);
+    return expiry_time_from_unix((cluster_ms != UINT64_MAX ? cluster_ms : clock_wall_ms()) +
+                                 ttl_ms);
+}
+
 void token_add_endpoint(const struct write_request *write)
 {
     h2o_req_t *req = write->req;
@@ -170,12 +185,14 @@ void token_add_endpoint(const struct write_request *write)
     if (!submission_begin(write, GRANTS_TOKEN_ADD, &submission)) {
         return;
     }
-    const json_t *body = form_body(req, loop, "label, secret");
+    const json_t *body = form_body(req, loop, "label, secret, ttl_ms");
     if (body == NULL) {
         return;
     }
     const json_t *given = json_object_get(body, "secret"), *label = json_object_get(body, "label");
     const h2o_iovec_t text = form_text(label);
+    const json_t *ttl = json_object_get(body, "ttl_ms");
+    const json_int_t ttl_ms = json_integer_value(ttl);
     char *made = h2o_mem_alloc_pool(&req->pool, TOKEN_TEXT_BYTES);
     if (label != NULL &&
         (text.base == NULL || (text.len > 0 && !grants_name_valid(text.base, text.len)))) {
@@ -183,6 +200,9 @@ void token_add_endpoint(const struct write_request *write)
                     "label must be a text of at most 128 bytes without control characters");
     } else if (given != NULL && !secret_valid(form_text(given))) {
         form_refuse(req, loop, "secret must have 32 to 255 characters of ASCII without blanks");
+    } else if (ttl != NULL && (ttl_ms < 1 || ttl_ms > TOKEN_TTL_MS_MAX)) {
+        form_refuse(req, loop,
+                    "ttl_ms must be a whole number of milliseconds, from 1 to 100 years");
     } else if (given == NULL && !token_make(made)) {
         respond_unavailable(req, loop, "out_of_memory", "there are no random numbers",
                             OUTCOME_NOT_APPLIED);
@@ -192,6 +212,7 @@ void token_add_endpoint(const struct write_request *write)
         submission.secret = given != NULL ? json_string_value(given) : made;
         token_digest(submission.secret, strlen(submission.secret), token->digest);
         memcpy(token->label, text.len > 0 ? text.base : "", text.len + 1);
+        token->expires_ms = ttl != NULL ? expiry_after((uint64_t)ttl_ms) : 0;
         submission.change.token = token;
         access_submit(req, loop, &submission);
     }

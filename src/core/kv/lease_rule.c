@@ -40,12 +40,18 @@ bool lease_rule_is_settled(struct kv_call *call, const struct kv_lease *lease)
 }
 
 /* Returns an identity for looking up the rights of the lease's creator. It has the kind
- * IDENTITY_CERTIFICATE, because that kind gets the user's rights from the name alone. */
-static struct client_identity maker_of(const struct kv_lease *lease)
+ * IDENTITY_CERTIFICATE, because that kind gets a local user's rights from the name alone. The user
+ * of an issuer gets the identity of a session. */
+static struct client_identity maker_of(const struct grants *grants, const struct kv_lease *lease)
 {
     struct client_identity maker = {.kind = IDENTITY_CERTIFICATE};
 
     snprintf(maker.name, sizeof(maker.name), "%.*s", (int)lease->maker.n, lease->maker.at);
+    const struct grants_user *user = grants_user(grants, maker.name);
+    if (user != NULL && !grants_user_is_local(user)) {
+        maker.kind = IDENTITY_PASSWORD;
+        maker.proof = user->password_id;
+    }
     return maker;
 }
 
@@ -56,7 +62,7 @@ static struct client_identity maker_of(const struct kv_lease *lease)
 bool lease_rule_allows_empty(struct kv_call *call, const struct kv_lease *lease)
 {
     const struct grants *grants = call->host->grants(call);
-    const struct client_identity maker = maker_of(lease);
+    const struct client_identity maker = maker_of(grants, lease);
     const struct grants_user *user = grants_user(grants, maker.name);
 
     return lease_is_own(call, lease) ||
@@ -68,9 +74,9 @@ bool lease_rule_allows_empty(struct kv_call *call, const struct kv_lease *lease)
  * was deleted, authorize() returns VERDICT_UNKNOWN, and the key is allowed. */
 bool lease_rule_allows_key(struct kv_call *call, const struct kv_lease *lease, struct kv_bytes key)
 {
-    const struct client_identity maker = maker_of(lease);
+    const struct grants *grants = call->host->grants(call);
+    const struct client_identity maker = maker_of(grants, lease);
 
     return lease_is_own(call, lease) || lease->maker.n == 0 ||
-           authorize(call->host->grants(call), &maker, LEASE_RIGHTS, scope_key(key.at, key.n)) !=
-               VERDICT_DENIED;
+           authorize(grants, &maker, LEASE_RIGHTS, scope_key(key.at, key.n)) != VERDICT_DENIED;
 }

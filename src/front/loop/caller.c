@@ -66,13 +66,14 @@ bool caller_recall(struct connection *connection, h2o_iovec_t credentials,
 }
 
 /* Derives an identity from a client certificate. Uses the first name in the certificate that
- * belongs to a known user, or else its first name. */
+ * belongs to a local user, or else its first name. */
 static void certificate_identify(const struct grants *grants, const struct tls_names *names,
                                  struct client_identity *identity)
 {
     const char *chosen = names->names[0];
     for (size_t i = 0; i < names->n && names->n > 1 && !names->is_node; i++) {
-        if (grants_user(grants, names->names[i]) != NULL) {
+        const struct grants_user *user = grants_user(grants, names->names[i]);
+        if (user != NULL && grants_user_is_local(user)) {
             chosen = names->names[i];
             break;
         }

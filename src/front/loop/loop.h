@@ -62,6 +62,7 @@ struct http_server {
     int watching_loops;
     struct watcher_registry *audience; /* Records which clients watch which keys */
     struct logins *logins;             /* The thread that hashes and verifies passwords */
+    struct sign_ins *sign_ins;         /* The thread that verifies ID tokens */
     /* The thread that checks values against formats and schemas. */
     struct form_checker *form_checker;
     struct { /* The rate limit for TLS handshakes (handshake.c) */
@@ -152,7 +153,9 @@ struct loop {
     uint64_t replies_us; /* When the current replies were taken from the inbox */
     h2o_socket_t *passwords_socket;
     struct inbox *passwords; /* Results from the password thread (passwords.c) */
-    struct grants *grants;   /* Cached users and roles; read them with loop_grants() */
+    h2o_socket_t *sign_ins_socket;
+    struct inbox *sign_ins; /* Results from the thread that verifies ID tokens (id_tokens.c) */
+    struct grants *grants;  /* Cached users and roles; read them with loop_grants() */
     /* Cached formats, schemas and quotas of key prefixes; read them with loop_rules(). */
     const struct rules *rules;
     /* State for validating newly submitted schemas (schema_check.c); NULL until first used. */

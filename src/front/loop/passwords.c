@@ -55,7 +55,8 @@ void password_begin_check(struct request *request, h2o_iovec_t name, h2o_iovec_t
         password.len = 0; /* The name stays empty, which matches no user, so the check fails. */
     }
     const struct grants_user *user = grants_user(loop_grants(request->loop), job->login.name);
-    if (user != NULL) {
+    /* The user of an issuer has no password, and is treated like an unknown one. */
+    if (user != NULL && grants_user_is_local(user)) {
         memcpy(job->login.hash, user->password, sizeof(job->login.hash));
         memcpy(job->identity.name, job->login.name, sizeof(job->identity.name));
         job->identity.proof = user->password_id;

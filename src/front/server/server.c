@@ -18,6 +18,7 @@
 #include "runtime/log.h"
 #include "security/login_term.h"
 #include "security/logins.h"
+#include "security/sign_in/sign_ins.h"
 #include "tiers/fit.h"
 
 #include <errno.h>
@@ -147,13 +148,15 @@ int http_server_start(const struct http_server_options *options, struct http_ser
     http_configure(server);
     login_term_set_ttl(options->login_ttl_ms);
     server->logins = logins_start();
+    server->sign_ins = sign_ins_start();
     server->audience = watcher_registry_new();
     server->cold_turns = cold_turns_new(options->buffers_bytes_max, runner_cold_came);
     server->list_sizes = list_sizes_new();
     if (server->cold_turns == NULL || server->list_sizes == NULL || server->loops == NULL ||
-        server->logins == NULL || server->audience == NULL || server->options.listen == NULL ||
-        server->options.etcd_listen == NULL || server->options.name == NULL ||
-        server->options.allowed_origins == NULL || handshakes_open(server) != 0) {
+        server->logins == NULL || server->sign_ins == NULL || server->audience == NULL ||
+        server->options.listen == NULL || server->options.etcd_listen == NULL ||
+        server->options.name == NULL || server->options.allowed_origins == NULL ||
+        handshakes_open(server) != 0) {
         snprintf(error_text, error_text_size, "out of memory");
         goto fail;
     }
@@ -208,6 +211,8 @@ void http_server_stop(struct http_server *server, uint32_t drain_ms)
     ask_to_stop(server, drain_ms);
     logins_stop(server->logins);
     server->logins = NULL;
+    sign_ins_stop(server->sign_ins);
+    server->sign_ins = NULL;
     form_checker_stop(server->form_checker);
     server->form_checker = NULL;
     for (size_t i = 0; i < server->n_loops; i++) {

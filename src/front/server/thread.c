@@ -15,6 +15,7 @@
 #include "front/http/report.h"
 #include "front/http/topics.h"
 #include "front/loop/buffers.h"
+#include "front/loop/id_tokens.h"
 #include "front/loop/passwords.h"
 #include "front/loop/request.h"
 #include "front/loop/runner.h"
@@ -304,6 +305,12 @@ static void on_passwords(h2o_socket_t *socket, const char *error)
     password_replies(socket->data);
 }
 
+static void on_sign_ins(h2o_socket_t *socket, const char *error)
+{
+    (void)error;
+    id_token_replies(socket->data);
+}
+
 static void on_questions(h2o_socket_t *socket, const char *error)
 {
     (void)error;
@@ -586,7 +593,10 @@ int loop_open(struct loop *loop, struct http_server *server, const struct listen
     }
     loop->inbox = inbox_new();
     loop->passwords = inbox_new();
-    if (loop->inbox == NULL || loop->passwords == NULL ||
+    loop->sign_ins = inbox_new();
+    if (loop->inbox == NULL || loop->passwords == NULL || loop->sign_ins == NULL ||
+        (loop->sign_ins_socket =
+             loop_descriptor_watch(loop, inbox_fd(loop->sign_ins), on_sign_ins)) == NULL ||
         (loop->passwords_socket =
              loop_descriptor_watch(loop, inbox_fd(loop->passwords), on_passwords)) == NULL ||
         (loop->inbox_socket = loop_descriptor_watch(loop, inbox_fd(loop->inbox), on_inbox)) ==
@@ -628,6 +638,9 @@ void loop_close(struct loop *loop)
     if (loop->passwords_socket != NULL) {
         h2o_socket_close(loop->passwords_socket);
     }
+    if (loop->sign_ins_socket != NULL) {
+        h2o_socket_close(loop->sign_ins_socket);
+    }
     if (loop->questions_socket != NULL) {
         h2o_socket_close(loop->questions_socket);
     }
@@ -653,11 +666,15 @@ void loop_free(struct loop *loop)
     if (loop->passwords != NULL) {
         password_replies(loop);
     }
+    if (loop->sign_ins != NULL) {
+        id_token_replies(loop);
+    }
     gate_free(loop);
     watching_free(loop);
     schema_checks_free(loop);
     grants_release(loop->grants);
     rules_release(loop->rules);
     inbox_free(loop->passwords);
+    inbox_free(loop->sign_ins);
     inbox_free(loop->inbox);
 }

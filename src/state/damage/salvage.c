@@ -21,6 +21,7 @@ static const struct kind {
 } kinds[] = {
     {{STORE_ROW_ACCESS, GRANTS_ROW_USER}, TIERS_SALVAGE_SPARE, "user", false},
     {{STORE_ROW_ACCESS, GRANTS_ROW_ROLE}, TIERS_SALVAGE_SPARE, "role", false},
+    {{STORE_ROW_ACCESS, GRANTS_ROW_ISSUER}, TIERS_SALVAGE_SPARE, "issuer", false},
     {{STORE_ROW_ACCESS, GRANTS_ROW_SWITCH}, TIERS_SALVAGE_VITAL, "switch of access control", false},
     {{STORE_ROW_RULE}, TIERS_SALVAGE_SPARE, "rule", false},
     {{STORE_ROW_NAMING}, TIERS_SALVAGE_SPARE, "item of the catalog", false},

@@ -9,15 +9,19 @@
 
 #include "base/key.h"
 #include "state/grants/change.h"
+#include "state/grants/issuer.h"
 
 #include <string.h>
 
-static bool credentials_are_valid(const struct grants_user *user,
+static bool credentials_are_valid(const struct grants *grants, const struct grants_user *user,
                                   const struct client_identity *identity)
 {
     switch (identity->kind) {
     case IDENTITY_WRONG:
         return false;
+    case IDENTITY_CERTIFICATE: /* A certificate never stands for the user of an issuer */
+        return user != NULL ? grants_user_is_local(user)
+                            : grants_issuer_of(grants, identity->name) == NULL;
     case IDENTITY_PASSWORD:
         return user != NULL && user->password[0] != '\0' && user->password_id == identity->proof;
     case IDENTITY_TOKEN:
@@ -42,7 +46,7 @@ static const struct grants_user *user_of(const struct grants *grants,
 
 bool identity_holds(const struct grants *grants, const struct client_identity *identity)
 {
-    return credentials_are_valid(user_of(grants, identity), identity);
+    return credentials_are_valid(grants, user_of(grants, identity), identity);
 }
 
 bool identity_is_founder(const struct grants *grants, const struct client_identity *identity)
@@ -79,7 +83,7 @@ bool identity_rights(const struct grants *grants, const struct client_identity *
                        (identity->kind == IDENTITY_NODE ? RIGHT_MONITOR : 0);
     roles_add(grants, user, ret_held);
     roles_add(grants, grants_user(grants, GRANTS_ANONYMOUS), ret_held);
-    return credentials_are_valid(user, identity);
+    return credentials_are_valid(grants, user, identity);
 }
 
 static bool is_before_end(const void *name, size_t n, const void *end, size_t end_len)

@@ -13,10 +13,18 @@
  */
 #include "state/grants/change.h"
 
+#include "state/grants/issuer.h"
+#include "state/grants/issuer_change.h"
 #include "state/grants/rows.h"
 
 #include <stdlib.h>
 #include <string.h>
+
+/* The first cluster version with issuers, and with API tokens that expire. */
+#define VERSION_OF_ISSUERS 5
+
+#define USER_ROOT  "{\"roles\":[\"" GRANTS_ROOT "\"],\"password\":\"\",\"tokens\":[]}"
+#define ROLE_EMPTY "{\"rights\":0,\"grants\":[]}"
 
 static const char *const verb_names[] = {
 #define X(id, name) name,
@@ -39,6 +47,17 @@ const char *grants_refusal_text(enum grants_refusal refusal)
     return texts[refusal < GRANTS_REFUSALS_N ? refusal : GRANTS_INVALID];
 }
 
+unsigned grants_change_cluster_version(const struct grants_change *change)
+{
+    for (size_t i = 0; i < change->n_grants; i++) {
+        if ((change->grants[i].rights & RIGHT_SCHEMA) != 0) {
+            return RIGHT_SCHEMA_CLUSTER_VERSION;
+        }
+    }
+    const bool expires = change->token != NULL && change->token->expires_ms != 0;
+    return change->verb >= GRANTS_ISSUER_SET || expires ? VERSION_OF_ISSUERS : 0;
+}
+
 /* ---- Encoding ---- */
 
 char *grants_change_encode(const struct grants_change *change)
@@ -59,11 +78,17 @@ char *grants_change_encode(const struct grants_change *change)
     for (size_t i = 0; i < change->n_grants && whole; i++) {
         whole = json_array_append_new(grants, row_grant(&change->grants[i])) == 0;
     }
-    json_t *json =
-        json_pack("{ss ss so* ss* so* si so sb sb}", "verb", verb_names[change->verb], "name",
-                  change->name != NULL ? change->name : "", "roles", roles, "password",
-                  change->password, "token", token, "rights", (int)change->rights, "grants", grants,
-                  "enables", change->enables, "adds_root", change->adds_root);
+    json_t *issuer_version = NULL;
+    if (change->issuer_version != 0) {
+        issuer_version = json_integer((json_int_t)change->issuer_version);
+        whole = whole && issuer_version != NULL;
+    }
+    json_t *json = json_pack(
+        "{ss ss so* ss* so* si so sb sb ss* ss* ss* so*}", "verb", verb_names[change->verb], "name",
+        change->name != NULL ? change->name : "", "roles", roles, "password", change->password,
+        "token", token, "rights", (int)change->rights, "grants", grants, "enables", change->enables,
+        "adds_root", change->adds_root, "issuer", change->issuer, "settings", change->settings,
+        "claims", change->claims, "issuer_version", issuer_version);
     char *text = NULL;
     if (whole && json != NULL) {
         text = json_dumps(json, JSON_COMPACT);
@@ -74,23 +99,15 @@ char *grants_change_encode(const struct grants_change *change)
 
 /* ---- Decoding ---- */
 
-/* A parsed change, and the draft that it applies to. The name and the JSON values are borrowed from
- * the change's JSON. */
-struct edit {
-    struct grants *draft;
-    enum grants_verb verb;
-    const char *name;
-    json_t *roles, *password, *token, *grants; /* All except `grants` may be NULL */
-    int rights, enables, adds_root;
-};
-
 static bool edit_read(json_t *json, struct edit *edit)
 {
     const char *verb;
-    if (json_unpack(json, "{ss ss s?o s?o s?o si so sb sb}", "verb", &verb, "name", &edit->name,
-                    "roles", &edit->roles, "password", &edit->password, "token", &edit->token,
-                    "rights", &edit->rights, "grants", &edit->grants, "enables", &edit->enables,
-                    "adds_root", &edit->adds_root) != 0 ||
+    if (json_unpack(json, "{ss ss s?o s?o s?o si so sb sb s?s s?s s?s s?I}", "verb", &verb, "name",
+                    &edit->name, "roles", &edit->roles, "password", &edit->password, "token",
+                    &edit->token, "rights", &edit->rights, "grants", &edit->grants, "enables",
+                    &edit->enables, "adds_root", &edit->adds_root, "issuer", &edit->issuer,
+                    "settings", &edit->settings, "claims", &edit->claims, "issuer_version",
+                    &edit->issuer_version) != 0 ||
         !json_is_array(edit->grants) || (edit->roles != NULL && !json_is_array(edit->roles)) ||
         strlen(edit->name) > GRANTS_NAME_BYTES_MAX) {
         return false;
@@ -139,9 +156,13 @@ static bool decoded_fill(const struct edit *edit, struct decoded *decoded)
                                      .grants = decoded->grants,
                                      .n_grants = json_array_size(edit->grants),
                                      .enables = edit->enables != 0,
-                                     .adds_root = edit->adds_root != 0};
+                                     .adds_root = edit->adds_root != 0,
+                                     .issuer_version = (uint64_t)edit->issuer_version};
     change->name = text_keep(edit->name, &room);
     change->password = text_keep(json_string_value(edit->password), &room);
+    change->issuer = text_keep(edit->issuer, &room);
+    change->settings = text_keep(edit->settings, &room);
+    change->claims = text_keep(edit->claims, &room);
     if (change->n_roles > GRANTS_USER_ROLES_MAX || change->n_grants > GRANTS_ROLE_GRANTS_MAX) {
         return false;
     }
@@ -178,94 +199,7 @@ struct grants_change *grants_change_decode(const char *text, size_t bytes)
     return decoded != NULL ? &decoded->change : NULL;
 }
 
-/* ---- Editing the stored JSON of a user or role ---- */
-
-#define USER_EMPTY "{\"roles\":[],\"password\":\"\",\"tokens\":[]}"
-#define USER_ROOT  "{\"roles\":[\"" GRANTS_ROOT "\"],\"password\":\"\",\"tokens\":[]}"
-#define ROLE_EMPTY "{\"rights\":0,\"grants\":[]}"
-
-/* Callback that modifies the JSON of one row. Returns GRANTS_ACCEPTED, another enum grants_refusal,
- * or GRANTS_NO_MEMORY. */
-typedef int (*row_editor)(const struct edit *edit, json_t *row);
-
-static int result_of(int error)
-{
-    return error == GRANTS_DAMAGED ? GRANTS_INVALID : error;
-}
-
-static int result_of_jansson(int jansson_result)
-{
-    return jansson_result == 0 ? GRANTS_ACCEPTED : GRANTS_NO_MEMORY;
-}
-
-/* Parses the row `before`, lets `editor` modify it, checks its limits, and puts the new row into
- * the draft. */
-static int row_edit(const struct edit *edit, enum grants_kind kind, const char *name,
-                    const char *before, row_editor editor)
-{
-    json_t *row = NULL;
-    char *after = NULL;
-    int result = result_of(row_parse(before, strlen(before), &row));
-    if (result != 0) {
-        goto done;
-    }
-    result = editor(edit, row);
-    if (result != 0) {
-        goto done;
-    }
-    if (json_array_size(json_object_get(row, "roles")) > GRANTS_USER_ROLES_MAX ||
-        json_array_size(json_object_get(row, "tokens")) > GRANTS_USER_TOKENS_MAX ||
-        json_array_size(json_object_get(row, "grants")) > GRANTS_ROLE_GRANTS_MAX) {
-        result = GRANTS_TOO_MANY;
-        goto done;
-    }
-    after = json_dumps(row, JSON_COMPACT | JSON_SORT_KEYS);
-    if (after == NULL) {
-        result = GRANTS_NO_MEMORY;
-        goto done;
-    }
-    result = result_of(grants_draft_set(edit->draft, kind, name, after, strlen(after)));
-done:
-    free(after);
-    json_decref(row);
-    return result;
-}
-
-/* Removes each element for which same(element, like) is true. Returns whether any was removed. */
-static bool array_drop(json_t *array, const json_t *like,
-                       int (*same)(const json_t *, const json_t *))
-{
-    const size_t n = json_array_size(array);
-    for (size_t i = n; i > 0; i--) {
-        if (same(json_array_get(array, i - 1), like)) {
-            json_array_remove(array, i - 1);
-        }
-    }
-    return json_array_size(array) < n;
-}
-
-static bool same_member(const json_t *a, const json_t *b, const char *member)
-{
-    return json_equal(json_object_get(a, member), json_object_get(b, member));
-}
-
 /* ---- Users ---- */
-
-static int roles_grant(const struct edit *edit, json_t *row)
-{
-    json_t *roles = json_object_get(row, "roles");
-    int result = json_array_size(edit->roles) > GRANTS_USER_ROLES_MAX ? GRANTS_TOO_MANY : 0;
-    for (size_t i = 0; i < json_array_size(edit->roles) && result == 0; i++) {
-        json_t *role = json_array_get(edit->roles, i);
-        const char *name = json_is_string(role) ? json_string_value(role) : "";
-        if (strcmp(name, GRANTS_ROOT) != 0 && grants_role(edit->draft, name) == NULL) {
-            return GRANTS_NO_ROLE;
-        }
-        array_drop(roles, role, json_equal);
-        result = result_of_jansson(json_array_append(roles, role));
-    }
-    return result;
-}
 
 static int role_revoke(const struct edit *edit, json_t *row)
 {
@@ -323,6 +257,11 @@ static int user_change(const struct edit *edit)
         [GRANTS_USER_REVOKE] = role_revoke,  [GRANTS_TOKEN_ADD] = token_add,
         [GRANTS_TOKEN_REMOVE] = token_remove};
     const struct grants_user *user = grants_user(edit->draft, edit->name);
+    const bool is_local = user != NULL ? grants_user_is_local(user)
+                                       : grants_issuer_of(edit->draft, edit->name) == NULL;
+    if (!is_local && edit->verb != GRANTS_USER_REMOVE) {
+        return GRANTS_USER_OF_ISSUER;
+    }
     if (user != NULL && edit->verb == GRANTS_USER_ADD) {
         return GRANTS_USER_EXISTS;
     }
@@ -366,18 +305,18 @@ static int grants_remove(const struct edit *edit, json_t *row)
     return had ? GRANTS_ACCEPTED : GRANTS_NO_GRANT;
 }
 
-/* Revokes the role from all users who have it, and then removes the role. */
+/* Removes the role's trusts, revokes it from all users who have it, and then removes the role. */
 static int role_remove(const struct edit *edit)
 {
+    int result = issuer_change_forget_role(edit->draft, edit->name);
+    if (result != 0) {
+        return result;
+    }
     const struct edit revoke = {.draft = edit->draft, .roles = json_pack("[s]", edit->name)};
-    int result = revoke.roles != NULL ? GRANTS_ACCEPTED : GRANTS_NO_MEMORY;
+    result = revoke.roles != NULL ? GRANTS_ACCEPTED : GRANTS_NO_MEMORY;
     for (size_t i = 0; i < edit->draft->users.n && result == 0; i++) {
         const struct grants_user *user = grants_user_at(edit->draft, i);
-        size_t k = 0;
-        while (k < user->n_roles && strcmp(user->roles[k], edit->name) != 0) {
-            k++;
-        }
-        if (k < user->n_roles) {
+        if (grants_user_has_role(user, edit->name)) {
             result =
                 row_edit(&revoke, GRANTS_ROW_USER, user->item.name, user->item.row, role_revoke);
         }
@@ -415,7 +354,8 @@ bool grants_has_admin(const struct grants *grants)
 {
     for (size_t i = 0; i < grants->users.n; i++) {
         const struct grants_user *user = grants_user_at(grants, i);
-        if (strcmp(user->item.name, GRANTS_ANONYMOUS) != 0 && grants_is_admin(grants, user)) {
+        if (grants_user_is_local(user) && strcmp(user->item.name, GRANTS_ANONYMOUS) != 0 &&
+            grants_is_admin(grants, user)) {
             return true;
         }
     }
@@ -443,6 +383,8 @@ static int edit_apply(const struct edit *edit, const struct grants *before)
         result = user_change(edit);
     } else if (edit->verb <= GRANTS_ROLE_REVOKE) {
         result = role_change(edit);
+    } else if (edit->verb >= GRANTS_ISSUER_SET) {
+        result = issuer_change(edit);
     }
     if (result != 0) {
         return result;

@@ -26,7 +26,12 @@
     X(GRANTS_ROLE_GRANT, "role_grant")     /* Adds `rights`, `grants`; replaces equal ranges */    \
     X(GRANTS_ROLE_REVOKE, "role_revoke")   /* Removes `rights`, and `grants` by their ranges */    \
     X(GRANTS_ENABLE, "enable")                                                                     \
-    X(GRANTS_DISABLE, "disable")
+    X(GRANTS_DISABLE, "disable")                                                                   \
+    X(GRANTS_ISSUER_SET, "issuer_set")       /* Adds issuer `name`, or replaces its `settings` */  \
+    X(GRANTS_ISSUER_REMOVE, "issuer_remove") /* Removes issuer `name`, and its users */            \
+    X(GRANTS_ROLE_TRUST, "role_trust")       /* Gives role `name` to `issuer`'s `claims` */        \
+    X(GRANTS_ROLE_DISTRUST, "role_distrust") /* Undoes that; without `claims`, for all */          \
+    X(GRANTS_SIGN_IN, "sign_in")             /* Sets user `name`: `roles`, `password` */
 
 enum grants_verb {
 #define X(id, name) id,
@@ -50,7 +55,14 @@ enum grants_verb {
     X(GRANTS_NO_ADMIN, "no administrator would be left: first give a user the role root")          \
     X(GRANTS_BUILT_IN, "the role root cannot be changed, and the user anonymous cannot log in")    \
     X(GRANTS_TOO_MANY, "the limits are 4096 users, 1024 roles, 32 roles and 16 tokens of a user, " \
-                       "and 256 grants of a role")
+                       "and 256 grants of a role")                                                 \
+    X(GRANTS_NO_ISSUER, "there is no such issuer")                                                 \
+    X(GRANTS_NO_TRUST, "the role has no such trust")                                               \
+    X(GRANTS_TOO_MANY_TRUSTS, "the limits are 16 issuers, and 1024 trusts or 1 MiB for each")      \
+    X(GRANTS_USER_OF_ISSUER, "this name belongs to an issuer: its users get their roles by "       \
+                             "signing in, and have no password or API token")                      \
+    X(GRANTS_NAME_TAKEN, "the name of a local user begins with this name and a colon")             \
+    X(GRANTS_OUTDATED, "the issuer has changed during the sign-in")
 
 enum grants_refusal {
 #define X(id, sentence) id,
@@ -62,7 +74,7 @@ const char *grants_refusal_text(enum grants_refusal refusal);
 
 struct grants_change {
     enum grants_verb verb;
-    const char *name;         /* Name of the user or the role */
+    const char *name;         /* Name of the user, role or issuer */
     const char *const *roles; /* NULL keeps the user's roles */
     size_t n_roles;
     const char *password; /* The password's hash. "" removes the password; NULL keeps it */
@@ -76,7 +88,15 @@ struct grants_change {
      * name "root" then keeps its rights when access control is enabled: see identity_is_founder().
      */
     bool adds_root;
+    const char *issuer;            /* The issuer of a trust */
+    const char *settings, *claims; /* JSON objects, in the format of rows.h */
+    /* The version of the issuer that a sign-in was checked against. A sign-in's `roles` are sorted,
+     * and its `password` is a random secret, which replaces the user's only if the roles differ. */
+    uint64_t issuer_version;
 };
+
+/* Returns the cluster version that the change's verb, rights or token need, or 0 if any will do. */
+unsigned grants_change_cluster_version(const struct grants_change *change);
 
 /* Encodes a change as JSON, which the caller frees. Returns NULL if memory runs out, a string is
  * not UTF-8, or a range bound is too long. */
@@ -87,8 +107,8 @@ char *grants_change_encode(const struct grants_change *change);
 struct grants_change *grants_change_decode(const char *text, size_t bytes);
 const char *grants_verb_name(enum grants_verb verb);
 
-/* Whether a user other than anonymous is an administrator. While access control is enabled, no
- * change may remove the last administrator. */
+/* Whether a local user other than anonymous is an administrator. While access control is enabled,
+ * no change may remove the last administrator. */
 bool grants_has_admin(const struct grants *grants);
 
 /* Applies an encoded change to a copy of `before`. The input is validated, so it may be arbitrary

@@ -1,13 +1,18 @@
 /* Builds a new snapshot of all users and roles (struct grants). A *draft* is a snapshot that can
- * still be modified. A *row* is the stored JSON of one user, one role, or the switch that enables
- * access control. The functions have no side effects except allocation. */
+ * still be modified. A *row* is the stored JSON of one user, role or issuer, or of the switch that
+ * enables access control. The functions have no side effects except allocation. */
 #ifndef TIERKV_STATE_GRANTS_DRAFT_H
 #define TIERKV_STATE_GRANTS_DRAFT_H
 
 #include "state/grants/grants.h"
 
 /* The kind of a row. A row's key is this byte, followed by the name. */
-enum grants_kind { GRANTS_ROW_ROLE = 'r', GRANTS_ROW_SWITCH = 's', GRANTS_ROW_USER = 'u' };
+enum grants_kind {
+    GRANTS_ROW_ISSUER = 'i',
+    GRANTS_ROW_ROLE = 'r',
+    GRANTS_ROW_SWITCH = 's',
+    GRANTS_ROW_USER = 'u'
+};
 
 enum grants_error { GRANTS_NO_MEMORY = -1, GRANTS_DAMAGED = -2 };
 

@@ -96,6 +96,21 @@ const struct grants_role *grants_role(const struct grants *grants, const char *n
     return found ? grants_role_at(grants, i) : NULL;
 }
 
+bool grants_role_exists(const struct grants *grants, const char *name)
+{
+    return strcmp(name, GRANTS_ROOT) == 0 || grants_role(grants, name) != NULL;
+}
+
+bool grants_user_has_role(const struct grants_user *user, const char *role)
+{
+    for (size_t i = 0; i < user->n_roles; i++) {
+        if (strcmp(user->roles[i], role) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static int token_order(const void *a, const void *b)
 {
     return memcmp(((const struct grants_token_place *)a)->token->digest,
@@ -163,6 +178,7 @@ void grants_release(struct grants *grants)
     }
     items_release(GRANTS_ROW_USER, &grants->users);
     items_release(GRANTS_ROW_ROLE, &grants->roles);
+    items_release(GRANTS_ROW_ISSUER, &grants->issuers);
     free(grants->tokens);
     free(grants);
 }
@@ -188,7 +204,8 @@ struct grants *grants_draft(const struct grants *grants)
     atomic_init(&draft->references, 1);
     draft->version = grants->version;
     draft->enabled = grants->enabled;
-    if (!items_copy(&grants->users, &draft->users) || !items_copy(&grants->roles, &draft->roles)) {
+    if (!items_copy(&grants->users, &draft->users) || !items_copy(&grants->roles, &draft->roles) ||
+        !items_copy(&grants->issuers, &draft->issuers)) {
         grants_release(draft);
         return NULL;
     }
@@ -220,16 +237,30 @@ static int switch_set(struct grants *draft, const char *row, size_t bytes)
     return 0;
 }
 
+static struct grants_items *items_of(struct grants *draft, enum grants_kind kind)
+{
+    switch (kind) {
+    case GRANTS_ROW_USER:
+        return &draft->users;
+    case GRANTS_ROW_ROLE:
+        return &draft->roles;
+    case GRANTS_ROW_ISSUER:
+        return &draft->issuers;
+    default:
+        return NULL;
+    }
+}
+
 int grants_draft_set(struct grants *draft, enum grants_kind kind, const char *name, const char *row,
                      size_t row_bytes)
 {
     if (kind == GRANTS_ROW_SWITCH) {
         return switch_set(draft, row, row_bytes);
     }
-    if (kind != GRANTS_ROW_USER && kind != GRANTS_ROW_ROLE) {
+    struct grants_items *items = items_of(draft, kind);
+    if (items == NULL) {
         return GRANTS_DAMAGED;
     }
-    struct grants_items *items = kind == GRANTS_ROW_USER ? &draft->users : &draft->roles;
     if (!array_resize(&items->items, items->n + 1)) {
         return GRANTS_NO_MEMORY;
     }
@@ -268,6 +299,11 @@ int grants_draft_end(struct grants *draft)
         const struct grants_user *user = grants_user_at(draft, i);
         for (size_t k = 0; k < user->n_tokens; k++) {
             draft->tokens[draft->n_tokens++] = (struct grants_token_place){&user->tokens[k], user};
+            const uint64_t expires_ms = user->tokens[k].expires_ms;
+            if (expires_ms != 0 &&
+                (draft->first_expiry_ms == 0 || expires_ms < draft->first_expiry_ms)) {
+                draft->first_expiry_ms = expires_ms;
+            }
         }
     }
     qsort(draft->tokens, n, sizeof(*draft->tokens), token_order);
@@ -302,6 +338,10 @@ int grants_differences(const struct grants *before, const struct grants *after,
     int error = items_differences(GRANTS_ROW_ROLE, &before->roles, &after->roles, visit, context);
     if (error == 0) {
         error = items_differences(GRANTS_ROW_USER, &before->users, &after->users, visit, context);
+    }
+    if (error == 0) {
+        error =
+            items_differences(GRANTS_ROW_ISSUER, &before->issuers, &after->issuers, visit, context);
     }
     if (error != 0 || (before->version == after->version && before->enabled == after->enabled)) {
         return error;

@@ -67,7 +67,7 @@ bool grant_is_prefix(const struct grant *grant);
  * otherwise learn values without that right. */
 bool grant_suits_schema(const struct grant *grant);
 
-/* The common first member of struct grants_user and struct grants_role. */
+/* The common first member of a user, a role and an issuer. */
 struct grants_item {
     atomic_uint references;
     char *name;
@@ -85,12 +85,16 @@ struct grants_token {
     /* SHA-256 of the token's secret. Its first 8 bytes are the token's id. */
     unsigned char digest[GRANTS_DIGEST_BYTES];
     char label[GRANTS_NAME_BYTES_MAX + 1];
+    uint64_t expires_ms; /* By the cluster's clock, like a key's expiry; 0 means never */
 };
 
 struct grants_user {
     struct grants_item item; /* Must be first, because pointers to it are cast to the user */
     char password[GRANTS_PASSWORD_BYTES_MAX + 1]; /* The password's hash; empty if none */
     uint64_t password_id;                         /* Changes whenever the password is set */
+    /* 0 for a local user. For the user of an issuer (issuer.h), the snapshot's version after the
+     * sign-in that set its roles. Its `password` is no hash, but a random secret. */
+    uint64_t signed_in;
     size_t n_roles, n_tokens;
     char (*roles)[GRANTS_NAME_BYTES_MAX + 1]; /* Role names, sorted */
     struct grants_token *tokens;
@@ -112,9 +116,10 @@ struct grants {
     /* Access control is enabled for all clients. If false, trusted clients, such as those on this
      * machine, may do everything, and only the others' rights are checked. */
     bool enabled;
-    struct grants_items users, roles;
+    struct grants_items users, roles, issuers;
     size_t n_tokens;
     struct grants_token_place *tokens; /* The tokens of all users, sorted by digest */
+    uint64_t first_expiry_ms;          /* The earliest expiry of a token; 0 if none expires */
 };
 
 /* Returns a static snapshot without users and roles. Retaining or releasing it has no effect. */
@@ -140,6 +145,14 @@ static inline const struct grants_role *grants_role_at(const struct grants *gran
     return (const struct grants_role *)grants->roles.items[i];
 }
 
+static inline bool grants_user_is_local(const struct grants_user *user)
+{
+    return user->signed_in == 0;
+}
+
+/* Whether the role was added, or is GRANTS_ROOT. */
+bool grants_role_exists(const struct grants *grants, const char *name);
+bool grants_user_has_role(const struct grants_user *user, const char *role);
 uint64_t grants_token_id(const struct grants_token *token);
 /* Whether one of the user's own roles has RIGHT_ADMIN. */
 bool grants_is_admin(const struct grants *grants, const struct grants_user *user);

@@ -1,8 +1,9 @@
-/* Converts users and roles from and to their stored JSON ("rows"); rows.h has the format. Rows come
- * from disk and from the network, so every field is validated. */
+/* Converts users, roles and issuers from and to their stored JSON ("rows"); rows.h has the format.
+ * Rows come from disk and from the network, so every field is validated. */
 #include "state/grants/rows.h"
 
 #include "base/key.h"
+#include "state/grants/issuer.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -33,8 +34,14 @@ json_t *row_grant(const struct grant *grant)
 
 json_t *row_token(const struct grants_token *token)
 {
-    return json_pack("{so ss}", "digest", bytes_write(token->digest, sizeof(token->digest)),
-                     "label", token->label);
+    json_t *json = json_pack("{so ss}", "digest", bytes_write(token->digest, sizeof(token->digest)),
+                             "label", token->label);
+    if (token->expires_ms != 0 &&
+        json_object_set_new(json, "expires_ms", json_integer((json_int_t)token->expires_ms)) != 0) {
+        json_decref(json);
+        return NULL;
+    }
+    return json;
 }
 
 /* ---- Reading ---- */
@@ -68,6 +75,7 @@ bool row_token_read(json_t *json, struct grants_token *ret_token)
 {
     const char *digest, *label;
     size_t n;
+    ret_token->expires_ms = (uint64_t)json_integer_value(json_object_get(json, "expires_ms"));
     return json_unpack(json, "{ss ss}", "digest", &digest, "label", &label) == 0 &&
            bytes_read(digest, GRANTS_DIGEST_BYTES, ret_token->digest, &n) &&
            n == GRANTS_DIGEST_BYTES && text_read(label, ret_token->label, sizeof(ret_token->label));
@@ -101,6 +109,7 @@ static int user_read(json_t *json, struct grants_user *user)
         return GRANTS_DAMAGED;
     }
     user->password_id = password_id(password);
+    user->signed_in = (uint64_t)json_integer_value(json_object_get(json, "signed_in"));
     user->n_roles = json_array_size(roles);
     user->n_tokens = json_array_size(tokens);
     user->roles = calloc(user->n_roles + 1, sizeof(*user->roles));
@@ -181,6 +190,58 @@ static int role_read(json_t *json, size_t row_bytes, struct grants_role *role)
     return 0;
 }
 
+/* Whether a trust has a role, and at least one claim. All its claims must be strings. */
+static bool trust_is_valid(const json_t *trust)
+{
+    json_t *claims = json_object_get(trust, "claims");
+    for (void *at = json_object_iter(claims); at != NULL; at = json_object_iter_next(claims, at)) {
+        if (!json_is_string(json_object_iter_value(at))) {
+            return false;
+        }
+    }
+    return json_is_string(json_object_get(trust, "role")) && json_object_size(claims) > 0;
+}
+
+static int issuer_read(json_t *json, struct grants_issuer *issuer)
+{
+    json_int_t version;
+    issuer->row = json_incref(json);
+    if (!issuer_name_fits(issuer->item.name) ||
+        json_unpack(json, "{sI so so}", "version", &version, "settings", &issuer->settings,
+                    "trusts", &issuer->trusts) != 0 ||
+        json_unpack(issuer->settings, "{ss s?s s?s s?s s?s s?s s?o s?o}", "url", &issuer->url,
+                    "audience", &issuer->audience, "client_id", &issuer->client_id, "client_secret",
+                    &issuer->client_secret, "name_claim", &issuer->name_claim, "authority",
+                    &issuer->authority, "scopes", &issuer->scopes, "keys", &issuer->keys) != 0 ||
+        (issuer->audience == NULL && issuer->client_id == NULL) || !json_is_array(issuer->trusts)) {
+        return GRANTS_DAMAGED;
+    }
+    issuer->version = (uint64_t)version;
+    for (size_t i = 0; i < json_array_size(issuer->scopes); i++) {
+        if (!json_is_string(json_array_get(issuer->scopes, i))) {
+            return GRANTS_DAMAGED;
+        }
+    }
+    for (size_t i = 0; i < json_array_size(issuer->trusts); i++) {
+        if (!trust_is_valid(json_array_get(issuer->trusts, i))) {
+            return GRANTS_DAMAGED;
+        }
+    }
+    return 0;
+}
+
+static size_t item_bytes(enum grants_kind kind)
+{
+    switch (kind) {
+    case GRANTS_ROW_USER:
+        return sizeof(struct grants_user);
+    case GRANTS_ROW_ISSUER:
+        return sizeof(struct grants_issuer);
+    default:
+        return sizeof(struct grants_role);
+    }
+}
+
 int row_parse(const char *row, size_t bytes, json_t **ret_json)
 {
     json_error_t error;
@@ -205,9 +266,7 @@ int grants_row_read(enum grants_kind kind, const char *name, const char *row, si
     if (error != 0) {
         return error;
     }
-    const bool is_user = kind == GRANTS_ROW_USER;
-    struct grants_item *item =
-        calloc(1, is_user ? sizeof(struct grants_user) : sizeof(struct grants_role));
+    struct grants_item *item = calloc(1, item_bytes(kind));
     if (item == NULL) {
         error = GRANTS_NO_MEMORY;
         goto done;
@@ -217,8 +276,10 @@ int grants_row_read(enum grants_kind kind, const char *name, const char *row, si
     item->row = strndup(row, bytes);
     if (item->name == NULL || item->row == NULL) {
         error = GRANTS_NO_MEMORY;
-    } else if (is_user) {
+    } else if (kind == GRANTS_ROW_USER) {
         error = user_read(json, (struct grants_user *)item);
+    } else if (kind == GRANTS_ROW_ISSUER) {
+        error = issuer_read(json, (struct grants_issuer *)item);
     } else {
         error = role_read(json, bytes, (struct grants_role *)item);
     }
@@ -240,6 +301,8 @@ void row_release(enum grants_kind kind, struct grants_item *item)
     if (kind == GRANTS_ROW_USER) {
         free(((struct grants_user *)item)->roles);
         free(((struct grants_user *)item)->tokens);
+    } else if (kind == GRANTS_ROW_ISSUER) {
+        json_decref(((struct grants_issuer *)item)->row);
     } else {
         free(((struct grants_role *)item)->grants);
     }

@@ -1,9 +1,13 @@
-/* The JSON format of users and roles in the state and in the log. Each is one *row*. The row
- * "switch" says whether access control is enabled. BYTES is a hexadecimal string.
+/* The JSON format of users, roles and issuers in the state and in the log. Each is one *row*. The
+ * row "switch" says whether access control is enabled. BYTES is a hexadecimal string.
  *
  *   user     {"roles":[NAME…],"password":HASH,"tokens":[{"digest":BYTES,"label":TEXT}…]}
  *   role     {"rights":N,"grants":[{"space":N,"rights":N,"from":BYTES,"to":BYTES}…]}
+ *   issuer   {"version":N,"settings":{"url":TEXT,…},"trusts":[{"role":NAME,"claims":{…}}…]}
  *   switch   {"enabled":BOOLEAN,"version":N}
+ *
+ * The user of an issuer also has "signed_in":N, and a token that expires "expires_ms":N. issuer.h
+ * lists the settings of an issuer.
  *
  * The functions have no side effects except allocation. Only src/state/grants uses them.
  */
@@ -14,8 +18,8 @@
 
 #include <jansson.h>
 
-/* Parses a row into a new user or role, which the caller releases with row_release. Returns 0 or an
- * enum grants_error. */
+/* Parses a row into a new user, role or issuer, which the caller releases with row_release. Returns
+ * 0 or an enum grants_error. */
 int grants_row_read(enum grants_kind kind, const char *name, const char *row, size_t bytes,
                     struct grants_item **ret_item);
 void row_release(enum grants_kind kind, struct grants_item *item);

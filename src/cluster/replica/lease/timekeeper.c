@@ -10,6 +10,7 @@
 #include "cluster/replica/lease/timekeeper.h"
 
 #include "base/bytes.h"
+#include "cluster/replica/lease/token_expiry.h"
 #include "cluster/replica/replica_private.h"
 
 #include "base/clock.h"
@@ -303,6 +304,9 @@ static void leader_turn(struct replica *replica)
     if (timekeeper->has_begun) {
         note_if_due(replica, now, &voters);
     }
+    if (timekeeper->has_begun && replica->driver.applied >= timekeeper->removing) {
+        timekeeper->removing = token_expiry_propose(replica, timekeeper_now(replica).time_ms);
+    }
 }
 
 void timekeeper_turn(struct replica *replica)
@@ -314,7 +318,8 @@ void timekeeper_turn(struct replica *replica)
         timekeeper->term = replica->driver.raft.current_term;
         timekeeper->has_begun = false;
         timekeeper->term_ms = now_ms;
-        timekeeper->tell_ms = timekeeper->note_ms = timekeeper->noting = 0;
+        timekeeper->tell_ms = timekeeper->note_ms = 0;
+        timekeeper->noting = timekeeper->removing = 0;
     } else if (now_ms < timekeeper->turn_ms) {
         return;
     }

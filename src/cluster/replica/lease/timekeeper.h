@@ -45,6 +45,7 @@ struct timekeeper {
      * proposed until this index is applied, so that these commands do not pile up while writes are
      * stalled. */
     raft_index noting;
+    raft_index removing; /* The same for the removals of expired API tokens (token_expiry.h) */
     struct timekeeper_answer answers[STATE_MEMBERS_MAX];
     struct forward_batch batch;
 };

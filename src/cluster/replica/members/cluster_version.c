@@ -231,25 +231,26 @@ static bool has_long_key(const struct replica_operation *write)
     return false;
 }
 
-/* Whether a COMMAND_GRANT names RIGHT_SCHEMA, which earlier releases would refuse to apply. */
-static bool grants_schema(const struct replica_operation *write)
+/* Returns the cluster version that a COMMAND_GRANT needs, or 0 if every release applies it
+ * alike. */
+static unsigned grant_version(const struct replica_operation *write)
 {
     struct command_view command;
     struct command_op op = {0};
     if (command_decode(write->command, write->command_bytes, &command) != 0) {
-        return false;
+        return 0;
     }
     for (size_t i = 0; i < command.n_ops; i++) {
         /* Skip to the last operation, which holds the change. */
         command_view_next(&command, &op);
     }
     struct grants_change *change = grants_change_decode(op.value, op.value_len);
-    unsigned rights = 0;
-    for (size_t i = 0; change != NULL && i < change->n_grants; i++) {
-        rights |= change->grants[i].rights;
+    if (change == NULL) {
+        return 0;
     }
+    const unsigned version = grants_change_cluster_version(change);
     free(change);
-    return (rights & RIGHT_SCHEMA) != 0;
+    return version;
 }
 
 /* Returns the status for a write that needs the cluster version `version`, which is not reached
@@ -287,9 +288,11 @@ int cluster_version_check(const struct replica *replica, const struct replica_op
     if (type == COMMAND_RULE && effective_version(replica) < RULES_CLUSTER_VERSION) {
         return too_early_status(replica, RULES_CLUSTER_VERSION, REPLICA_TOO_EARLY);
     }
-    if (type == COMMAND_GRANT && effective_version(replica) < RIGHT_SCHEMA_CLUSTER_VERSION &&
-        grants_schema(write)) {
-        return too_early_status(replica, RIGHT_SCHEMA_CLUSTER_VERSION, REPLICA_TOO_EARLY);
+    if (type == COMMAND_GRANT && effective_version(replica) < COMMAND_CLUSTER_VERSION_NOW) {
+        const unsigned version = grant_version(write);
+        if (effective_version(replica) < version) {
+            return too_early_status(replica, version, REPLICA_TOO_EARLY);
+        }
     }
     if (type <= COMMAND_CLUSTER_VERSION || effective_version(replica) > 0 ||
         !driver_is_leader(&replica->driver)) {

@@ -1,0 +1,280 @@
+/* The endpoints of /issuers, and /roles/ROLE/trust and /distrust. No response contains a client
+ * secret. */
+#include "api/access/issuers.h"
+
+#include "api/access/access.h"
+#include "api/access/form.h"
+#include "api/access/submit.h"
+#include "base/text.h"
+#include "security/grant_json.h"
+#include "security/sign_in/id_token.h"
+
+#define TEXT_BYTES_MAX     1024 /* The longest URL, audience, client id, secret, scope or claim */
+#define DOCUMENT_BYTES_MAX (128u << 10) /* The largest body, with its keys and authority */
+#define SCOPES_MAX         32
+#define CLAIMS_MAX         16
+
+/* ---- Reading issuers and trusts ---- */
+
+static json_t *issuer_write(const struct grants_issuer *issuer)
+{
+    json_t *json = json_pack("{ss}", "name", issuer->item.name);
+    if (json_object_update_new(json, grant_json_issuer(issuer->settings)) != 0 ||
+        json_object_set_new(json, "trusts", json_deep_copy(issuer->trusts)) != 0) {
+        json_decref(json);
+        return NULL;
+    }
+    return json;
+}
+
+void issuers_endpoint(h2o_req_t *req, struct loop *loop)
+{
+    if (!form_lacks_query(req, loop)) {
+        return;
+    }
+    const struct grants *grants = loop_grants(loop);
+    json_t *issuers = json_array();
+    for (size_t i = 0; i < grants->issuers.n; i++) {
+        json_array_append_new(issuers, issuer_write(grants_issuer_at(grants, i)));
+    }
+    respond_object(req, loop, json_pack("{so}", "issuers", issuers), JSON_COMPACT);
+}
+
+void issuer_get_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
+{
+    struct form_path form;
+    if (!form_path_read(req, loop, path, length, &form) || !form_lacks_query(req, loop)) {
+        return;
+    }
+    const struct grants_issuer *issuer = grants_issuer(loop_grants(loop), form.parts[0]);
+    if (issuer == NULL) {
+        access_refuse(req, loop, GRANTS_NO_ISSUER);
+    } else {
+        respond_object(req, loop, issuer_write(issuer), JSON_COMPACT);
+    }
+}
+
+json_t *issuers_add_trusts(const struct grants *grants, json_t *role)
+{
+    const json_t *name = json_object_get(role, "name");
+    json_t *trusts = json_array();
+    for (size_t i = 0; i < grants->issuers.n; i++) {
+        const struct grants_issuer *issuer = grants_issuer_at(grants, i);
+        for (size_t k = 0; k < json_array_size(issuer->trusts); k++) {
+            const json_t *trust = json_array_get(issuer->trusts, k);
+            if (json_equal(json_object_get(trust, "role"), name)) {
+                json_array_append_new(trusts,
+                                      json_pack("{ss so}", "issuer", issuer->item.name, "claims",
+                                                json_deep_copy(json_object_get(trust, "claims"))));
+            }
+        }
+    }
+    if (json_array_size(trusts) > 0) {
+        json_object_set(role, "trusts", trusts);
+    }
+    json_decref(trusts);
+    return role;
+}
+
+/* ---- Checking the settings of an issuer ---- */
+
+static bool is_short_text(const json_t *value)
+{
+    return form_string(value) != NULL && json_string_length(value) <= TEXT_BYTES_MAX;
+}
+
+static bool texts_check(h2o_req_t *req, struct loop *loop, const json_t *settings)
+{
+    static const char *const members[] = {"url", "audience", "client_id", "client_secret",
+                                          "name_claim"};
+    for (size_t i = 0; i < sizeof(members) / sizeof(*members); i++) {
+        const json_t *value = json_object_get(settings, members[i]);
+        if (value != NULL && !is_short_text(value)) {
+            return form_refuse(req, loop, "%s must be a text of 1 to %d bytes", members[i],
+                               TEXT_BYTES_MAX);
+        }
+    }
+    return true;
+}
+
+static bool scopes_are_valid(const json_t *scopes)
+{
+    for (size_t i = 0; i < json_array_size(scopes); i++) {
+        if (!is_short_text(json_array_get(scopes, i))) {
+            return false;
+        }
+    }
+    return json_is_array(scopes) && json_array_size(scopes) <= SCOPES_MAX;
+}
+
+/* Whether a JSON Web Key Set has a private or a symmetric key. */
+static bool has_secret_key(const json_t *key_set)
+{
+    const json_t *keys = json_object_get(key_set, "keys");
+    for (size_t i = 0; i < json_array_size(keys); i++) {
+        const json_t *key = json_array_get(keys, i);
+        if (json_object_get(key, "d") != NULL || json_object_get(key, "k") != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns what is wrong with settings that have passed texts_check(), or NULL. */
+static const char *settings_fault(const json_t *settings)
+{
+    const h2o_iovec_t url = form_text(json_object_get(settings, "url"));
+    const json_t *keys = json_object_get(settings, "keys");
+    const json_t *scopes = json_object_get(settings, "scopes");
+    const json_t *authority = json_object_get(settings, "authority");
+    const bool has_client_id = json_object_get(settings, "client_id") != NULL;
+    if (url.len == 0) {
+        return "url is needed: the claim iss of the provider's tokens";
+    }
+    if (!text_begins(url.base, url.len, "https://") && (keys == NULL || has_client_id)) {
+        return "url must begin with https://";
+    }
+    if (!has_client_id && json_object_get(settings, "audience") == NULL) {
+        return "audience or client_id is needed, so that tokens for other services are refused";
+    }
+    if (!has_client_id && json_object_get(settings, "client_secret") != NULL) {
+        return "client_secret needs client_id";
+    }
+    if (scopes != NULL && !scopes_are_valid(scopes)) {
+        return "scopes must be a list of at most 32 texts";
+    }
+    if (authority != NULL && (form_string(authority) == NULL ||
+                              strstr(form_string(authority), "-BEGIN CERTIFICATE-") == NULL)) {
+        return "authority must be certificates in PEM";
+    }
+    if (has_secret_key(keys)) {
+        return "keys must have only public keys";
+    }
+    if (keys != NULL && !id_token_keys_are_usable(keys)) {
+        return "keys must be a JSON Web Key Set, {\"keys\":[…]}, with an RSA key of at least 2048 "
+               "bits or a P-256 key";
+    }
+    return NULL;
+}
+
+/* ---- Changing issuers and trusts ---- */
+
+/* Returns the JSON as a text in the request's pool. If memory runs out, responds and returns
+ * NULL. */
+static const char *json_text(h2o_req_t *req, struct loop *loop, const json_t *json)
+{
+    char *text = json_dumps(json, JSON_COMPACT);
+    if (text == NULL) {
+        respond_unavailable(req, loop, "out_of_memory", "out of memory", OUTCOME_NOT_APPLIED);
+        return NULL;
+    }
+    const char *kept = h2o_strdup(&req->pool, text, SIZE_MAX).base;
+    free(text);
+    return kept;
+}
+
+void issuer_put_endpoint(const struct write_request *write)
+{
+    h2o_req_t *req = write->req;
+    struct loop *loop = write->loop;
+    struct form_path form;
+    if (!form_path_read(req, loop, write->rest.base, write->rest.len, &form)) {
+        return;
+    }
+    if (!issuer_name_fits(form.parts[0])) {
+        respond_error(req, loop, 400, "invalid_name",
+                      "the name of an issuer has at most 64 bytes, and no colon",
+                      OUTCOME_NOT_APPLIED);
+        return;
+    }
+    if (req->entity.len > DOCUMENT_BYTES_MAX) {
+        respond_error(req, loop, 413, "body_too_large",
+                      "the settings of an issuer may have 128 KiB", OUTCOME_NOT_APPLIED);
+        return;
+    }
+    const json_t *settings = form_body(
+        req, loop, "url, audience, client_id, client_secret, name_claim, scopes, authority, keys");
+    if (settings == NULL || !texts_check(req, loop, settings)) {
+        return;
+    }
+    const char *fault = settings_fault(settings);
+    if (fault != NULL) {
+        form_refuse(req, loop, "%s", fault);
+        return;
+    }
+    const struct submission submission = {.change = {.verb = GRANTS_ISSUER_SET,
+                                                     .name = form.parts[0],
+                                                     .settings = json_text(req, loop, settings)}};
+    if (submission.change.settings != NULL) {
+        access_submit(req, loop, &submission);
+    }
+}
+
+void issuer_remove_endpoint(const struct write_request *write)
+{
+    struct form_path form;
+    if (form_path_read(write->req, write->loop, write->rest.base, write->rest.len, &form)) {
+        const struct submission submission = {
+            .change = {.verb = GRANTS_ISSUER_REMOVE, .name = form.parts[0]}};
+        access_submit(write->req, write->loop, &submission);
+    }
+}
+
+static bool claims_are_valid(json_t *claims)
+{
+    for (void *at = json_object_iter(claims); at != NULL; at = json_object_iter_next(claims, at)) {
+        const char *name = json_object_iter_key(at);
+        if (!grants_name_valid(name, strlen(name)) || !is_short_text(json_object_iter_value(at))) {
+            return false;
+        }
+    }
+    return json_object_size(claims) > 0 && json_object_size(claims) <= CLAIMS_MAX;
+}
+
+static void trust_change(const struct write_request *write, enum grants_verb verb)
+{
+    h2o_req_t *req = write->req;
+    struct loop *loop = write->loop;
+    struct form_path form;
+    if (!form_path_read(req, loop, write->rest.base, write->rest.len, &form)) {
+        return;
+    }
+    const json_t *body = form_body(req, loop, "issuer, claims");
+    if (body == NULL) {
+        return;
+    }
+    struct submission submission = {
+        .change = {.verb = verb,
+                   .name = form.parts[0],
+                   .issuer = form_string(json_object_get(body, "issuer"))}};
+    if (submission.change.issuer == NULL) {
+        form_refuse(req, loop, "issuer must be the name of an issuer");
+        return;
+    }
+    json_t *claims = json_object_get(body, "claims");
+    if (claims == NULL && verb == GRANTS_ROLE_DISTRUST) {
+        access_submit(req, loop, &submission);
+        return;
+    }
+    if (!claims_are_valid(claims)) {
+        form_refuse(req, loop,
+                    "claims must have 1 to %d claims, each a text of 1 to %d bytes, such as "
+                    "{\"groups\":\"shop\"}",
+                    CLAIMS_MAX, TEXT_BYTES_MAX);
+        return;
+    }
+    submission.change.claims = json_text(req, loop, claims);
+    if (submission.change.claims != NULL) {
+        access_submit(req, loop, &submission);
+    }
+}
+
+void role_trust_endpoint(const struct write_request *write)
+{
+    trust_change(write, GRANTS_ROLE_TRUST);
+}
+
+void role_distrust_endpoint(const struct write_request *write)
+{
+    trust_change(write, GRANTS_ROLE_DISTRUST);
+}

@@ -1,0 +1,306 @@
+/* Signs in with an issuer: POST /login with an ID token or a code, and GET /login, which tells a
+ * browser where to get a code. A sign-in takes these steps:
+ *
+ * 1. Another thread verifies the token (front/loop/id_tokens.h).
+ * 2. The issuer's trusts give the roles for the token's claims.
+ * 3. If this node has the user with exactly these roles, it signs a session token.
+ * 4. Otherwise the cluster sets the user, and the sign-in goes back to step 2.
+ *
+ * So a session is signed only with a secret that stands for the token's own roles, even if the
+ * trusts change meanwhile, or another token has the same name.
+ */
+#include "api/access/sign_in.h"
+
+#include "api/access/access.h"
+#include "api/access/submit.h"
+#include "base/clock.h"
+#include "base/text.h"
+#include "front/http/call_error.h"
+#include "front/loop/id_tokens.h"
+#include "front/loop/runner.h"
+#include "runtime/metrics.h"
+#include "security/audit.h"
+#include "security/token.h"
+
+#include <stdio.h>
+
+#define ROUNDS_MAX 4 /* How often one sign-in asks the cluster to set its user */
+
+/* The state of a sign-in after step 1. Allocated in the request's pool. */
+struct signing {
+    struct runner runner; /* Must be first: callbacks cast the runner to this struct */
+    char user[GRANTS_NAME_BYTES_MAX + 1];
+    json_t *claims;
+    json_t *settings; /* Those of the issuer when the token was verified */
+    unsigned n_rounds;
+};
+
+/* Responds to a request whose result is not SIGN_IN_DONE. */
+static void failure_answer(h2o_req_t *req, struct loop *loop, const struct sign_in *sign_in)
+{
+    static const struct {
+        int status;
+        const char *code;
+    } answers[] = {[SIGN_IN_WRONG] = {401, "bad_id_token"},
+                   [SIGN_IN_NO_ISSUER] = {404, "no_issuer"},
+                   [SIGN_IN_UNAVAILABLE] = {503, "provider_unavailable"},
+                   [SIGN_IN_SLOWED] = {429, "too_many_logins"},
+                   [SIGN_IN_FAILED] = {503, "unavailable"}};
+    if (sign_in->result == SIGN_IN_WRONG) {
+        respond_header(req, &H2O_TOKEN_WWW_AUTHENTICATE->buf,
+                       H2O_STRLIT("Bearer realm=\"tierkv\""));
+    } else if (sign_in->result == SIGN_IN_SLOWED) {
+        respond_header(req, &H2O_TOKEN_RETRY_AFTER->buf, H2O_STRLIT("1"));
+    }
+    respond_error(req, loop, answers[sign_in->result].status, answers[sign_in->result].code,
+                  sign_in->reason, OUTCOME_NOT_APPLIED);
+}
+
+/* ---- From verified claims to a session token ---- */
+
+/* Refuses a valid token. */
+static void signing_refuse(struct signing *signing, int status, const char *code,
+                           const char *reason)
+{
+    struct loop *loop = signing->runner.loop;
+    struct request *request = signing->runner.request;
+    audit_sign_in(loop->server->options.audit, signing->user, &request->caller->source, reason);
+    respond_error(request_take(request), loop, status, code, reason, OUTCOME_NOT_APPLIED);
+}
+
+static void no_trust_answer(struct signing *signing)
+{
+    char reason[ID_TOKEN_REASON_BYTES] = "no trust matches the token. Its claims are";
+    const char *separator = " ";
+    for (void *at = json_object_iter(signing->claims); at != NULL;
+         at = json_object_iter_next(signing->claims, at)) {
+        const size_t n = strlen(reason);
+        snprintf(reason + n, sizeof(reason) - n, "%s%s", separator, json_object_iter_key(at));
+        separator = ", ";
+    }
+    metrics_add(METRIC_DENIED_RIGHT, 1);
+    signing_refuse(signing, 403, "no_trust", reason);
+}
+
+static void session_answer(struct signing *signing, const struct grants_user *user)
+{
+    struct loop *loop = signing->runner.loop;
+    struct request *request = signing->runner.request;
+    const uint64_t ttl_ms = loop->server->options.login_ttl_ms;
+    char login[TOKEN_TEXT_BYTES];
+    json_t *answer = NULL;
+    if (token_make_login(user, clock_wall_ms() + ttl_ms, login)) {
+        answer = json_pack("{ss sI ss}", "token", login, "ttl_ms", (json_int_t)ttl_ms, "user",
+                           signing->user);
+    }
+    metrics_add(METRIC_LOGINS_OK, 1);
+    audit_sign_in(loop->server->options.audit, signing->user, &request->caller->source, NULL);
+    respond_object(request_take(request), loop, answer, JSON_COMPACT);
+}
+
+static void user_submit(struct signing *signing, const struct grants_issuer *issuer,
+                        const struct issuer_roles *roles)
+{
+    char secret[TOKEN_TEXT_BYTES];
+    if (!token_make(secret)) {
+        signing_refuse(signing, 503, "out_of_memory", "there are no random numbers");
+        return;
+    }
+    const struct grants_change change = {.verb = GRANTS_SIGN_IN,
+                                         .name = signing->user,
+                                         .roles = roles->names,
+                                         .n_roles = roles->n,
+                                         .password = secret,
+                                         .issuer_version = issuer->version};
+    signing->n_rounds++;
+    kv_operate(&signing->runner.call, replica_grant_new(&change));
+    runner_run(&signing->runner);
+}
+
+/* Takes the steps from 2 on. */
+static void signing_continue(struct signing *signing)
+{
+    const struct grants *grants = loop_grants(signing->runner.loop);
+    const struct grants_issuer *issuer = grants_issuer_of(grants, signing->user);
+    if (issuer == NULL || !json_equal(issuer->settings, signing->settings)) {
+        signing_refuse(signing, 503, "unavailable", grants_refusal_text(GRANTS_OUTDATED));
+        return;
+    }
+    struct issuer_roles roles;
+    if (!issuer_roles_find(grants, issuer, signing->claims, &roles)) {
+        signing_refuse(signing, 409, "too_many", "the token matches more than 32 roles");
+        return;
+    }
+    const struct grants_user *user = grants_user(grants, signing->user);
+    if (roles.n == 0) {
+        no_trust_answer(signing);
+    } else if (user != NULL && issuer_roles_equal(&roles, user)) {
+        session_answer(signing, user);
+    } else if (signing->n_rounds == ROUNDS_MAX) {
+        signing_refuse(
+            signing, 503, "unavailable",
+            "the user's roles keep changing: do tokens with other claims have its name?");
+    } else {
+        user_submit(signing, issuer, &roles);
+    }
+}
+
+/* Called when the cluster has applied or refused the user, or this node has caught up. */
+static void call_ended(struct runner *runner)
+{
+    struct kv_call *call = &runner->call;
+    if (call->error == KV_OK) {
+        signing_continue((struct signing *)runner);
+    } else if (call->cause != REPLICA_REFUSED) {
+        respond_call_error(runner, true);
+    } else if (call->reply->present != GRANTS_OUTDATED) {
+        const enum grants_refusal refusal = (enum grants_refusal)call->reply->present;
+        access_refuse(request_take(runner->request), runner->loop, refusal);
+    } else {
+        call->error = KV_OK;
+        call->freshness.level = KV_CONFIRMED;
+        kv_catch_up(call);
+        runner_run(runner);
+    }
+}
+
+static void verified(struct request *request, const struct sign_in *sign_in)
+{
+    struct loop *loop = request->loop;
+    if (sign_in->result != SIGN_IN_DONE) {
+        failure_answer(request_take(request), loop, sign_in);
+        return;
+    }
+    /* A redirect would lose a redeemed code, and a repeated request must set its user again. */
+    request->redirects = NULL;
+    request->id = NULL;
+    struct signing *signing = runner_new(request, sizeof(*signing), call_ended);
+    memcpy(signing->user, sign_in->user, sizeof(signing->user));
+    signing->claims = form_keep(request->req, json_incref(sign_in->claims));
+    signing->settings = form_keep(request->req, json_incref(sign_in->issuer->settings));
+    signing_continue(signing);
+}
+
+/* ---- Reading the request ---- */
+
+static void job_begin(h2o_req_t *req, struct loop *loop, const struct sign_in_input *input,
+                      id_token_done done)
+{
+    struct request *request = request_new(req, loop);
+    if (request != NULL) {
+        id_token_begin(request, input, done);
+    }
+}
+
+bool sign_in_is_wanted(const json_t *body)
+{
+    return json_object_get(body, "id_token") != NULL || json_object_get(body, "issuer") != NULL ||
+           json_object_get(body, "code") != NULL;
+}
+
+void sign_in_begin(h2o_req_t *req, struct loop *loop, const json_t *body)
+{
+    const json_t *id_token = json_object_get(body, "id_token");
+    if (json_is_string(id_token) && json_object_size(body) == 1) {
+        /* A token that is no plain string fails the check of its form. */
+        const char *text = form_string(id_token);
+        job_begin(req, loop, &(struct sign_in_input){.id_token = text != NULL ? text : ""},
+                  verified);
+        return;
+    }
+    const struct sign_in_input input = {
+        .issuer = form_string(json_object_get(body, "issuer")),
+        .code = form_string(json_object_get(body, "code")),
+        .code_verifier = form_string(json_object_get(body, "code_verifier")),
+        .redirect_uri = form_string(json_object_get(body, "redirect_uri")),
+        .nonce = form_string(json_object_get(body, "nonce"))};
+    if (input.issuer == NULL || input.code == NULL || input.code_verifier == NULL ||
+        input.redirect_uri == NULL || input.nonce == NULL || json_object_size(body) != 5) {
+        form_refuse(req, loop,
+                    "send id_token alone, or issuer, code, code_verifier, redirect_uri and nonce, "
+                    "each as a text");
+        return;
+    }
+    job_begin(req, loop, &input, verified);
+}
+
+/* ---- GET /login ---- */
+
+/* Returns the scopes that a browser asks for, as a JSON string. They include the standard scope of
+ * the claim that names the user. */
+static json_t *scope_json(const struct grants_issuer *issuer)
+{
+    const char *claim = issuer->name_claim != NULL ? issuer->name_claim : "sub";
+    struct text scope = {0};
+    text_add_string(&scope, "openid");
+    if (strcmp(claim, "email") == 0 && !issuer_claim_is(issuer->scopes, "email")) {
+        text_add_string(&scope, " email");
+    }
+    if (strcmp(claim, "preferred_username") == 0 && !issuer_claim_is(issuer->scopes, "profile")) {
+        text_add_string(&scope, " profile");
+    }
+    for (size_t i = 0; i < json_array_size(issuer->scopes); i++) {
+        const char *more = json_string_value(json_array_get(issuer->scopes, i));
+        if (strcmp(more, "openid") != 0) {
+            text_add_string(&scope, " ");
+            text_add_string(&scope, more);
+        }
+    }
+    json_t *json = NULL;
+    if (!scope.failed) {
+        json = json_stringn(scope.bytes, scope.n);
+    }
+    free(scope.bytes);
+    return json;
+}
+
+static void discovered(struct request *request, const struct sign_in *sign_in)
+{
+    struct loop *loop = request->loop;
+    h2o_req_t *req = request_take(request);
+    if (sign_in->result != SIGN_IN_DONE) {
+        failure_answer(req, loop, sign_in);
+        return;
+    }
+    const struct grants_issuer *issuer = sign_in->issuer;
+    respond_object(req, loop,
+                   json_pack("{ss ss sO so}", "name", issuer->item.name, "client_id",
+                             issuer->client_id, "authorization_endpoint",
+                             sign_in->authorization_endpoint, "scope", scope_json(issuer)),
+                   JSON_COMPACT);
+}
+
+static void issuers_answer(h2o_req_t *req, struct loop *loop)
+{
+    const struct grants *grants = loop_grants(loop);
+    json_t *issuers = json_array();
+    for (size_t i = 0; i < grants->issuers.n; i++) {
+        const struct grants_issuer *issuer = grants_issuer_at(grants, i);
+        if (issuer->client_id != NULL) {
+            json_array_append_new(issuers, json_pack("{ss}", "name", issuer->item.name));
+        }
+    }
+    respond_object(req, loop, json_pack("{so}", "issuers", issuers), JSON_COMPACT);
+}
+
+void login_get_endpoint(h2o_req_t *req, struct loop *loop)
+{
+    static const struct parameter parameters[] = {
+        {.name = "issuer", .kind = PARAMETER_TEXT, .min = 1, .max = ISSUER_NAME_BYTES_MAX}};
+    static const struct parameter_list list = {"issuer", parameters, 1};
+    const size_t at = req->query_at != SIZE_MAX ? req->query_at + 1 : req->path.len;
+    struct parameter_text name = {0};
+    char error_text[URI_ERROR_BYTES];
+    if (!parameters_parse_texts(&list, req->path.base + at, req->path.len - at,
+                                h2o_mem_alloc_pool(&req->pool, req->path.len), &name, sizeof(name),
+                                NULL, error_text)) {
+        respond_error(req, loop, 400, "invalid_query", error_text, OUTCOME_NOT_APPLIED);
+        return;
+    }
+    if (name.n == 0) {
+        issuers_answer(req, loop);
+        return;
+    }
+    const struct sign_in_input input = {.issuer = h2o_strdup(&req->pool, name.bytes, name.n).base};
+    job_begin(req, loop, &input, discovered);
+}

@@ -1,0 +1,307 @@
+/* Parses and checks ID tokens. Of cjose only the functions for keys and signatures are used, and
+ * they see only tokens whose form and algorithm have been checked here. */
+#include "security/sign_in/id_token.h"
+
+#include "base/base64.h"
+#include "base/utf8.h"
+#include "security/token.h"
+
+#include <cjose/cjose.h>
+#include <openssl/err.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define SKEW_S          60
+#define RSA_BITS_MIN    2048
+#define NAME_HASH_BYTES 18 /* The part of a long name's SHA-256 that replaces its end */
+#define BASE64_URL      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
+
+bool id_token_refuse(char ret_reason[static ID_TOKEN_REASON_BYTES], const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(ret_reason, ID_TOKEN_REASON_BYTES, format, arguments);
+    va_end(arguments);
+    ret_reason[utf8_prefix(ret_reason, strlen(ret_reason))] = '\0';
+    return false;
+}
+
+/* Returns a string member of an object, or "" if there is none. */
+static const char *text_of(const json_t *object, const char *member)
+{
+    const char *text = json_string_value(json_object_get(object, member));
+    return text != NULL ? text : "";
+}
+
+/* ---- The form, the issuer and the header ---- */
+
+/* Decodes one part of a token. Returns NULL unless it is a JSON object. */
+static json_t *part_parse(const char *text, size_t n)
+{
+    char *decoded = malloc(n + 1);
+    json_t *json = NULL;
+    size_t decoded_n;
+    if (decoded != NULL && base64_decode_strict(text, n, decoded, n, &decoded_n)) {
+        json = json_loadb(decoded, decoded_n, JSON_REJECT_DUPLICATES, NULL);
+    }
+    free(decoded);
+    if (!json_is_object(json)) {
+        json_decref(json);
+        return NULL;
+    }
+    return json;
+}
+
+/* Finds the two dots of a token. Returns false unless all its other bytes are base64url. */
+static bool dots_find(const char *text, size_t n, size_t ret_dots[static 2])
+{
+    size_t n_dots = 0;
+    for (size_t i = 0; i < n; i++) {
+        if (text[i] == '.' && n_dots < 2) {
+            ret_dots[n_dots++] = i;
+        } else if (memchr(BASE64_URL, text[i], strlen(BASE64_URL)) == NULL) {
+            return false;
+        }
+    }
+    return n_dots == 2;
+}
+
+bool id_token_parse(const char *text, size_t n, struct id_token *ret_token,
+                    char ret_reason[static ID_TOKEN_REASON_BYTES])
+{
+    *ret_token = (struct id_token){.text = text, .n = n};
+    size_t dots[2];
+    if (!dots_find(text, n, dots)) {
+        return id_token_refuse(ret_reason, "the token has the wrong form: a signed JWT is three "
+                                           "parts in base64url, with dots between them");
+    }
+    ret_token->header = part_parse(text, dots[0]);
+    ret_token->claims = part_parse(text + dots[0] + 1, dots[1] - dots[0] - 1);
+    if (ret_token->header == NULL || ret_token->claims == NULL) {
+        return id_token_refuse(ret_reason, "the token has the wrong form: its %s is no JSON object",
+                               ret_token->header == NULL ? "header" : "payload");
+    }
+    return true;
+}
+
+void id_token_free(struct id_token *token)
+{
+    json_decref(token->header);
+    json_decref(token->claims);
+    *token = (struct id_token){0};
+}
+
+/* Whether the token is meant for `audience`, which may be NULL. */
+static bool is_for(const struct id_token *token, const char *audience)
+{
+    return audience != NULL && issuer_claim_is(json_object_get(token->claims, "aud"), audience);
+}
+
+const struct grants_issuer *id_token_issuer(const struct id_token *token,
+                                            const struct grants *grants,
+                                            char ret_reason[static ID_TOKEN_REASON_BYTES])
+{
+    const char *url = text_of(token->claims, "iss");
+    const struct grants_issuer *found = NULL;
+    for (size_t i = 0; i < grants->issuers.n; i++) {
+        const struct grants_issuer *issuer = grants_issuer_at(grants, i);
+        if (strcmp(issuer->url, url) != 0) {
+            continue;
+        }
+        if (is_for(token, issuer->audience) || is_for(token, issuer->client_id)) {
+            return issuer;
+        }
+        found = issuer;
+    }
+    if (found == NULL) {
+        id_token_refuse(ret_reason, "no issuer has the token's URL (iss), \"%.180s\"", url);
+    }
+    return found;
+}
+
+bool id_token_check_header(const struct id_token *token,
+                           char ret_reason[static ID_TOKEN_REASON_BYTES])
+{
+    const char *algorithm = text_of(token->header, "alg");
+    if (strcmp(algorithm, "RS256") != 0 && strcmp(algorithm, "PS256") != 0 &&
+        strcmp(algorithm, "ES256") != 0) {
+        return id_token_refuse(
+            ret_reason, "the token's algorithm is \"%.20s\"; allowed are RS256, PS256 and ES256",
+            algorithm);
+    }
+    if (json_object_get(token->header, "crit") != NULL) {
+        return id_token_refuse(ret_reason, "the token's header demands an extension (crit)");
+    }
+    return true;
+}
+
+/* ---- The signature ---- */
+
+/* Whether a key's member is absent, or has this text. */
+static bool allows(const json_t *key, const char *member, const char *text)
+{
+    return json_object_get(key, member) == NULL || strcmp(text_of(key, member), text) == 0;
+}
+
+/* Imports the public part of a key. Returns NULL if the key does not suit the algorithm. */
+static cjose_jwk_t *key_import(const json_t *key, const char *algorithm)
+{
+    const bool is_elliptic = strcmp(algorithm, "ES256") == 0;
+    if (strcmp(text_of(key, "kty"), is_elliptic ? "EC" : "RSA") != 0 ||
+        !allows(key, "use", "sig") || !allows(key, "alg", algorithm) ||
+        !allows(key, "crv", "P-256")) {
+        return NULL;
+    }
+    const char *first = is_elliptic ? "x" : "n", *second = is_elliptic ? "y" : "e";
+    if (*text_of(key, first) == '\0' || *text_of(key, second) == '\0') {
+        return NULL;
+    }
+    json_t *public_part =
+        json_pack("{ss ss* ss ss}", "kty", text_of(key, "kty"), "crv", is_elliptic ? "P-256" : NULL,
+                  first, text_of(key, first), second, text_of(key, second));
+    if (public_part == NULL) {
+        return NULL;
+    }
+    cjose_jwk_t *imported = cjose_jwk_import_json(public_part, NULL);
+    json_decref(public_part);
+    ERR_clear_error();
+    if (imported != NULL && !is_elliptic && cjose_jwk_get_keysize(imported, NULL) < RSA_BITS_MIN) {
+        cjose_jwk_release(imported);
+        return NULL;
+    }
+    return imported;
+}
+
+static bool is_signed_by(const struct id_token *token, const cjose_jwk_t *key)
+{
+    cjose_jws_t *signature = cjose_jws_import(token->text, token->n, NULL);
+    const bool is_signed = signature != NULL && cjose_jws_verify(signature, key, NULL);
+    cjose_jws_release(signature);
+    ERR_clear_error(); /* A failure must not show in this thread's next TLS call */
+    return is_signed;
+}
+
+enum id_token_signature id_token_verify(const struct id_token *token, const json_t *key_set,
+                                        char ret_reason[static ID_TOKEN_REASON_BYTES])
+{
+    const json_t *keys = json_object_get(key_set, "keys");
+    const char *algorithm = text_of(token->header, "alg"), *id = text_of(token->header, "kid");
+    bool has_key = false, has_named_key = false;
+    for (size_t i = 0; i < json_array_size(keys); i++) {
+        const json_t *key = json_array_get(keys, i);
+        if (*id != '\0' && !allows(key, "kid", id)) {
+            continue;
+        }
+        cjose_jwk_t *imported = key_import(key, algorithm);
+        if (imported == NULL) {
+            continue;
+        }
+        const bool is_signed = is_signed_by(token, imported);
+        cjose_jwk_release(imported);
+        if (is_signed) {
+            return ID_TOKEN_SIGNED;
+        }
+        has_key = true;
+        has_named_key = has_named_key || (*id != '\0' && json_object_get(key, "kid") != NULL);
+    }
+    if (has_key) {
+        id_token_refuse(ret_reason, "the token's signature is wrong");
+    } else {
+        id_token_refuse(ret_reason, "the issuer has no key \"%.64s\" for %s", id, algorithm);
+    }
+    return has_named_key ? ID_TOKEN_FORGED : ID_TOKEN_NO_KEY;
+}
+
+bool id_token_keys_are_usable(const json_t *key_set)
+{
+    static const char *const algorithms[] = {"RS256", "PS256", "ES256"};
+    const json_t *keys = json_object_get(key_set, "keys");
+    for (size_t i = 0; i < json_array_size(keys); i++) {
+        for (size_t k = 0; k < sizeof(algorithms) / sizeof(*algorithms); k++) {
+            cjose_jwk_t *imported = key_import(json_array_get(keys, i), algorithms[k]);
+            if (imported != NULL) {
+                cjose_jwk_release(imported);
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* ---- The claims ---- */
+
+static bool times_check(const json_t *claims, uint64_t now_ms,
+                        char ret_reason[static ID_TOKEN_REASON_BYTES])
+{
+    const json_t *end = json_object_get(claims, "exp"), *start = json_object_get(claims, "nbf");
+    const double now_s = (double)now_ms / 1000;
+    if (!json_is_number(end)) {
+        return id_token_refuse(ret_reason, "the token has no time of expiry (exp)");
+    }
+    if (now_s >= json_number_value(end) + SKEW_S) {
+        return id_token_refuse(ret_reason, "the token has expired: its time (exp) was %.0f s ago",
+                               now_s - json_number_value(end));
+    }
+    if (start != NULL && (!json_is_number(start) || now_s < json_number_value(start) - SKEW_S)) {
+        return id_token_refuse(ret_reason,
+                               "the token is not valid yet: its time (nbf) has not come");
+    }
+    return true;
+}
+
+bool id_token_check_claims(const struct id_token *token, const struct grants_issuer *issuer,
+                           const char *nonce, uint64_t now_ms,
+                           char ret_reason[static ID_TOKEN_REASON_BYTES])
+{
+    const char *audience = nonce == NULL ? issuer->audience : NULL;
+    if (!is_for(token, audience) && !is_for(token, issuer->client_id)) {
+        return id_token_refuse(ret_reason, "the token's audience (aud) is not \"%.180s\"",
+                               audience != NULL ? audience : issuer->client_id);
+    }
+    if (!times_check(token->claims, now_ms, ret_reason)) {
+        return false;
+    }
+    if (nonce != NULL && strcmp(text_of(token->claims, "nonce"), nonce) != 0) {
+        return id_token_refuse(ret_reason, "the token's nonce is not that of this sign-in");
+    }
+    if (issuer_claim_is(json_object_get(token->claims, "email_verified"), "false")) {
+        return id_token_refuse(ret_reason,
+                               "the token's e-mail address is not verified (email_verified)");
+    }
+    return true;
+}
+
+/* Replaces the end of `user`, which is cut off, with a tilde and a hash of the whole `name`. */
+static void name_shorten(char user[static GRANTS_NAME_BYTES_MAX + 1], const char *name)
+{
+    unsigned char digest[GRANTS_DIGEST_BYTES];
+    token_digest(name, strlen(name), digest);
+    const size_t kept =
+        utf8_prefix(user, GRANTS_NAME_BYTES_MAX - 1 - BASE64_BYTES(NAME_HASH_BYTES));
+    user[kept] = '~';
+    base64_encode_url(user + kept + 1, digest, NAME_HASH_BYTES);
+}
+
+bool id_token_user(const struct id_token *token, const struct grants_issuer *issuer,
+                   char ret_user[static GRANTS_NAME_BYTES_MAX + 1],
+                   char ret_reason[static ID_TOKEN_REASON_BYTES])
+{
+    const char *claim = issuer->name_claim != NULL ? issuer->name_claim : "sub";
+    const char *name = text_of(token->claims, claim);
+    if (*name == '\0') {
+        return id_token_refuse(ret_reason, "the token lacks the claim \"%.128s\", the user's name",
+                               claim);
+    }
+    char user[GRANTS_NAME_BYTES_MAX + 1];
+    if (snprintf(user, sizeof(user), "%s:%s", issuer->item.name, name) > GRANTS_NAME_BYTES_MAX) {
+        name_shorten(user, name);
+    }
+    if (!grants_name_valid(user, strlen(user))) {
+        return id_token_refuse(
+            ret_reason, "the claim \"%.128s\", the user's name, has a control character", claim);
+    }
+    memcpy(ret_user, user, strlen(user) + 1);
+    return true;
+}

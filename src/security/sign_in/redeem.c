@@ -1,0 +1,57 @@
+/* Builds the request that exchanges an authorization code for an ID token. */
+#include "security/sign_in/redeem.h"
+
+#include <stdlib.h>
+
+/* Appends `before` as it is, and then `value` URL-encoded. */
+static void escaped_add(struct text *text, const char *before, const char *value)
+{
+    char *escaped = curl_easy_escape(NULL, value, 0);
+    if (escaped == NULL) {
+        text->failed = true;
+        return;
+    }
+    text_add_string(text, before);
+    text_add_string(text, escaped);
+    curl_free(escaped);
+}
+
+/* Whether the client secret goes into the form. By default it goes into a header. */
+static bool takes_secret_in_form(const struct provider *provider)
+{
+    const json_t *methods =
+        json_object_get(provider->discovery, "token_endpoint_auth_methods_supported");
+    return issuer_claim_is(methods, "client_secret_post") &&
+           !issuer_claim_is(methods, "client_secret_basic");
+}
+
+struct fetch *redeem_start(CURLM *multi, const struct provider *provider,
+                           const struct grants_issuer *issuer, const struct sign_in_input *input)
+{
+    struct text form = {0}, basic = {0};
+    escaped_add(&form, "grant_type=authorization_code&code=", input->code);
+    escaped_add(&form, "&code_verifier=", input->code_verifier);
+    escaped_add(&form, "&redirect_uri=", input->redirect_uri);
+    if (issuer->client_secret == NULL) {
+        escaped_add(&form, "&client_id=", issuer->client_id);
+    } else if (takes_secret_in_form(provider)) {
+        escaped_add(&form, "&client_id=", issuer->client_id);
+        escaped_add(&form, "&client_secret=", issuer->client_secret);
+    } else {
+        escaped_add(&basic, "", issuer->client_id);
+        escaped_add(&basic, ":", issuer->client_secret);
+        text_add(&basic, "", 1);
+    }
+    text_add(&form, "", 1);
+    struct fetch *fetch = NULL;
+    if (!form.failed && !basic.failed) {
+        fetch = fetch_start(
+            multi, &(struct fetch_options){.url = provider_endpoint(provider, "token_endpoint"),
+                                           .authority = issuer->authority,
+                                           .form = form.bytes,
+                                           .basic = basic.bytes});
+    }
+    free(form.bytes);
+    free(basic.bytes);
+    return fetch;
+}

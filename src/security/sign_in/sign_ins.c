@@ -1,0 +1,401 @@
+/* The thread that serves sign-ins. A request takes these steps:
+ *
+ * 1. With a code: wait for the provider's discovery document, and redeem the code.
+ * 2. Parse the token, find its issuer, and check its header.
+ * 3. Wait for the provider's keys, and verify the signature. If the key is unknown, wait for a
+ *    refresh and try once more.
+ * 4. Check the claims.
+ *
+ * A request that must wait goes into a list. Whenever a response of any provider has come, each
+ * request of that list takes its steps again, and skips those that are done.
+ */
+#include "security/sign_in/sign_ins.h"
+
+#include "base/clock.h"
+#include "base/thread.h"
+#include "security/sign_in/redeem.h"
+#include "security/throttle.h"
+
+#include <stdlib.h>
+
+#define QUEUED_MAX        1024 /* The most requests before their first step. More are slowed */
+#define WAITING_MAX       1024 /* The most requests that wait for one issuer's provider. More fail */
+#define REDEEMING_MAX     32   /* The most codes that are being redeemed. More are slowed */
+#define WRONG_BURST       100
+#define WRONG_INTERVAL_US 100000
+#define IDLE_MS           60000
+
+struct queue {
+    struct sign_in *first, *last;
+    size_t n;
+};
+
+struct sign_ins {
+    struct thread thread; /* The thread's lock guards `queued` */
+    struct queue queued;
+
+    /* Only the thread uses the remaining fields, except that others may wake providers.multi. */
+    struct queue waiting;
+    size_t n_redeeming;
+    struct throttle *throttle;
+    struct providers providers;
+};
+
+/* What a step has done with a request. After STEP_ENDS its result is set. */
+enum step { STEP_PASSES, STEP_WAITS, STEP_ENDS };
+
+static enum step end_with(struct sign_in *sign_in, enum sign_in_result result, const char *reason)
+{
+    sign_in->result = result;
+    id_token_refuse(sign_in->reason, "%s", reason);
+    return STEP_ENDS;
+}
+
+/* Ends a request for which a check of id_token.h has written the reason. */
+static enum step end_wrong(struct sign_in *sign_in)
+{
+    sign_in->result = SIGN_IN_WRONG;
+    return STEP_ENDS;
+}
+
+/* ---- The steps ---- */
+
+static enum step provider_await(struct sign_ins *sign_ins, struct sign_in *sign_in,
+                                struct provider **ret_provider)
+{
+    const uint64_t now_ms = clock_now_ms();
+    struct provider *provider = provider_of(&sign_ins->providers, sign_in->issuer, now_ms);
+    if (provider == NULL) {
+        return end_with(sign_in, SIGN_IN_FAILED, "out of memory");
+    }
+    switch (provider_prepare(&sign_ins->providers, provider, now_ms)) {
+    case PROVIDER_READY:
+        *ret_provider = provider;
+        return STEP_PASSES;
+    case PROVIDER_PENDING:
+        sign_in->has_waited = true;
+        return STEP_WAITS;
+    default:
+        return end_with(sign_in, SIGN_IN_UNAVAILABLE, provider->failure);
+    }
+}
+
+/* Like provider_await(), and checks that the provider has the endpoints for a person's sign-in. */
+static enum step endpoints_await(struct sign_ins *sign_ins, struct sign_in *sign_in,
+                                 struct provider **ret_provider)
+{
+    sign_in->issuer = grants_issuer(sign_in->grants, sign_in->input.issuer);
+    if (sign_in->issuer == NULL || sign_in->issuer->client_id == NULL) {
+        return end_with(sign_in, SIGN_IN_NO_ISSUER, "there is no such issuer with a client id");
+    }
+    const enum step step = provider_await(sign_ins, sign_in, ret_provider);
+    if (step != STEP_PASSES) {
+        return step;
+    }
+    if (provider_endpoint(*ret_provider, "authorization_endpoint") == NULL ||
+        provider_endpoint(*ret_provider, "token_endpoint") == NULL) {
+        return end_with(sign_in, SIGN_IN_UNAVAILABLE,
+                        "the provider's discovery document lacks an authorization_endpoint or a "
+                        "token_endpoint with HTTPS");
+    }
+    return STEP_PASSES;
+}
+
+static enum step discover(struct sign_ins *sign_ins, struct sign_in *sign_in)
+{
+    struct provider *provider = NULL;
+    const enum step step = endpoints_await(sign_ins, sign_in, &provider);
+    if (step != STEP_PASSES) {
+        return step;
+    }
+    sign_in->authorization_endpoint =
+        json_string(provider_endpoint(provider, "authorization_endpoint"));
+    return end_with(sign_in, SIGN_IN_DONE, "");
+}
+
+static enum step code_send(struct sign_ins *sign_ins, struct sign_in *sign_in)
+{
+    struct provider *provider = NULL;
+    const enum step step = endpoints_await(sign_ins, sign_in, &provider);
+    if (step != STEP_PASSES) {
+        return step;
+    }
+    if (sign_ins->n_redeeming == REDEEMING_MAX) {
+        return end_with(sign_in, SIGN_IN_SLOWED, "too many codes are being redeemed: try again");
+    }
+    sign_in->redeeming =
+        redeem_start(sign_ins->providers.multi, provider, sign_in->issuer, &sign_in->input);
+    if (sign_in->redeeming == NULL) {
+        return end_with(sign_in, SIGN_IN_FAILED, "out of memory");
+    }
+    sign_ins->n_redeeming++;
+    return STEP_WAITS;
+}
+
+/* Gets the ID token for a code. *ret_text is valid as long as sign_in->redeeming. */
+static enum step code_redeem(struct sign_ins *sign_ins, struct sign_in *sign_in,
+                             const char **ret_text)
+{
+    const struct fetch *fetch = sign_in->redeeming;
+    if (fetch == NULL) {
+        return code_send(sign_ins, sign_in);
+    }
+    if (!fetch->is_done) {
+        return STEP_WAITS;
+    }
+    const char *error = json_string_value(json_object_get(fetch->json, "error"));
+    const char *detail = json_string_value(json_object_get(fetch->json, "error_description"));
+    if (error != NULL && fetch->status < 429) {
+        id_token_refuse(sign_in->reason, "the provider has refused the code: %.60s (%.150s)", error,
+                        detail != NULL ? detail : "no description");
+        return end_wrong(sign_in);
+    }
+    const char *text = json_string_value(json_object_get(fetch->json, "id_token"));
+    if (fetch->failure[0] != '\0' || text == NULL) {
+        id_token_refuse(sign_in->reason, "cannot redeem the code: %s",
+                        fetch->failure[0] != '\0' ? fetch->failure
+                                                  : "the response has no id_token");
+        sign_in->result = SIGN_IN_UNAVAILABLE;
+        return STEP_ENDS;
+    }
+    *ret_text = text;
+    return STEP_PASSES;
+}
+
+static enum step token_open(struct sign_in *sign_in, const char *text)
+{
+    struct id_token *token = &sign_in->token;
+    if (!id_token_parse(text, strlen(text), token, sign_in->reason)) {
+        return end_wrong(sign_in);
+    }
+    if (sign_in->issuer == NULL) {
+        sign_in->issuer = id_token_issuer(token, sign_in->grants, sign_in->reason);
+    } else if (!json_equal(json_object_get(token->claims, "iss"),
+                           json_object_get(sign_in->issuer->settings, "url"))) {
+        return end_with(sign_in, SIGN_IN_WRONG, "the provider's token names another issuer (iss)");
+    }
+    if (sign_in->issuer == NULL || !id_token_check_header(token, sign_in->reason)) {
+        return end_wrong(sign_in);
+    }
+    return STEP_PASSES;
+}
+
+static enum step signature_verify(struct sign_ins *sign_ins, struct sign_in *sign_in)
+{
+    const json_t *keys = sign_in->issuer->keys;
+    struct provider *provider = NULL;
+    if (keys == NULL) {
+        const enum step step = provider_await(sign_ins, sign_in, &provider);
+        if (step != STEP_PASSES) {
+            return step;
+        }
+        keys = provider->keys;
+    }
+    const enum id_token_signature signature =
+        id_token_verify(&sign_in->token, keys, sign_in->reason);
+    if (signature == ID_TOKEN_SIGNED) {
+        return STEP_PASSES;
+    }
+    if (signature == ID_TOKEN_FORGED || provider == NULL) {
+        return end_wrong(sign_in);
+    }
+    /* A request waits for one refresh only. */
+    if (provider->fetch != NULL ||
+        (!sign_in->has_waited &&
+         provider_miss_key(&sign_ins->providers, provider, clock_now_ms()))) {
+        sign_in->has_waited = true;
+        return STEP_WAITS;
+    }
+    return end_wrong(sign_in);
+}
+
+static enum step claims_check(struct sign_in *sign_in)
+{
+    const struct id_token *token = &sign_in->token;
+    if (!id_token_check_claims(token, sign_in->issuer, sign_in->input.nonce, clock_wall_ms(),
+                               sign_in->reason) ||
+        !id_token_user(token, sign_in->issuer, sign_in->user, sign_in->reason)) {
+        return end_wrong(sign_in);
+    }
+    sign_in->claims = json_incref(token->claims);
+    return end_with(sign_in, SIGN_IN_DONE, "");
+}
+
+/* Returns STEP_WAITS or STEP_ENDS. */
+static enum step steps_take(struct sign_ins *sign_ins, struct sign_in *sign_in)
+{
+    const char *text = sign_in->input.id_token;
+    if (text == NULL && sign_in->input.code == NULL) {
+        return discover(sign_ins, sign_in);
+    }
+    if (text == NULL) {
+        const enum step step = code_redeem(sign_ins, sign_in, &text);
+        if (step != STEP_PASSES) {
+            return step;
+        }
+    }
+    if (sign_in->token.text == NULL && token_open(sign_in, text) == STEP_ENDS) {
+        return STEP_ENDS;
+    }
+    const enum step step = signature_verify(sign_ins, sign_in);
+    if (step != STEP_PASSES) {
+        return step;
+    }
+    return claims_check(sign_in);
+}
+
+/* ---- The queues and the thread ---- */
+
+static void queue_add(struct queue *queue, struct sign_in *sign_in)
+{
+    sign_in->item.next = NULL;
+    if (queue->n == 0) {
+        queue->first = sign_in;
+    } else {
+        queue->last->item.next = &sign_in->item;
+    }
+    queue->last = sign_in;
+    queue->n++;
+}
+
+static void hand_back(struct sign_in *sign_in)
+{
+    inbox_put_chain(sign_in->reply, &sign_in->item, &sign_in->item);
+}
+
+static void finish(struct sign_ins *sign_ins, struct sign_in *sign_in)
+{
+    if (sign_in->result == SIGN_IN_WRONG) {
+        const struct source network = source_network(&sign_in->source);
+        /* Take no token from an empty bucket, so that the wait stays bounded. */
+        if (throttle_wait_us(sign_ins->throttle, &network, sizeof(network), clock_now_us()) == 0) {
+            throttle_count(sign_ins->throttle, &network, sizeof(network), clock_now_us());
+        }
+    }
+    id_token_free(&sign_in->token);
+    sign_ins->n_redeeming -= sign_in->redeeming != NULL;
+    fetch_free(sign_in->redeeming);
+    hand_back(sign_in);
+}
+
+static bool is_slowed(const struct sign_ins *sign_ins, const struct sign_in *sign_in)
+{
+    const struct source network = source_network(&sign_in->source);
+    return throttle_wait_us(sign_ins->throttle, &network, sizeof(network), clock_now_us()) > 0;
+}
+
+static size_t waiting_count(const struct sign_ins *sign_ins, const struct grants_issuer *issuer)
+{
+    size_t n = 0;
+    for (const struct sign_in *other = sign_ins->waiting.first; other != NULL;
+         other = (const struct sign_in *)other->item.next) {
+        n += other->issuer == issuer;
+    }
+    return n;
+}
+
+static enum step serve(struct sign_ins *sign_ins, struct sign_in *sign_in, bool is_new)
+{
+    if (sign_ins->thread.stopping) {
+        return end_with(sign_in, SIGN_IN_FAILED, "the server is shutting down");
+    }
+    if (is_new && is_slowed(sign_ins, sign_in)) {
+        return end_with(sign_in, SIGN_IN_SLOWED,
+                        "too many wrong tokens came from this address: wait, and try again");
+    }
+    const enum step step = steps_take(sign_ins, sign_in);
+    if (step == STEP_WAITS && is_new && waiting_count(sign_ins, sign_in->issuer) >= WAITING_MAX) {
+        return end_with(sign_in, SIGN_IN_UNAVAILABLE, "too many sign-ins wait for the provider");
+    }
+    return step;
+}
+
+static void serve_all(struct sign_ins *sign_ins, struct sign_in *first, bool are_new)
+{
+    for (struct sign_in *sign_in = first, *next; sign_in != NULL; sign_in = next) {
+        next = (struct sign_in *)sign_in->item.next;
+        if (serve(sign_ins, sign_in, are_new) == STEP_WAITS) {
+            queue_add(&sign_ins->waiting, sign_in);
+        } else {
+            finish(sign_ins, sign_in);
+        }
+    }
+}
+
+/* Empties a queue, and returns its first request. */
+static struct sign_in *queue_take(struct queue *queue)
+{
+    struct sign_in *first = queue->first;
+    *queue = (struct queue){0};
+    return first;
+}
+
+static void sign_ins_run(void *argument)
+{
+    struct sign_ins *sign_ins = argument;
+    for (;;) {
+        thread_lock(&sign_ins->thread);
+        const bool stops = sign_ins->thread.stopping;
+        struct sign_in *arrived = queue_take(&sign_ins->queued);
+        thread_unlock(&sign_ins->thread);
+        if (fetch_advance(sign_ins->providers.multi) || stops) {
+            providers_advance(&sign_ins->providers, clock_now_ms());
+            serve_all(sign_ins, queue_take(&sign_ins->waiting), false);
+        }
+        serve_all(sign_ins, arrived, true);
+        if (stops) {
+            return;
+        }
+        curl_multi_poll(sign_ins->providers.multi, NULL, 0, IDLE_MS, NULL);
+    }
+}
+
+/* ---- Queuing requests, starting and stopping: called by other threads ---- */
+
+void sign_ins_submit(struct sign_ins *sign_ins, struct sign_in *sign_in)
+{
+    thread_lock(&sign_ins->thread);
+    const bool has_room = sign_ins->queued.n < QUEUED_MAX;
+    if (has_room) {
+        queue_add(&sign_ins->queued, sign_in);
+    }
+    thread_unlock(&sign_ins->thread);
+    if (!has_room) {
+        end_with(sign_in, SIGN_IN_SLOWED, "too many sign-ins wait for their check: try again");
+        hand_back(sign_in);
+        return;
+    }
+    curl_multi_wakeup(sign_ins->providers.multi);
+}
+
+struct sign_ins *sign_ins_start(void)
+{
+    struct sign_ins *sign_ins = calloc(1, sizeof(*sign_ins));
+    if (sign_ins == NULL || curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK) {
+        free(sign_ins);
+        return NULL;
+    }
+    sign_ins->providers.multi = curl_multi_init();
+    sign_ins->throttle = throttle_new(WRONG_BURST, WRONG_INTERVAL_US);
+    if (sign_ins->providers.multi == NULL || sign_ins->throttle == NULL ||
+        thread_start(&sign_ins->thread, "sign-ins", sign_ins_run, sign_ins) != 0) {
+        sign_ins_stop(sign_ins);
+        return NULL;
+    }
+    return sign_ins;
+}
+
+void sign_ins_stop(struct sign_ins *sign_ins)
+{
+    if (sign_ins == NULL) {
+        return;
+    }
+    thread_ask_to_stop(&sign_ins->thread);
+    curl_multi_wakeup(sign_ins->providers.multi);
+    thread_join(&sign_ins->thread);
+    providers_close(&sign_ins->providers);
+    curl_multi_cleanup(sign_ins->providers.multi);
+    curl_global_cleanup();
+    throttle_free(sign_ins->throttle);
+    free(sign_ins);
+}

@@ -1,0 +1,65 @@
+/* An *issuer* is an identity provider whose signed tokens the cluster accepts at a sign-in. A
+ * *trust* gives a role to those of its tokens that have certain claims. Like users and roles,
+ * issuers belong to an immutable snapshot (struct grants), which any thread may read.
+ *
+ * A sign-in adds the user ISSUER:NAME. No other user may have such a name.
+ */
+#ifndef TIERKV_STATE_GRANTS_ISSUER_H
+#define TIERKV_STATE_GRANTS_ISSUER_H
+
+#include "state/grants/grants.h"
+
+#include <jansson.h>
+
+#define ISSUERS_MAX           16
+#define ISSUER_NAME_BYTES_MAX 64
+#define ISSUER_TRUSTS_MAX     1024
+#define ISSUER_ROW_BYTES_MAX  (1u << 20) /* The settings and all trusts of one issuer */
+/* The most users of all issuers together. Beyond it, a new one replaces the oldest. */
+#define ISSUER_USERS_MAX 3072
+
+struct grants_issuer {
+    struct grants_item item; /* Must be first, because pointers to it are cast to the issuer */
+    uint64_t version;        /* The snapshot's version after the last change of this issuer */
+    json_t *row;             /* The parsed row, which owns all fields below. Never modify it */
+    json_t *settings;
+    json_t *trusts; /* [{"role":NAME,"claims":{NAME:TEXT…}}…] */
+
+    /* The fields of `settings`. All except `url` may be NULL. */
+    const char *url, *audience, *client_id, *client_secret, *name_claim;
+    const char *authority; /* The certificates of the provider's CA, in PEM */
+    json_t *scopes;        /* A list of strings */
+    json_t *keys;          /* A JSON Web Key Set, which is used instead of the provider's */
+};
+
+/* The roles that a token's claims earn. The names are sorted, and borrowed from the issuer. */
+struct issuer_roles {
+    size_t n;
+    const char *names[GRANTS_USER_ROLES_MAX];
+};
+
+static inline const struct grants_issuer *grants_issuer_at(const struct grants *grants, size_t i)
+{
+    return (const struct grants_issuer *)grants->issuers.items[i];
+}
+
+/* Look up an issuer by its own name, or by the name of one of its users, who need not exist. The
+ * result is NULL if there is none, and otherwise valid as long as `grants`. */
+const struct grants_issuer *grants_issuer(const struct grants *grants, const char *name);
+const struct grants_issuer *grants_issuer_of(const struct grants *grants, const char *user);
+
+/* Whether `name` has at most ISSUER_NAME_BYTES_MAX bytes, and no colon. */
+bool issuer_name_fits(const char *name);
+/* Whether the user's name begins with the issuer's name and a colon. */
+bool issuer_owns_name(const char *issuer, const char *user);
+/* Whether a claim is the string `text`, or a list with that element. A number or a boolean is
+ * compared as it is written in JSON. `claim` may be NULL. */
+bool issuer_claim_is(const json_t *claim, const char *text);
+/* Collects the roles of all trusts that `claims` match. Returns false if they are too many for one
+ * user. */
+bool issuer_roles_find(const struct grants *grants, const struct grants_issuer *issuer,
+                       const json_t *claims, struct issuer_roles *ret_roles);
+/* Whether the user has exactly these roles. */
+bool issuer_roles_equal(const struct issuer_roles *roles, const struct grants_user *user);
+
+#endif

@@ -1,0 +1,269 @@
+/* Applies the changes of issuers and trusts, and sign-ins.
+ *
+ * The user of an issuer keeps the roles of its last sign-in. So a change that could take a role
+ * away removes the users concerned, which ends their sessions. Those who still qualify sign in
+ * again. Each change also gives the issuer a new version. A sign-in names the version that it was
+ * checked against, so it cannot bring back a role that was distrusted meanwhile.
+ */
+#include "state/grants/issuer_change.h"
+
+#include "state/grants/issuer.h"
+#include "state/grants/rows.h"
+
+#include <string.h>
+
+#define ISSUER_EMPTY "{\"trusts\":[]}"
+
+/* Removes the issuer's users who have `role`, or all its users if `role` is NULL. */
+static int users_remove(struct grants *draft, const char *issuer, const char *role)
+{
+    for (size_t i = draft->users.n; i > 0; i--) {
+        const struct grants_user *user = grants_user_at(draft, i - 1);
+        if (!issuer_owns_name(issuer, user->item.name) ||
+            (role != NULL && !grants_user_has_role(user, role))) {
+            continue;
+        }
+        const int result = grants_draft_set(draft, GRANTS_ROW_USER, user->item.name, NULL, 0);
+        if (result != 0) {
+            return result;
+        }
+    }
+    return GRANTS_ACCEPTED;
+}
+
+/* Sets a member of a row to the version that the draft will have. */
+static int version_note(const struct edit *edit, json_t *row, const char *member)
+{
+    const json_int_t version = (json_int_t)edit->draft->version + 1;
+    return result_of_jansson(json_object_set_new(row, member, json_integer(version)));
+}
+
+/* Parses `text`, and sets a member of `object` to it. */
+static int member_parse(json_t *object, const char *member, const char *text)
+{
+    if (text == NULL) {
+        return GRANTS_INVALID;
+    }
+    json_t *value;
+    const int result = result_of(row_parse(text, strlen(text), &value));
+    if (result != 0) {
+        return result;
+    }
+    return result_of_jansson(json_object_set_new(object, member, value));
+}
+
+/* ---- Issuers ---- */
+
+static int settings_replace(const struct edit *edit, json_t *row)
+{
+    const int result = member_parse(row, "settings", edit->settings);
+    if (result != 0) {
+        return result;
+    }
+    return version_note(edit, row, "version");
+}
+
+static int issuer_set(const struct edit *edit)
+{
+    struct grants *draft = edit->draft;
+    const struct grants_issuer *issuer = grants_issuer(draft, edit->name);
+    if (issuer == NULL && draft->issuers.n >= ISSUERS_MAX) {
+        return GRANTS_TOO_MANY_TRUSTS;
+    }
+    for (size_t i = 0; i < draft->users.n; i++) {
+        const struct grants_user *user = grants_user_at(draft, i);
+        if (grants_user_is_local(user) && issuer_owns_name(edit->name, user->item.name)) {
+            return GRANTS_NAME_TAKEN;
+        }
+    }
+    const int result = row_edit(edit, GRANTS_ROW_ISSUER, edit->name,
+                                issuer != NULL ? issuer->item.row : ISSUER_EMPTY, settings_replace);
+    if (result != 0) {
+        return result;
+    }
+    return users_remove(draft, edit->name, NULL);
+}
+
+static int issuer_remove(const struct edit *edit)
+{
+    if (grants_issuer(edit->draft, edit->name) == NULL) {
+        return GRANTS_NO_ISSUER;
+    }
+    const int result = users_remove(edit->draft, edit->name, NULL);
+    if (result != 0) {
+        return result;
+    }
+    return grants_draft_set(edit->draft, GRANTS_ROW_ISSUER, edit->name, NULL, 0);
+}
+
+/* ---- Trusts ---- */
+
+/* Whether a trust has the role of `like`, and its claims unless `like` has none. */
+static int trust_is_like(const json_t *trust, const json_t *like)
+{
+    return same_member(trust, like, "role") &&
+           (json_object_get(like, "claims") == NULL || same_member(trust, like, "claims"));
+}
+
+static int trust_add(const struct edit *edit, json_t *row, json_t *trust)
+{
+    json_t *trusts = json_object_get(row, "trusts");
+    for (size_t i = 0; i < json_array_size(trusts); i++) {
+        if (json_equal(json_array_get(trusts, i), trust)) {
+            return GRANTS_ACCEPTED;
+        }
+    }
+    if (json_array_size(trusts) >= ISSUER_TRUSTS_MAX) {
+        return GRANTS_TOO_MANY_TRUSTS;
+    }
+    if (json_array_append(trusts, trust) != 0) {
+        return GRANTS_NO_MEMORY;
+    }
+    return version_note(edit, row, "version");
+}
+
+static int trust_remove(const struct edit *edit, json_t *row, const json_t *trust)
+{
+    if (!array_drop(json_object_get(row, "trusts"), trust, trust_is_like)) {
+        return GRANTS_NO_TRUST;
+    }
+    return version_note(edit, row, "version");
+}
+
+static int trusts_edit(const struct edit *edit, json_t *row)
+{
+    json_t *trust = json_pack("{ss}", "role", edit->name);
+    if (trust == NULL) {
+        return GRANTS_NO_MEMORY;
+    }
+    int result = GRANTS_ACCEPTED;
+    if (edit->claims != NULL) {
+        result = member_parse(trust, "claims", edit->claims);
+    }
+    if (result == 0 && edit->verb == GRANTS_ROLE_TRUST) {
+        result = trust_add(edit, row, trust);
+    } else if (result == 0) {
+        result = trust_remove(edit, row, trust);
+    }
+    json_decref(trust);
+    return result;
+}
+
+static int trust_change(const struct edit *edit)
+{
+    if (edit->issuer == NULL) {
+        return GRANTS_INVALID;
+    }
+    const struct grants_issuer *issuer = grants_issuer(edit->draft, edit->issuer);
+    if (issuer == NULL) {
+        return GRANTS_NO_ISSUER;
+    }
+    if (edit->verb == GRANTS_ROLE_TRUST && !grants_role_exists(edit->draft, edit->name)) {
+        return GRANTS_NO_ROLE;
+    }
+    const int result =
+        row_edit(edit, GRANTS_ROW_ISSUER, edit->issuer, issuer->item.row, trusts_edit);
+    if (result != 0 || edit->verb == GRANTS_ROLE_TRUST) {
+        return result;
+    }
+    return users_remove(edit->draft, edit->issuer, edit->name);
+}
+
+int issuer_change_forget_role(struct grants *draft, const char *role)
+{
+    for (size_t i = 0; i < draft->issuers.n; i++) {
+        /* The change frees the issuer's name with its old row. */
+        char issuer[ISSUER_NAME_BYTES_MAX + 1];
+        memcpy(issuer, draft->issuers.items[i]->name, strlen(draft->issuers.items[i]->name) + 1);
+        const int result = trust_change(&(struct edit){
+            .draft = draft, .verb = GRANTS_ROLE_DISTRUST, .name = role, .issuer = issuer});
+        if (result != 0 && result != GRANTS_NO_TRUST) {
+            return result;
+        }
+    }
+    return GRANTS_ACCEPTED;
+}
+
+/* ---- Sign-ins ---- */
+
+/* Whether the user has exactly the roles of the change, which lists them in order. */
+static bool has_same_roles(const struct edit *edit, const struct grants_user *user)
+{
+    if (json_array_size(edit->roles) != user->n_roles) {
+        return false;
+    }
+    for (size_t i = 0; i < user->n_roles; i++) {
+        const char *role = json_string_value(json_array_get(edit->roles, i));
+        if (role == NULL || strcmp(role, user->roles[i]) != 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Removes the oldest user of any issuer, if there is no room for another. */
+static int room_make(struct grants *draft)
+{
+    const struct grants_user *oldest = NULL;
+    size_t n = 0;
+    for (size_t i = 0; i < draft->users.n; i++) {
+        const struct grants_user *user = grants_user_at(draft, i);
+        if (grants_user_is_local(user)) {
+            continue;
+        }
+        n++;
+        oldest = oldest == NULL || user->signed_in < oldest->signed_in ? user : oldest;
+    }
+    if (oldest == NULL || (n < ISSUER_USERS_MAX && draft->users.n < GRANTS_USERS_MAX)) {
+        return GRANTS_ACCEPTED;
+    }
+    return grants_draft_set(draft, GRANTS_ROW_USER, oldest->item.name, NULL, 0);
+}
+
+static int user_sign_in(const struct edit *edit, json_t *row)
+{
+    if (json_object_set(row, "password", edit->password) != 0) {
+        return GRANTS_NO_MEMORY;
+    }
+    const int result = version_note(edit, row, "signed_in");
+    if (result != 0) {
+        return result;
+    }
+    return roles_grant(edit, row);
+}
+
+static int sign_in(const struct edit *edit)
+{
+    const struct grants_issuer *issuer = grants_issuer_of(edit->draft, edit->name);
+    if (issuer == NULL || issuer->version != (uint64_t)edit->issuer_version) {
+        return GRANTS_OUTDATED;
+    }
+    if (json_string_length(edit->password) == 0) {
+        return GRANTS_INVALID;
+    }
+    const struct grants_user *user = grants_user(edit->draft, edit->name);
+    if (user != NULL && has_same_roles(edit, user)) {
+        return GRANTS_ACCEPTED; /* The secret stays, and so do the user's other sessions */
+    }
+    if (user == NULL) {
+        const int result = room_make(edit->draft);
+        if (result != 0) {
+            return result;
+        }
+    }
+    return row_edit(edit, GRANTS_ROW_USER, edit->name, USER_EMPTY, user_sign_in);
+}
+
+int issuer_change(const struct edit *edit)
+{
+    switch (edit->verb) {
+    case GRANTS_ISSUER_SET:
+        return issuer_set(edit);
+    case GRANTS_ISSUER_REMOVE:
+        return issuer_remove(edit);
+    case GRANTS_SIGN_IN:
+        return sign_in(edit);
+    default:
+        return trust_change(edit);
+    }
+}
