@@ -1,0 +1,299 @@
+/* The command line with ID tokens, on one node whose sessions are short. The tests tell one story.
+ * Most of them let a token expire by replacing it with a token whose time is over. */
+#include "lib/cluster.h"
+#include "lib/id_tokens.h"
+#include "lib/port.h"
+#include "lib/process.h"
+#include "lib/temp_folder.h"
+#include "lib/test.h"
+#include "lib/wait.h"
+#include "lib/whole_file.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define SESSION_FLAG "--login-ttl=4s"
+#define LONGER       "5s" /* Than a session, and than BRIEF_S */
+
+/* Lifetimes of ID tokens. A server accepts a token for 60 s after its end. */
+#define VALID_S   3600
+#define BRIEF_S   (4 - 60)
+#define EXPIRED_S (-3600)
+
+/* Scripts call tierkv as `t`, and as `root` to be the administrator. */
+#define PRELUDE                                                                                    \
+    "t() { \"$0\" -t 60s \"$@\"; }; root() { t --token-file root.token \"$@\"; }; "                \
+    "issue() { root issuer set ci --url \"$ISSUER\" --audience tierkv \"$@\"; }; "
+
+static struct cluster *cluster;
+static struct process_result last;
+static struct signing_key *key;
+static char issuer[64];
+
+static int shell_run(const char *script)
+{
+    char text[2048];
+    snprintf(text, sizeof(text), PRELUDE "exec 2>&1; %s", script);
+    process_result_free(&last);
+    last = process_run_list(WAIT_MS_MAX, "/bin/sh", "-c", text, TIERKV_PATH, NULL);
+    assert_null(strstr(last.output, "eyJ")); /* The beginning of each JWT */
+    assert_null(strstr(last.output, "hunter2"));
+    return last.status;
+}
+
+/* The script must end with this status, and print these words. */
+static void expect(const char *script, int status, const char *words)
+{
+    if (shell_run(script) != status || strstr(last.output, words) == NULL) {
+        fail_msg("%s: status %d, without \"%s\": %s", script, last.status, words, last.output);
+    }
+}
+
+/* Starts tierkv with the token in NAME.jwt. It prints to NAME.log. */
+static pid_t start(const char *name, const char *arguments)
+{
+    char script[1024], log[64];
+    snprintf(script, sizeof(script), "exec \"$0\" --id-token-file %s.jwt %s", name, arguments);
+    snprintf(log, sizeof(log), "%s.log", name);
+    unlink(log);
+    return process_start((const char *[]){"/bin/sh", "-c", script, TIERKV_PATH, NULL}, log);
+}
+
+static void stop(pid_t pid)
+{
+    assert_int_equal(kill(pid, SIGTERM), 0);
+    assert_int_equal(process_wait(pid, WAIT_MS_MAX), 0);
+}
+
+static bool file_has(const char *path, const char *words)
+{
+    char *text = whole_file_read(path, NULL);
+    const bool has = strstr(text, words) != NULL;
+    free(text);
+    return has;
+}
+
+/* Writes NAME.jwt, with a token for the subject NAME. */
+static void token_write(const char *name, const char *team, long ttl_s)
+{
+    char path[64];
+    snprintf(path, sizeof(path), "%s.jwt", name);
+    char *token = id_token_mint(key, ttl_s, "{'iss':'%s','aud':'tierkv','sub':'%s','team':'%s'}",
+                                issuer, name, team);
+    whole_file_write_text(path, token);
+    free(token);
+}
+
+static void an_administrator_adds_issuers_and_trusts(void **state)
+{
+    expect("issue --keys keys.json", 0, "");
+    expect("root role add shop read,write,watch,lock --prefix shop/ --prefix .rollout/shop/ "
+           "--prefix locks/ && "
+           "root role trust shop --issuer ci --claim team=shop && root role show shop",
+           0, "shop  trust                  --issuer ci --claim team=shop\n");
+    expect(
+        "t certificates init >/dev/null && echo hunter2 | root issuer set corp --url "
+        "\"$ISSUER/corp\" "
+        "--client-id console --client-secret-stdin --name-claim email --scope email,groups "
+        "--authority certificates/ca.pem && "
+        "root role trust shop --issuer corp --claim a=b=c --claim groups=shop && root issuer list",
+        0,
+        "  client-id      console\n"
+        "  name-claim     email\n"
+        "  scope          email\n"
+        "  scope          groups\n"
+        "  client-secret  yes\n"
+        "  authority      yes\n"
+        "  keys           fetched\n"
+        "  role           shop --claim a=b=c --claim groups=shop\n");
+    expect("t complete 5 tierkv --token-file=root.token -t60s issuer remove c", 0, "ci\ncorp\n");
+    expect("root role distrust shop --issuer corp", 0, "");
+    expect("root role distrust shop --issuer corp", 1, "no such trust");
+    expect("root issuer remove corp", 0, "");
+    expect("root issuer remove corp", 1, "no such issuer");
+}
+
+static void mistakes_are_explained(void **state)
+{
+    expect("root issuer set x --audience a", 2, "needs --url");
+    expect("root issuer set x --url \"$ISSUER\"", 2, "--audience or --client-id");
+    expect("issue --keys root.token", 6, "no JSON Web Key Set");
+    expect("issue --authority certificates/ca.key", 6, "private key");
+    expect("t --authority certificates/ca.pem issuer list", 6, "does not speak TLS");
+    expect("root role trust shop --issuer ci", 2, "needs a --claim");
+    expect("root role trust shop --claim a=b", 2, "needs --issuer");
+    expect("root role trust shop --issuer ci --claim team", 2, "NAME=VALUE");
+    expect("root role trust shop --issuer ci --claim a=b --claim a=c", 2, "one value");
+    expect("root user add bob --no-password --ttl 1h", 2, "it is: tierkv user add");
+    expect("root --id-token-file job.jwt get a", 2, "excludes");
+    token_write("job", "shop", VALID_S);
+    expect("t --id-token-file \"$(cat job.jwt)\" get a", 6, "the file of the ID token");
+    expect("t --id-token-file certificates/ca.key get a", 6, "a JWT and nothing else");
+    token_write("job", "shop", EXPIRED_S);
+    expect("t --id-token-file job.jwt lock shop/lock true", 4, "cannot sign in");
+    assert_non_null(strstr(last.output, "expired"));
+    token_write("job", "bank", VALID_S);
+    expect("t login --id-token-file job.jwt", 4, "no_trust");
+}
+
+static void a_job_signs_in_and_is_named(void **state)
+{
+    token_write("job", "shop", VALID_S);
+    expect("TIERKV_ID_TOKEN_FILE=job.jwt t put shop/port 1 && root history shop/port", 0, "ci:job");
+    expect("cat job.jwt | t --id-token-file - whoami", 0, "issuer   ci\n");
+    expect("export TIERKV_ID_TOKEN_FILE=job.jwt TIERKV_TOKEN=old; TIERKV_TOKEN=$(t login) && "
+           "rm job.jwt && t get shop/port",
+           0, "1");
+    expect("root user list", 0, "tokens  issuer\n");
+    assert_non_null(strstr(last.output, "0       ci\n"));
+}
+
+static void processes_that_start_together_keep_their_sessions(void **state)
+{
+    token_write("twin", "shop", VALID_S);
+    expect("for i in $(seq 12); do t --id-token-file twin.jwt lock locks/twins echo done & done | "
+           "grep -c done",
+           0, "12\n");
+}
+
+static void an_api_token_shows_its_expiry_and_ends(void **state)
+{
+    expect("root user add bob --role shop --no-password && root user token bob --ttl 90d >long && "
+           "t --token-file long get shop/port && root user show bob",
+           0, "  expires 2");
+    expect("root user list", 0, "issuer  first expiry\n");
+    expect("root user token bob --ttl 1s >short", 0, "");
+    WAIT_UNTIL(shell_run("t --token-file short get shop/port") == 4);
+}
+
+static void a_rollout_a_watch_and_a_lock_outlast_their_id_tokens(void **state)
+{
+    static const char *const names[] = {"host", "watcher", "holder", "waiter"};
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        token_write(names[i], "shop", VALID_S);
+    }
+    const pid_t host = start("host", "render shop/ --to host.env --follow --rollout");
+    const pid_t watcher = start("watcher", "watch shop/port --initial");
+    const pid_t holder = start("holder", "lock --ttl 1h locks/a");
+    WAIT_UNTIL(file_has("holder.log", "is locked") && file_has("watcher.log", "put"));
+    const pid_t waiter = start("waiter", "lock locks/a true");
+    WAIT_UNTIL(shell_run("root user show ci:waiter && "
+                         "root put shop/port 1 --wait 2>&1 | grep '1 of 1 hosts'") == 0);
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        token_write(names[i], "shop", EXPIRED_S);
+    }
+    token_write("job", "shop", BRIEF_S);
+    expect("t --id-token-file job.jwt put shop/port 2 --rollout 100% --bake " LONGER, 0,
+           "1 of 1 hosts healthy");
+    expect("root get shop/port", 0, "2");
+    WAIT_UNTIL(file_has("watcher.log", "shop/port\t2"));
+    assert_int_equal(process_wait(waiter, 0), -1);
+    stop(holder);
+    assert_int_equal(process_wait(waiter, WAIT_MS_MAX), 0);
+    stop(host);
+    kill(watcher, SIGKILL);
+    process_wait(watcher, WAIT_MS_MAX);
+    expect("! grep bad_id_token *.log", 0, "");
+    expect("t --id-token-file job.jwt get shop/port", 4, "expired");
+}
+
+static void sync_and_exec_start_from_their_caches_with_an_expired_token(void **state)
+{
+    token_write("pod", "shop", VALID_S);
+    expect("t --id-token-file pod.jwt exec shop/ --cache pod.cache -- printenv PORT", 0, "2\n");
+    token_write("pod", "shop", EXPIRED_S);
+    expect("root put shop/port 21 && t --id-token-file pod.jwt sync shop/ pod", 3, "expired");
+    expect("t --id-token-file pod.jwt sync shop/ pod --cache pod.cache && grep -x 2 pod/port", 0,
+           "from the cache");
+    const pid_t pod = start("pod", "exec shop/ --cache pod.cache --follow -- "
+                                   "sh -c 'echo port=$PORT.; exec sleep 600'");
+    WAIT_UNTIL(file_has("pod.log", "port=2."));
+    token_write("pod", "shop", VALID_S);
+    WAIT_UNTIL(file_has("pod.log", "port=21."));
+    assert_int_equal(kill(pod, SIGTERM), 0);
+    assert_int_equal(process_wait(pod, WAIT_MS_MAX), 128 + SIGTERM);
+}
+
+#define RENDER "-t 2s render shop/ --to web.env --cache web.cache --follow --rollout"
+
+/* Restarts the host without its output. It must deliver from its cache, and name the cause. */
+static pid_t restart_from_cache(pid_t host, const char *cause)
+{
+    stop(host);
+    assert_int_equal(unlink("web.env"), 0);
+    host = start("web", RENDER);
+    WAIT_UNTIL(file_has("web.env", "PORT"));
+    assert_true(file_has("web.log", "from the cache") && file_has("web.log", cause));
+    return host;
+}
+
+static void a_host_keeps_its_cache_until_no_trust_matches(void **state)
+{
+    token_write("web", "shop", VALID_S);
+    pid_t host = start("web", RENDER);
+    WAIT_UNTIL(file_has("web.env", "PORT"));
+
+    token_write("web", "shop", EXPIRED_S);
+    expect("root user remove ci:web && root put shop/port 31", 0, "");
+    WAIT_UNTIL(file_has("web.log", "cannot sign in"));
+    host = restart_from_cache(host, "bad_id_token");
+    assert_int_equal(unlink("web.jwt"), 0);
+    host = restart_from_cache(host, "No such file");
+    token_write("web", "shop", VALID_S);
+    WAIT_UNTIL(file_has("web.env", "31"));
+
+    /* The node must now fetch the keys, and nothing listens at the issuer's address. */
+    expect("issue && root put shop/port 32", 0, "");
+    WAIT_UNTIL(file_has("web.log", "provider_unavailable"));
+    host = restart_from_cache(host, "provider_unavailable");
+    expect("issue --keys keys.json", 0, "");
+    WAIT_UNTIL(file_has("web.env", "32"));
+
+    expect("test -s web.cache && root role distrust shop --issuer ci --claim team=shop", 0, "");
+    assert_int_equal(process_wait(host, WAIT_MS_MAX), 4);
+    expect("test ! -e web.cache && cat web.log", 0, "no_trust");
+}
+
+static int set_up(void **state)
+{
+    temp_folder_set_up(state);
+    assert_int_equal(chdir(temp_folder), 0);
+    cluster = cluster_start(1, (const char *[]){SESSION_FLAG, NULL});
+    setenv("TIERKV_ENDPOINTS", cluster_endpoints(cluster), 1);
+    snprintf(issuer, sizeof(issuer), "https://127.0.0.1:%u", port_free());
+    setenv("ISSUER", issuer, 1);
+    key = signing_key_new("ES256", "k1");
+    whole_file_write_text("keys.json", signing_key_set(key));
+    expect("t user add admin --no-password && t user token admin >root.token && "
+           "t user grant admin root",
+           0, "rights are checked from now on");
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    process_result_free(&last);
+    signing_key_free(key);
+    if (cluster != NULL) {
+        cluster_stop(cluster);
+    }
+    return temp_folder_tear_down(state);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(an_administrator_adds_issuers_and_trusts),
+        cmocka_unit_test(mistakes_are_explained),
+        cmocka_unit_test(a_job_signs_in_and_is_named),
+        cmocka_unit_test(processes_that_start_together_keep_their_sessions),
+        cmocka_unit_test(an_api_token_shows_its_expiry_and_ends),
+        cmocka_unit_test(a_rollout_a_watch_and_a_lock_outlast_their_id_tokens),
+        cmocka_unit_test(sync_and_exec_start_from_their_caches_with_an_expired_token),
+        cmocka_unit_test(a_host_keeps_its_cache_until_no_trust_matches),
+    };
+    return cmocka_run_group_tests(tests, set_up, tear_down);
+}
