@@ -189,6 +189,9 @@ static void a_rollout_a_watch_and_a_lock_outlast_their_id_tokens(void **state)
     expect("t --id-token-file job.jwt put shop/port 2 --rollout 100% --bake " LONGER, 0,
            "1 of 1 hosts healthy");
     expect("root get shop/port", 0, "2");
+    /* During the rollout, only the host's watch threads have renewed the session. */
+    expect("root put shop/late yes", 0, "");
+    WAIT_UNTIL(file_has("host.env", "LATE") || file_has("host.log", "cannot sign in"));
     WAIT_UNTIL(file_has("watcher.log", "shop/port\t2"));
     assert_int_equal(process_wait(waiter, 0), -1);
     stop(holder);
