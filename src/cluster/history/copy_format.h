@@ -1,7 +1,7 @@
 /* The format of the pieces of a history's copy (copy.h), and the functions that write and read
  * them. The transport must checksum the pieces.
  *
- * A piece is a u64 COPY_MAGIC, a u8 COPY_VERSION, and records: a u8 kind, two varints, and perhaps
+ * A piece is a u64 COPY_MAGIC, a u8 version, and records: a u8 kind, two varints, and perhaps
  * bytes. A copy has one run for each gapless range of revisions, the newest first. A lost change
  * ends a run, too. These are the records of a run, with their two varints:
  *
@@ -32,8 +32,16 @@
 
 #include <limits.h>
 
-#define COPY_MAGIC   UINT64_C(0x5950434854564b54) /* "TKVTHCPY" */
-#define COPY_VERSION 1
+#define COPY_MAGIC UINT64_C(0x5950434854564b54) /* "TKVTHCPY" */
+/* The versions of a piece. The second differs only in that its entries may be compressed with
+ * LZ4. */
+#define COPY_VERSION     1
+#define COPY_VERSION_LZ4 2
+
+static inline bool copy_version_is_known(uint64_t version)
+{
+    return version == COPY_VERSION || version == COPY_VERSION_LZ4;
+}
 
 enum copy_record { COPY_RUN = 1, COPY_ENTRY, COPY_VOLUME, COPY_PART, COPY_END, COPY_ENDS };
 

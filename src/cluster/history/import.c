@@ -222,7 +222,7 @@ int history_import_take(struct history_import *import, const struct volume_serie
     int error = 0;
     if (n > 0 && bytes_get(&in, 8) != COPY_MAGIC) {
         error = DAMAGE_FOUND(-EBADMSG);
-    } else if (n > 0 && bytes_get(&in, 1) != COPY_VERSION) {
+    } else if (n > 0 && !copy_version_is_known(bytes_get(&in, 1))) {
         error = -EPROTO;
     }
     snprintf(taking.folder, sizeof(taking.folder), HISTORY_COPY_PATH, options->directory);

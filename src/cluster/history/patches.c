@@ -110,7 +110,7 @@ int patches_take(struct patches *patches, struct volume_series *journal, const v
     if (n > 0 && bytes_get(&in, 8) != COPY_MAGIC) {
         return DAMAGE_FOUND(-EBADMSG);
     }
-    if (n > 0 && bytes_get(&in, 1) != COPY_VERSION) {
+    if (n > 0 && !copy_version_is_known(bytes_get(&in, 1))) {
         return DAMAGE_FOUND(-EBADMSG);
     }
     int error = 0;

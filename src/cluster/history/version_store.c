@@ -107,7 +107,7 @@ static void entry_compress(struct version_store *store, struct log_entry *entry)
     if (store->is_dense) {
         command_compressor_resume(store->compressor);
     }
-    if (store->options.allows_lz4 != NULL && atomic_load(store->options.allows_lz4)) {
+    if (volume_series_allows_lz4(&store->options)) {
         command_compressor_use_lz4(store->compressor);
     }
     const void *compressed;

@@ -45,6 +45,11 @@ struct volume_series_options {
     struct inventory *inventory;
 };
 
+static inline bool volume_series_allows_lz4(const struct volume_series_options *options)
+{
+    return options->allows_lz4 != NULL && atomic_load(options->allows_lz4);
+}
+
 struct volume_series {
     struct volume_series_options options;
     int folder;
