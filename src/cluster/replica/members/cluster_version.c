@@ -47,6 +47,22 @@ const char *cluster_version_first_release(unsigned version)
     return first_releases[number_least(version, COMMAND_CLUSTER_VERSION_NOW)];
 }
 
+/* Returns the sum of the cluster versions that the rows of the member table list. It changes when
+ * any member's release does so. */
+static unsigned versions_sum(const struct replica *replica)
+{
+    const struct raft_configuration *configuration = &replica->driver.raft.configuration;
+    unsigned sum = 0;
+    for (unsigned i = 0; i < configuration->n; i++) {
+        const struct command_member *row =
+            state_member_find(replica->state, configuration->servers[i].id);
+        if (row != NULL) {
+            sum += cluster_version_of_release(row->version);
+        }
+    }
+    return sum;
+}
+
 /* Returns the highest cluster version that all members support, according to the member table. A
  * server without a row is still joining. Its release is not known yet, so it counts as version 0.
  */
@@ -157,10 +173,11 @@ void cluster_version_turn(struct replica *replica)
         return;
     }
     const unsigned listed = version_of_all(replica);
-    /* If the releases in the member table now allow another cluster version, ask all members for
-     * their releases again. Only answers given after the last member's upgrade count. */
-    if (listed != replica->cluster_version.listed) {
-        replica->cluster_version.listed = listed;
+    /* After any member's upgrade, ask all members for their releases again. An earlier answer would
+     * seem to show that the member has gone back. */
+    const unsigned sum = versions_sum(replica);
+    if (sum != replica->cluster_version.listed_sum) {
+        replica->cluster_version.listed_sum = sum;
         releases_forget(&replica->releases);
     }
     const struct raft_configuration *configuration = &replica->driver.raft.configuration;

@@ -40,9 +40,8 @@ struct cluster_version {
     uint64_t proposed_term;
     unsigned proposed; /* The version that this node proposed in proposed_term */
     unsigned applied;  /* The applied cluster version at the last call of cluster_version_turn() */
-    /* The highest cluster version that all releases in the member table supported at the last
-     * check. */
-    unsigned listed;
+    /* The sum of the cluster versions of the releases in the member table, at the last check. */
+    unsigned listed_sum;
     /* The leader asks the members for their releases in numbered rounds (releases.h). This is the
      * round in which it last corrected a release in the member table. */
     uint64_t corrected_round;
