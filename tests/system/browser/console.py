@@ -53,8 +53,11 @@ class ConsoleCase(unittest.TestCase):
         # The browser logs each request that fails, and tests provoke those.
         log = [event["entry"] for event in self.browser.seen("Log.entryAdded")]
         self.assertEqual([line for line in log if line["source"] not in ("network", "recommendation")], [])
-        own = (f"{self.entry.url}/", f"blob:{self.entry.url}/")
-        self.assertEqual([url for url in self.requests() if not url.startswith(own)], [])
+        self.assertEqual([url for url in self.requests() if not url.startswith(self.origins())], [])
+
+    def origins(self) -> tuple[str, ...]:
+        """The beginnings of the addresses that the browser may ask for."""
+        return f"{self.entry.url}/", f"blob:{self.entry.url}/"
 
     def new_tab(self) -> None:
         self.addCleanup(self.browser.call, "Target.closeTarget", targetId=self.browser.attach())

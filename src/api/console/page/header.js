@@ -4,10 +4,10 @@ import {dialog} from './dialog.js';
 import {h, keep, update} from './dom.js';
 import {plural} from './format.js';
 import {drafts} from './keys/drafts.js';
-import {isExposed, signOut} from './login.js';
+import {isExposed, sessionToken, signOut} from './login.js';
 import {Source} from './panel.js';
 import {link, may, onSession, route, session, setSession} from './session.js';
-import {attempt, icon, mark, menu, success, visible, warning} from './widgets.js';
+import {attempt, copy, icon, mark, menu, success, visible, warning} from './widgets.js';
 
 /** @typedef {{id: string, leader: boolean, tooFarBehind: boolean, lastContactMs?: number | null}} Member */
 
@@ -100,6 +100,7 @@ function account({user, by, roles, checked}) {
   if (by === 'none') return checked && h('button', {click: () => setSession('refused', true)}, 'Sign in');
   return menu(`Account of ${user}`, [h('span.user', null, visible(user)), icon('open')],
     h('p.muted', null, roles.length ? ['Roles: ', visible(roles.join(', '))] : 'No roles'),
+    sessionToken() && h('button', {click: () => copy(sessionToken() ?? '')}, 'Copy session token'),
     h('button', {click: leave}, sessionStorage.getItem('token') ? 'Sign out' : 'Discard all drafts'));
 }
 

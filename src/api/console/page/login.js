@@ -2,10 +2,16 @@
 import {get, hasStatus, request} from './api.js';
 import {form} from './dialog.js';
 import {h, update} from './dom.js';
+import {goToIssuer, redeem, takeReply} from './oidc.js';
 import {session, setSession} from './session.js';
-import {labeled, mark, segments} from './widgets.js';
+import {failure, labeled, mark, segments, visible} from './widgets.js';
 
 const RENEW_RETRY_MS = 10000;
+
+/** A provider's reply, until the sign-in page takes it. @type {import('./oidc.js').Reply | undefined} */
+let reply;
+/** Ends the wait for a provider. */
+let waiting = new AbortController();
 
 /** Whether credentials would travel to another machine without TLS. */
 export const isExposed = () => !isSecureContext;
@@ -16,12 +22,18 @@ function remember({token, ttl_ms = Infinity}) {
   sessionStorage.setItem('renew', String(Date.now() + ttl_ms / 3));
 }
 
+/** When the token is due for renewal. Without a session token, that is never. */
+const renewalMs = () => Number(sessionStorage.getItem('renew') ?? Infinity);
+
+/** Returns the token, unless it is an API token. */
+export const sessionToken = () => renewalMs() < Infinity ? sessionStorage.getItem('token') : null;
+
 /**
  * Renews the session token when that is due. Call it on user activity only, so that an idle user's session expires.
  */
 export async function renewLogin() {
-  const token = sessionStorage.getItem('token');
-  if (!token || Date.now() < Number(sessionStorage.getItem('renew') ?? Infinity)) return;
+  const token = sessionToken();
+  if (!token || Date.now() < renewalMs()) return;
   sessionStorage.setItem('renew', String(Date.now() + RENEW_RETRY_MS));
   const login = await request('POST', 'login').catch(() => null);
   if (login && token === sessionStorage.getItem('token')) remember(login);
@@ -34,24 +46,75 @@ export function signOut() {
   location.reload();
 }
 
-/** @param {FormData} fields */
-async function signIn(fields) {
-  const token = fields.get('token')?.toString().trim();
+/** Opens the sign-in page if a provider has sent the browser here. A user who is signed in stays so. */
+export function resumeSignIn() {
+  const taken = takeReply();
+  if (!taken || sessionStorage.getItem('token')) return;
+  reply = taken;
+  setSession('refused', true);
+}
+
+/** @param {Parameters<typeof remember>[0]} login */
+async function enter(login) {
+  remember(login);
   try {
-    const login = token ? {token} : await request('POST', 'login', {body: Object.fromEntries(fields)});
-    remember(login);
     setSession('identity', await get('whoami'));
-    setSession('refused', false);
   } catch (error) {
     sessionStorage.removeItem('token');
+    throw error;
+  }
+  setSession('refused', false);
+}
+
+/** @param {FormData} fields */
+async function signIn(fields) {
+  waiting.abort();
+  const token = fields.get('token')?.toString().trim();
+  try {
+    await enter(token ? {token} : await request('POST', 'login', {body: Object.fromEntries(fields)}));
+  } catch (error) {
     if (!hasStatus(error, 401)) throw error;
     throw new Error(token ? 'this token is not valid' : 'the user name or the password is wrong', {cause: error});
   }
 }
 
-export function loginPage() {
+/**
+ * Returns a button for each issuer, and finishes a sign-in that a provider has answered.
+ * Nothing else on the page waits for these.
+ * @param {AbortSignal} signal
+ */
+function issuerButtons(signal) {
+  const buttons = h('div.form');
+  const status = h('p', {role: 'status'});
+  /** @param {(signal: AbortSignal) => Promise<void>} step */
+  async function waitFor(step) {
+    waiting.abort();
+    waiting = new AbortController();
+    const until = AbortSignal.any([signal, waiting.signal]);
+    update(status, h('span.muted', null, 'Waiting for the provider…'));
+    until.addEventListener('abort', () => update(status));
+    try {
+      await step(until);
+      update(status);
+    } catch (error) {
+      if (!until.aborted) update(status, failure(error));
+    }
+  }
+  /** @param {{name: string}} issuer */
+  const button = ({name}) => h('button', {click: () => waitFor(until => goToIssuer(name, until))},
+    h('span', null, 'Continue with ', visible(name)));
+  get('login', {}, signal).then(({issuers}) => update(buttons, issuers.map(button)),
+    error => update(buttons, failure(error)));
+  const taken = reply;
+  reply = undefined;
+  if (taken) waitFor(async until => enter(await redeem(taken, until)));
+  return h('div.issuers', null, buttons, status);
+}
+
+/** @param {AbortSignal} signal */
+export function loginPage(signal) {
   const ended = sessionStorage.getItem('token') !== null;
-  const user = session.identity?.by === 'password' ? session.identity.user : '';
+  const user = session.identity?.by === 'password' && !session.identity.issuer ? session.identity.user : '';
   sessionStorage.removeItem('token');
   /** @param {string} label @param {import('./dom.js').Attributes} attributes */
   const input = (label, attributes) => labeled(label, h('input', {required: true, 'data-id': label, ...attributes}));
@@ -66,6 +129,7 @@ export function loginPage() {
     mark(),
     h('h1', null, 'Sign in to TierKV'),
     ended && h('p.muted', null, 'Your session has ended. Your drafts are kept.'),
+    issuerButtons(signal),
     segments('Sign in with', ['Password', 'Token'], 0, choose),
     fields,
   ], [

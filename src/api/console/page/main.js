@@ -4,7 +4,7 @@
 // the user leaves. A screen follows changes of the address below its own name by itself.
 import {h} from './dom.js';
 import {header, openSearch} from './header.js';
-import {loginPage, renewLogin} from './login.js';
+import {loginPage, renewLogin, resumeSignIn} from './login.js';
 import {link, may, onSession, route, session} from './session.js';
 import {toast, warning} from './widgets.js';
 
@@ -49,7 +49,7 @@ async function show() {
   const {signal} = visit;
   for (const dialog of document.querySelectorAll('dialog')) dialog.close();
   document.title = `${refused ? 'Sign in' : PAGES[page].title} · TierKV`;
-  const main = refused ? loginPage() : await build(page, signal);
+  const main = refused ? loginPage(signal) : await build(page, signal);
   if (signal.aborted) return;
   document.querySelector('main')?.replaceWith(main);
   if (refused) [...main.querySelectorAll('input')].find(input => !input.value)?.focus();
@@ -68,3 +68,4 @@ addEventListener('hashchange', show);
 addEventListener('keydown', searchOnSlash);
 for (const type of ['keydown', 'pointerdown', 'wheel']) addEventListener(type, renewLogin, {passive: true});
 document.body.replaceChildren(header(PAGES, forever), h('main'), toast);
+resumeSignIn();

@@ -3,7 +3,7 @@ import {decode, encode, fieldOf, toBinary} from './bytes.js';
 
 /**
  * @typedef {{user: string, by: string, roles: string[], checked: boolean, datacenter?: string, allow?: string[],
- *   grants?: ({allow: string[]} & Record<string, any>)[]}} Identity the response of /whoami
+ *   issuer?: string, grants?: ({allow: string[]} & Record<string, any>)[]}} Identity the response of /whoami
  */
 
 export const session = {

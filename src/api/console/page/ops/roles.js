@@ -9,7 +9,8 @@ import {checkboxes, nameField, none, pathOf, remove, save, tags} from './rights.
 
 /**
  * @typedef {{allow: string[]} & Record<string, unknown>} Grant
- * @typedef {{name: string, allow: string[], grants: Grant[]}} Role
+ * @typedef {{issuer: string, claims: Record<string, string>}} Trust
+ * @typedef {{name: string, allow: string[], grants: Grant[], trusts?: Trust[]}} Role
  */
 
 /** @type {Record<string, string>} */
@@ -31,6 +32,10 @@ function describe(grant) {
     : kind.startsWith('service') ? 'all services' : 'all keys';
   return h('div.row', null, tags(grant.allow), h('span', null, 'on ', range));
 }
+
+/** @param {Trust} trust */
+const describeTrust = ({issuer, claims}) => h('div.trust.muted.small', null, 'trusts ', visible(issuer), ' with',
+  Object.entries(claims).map(([name, value]) => [' ', h('code', null, visible(`${name}=${value}`))]));
 
 /**
  * Returns the form for one grant. An `input` drops line breaks, so its text is used only once the user types.
@@ -103,10 +108,10 @@ export function editRole(role) {
 export function roleTable(access, matches, changed) {
   const roles = access.roles.filter(({name}) => matches(name));
   return table(['Name', 'On the cluster', 'On keys and services', '>Users', '~Actions'], roles.map(role => {
-    const {name, allow, grants} = role;
+    const {name, allow, grants, trusts = []} = role;
     const users = access.users.filter(user => user.roles.includes(name)).length;
     return [
-      h('b', null, visible(name)),
+      [h('b', null, visible(name)), trusts.map(describeTrust)],
       tags(allow),
       allow.includes('admin') ? 'everything' : grants.length ? grants.map(describe) : none(),
       count(users),

@@ -1,7 +1,7 @@
 // Users and their API tokens.
 import {dialog} from '../dialog.js';
 import {h} from '../dom.js';
-import {plural} from '../format.js';
+import {duration, plural} from '../format.js';
 import {empty} from '../panel.js';
 import {session} from '../session.js';
 import {command, labeled, table, visible, warning} from '../widgets.js';
@@ -9,7 +9,8 @@ import {rowAction} from './lead.js';
 import {change, checkboxes, nameField, pathOf, remove, save, tags} from './rights.js';
 
 /**
- * @typedef {{name: string, roles: string[], password: boolean, tokens: {id: string, label?: string}[]}} User
+ * @typedef {{id: string, label?: string, expires_ms?: number}} Token
+ * @typedef {{name: string, roles: string[], password: boolean, tokens: Token[], issuer?: string}} User
  * @typedef {import('../access.js').Access} Access
  */
 
@@ -38,7 +39,8 @@ export const editUser = ({roles, enabled}, user) => dialog(user ? 'Edit user' : 
 });
 
 /** @param {Access} access */
-export function addToken({users}) {
+export function addToken(access) {
+  const users = access.users.filter(({issuer}) => !issuer);
   if (!users.length) return dialog('Create a token', h('p', null, 'A token belongs to a user. Add a user first.'));
   return dialog('Create a token', [
     labeled('User', h('select', {name: 'user', required: true},
@@ -54,20 +56,34 @@ export function addToken({users}) {
   });
 }
 
+/** Says how a user signs in. @param {User} user */
+function waysOf({name, password, tokens, issuer}) {
+  if (issuer) return ['issuer ', visible(issuer)];
+  const ways = [password && 'password', tokens.length && plural(tokens.length, 'token')].filter(Boolean);
+  return ways.join(', ') || h('span.muted', null, name === 'anonymous' ? 'applies to everybody' : 'certificate only');
+}
+
+/** @param {number} expiresMs */
+function expiry(expiresMs) {
+  const leftMs = expiresMs - Date.now();
+  return leftMs > 0 ? h('span.muted', null, `expires in ${duration(leftMs)}`) : warning('expired');
+}
+
 /** @param {Access} access @param {(name: string) => boolean} matches @param {() => unknown} changed */
 export function userTable(access, matches, changed) {
   if (!access.users.length) return empty('There are no users.', 'tierkv user add root --role root');
   const users = access.users.filter(({name}) => matches(name));
   return table(['Name', 'Roles', 'Signs in with', '~Actions'], users.map(user => {
-    const {name, password, tokens} = user;
-    const ways = [password && 'password', tokens.length && plural(tokens.length, 'token')].filter(Boolean);
+    const {name, issuer} = user;
+    const effect = issuer ? 'The user\'s sessions and watches end at once. The issuer may sign the user in again.'
+      : 'The user\'s tokens, sessions and watches end at once.';
     return [
       [h('b', null, visible(name)), name === session.identity?.user && h('span.muted', null, ' (you)')],
       tags(user.roles),
-      ways.join(', ') || h('span.muted', null, name === 'anonymous' ? 'applies to everybody' : 'certificate only'),
-      [rowAction('Edit', name, () => editUser(access, user).then(changed)),
-        rowAction('Delete', name, () => remove('user', name, 'The user\'s tokens, sessions and watches end at once.',
-          () => pathOf('users', name)).then(changed))],
+      waysOf(user),
+      // A user of an issuer has no password, and gets its roles from trusts.
+      [!issuer && rowAction('Edit', name, () => editUser(access, user).then(changed)),
+        rowAction('Delete', name, () => remove('user', name, effect, () => pathOf('users', name)).then(changed))],
     ];
   }), users.map(({name}) => name));
 }
@@ -77,9 +93,9 @@ export function tokenTable({users}, matches, changed) {
   const all = users.flatMap(({name, tokens}) => tokens.map(token => ({name, label: '', ...token})));
   if (!all.length) return empty('There are no API tokens.', 'tierkv user token NAME');
   const tokens = all.filter(({name, label}) => matches(name) || matches(label));
-  return table(['User', 'Label', 'ID', '~Actions'], tokens.map(({name, label, id}) => [
+  return table(['User', 'Label', 'ID', '~Actions'], tokens.map(({name, label, id, expires_ms}) => [
     visible(name),
-    visible(label),
+    [visible(label), expires_ms ? [' ', expiry(expires_ms)] : null],
     h('code', null, id),
     rowAction('Delete', label || id, () => remove('token', `${name}: ${label || id}`,
       'Clients that use it are refused at once.', () => `${pathOf('users', name)}/tokens/${id}`).then(changed)),
