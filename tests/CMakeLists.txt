@@ -346,6 +346,7 @@ if(NOT TIERKV_SANITIZE)
   tierkv_test(clients/rollout_return clients 1 ${system}/rollout/run $<TARGET_FILE:tierkv> ${server} Returns)
   tierkv_test(clients/rollout_rivals clients 1 ${system}/rollout/run $<TARGET_FILE:tierkv> ${server} Rivals)
   tierkv_test(clients/tutorial clients 1 ${system}/tutorial/run $<TARGET_FILE:tierkv> ${server})
+  tierkv_test(clients/sign_in clients 1 ${system}/sign_in/run $<TARGET_FILE:tierkv> ${server})
   tierkv_test(clients/prediction clients 1 ${system}/prediction/run $<TARGET_FILE:tierkv> ${server}
               $<TARGET_FILE:tierbench>)
   tierkv_test(clients/references clients 1 ${system}/references/run --check $<TARGET_FILE:tierkv> ${server}
@@ -356,7 +357,7 @@ if(NOT TIERKV_SANITIZE)
   tierkv_test(clients/proxy clients 1 ${system}/proxy/run $<TARGET_FILE:tierkv> ${server})
   tierkv_test(clients/openapi clients 1 ${system}/openapi/run ${server})
   tierkv_test(browser/report browser 1 ${system}/browser/run $<TARGET_FILE:tierbench> ${server})
-  foreach(part keys ops rules fleet)
+  foreach(part keys ops rules fleet sign_in)
     tierkv_test(browser/console_${part} browser 1 ${system}/browser/run --console ${part} ${server})
   endforeach()
   tierkv_test(browser/console_sample browser 1 ${system}/browser/run --console keys ${server}
