@@ -27,7 +27,7 @@ PROCESSOR_SHARE_MAX = 0.3
 EVENT_S_MAX = 20
 
 
-class ControlPlane:
+class ApiServer:
     def __init__(self, stage: Stage) -> None:
         self.stage = stage
         self.token = os.urandom(16).hex()
@@ -50,12 +50,6 @@ class ControlPlane:
                     "--service-cluster-ip-range=10.96.0.0/16", "--service-account-issuer=https://test",
                     "--service-account-key-file=key.pem", "--service-account-signing-key-file=key.pem")
         stage.wait("the API server is ready", lambda: self.ask("GET", "/readyz"))
-        stage.start("kube-controller-manager", "kube-controller-manager", "--kubeconfig=kubeconfig",
-                    "--secure-port=0", "--flex-volume-plugin-dir=volumes",
-                    "--controllers=*,-node-lifecycle-controller")  # It would evict from the node
-        stage.start("kube-scheduler", "kube-scheduler", "--kubeconfig=kubeconfig", "--secure-port=0")
-        stage.wait("the controllers work", lambda: self.ask("GET", f"{CORE}/serviceaccounts/default"))
-        stage.say("the control plane is ready")
 
     def connect(self, timeout_s: float | None) -> http.client.HTTPSConnection:
         return http.client.HTTPSConnection(HOST, PORT, context=self.tls, timeout=timeout_s)
@@ -82,6 +76,17 @@ class ControlPlane:
         """The sum of all series whose name and labels match."""
         lines = self.ask("GET", "/metrics").decode().splitlines()
         return sum(float(line.split()[-1]) for line in lines if re.match(pattern, line))
+
+
+class ControlPlane(ApiServer):
+    def __init__(self, stage: Stage) -> None:
+        super().__init__(stage)
+        stage.start("kube-controller-manager", "kube-controller-manager", "--kubeconfig=kubeconfig",
+                    "--secure-port=0", "--flex-volume-plugin-dir=volumes",
+                    "--controllers=*,-node-lifecycle-controller")  # It would evict from the node
+        stage.start("kube-scheduler", "kube-scheduler", "--kubeconfig=kubeconfig", "--secure-port=0")
+        stage.wait("the controllers work", lambda: self.ask("GET", f"{CORE}/serviceaccounts/default"))
+        stage.say("the control plane is ready")
 
 
 class Watch:

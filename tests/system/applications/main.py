@@ -9,12 +9,14 @@ from pathlib import Path
 
 import kubernetes
 import nomad
+import service_account
 import vault
 from harness import Stage
 from store import Store
 
 PARTS = {"kubernetes": kubernetes.run, "figures": kubernetes.figures, "nomad": nomad.run,
-         "vault-etcd": vault.run_on_etcd, "vault-consul": vault.run_on_consul}
+         "vault-etcd": vault.run_on_etcd, "vault-consul": vault.run_on_consul,
+         "service-account": service_account.run}
 
 
 def main(server: str, programs: str, part: str, history: str) -> None:
