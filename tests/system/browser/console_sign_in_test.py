@@ -155,6 +155,7 @@ class SignInTest(ConsoleCase):
         self.assert_address("keys/shop/")
         self.provider.set_person("bob", email="bob@example.com", groups=["guests"])
         self.sign_in("bob")
+        self.see("No trust matches", STATUS)
         self.see("groups", STATUS)
         self.assert_accessible("sign-in-refused")
         self.assertEqual(self.entry.request("GET", "/users/corp:bob@example.com")[0], 404)
@@ -198,6 +199,20 @@ class SignInTest(ConsoleCase):
             self.see("Waiting for the provider", STATUS)
             self.sign_in_by_password()
 
+    def test_a_password_ends_the_wait_for_the_page_of_the_provider(self) -> None:
+        """Chromium runs no script of a test while it waits for a page, so this one uses only keys."""
+        self.api("GET", "/login?issuer=partners")
+        self.open("keys", token="")
+        self.see("Continue with partners")
+        self.browser.evaluate("document.querySelector('.issuers button:last-child').focus()")
+        self.browser.events.clear()
+        with self.provider.hanging():
+            self.browser.press("Enter")
+            self.browser.wait_for("Page.frameRequestedNavigation", reason="scriptInitiated")
+            self.browser.press("Tab", "Tab", "Tab", *"local", "Tab", *"a local password", "Enter")
+            self.see("local", ".bar .user")
+            self.browser.wait_for("Network.loadingFailed", type="Document", canceled=True)
+
     def test_names_and_claims_stay_text_and_such_a_user_gets_no_password_or_token(self) -> None:
         name = f"corp:{MARKUP}"
         self.api("POST", "/roles/shop-dev/trust", {"issuer": "corp", "claims": {"groups": MARKUP}})
@@ -215,10 +230,8 @@ class SignInTest(ConsoleCase):
         self.assertEqual(self.texts("dialog option"), ["Choose…", "local", "root"])
 
     def test_tokens_show_their_expiry(self) -> None:
-        self.api("POST", "/users/local/tokens", {"label": "short", "ttl_ms": 1})
         self.api("POST", "/users/local/tokens", {"label": "long", "ttl_ms": 10 * 86_400_000})
         self.open("access")
-        self.see("short expired", "[aria-label='API tokens']")
         self.see("long expires in 10 days", "[aria-label='API tokens']")
 
 

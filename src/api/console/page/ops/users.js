@@ -63,12 +63,6 @@ function waysOf({name, password, tokens, issuer}) {
   return ways.join(', ') || h('span.muted', null, name === 'anonymous' ? 'applies to everybody' : 'certificate only');
 }
 
-/** @param {number} expiresMs */
-function expiry(expiresMs) {
-  const leftMs = expiresMs - Date.now();
-  return leftMs > 0 ? h('span.muted', null, `expires in ${duration(leftMs)}`) : warning('expired');
-}
-
 /** @param {Access} access @param {(name: string) => boolean} matches @param {() => unknown} changed */
 export function userTable(access, matches, changed) {
   if (!access.users.length) return empty('There are no users.', 'tierkv user add root --role root');
@@ -95,7 +89,7 @@ export function tokenTable({users}, matches, changed) {
   const tokens = all.filter(({name, label}) => matches(name) || matches(label));
   return table(['User', 'Label', 'ID', '~Actions'], tokens.map(({name, label, id, expires_ms}) => [
     visible(name),
-    [visible(label), expires_ms ? [' ', expiry(expires_ms)] : null],
+    [visible(label), expires_ms && h('span.muted', null, ` expires in ${duration(expires_ms - Date.now())}`)],
     h('code', null, id),
     rowAction('Delete', label || id, () => remove('token', `${name}: ${label || id}`,
       'Clients that use it are refused at once.', () => `${pathOf('users', name)}/tokens/${id}`).then(changed)),
