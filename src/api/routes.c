@@ -173,8 +173,8 @@ static const struct route rows[] = {
     {ROUTE_LIKE("/issuers/", "*"),         .methods = "DELETE", .rights = RIGHT_ADMIN,   .write = issuer_remove_endpoint},
     {ROUTE_LIKE("/rules", ""),             .methods = READS,    .rights = RIGHT_READ | RIGHT_WRITE, .handler = rules_endpoint},
     {ROUTE_BELOW("/rules/"),               .methods = READS,    .rights = RIGHT_READ | RIGHT_WRITE, .rest_handler = rule_get_endpoint, .headers = HEADER_ETAGS},
-    {ROUTE_BELOW("/rules/"),               .methods = "PUT",    .rights = RIGHT_ADMIN,   .write = rule_put_endpoint, .parameters = &of_rule, .headers = HEADER_ETAGS},
-    {ROUTE_BELOW("/rules/"),               .methods = "DELETE", .rights = RIGHT_ADMIN,   .write = rule_remove_endpoint, .parameters = &of_rule, .headers = HEADER_ETAGS},
+    {ROUTE_BELOW("/rules/"),               .methods = "PUT",    .rights = RIGHT_ADMIN | RIGHT_SCHEMA, .write = rule_put_endpoint, .parameters = &of_rule, .headers = HEADER_ETAGS},
+    {ROUTE_BELOW("/rules/"),               .methods = "DELETE", .rights = RIGHT_ADMIN | RIGHT_SCHEMA, .write = rule_remove_endpoint, .parameters = &of_rule, .headers = HEADER_ETAGS},
 
     {ROUTE_AT("/openapi.json"),            .methods = READS,    .rights = RIGHTS_PUBLIC, .handler = openapi_endpoint},
     {ROUTE_AT("/"),                        .methods = READS,    .rights = RIGHTS_PUBLIC, .handler = console_entry_endpoint, .passes_on = true},

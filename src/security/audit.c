@@ -149,7 +149,8 @@ static const char *rule_tell(const struct command_op *op, struct made *made,
     if (rule_row_decode(change.name, 0, change.row, change.row_bytes, &rule) == RULES_ACCEPTED) {
         members = rule_json(rule);
     } else {
-        members = json_pack("{ss}", "name", change.name);
+        members = json_pack("{ss ss*}", "name", change.name, "team",
+                            rule_team_is_set(&change.team) ? change.team.role : NULL);
     }
     if (rule != NULL && rule->schema != NULL) {
         json_object_set_new(members, "schema_bytes",

@@ -9,11 +9,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The fields that the body may have. name, version and usage are accepted so that a client can send
- * back the response of a GET. */
+/* The fields that the body may have. name, team, version and usage are accepted so that a client
+ * can send back the response of a GET. */
 #define FIELDS                                                                                     \
     "prefix, suffix, format, schema, bytes, keys, write_bytes_per_second, secret, name, version, " \
-    "usage"
+    "usage, team"
 
 _Static_assert(FORM_SOURCE_BYTES_MAX == RULE_BYTES_MAX,
                "a schema is shortened so that it fits a rule");

@@ -1,8 +1,9 @@
 /* The endpoints of /rules, which list, read, set and delete the rules for key prefixes.
  *
  * A rule sets a format, quotas or a write rate for the keys with its prefix, or marks them as
- * secret. A call (struct kv_call) is one operation of the key-value core. A runner executes a call
- * for a request, and then invokes a callback.
+ * secret. state/rules/change.h says which changes a team may make. A call (struct kv_call) is one
+ * operation of the key-value core. A runner executes a call for a request, and then invokes a
+ * callback.
  */
 #include "api/access/rules.h"
 
@@ -22,6 +23,16 @@
 
 #define NUMBER_TEXT_BYTES 48
 
+_Static_assert(RULE_ROLE_BYTES_MAX == GRANTS_NAME_BYTES_MAX, "a team is named by its role");
+
+static const struct scope whole_cluster = {.shape = SCOPE_CLUSTER};
+
+static uint64_t cluster_version(struct loop *loop)
+{
+    loop_view_renew(loop);
+    return loop->view.cluster_version;
+}
+
 static void refuse(h2o_req_t *req, struct loop *loop, enum rules_refusal refusal)
 {
     const char *text = rules_refusal_text(refusal);
@@ -29,8 +40,17 @@ static void refuse(h2o_req_t *req, struct loop *loop, enum rules_refusal refusal
         respond_error(req, loop, 404, "no_rule", text, OUTCOME_NOT_APPLIED);
     } else if (refusal == RULES_MISMATCH || refusal == RULES_EXISTS) {
         respond_error(req, loop, 412, "changed", text, OUTCOME_NOT_APPLIED);
-    } else if (refusal == RULES_TOO_MANY) {
+    } else if (refusal == RULES_TOO_MANY && cluster_version(loop) < RULES_MANY_CLUSTER_VERSION) {
+        respond_replica_status(req, loop, REPLICA_TOO_EARLY, true);
+    } else if (refusal == RULES_TOO_MANY || refusal == RULES_SHARE_FULL) {
         respond_error(req, loop, 409, "too_many", text, OUTCOME_NOT_APPLIED);
+    } else if (refusal == RULES_OF_ADMIN || refusal == RULES_OUTSIDE_GRANT ||
+               refusal == RULES_NEEDS_ADMIN) {
+        /* This check counts the refusal, and writes it to the audit trail. */
+        (void)caller_check(loop, caller_of(req), RIGHT_ADMIN, whole_cluster);
+        respond_error(req, loop, 403, "forbidden", text, OUTCOME_NOT_APPLIED);
+    } else if (refusal == RULES_MISNAMED) {
+        respond_error(req, loop, 400, "invalid_name", text, OUTCOME_NOT_APPLIED);
     } else {
         respond_error(req, loop, 400, "invalid_body", text, OUTCOME_NOT_APPLIED);
     }
@@ -80,25 +100,30 @@ static bool is_visible(h2o_req_t *req, struct loop *loop, const struct rule *rul
            (rule->is_secret && may_use(req, loop, staged, FORM_STAGE_BYTES + rule->prefix_len));
 }
 
+static int quota_order(const void *rule, const void *quota)
+{
+    return rule_order(rule, ((const struct replica_quota *)quota)->rule);
+}
+
 /* Appends the field "usage", which tells how much of the rule's quota is used. Appends nothing
  * until this node has counted the keys for this version of the rule. */
 static void usage_write(struct text *text, const struct rule *rule,
                         const struct replica_quotas *quotas)
 {
-    for (size_t i = 0; i < quotas->n; i++) {
-        const struct replica_quota *quota = &quotas->items[i];
-        char usage[3 * NUMBER_TEXT_BYTES];
-        if (quota->rule == rule && quota->is_counted) {
-            snprintf(usage, sizeof(usage),
-                     ",\"usage\":{\"bytes\":%" PRIu64 ",\"keys\":%" PRIu64 ",\"share\":%.15g}",
-                     quota->bytes, quota->keys, quota->share);
-            text_add_string(text, usage);
-        }
+    const struct replica_quota *quota =
+        bsearch(rule, quotas->items, quotas->n, sizeof(*quotas->items), quota_order);
+    char usage[3 * NUMBER_TEXT_BYTES];
+    if (quota == NULL || quota->rule != rule || !quota->is_counted) {
+        return;
     }
+    snprintf(usage, sizeof(usage),
+             ",\"usage\":{\"bytes\":%" PRIu64 ",\"keys\":%" PRIu64 ",\"share\":%.15g}",
+             quota->bytes, quota->keys, quota->share);
+    text_add_string(text, usage);
 }
 
 /* Appends the rule as a JSON object. The schema's stored text is copied without parsing, because
- * all schemas together may have 16 MiB. */
+ * all schemas together may have 32 MiB. */
 static void rule_write(struct text *text, const struct rule *rule,
                        const struct replica_quotas *quotas, bool with_schema)
 {
@@ -198,6 +223,7 @@ void rule_get_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size
 struct changing {
     struct runner runner; /* Must be first: callbacks cast the runner to this struct */
     struct rules_change change;
+    struct rule *rule; /* The rule of a PUT; NULL for a DELETE */
     bool is_dry;
 };
 
@@ -216,7 +242,7 @@ static void changed(struct runner *runner)
         return;
     }
     h2o_req_t *req = request_take(runner->request);
-    if (changing->change.row != NULL) {
+    if (changing->rule != NULL) {
         etag_add(req, operation->present);
     }
     respond_confirmed(req, loop, json_pack("{sI}", "version", (json_int_t)operation->present),
@@ -228,28 +254,65 @@ static void changed(struct runner *runner)
 static void dry_answer(h2o_req_t *req, struct loop *loop, const struct rules_change *change)
 {
     const struct rules *rules = loop_rules(loop);
-    const enum rules_refusal refusal = rules_change_check(rules, change);
-    json_t *answer = json_pack("{sI sb}", "version", (json_int_t)rules->version, "dry_run", true);
-    loop_view_renew(loop);
-    if (loop->view.cluster_version < RULES_CLUSTER_VERSION) {
+    const struct rules *after = NULL;
+    const uint64_t version = cluster_version(loop);
+    const int refusal = rules_change_apply(rules, change, version, &after);
+    rules_release(after);
+    if (version < RULES_CLUSTER_VERSION) {
         respond_replica_status(req, loop, REPLICA_TOO_EARLY, true);
+    } else if (refusal == RULES_NO_MEMORY) {
+        respond_unavailable(req, loop, "out_of_memory", "out of memory", OUTCOME_NOT_APPLIED);
     } else if (refusal != RULES_ACCEPTED) {
-        refuse(req, loop, refusal);
+        refuse(req, loop, (enum rules_refusal)refusal);
     } else {
-        respond_object(req, loop, json_incref(answer), JSON_COMPACT);
+        const char *team = rule_team_is_set(&change->team) ? change->team.role : NULL;
+        respond_object(req, loop,
+                       json_pack("{sI sb ss*}", "version", (json_int_t)rules->version, "dry_run",
+                                 true, "team", team),
+                       JSON_COMPACT);
     }
-    json_decref(answer);
+}
+
+/* Finds out whether the caller makes the change as an administrator or for a team, and sets
+ * change.team. Returns false if it has sent an error response. */
+static bool team_find(struct changing *changing)
+{
+    struct runner *runner = &changing->runner;
+    struct rule_team *team = &changing->change.team;
+    const struct grants_role *role = NULL;
+    *team = (struct rule_team){0};
+    if (!kv_has(&runner->call, RIGHT_ADMIN, whole_cluster)) {
+        role = authorize_schema(loop_grants(runner->loop), runner->call.identity,
+                                changing->change.name, &team->granted_len);
+    }
+    if (role != NULL) {
+        snprintf(team->role, sizeof(team->role), "%s", role->item.name);
+    } else if (!kv_permit(&runner->call, RIGHT_ADMIN | RIGHT_SCHEMA, whole_cluster)) {
+        respond_call_error(runner, true);
+        return false;
+    }
+    return true;
 }
 
 static void change_submit(struct changing *changing)
 {
     struct runner *runner = &changing->runner;
-    if (changing->is_dry) {
-        dry_answer(request_take(runner->request), runner->loop, &changing->change);
-        return;
+    struct rules_change change = changing->change;
+    void *row = NULL;
+    if (changing->rule != NULL) {
+        changing->rule->team = change.team;
+        change.row = row = rule_row_encode(changing->rule, &change.row_bytes);
     }
-    kv_operate(&runner->call, replica_rule_new(&changing->change));
-    runner_run(runner);
+    if (changing->rule != NULL && row == NULL) {
+        respond_unavailable(request_take(runner->request), runner->loop, "out_of_memory",
+                            "out of memory", OUTCOME_NOT_APPLIED);
+    } else if (changing->is_dry) {
+        dry_answer(request_take(runner->request), runner->loop, &change);
+    } else {
+        kv_operate(&runner->call, replica_rule_new(&change));
+        runner_run(runner);
+    }
+    free(row);
 }
 
 /* Converts an If-Match or If-None-Match header into a rule version, where 0 means no condition. No
@@ -265,8 +328,8 @@ static uint64_t condition_of(const struct write_condition *condition)
     return condition->etag.revision == 0 ? RULE_ANY_VERSION - 1 : condition->etag.revision;
 }
 
-/* Allocates the state for a change, and adds the request's conditions. Returns NULL if it has sent
- * an error response. */
+/* Allocates the state for a change, adds the request's conditions, and checks the caller's right.
+ * Returns NULL if it has sent an error response. */
 static struct changing *changing_new(const struct write_request *write,
                                      const struct rules_change *change)
 {
@@ -279,7 +342,8 @@ static struct changing *changing_new(const struct write_request *write,
     changing->change.match = condition_of(&write->match);
     changing->change.none_match = condition_of(&write->none_match);
     changing->is_dry = write->query.dry_run;
-    return changing;
+    request->runner = &changing->runner;
+    return team_find(changing) ? changing : NULL;
 }
 
 /* Continues a PUT after the check of its schema. The caller's right is checked again, because it
@@ -290,9 +354,10 @@ static void schema_checked(struct request *request, enum form_result result,
     struct runner *runner = request->runner;
     struct loop *loop = runner->loop;
     char message[sizeof(*fault) + 32];
-    if (!kv_permit(&runner->call, RIGHT_ADMIN, (struct scope){.shape = SCOPE_CLUSTER})) {
-        respond_call_error(runner, true);
-    } else if (result == FORM_FITS) {
+    if (!team_find((struct changing *)runner)) {
+        return;
+    }
+    if (result == FORM_FITS) {
         change_submit((struct changing *)runner);
     } else if (result == FORM_BROKEN) {
         const bool has_place = fault->has_pointer && fault->pointer[0] != '\0';
@@ -311,27 +376,20 @@ void rule_put_endpoint(const struct write_request *write)
     h2o_req_t *req = write->req;
     struct loop *loop = write->loop;
     struct rules_change change = {0};
-    struct rule rule;
+    struct rule *rule = h2o_mem_alloc_pool(&req->pool, sizeof(*rule));
     if (!name_read(req, loop, write->rest, change.name) ||
-        !rule_body_read(req, loop, change.name, &rule)) {
+        !rule_body_read(req, loop, change.name, rule)) {
         return;
     }
-    void *row = rule_row_encode(&rule, &change.row_bytes);
-    if (row == NULL) {
-        respond_unavailable(req, loop, "out_of_memory", "out of memory", OUTCOME_NOT_APPLIED);
-        return;
-    }
-    change.row = h2o_strdup(&req->pool, row, change.row_bytes).base;
-    free(row);
     struct changing *changing = changing_new(write, &change);
     if (changing == NULL) {
         return;
     }
     struct request *request = changing->runner.request;
-    request->runner = &changing->runner;
-    if (rule.schema == NULL) {
+    changing->rule = rule;
+    if (rule->schema == NULL) {
         change_submit(changing);
-    } else if (!schema_check_begin(request, rule.schema, schema_checked)) {
+    } else if (!schema_check_begin(request, rule->schema, &changing->change.team, schema_checked)) {
         schema_checked(request, FORM_NO_MEMORY, NULL);
     }
 }

@@ -86,6 +86,13 @@ enum form_result form_schema_new(const char *text, size_t n, struct form_schema 
     return FORM_FITS;
 }
 
+size_t form_schema_bytes(const struct form_schema *schema)
+{
+    const struct tree *tree = &schema->tree;
+
+    return tree->blocks_bytes + tree->open_capacity * sizeof(*tree->open) + schema->patterns.bytes;
+}
+
 void form_schema_free(struct form_schema *schema)
 {
     if (schema != NULL) {

@@ -44,6 +44,7 @@ void *tree_take(struct tree *tree, size_t bytes)
         block->older = tree->blocks;
         tree->blocks = block;
         tree->block_left = size;
+        tree->blocks_bytes += size;
     }
     tree->block_left -= bytes;
     return tree->blocks->bytes + tree->block_left;

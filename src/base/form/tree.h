@@ -74,7 +74,7 @@ struct tree {
     size_t n_open, open_capacity;
     size_t n_nodes;
     struct tree_block *blocks;
-    size_t block_left;
+    size_t block_left, blocks_bytes;
 };
 
 /* Parses `bytes` into the tree. Nodes may point into `bytes`, which must outlive the tree. */

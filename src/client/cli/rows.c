@@ -202,8 +202,8 @@ int rows_to_settings(struct cli *cli, const char *prefix, bool peeks, uint64_t *
             transients_leave(transients, row);
         } else if (!is_folder_marker(row, skip)) {
             rows.status = row_to_setting(row, skip, settings) ? 0 : TIERKV_NO_MEMORY;
-            for (size_t i = 0; rows.status == 0 && i < typing.n; i++) {
-                typing_apply(&typing.forms[i], row, &settings->list[settings->n - 1]);
+            if (rows.status == 0) {
+                typing_apply_all(&typing, row, &settings->list[settings->n - 1]);
             }
             if (rows.status == 0 && transients != NULL && transient_kind(row) != NULL) {
                 settings->list[settings->n - 1].loss = transient_kind(row);

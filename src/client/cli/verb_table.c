@@ -373,6 +373,8 @@ static const char rule_details[] =
     "  rule remove NAME       Remove a rule.\n"
     "\n"
     "Every rule that matches a key must hold for each write. Changes need the right admin.\n"
+    "For a format and a schema, the right schema on the prefix is enough. The rule then belongs\n"
+    "to a team, and its name must begin with its prefix.\n"
     "'shop/*.json' is short for shop/ --suffix .json. There are no other wildcards.\n"
     "get and remove also take a PREFIX, --suffix and --name, as set does.\n"
     "The word none clears --format, --schema or a limit, and '' clears --suffix.\n"

@@ -187,7 +187,7 @@ bool replica_is_importing(const struct replica *replica);
  * or a backup was restored since. Cheap, and safe on any thread. */
 uint64_t replica_kept_revision(const struct replica *replica);
 
-#define REPLICA_QUOTAS_MAX 256
+#define REPLICA_QUOTAS_MAX 2100
 
 /* The rule of a key prefix that has a quota, and the usage of these keys in this node's state. */
 struct replica_quota {

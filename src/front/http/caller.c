@@ -82,9 +82,10 @@ void caller_refuse(h2o_req_t *req, struct loop *loop, enum verdict verdict, unsi
         unknown_refuse(req, loop, unknown_text(loop_grants(loop), identity));
         return;
     }
-    char message[GRANTS_NAME_BYTES_MAX + 64];
-    snprintf(message, sizeof(message), "%s lacks the right %s for this", identity->name,
-             right_name(rights));
+    char message[GRANTS_NAME_BYTES_MAX + 128];
+    snprintf(message, sizeof(message), "%s lacks the right %s for this%s", identity->name,
+             right_name(rights),
+             (rights & RIGHT_SCHEMA) != 0 ? ", or schema on a prefix of the rule's name" : "");
     respond_error(req, loop, 403, "forbidden", message, OUTCOME_NOT_APPLIED);
 }
 

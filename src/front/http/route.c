@@ -70,7 +70,8 @@ enum verdict route_check(struct loop *loop, const struct caller *caller, const s
     }
     const enum verdict verdict = caller_check(
         loop, caller, row->rights, (struct scope){.shape = SCOPE_SOME, .space = row->space});
-    if (verdict == VERDICT_ALLOWED && (row->rights & ~(RIGHT_ADMIN | RIGHT_JOIN)) == 0) {
+    if (verdict == VERDICT_ALLOWED &&
+        (row->rights & ~(RIGHT_ADMIN | RIGHT_JOIN | RIGHT_SCHEMA)) == 0) {
         audit_request(loop->server->options.audit, &caller->identity, &caller->source, method.base,
                       method.len, what.base, what.len);
     }

@@ -92,8 +92,8 @@ const struct route *route_find(const struct route_table *table, h2o_iovec_t meth
                                const char *path, size_t length);
 
 /* Checks that the caller has a right that the row needs, as caller_check() does. An allowed request
- * that needs RIGHT_ADMIN or RIGHT_JOIN is written to the audit trail, with `method` and `what` as
- * its description. gRPC calls use this function too. */
+ * that needs RIGHT_ADMIN, RIGHT_JOIN or RIGHT_SCHEMA is written to the audit trail, with `method`
+ * and `what` as its description. gRPC calls use this function too. */
 enum verdict route_check(struct loop *loop, const struct caller *caller, const struct route *row,
                          h2o_iovec_t method, h2o_iovec_t what);
 /* Whether the route is closed because this node was removed from a cluster with authentication. A

@@ -4,7 +4,7 @@
  * - form_checker_survey() finds out whether a rule applies. A "light" job has only a little JSON
  *   and no schema, and is checked at once on the caller's thread.
  * - Any other job waits in a queue, called a lane. Each rule has one lane for small writes and one
- *   for large writes.
+ *   for large writes. All rules of a team share two such lanes.
  * - The checker thread picks the lane that has used the least time, and works on its first job for
  *   one time slice, called a turn.
  * - When a job is finished, its write operation is sent back to the submitter with a status.
@@ -21,6 +21,7 @@
 #include "base/text.h"
 #include "base/thread.h"
 #include "front/loop/form_store.h"
+#include "front/loop/schema_cache.h"
 #include "runtime/metrics.h"
 
 #include <stdlib.h>
@@ -28,32 +29,25 @@
 
 #define LIGHT_BYTES_MAX 2048
 #define SMALL_BYTES_MAX 16384
-/* The length of a time slice. After it, a write with many values yields to the other lanes. */
+/* The length of a time slice. After it, a write with many values or rules yields to the other
+ * lanes. */
 #define TURN_US 2000
 /* One lane may fill 1/LANE_SHARE of the memory budget, and all lanes together 1/ALL_SHARE. */
 #define LANE_SHARE 8
 #define ALL_SHARE  2
 /* The most puts of the same write that are examined to decide whether a key is a file or a field.
  */
-#define SIBLINGS_MAX 64
+#define SIBLINGS_MAX           64
+#define SCHEMA_CACHE_BYTES_MAX (64 << 20)
 
-/* The queue of jobs for one rule and size class. A lane exists only while it has jobs. A job stays
- * at the front of its lane while it is being checked. */
+/* The queue of jobs for one rule or team, and one size class. A lane exists only while it has jobs.
+ * A job stays at the front of its lane while it is being checked. */
 struct lane {
-    const struct rule *rule;
     bool is_large;
     struct form_job *first, *last;
     size_t n, bytes;
     uint64_t served_us;
     struct lane *next;
-};
-
-/* A cache of compiled schemas, indexed like rules->items. Each is compiled on first use. */
-struct schemas {
-    /* The rules whose schemas are cached. The cache holds a reference to them, so that a rule's
-     * address cannot be reused for another rule. */
-    const struct rules *rules;
-    struct form_schema *items[RULES_MAX];
 };
 
 struct form_checker {
@@ -65,8 +59,8 @@ struct form_checker {
     /* The checking time used so far by the lane that was chosen last. A new lane starts as if it
      * had used this much time too. */
     uint64_t served_us;
-    struct schemas schemas;  /* Used only by the checker thread */
-    struct form_store store; /* Used only by the checker thread */
+    struct schema_cache schemas; /* Used only by the checker thread */
+    struct form_store store;     /* Used only by the checker thread */
 };
 
 /* ---- Which rules apply to a put ---- */
@@ -101,23 +95,27 @@ static struct form_rule form_of(const struct form_job *job, const struct rule *r
  * - Some keys, such as locks, hold no document (form_key_is_marker()). Such a key is checked only
  *   if the rule names a suffix and the key has it.
  * - Any other key that lacks the rule's suffix is checked only if the schema may name it as a
- *   field. Most such keys are not fields, and so need not wait for the checker thread.
+ *   field. Most such keys are not fields, and so need not wait for the checker thread. A survey
+ *   leaves that search in a team's schemas to the thread, so that no team can slow down a loop.
  */
 static bool rule_applies(const struct form_job *job, const struct rule *rule,
-                         const struct form_key *key)
+                         const struct form_key *key, bool is_survey)
 {
     if (rule_has_suffix(rule, key->key, key->key_len)) {
         return rule->suffix_len > 0 || !form_key_is_marker(key);
     }
     const struct form_rule form = form_of(job, rule);
     const size_t at = form_rule_folder(&form, key->key, key->key_len);
-    return at < key->key_len && !form_key_is_marker(key) &&
+    if (at >= key->key_len || form_key_is_marker(key)) {
+        return false;
+    }
+    return (is_survey && rule_team_is_set(&rule->team)) ||
            form_rule_may_name(rule->schema, key->key + at, key->key_len - at);
 }
 
 /* Collects the rules that a put must satisfy, and returns their number. An unlock without a value
  * has no rules, so that a lock can always be released. */
-static size_t rules_of(const struct form_job *job, const struct command_op *put,
+static size_t rules_of(const struct form_job *job, const struct command_op *put, bool is_survey,
                        const struct rule *ret_rules[static RULES_MAX])
 {
     const unsigned kinds = job->is_former ? RULE_FORM : RULE_FORM | RULE_SETTINGS;
@@ -129,7 +127,7 @@ static size_t rules_of(const struct form_job *job, const struct command_op *put,
         return 0;
     }
     for (size_t i = 0; i < n_matches; i++) {
-        if (rule_applies(job, ret_rules[i], &key)) {
+        if (rule_applies(job, ret_rules[i], &key, is_survey)) {
             ret_rules[n++] = ret_rules[i];
         }
     }
@@ -141,6 +139,13 @@ struct survey {
     size_t bytes;
 };
 
+/* Whether a team's rule may yet take the place of job->rule. A write that a team's rule checks must
+ * wait in that team's lane, or the check would hold up the writes of others. */
+static bool may_change_lane(const struct form_job *job)
+{
+    return job->rules->has_teams && !rule_team_is_set(&job->rule->team);
+}
+
 /* Updates the job's `rule`, `is_light` and `has_quota` for one put. Only short JSON without a
  * schema is light: a few bytes of YAML can expand to a large tree, and checking a schema can take
  * long. Returns false if the remaining puts need not be visited. */
@@ -149,12 +154,15 @@ static bool put_survey(void *context, const struct command_op *put)
     struct survey *survey = context;
     struct form_job *job = survey->job;
     const struct rule *rules[RULES_MAX];
-    const size_t n = rules_of(job, put, rules);
+    const size_t n = rules_of(job, put, true, rules);
 
     if (n > 0 && job->rule == NULL) {
         job->rule = rules[n - 1];
     }
     for (size_t i = 0; i < n; i++) {
+        if (may_change_lane(job) && rule_team_is_set(&rules[i]->team)) {
+            job->rule = rules[i];
+        }
         survey->bytes += put->value_len + 1;
         job->is_light = job->is_light && survey->bytes <= LIGHT_BYTES_MAX &&
                         rules[i]->syntax == FORM_JSON && rules[i]->schema == NULL;
@@ -162,7 +170,7 @@ static bool put_survey(void *context, const struct command_op *put)
     if (job->operation->is_dry && !job->has_quota) {
         job->has_quota = rules_match(job->rules, RULE_ROOM, put->key, put->key_len, rules) > 0;
     }
-    return job->is_light || job->operation->is_dry;
+    return job->is_light || job->operation->is_dry || may_change_lane(job);
 }
 
 void form_checker_survey(struct form_job *job)
@@ -170,71 +178,12 @@ void form_checker_survey(struct form_job *job)
     replica_operation_puts_visit(job->operation, put_survey, &(struct survey){.job = job});
 }
 
-/* ---- Compiling and caching the rules' schemas ---- */
-
-/* Returns the index of `rule` in `rules`, or rules->n if it is not there. */
-static size_t place_of(const struct rules *rules, const struct rule *rule)
-{
-    size_t i = 0;
-
-    while (i < rules->n && rules->items[i] != rule) {
-        i++;
-    }
-    return i;
-}
-
-/* Switches the cache to a new set of rules. Keeps the schemas of unchanged rules, and frees the
- * others. If `rules` is NULL, frees all schemas. */
-static void schemas_switch_rules(struct schemas *schemas, const struct rules *rules)
-{
-    if (schemas->rules == rules) {
-        return;
-    }
-    struct schemas next = {0};
-    if (rules != NULL) {
-        next.rules = rules_retain(rules);
-    }
-    for (size_t i = 0; schemas->rules != NULL && i < schemas->rules->n; i++) {
-        const size_t place = rules != NULL ? place_of(rules, schemas->rules->items[i]) : 0;
-        if (rules != NULL && place < rules->n) {
-            next.items[place] = schemas->items[i];
-        } else {
-            form_schema_free(schemas->items[i]);
-        }
-    }
-    rules_release(schemas->rules);
-    *schemas = next;
-}
-
-/* Checks one put against one rule. Compiles the rule's schema if it is not cached yet. */
-static enum form_result rule_check(struct schemas *schemas, struct form_rule form,
-                                   const struct rule *rule, const struct command_op *put,
-                                   struct form_fault *ret_fault)
-{
-    const struct form_key key = key_of(put);
-
-    if (schemas == NULL || rule->schema == NULL) {
-        return form_rule_check(&form, &key, ret_fault);
-    }
-    struct form_schema **schema = &schemas->items[place_of(schemas->rules, rule)];
-    if (*schema == NULL) {
-        const enum form_result result =
-            form_schema_new(rule->schema, strlen(rule->schema), schema, ret_fault);
-        if (result != FORM_FITS) {
-            *ret_fault = (struct form_fault){.message = "this node cannot use the rule's schema"};
-            return result;
-        }
-    }
-    form.schema = *schema;
-    return form_rule_check(&form, &key, ret_fault);
-}
-
 /* ---- Checking the values of one write ---- */
 
 /* The state of one time slice of work on a job. */
 struct turn {
     struct form_job *job;
-    struct schemas *schemas; /* NULL for a light job, which is checked without a time limit */
+    struct schema_cache *schemas; /* NULL for a light job, which is checked without a time limit */
     struct form_store *store;
     uint64_t until_us;
     size_t n_seen;
@@ -314,6 +263,23 @@ static enum form_kind store_ask(const struct form_rule *rule, const struct form_
     return kind;
 }
 
+/* Checks one put against one rule. Compiles the rule's schema if it is not cached yet. */
+static enum form_result rule_check(struct schema_cache *schemas, struct form_rule form,
+                                   const struct rule *rule, const struct command_op *put,
+                                   struct form_fault *ret_fault)
+{
+    const struct form_key key = key_of(put);
+
+    if (schemas != NULL && rule->schema != NULL) {
+        const enum form_result result = schema_cache_get(schemas, rule, &form.schema);
+        if (result != FORM_FITS) {
+            *ret_fault = (struct form_fault){.message = "this node cannot use the rule's schema"};
+            return result;
+        }
+    }
+    return form_rule_check(&form, &key, ret_fault);
+}
+
 /* Checks one put against one rule. The check may read stored keys, to decide whether the put's key
  * is a file or a field. A first attempt skips the values in the cold tier. If it skipped any, and
  * it rejected the put or found that the key may be a file, a second attempt reads them too. */
@@ -357,6 +323,11 @@ static int refuse(struct replica_operation *operation, const struct rule *rule,
     return REPLICA_BREAKS_RULE;
 }
 
+static bool turn_is_over(const struct turn *turn)
+{
+    return turn->schemas != NULL && clock_now_us() >= turn->until_us;
+}
+
 /* Checks one put against all its rules, unless an earlier turn has done so. Returns false to stop
  * the visit, after a failure or at the end of the time slice. */
 static bool put_check(void *context, const struct command_op *put)
@@ -372,8 +343,12 @@ static bool put_check(void *context, const struct command_op *put)
     if (turn->is_cut_short) {
         return false;
     }
-    const size_t n = rules_of(job, put, rules);
-    for (size_t i = 0; i < n && turn->status == 0; i++) {
+    const size_t n = rules_of(job, put, false, rules);
+    for (size_t i = job->n_rules_checked; i < n && turn->status == 0; i++) {
+        if (turn->is_cut_short) {
+            job->n_rules_checked = i;
+            return false;
+        }
         const enum form_result result = check_put_warm_first(turn, rules[i], put, &fault);
         if (turn->store != NULL && turn->store->has_failed) {
             turn->status = REPLICA_BUSY;
@@ -382,9 +357,13 @@ static bool put_check(void *context, const struct command_op *put)
         } else if (result != FORM_FITS) {
             turn->status = REPLICA_NO_MEMORY;
         }
+        turn->is_cut_short = turn_is_over(turn);
     }
     job->n_checked++;
-    turn->is_cut_short = turn->schemas != NULL && clock_now_us() >= turn->until_us;
+    job->n_rules_checked = 0;
+    if (n == 0) {
+        turn->is_cut_short = turn_is_over(turn);
+    }
     return turn->status == 0;
 }
 
@@ -411,7 +390,7 @@ static bool run_time_slice(struct form_checker *checker, struct form_job *job, u
         turn.status = REPLICA_BUSY;
     } else {
         checker->store.has_failed = false;
-        schemas_switch_rules(&checker->schemas, job->rules);
+        schema_cache_switch(&checker->schemas, job->rules);
         replica_operation_puts_visit(job->operation, put_check, &turn);
     }
     job->operation->status = turn.status;
@@ -420,11 +399,17 @@ static bool run_time_slice(struct form_checker *checker, struct form_job *job, u
 
 /* ---- Queueing jobs, and choosing the queue to serve next ---- */
 
+static bool share_lanes(const struct rule *a, const struct rule *b)
+{
+    return a == b || (rule_team_is_set(&a->team) && strcmp(a->team.role, b->team.role) == 0);
+}
+
 static struct lane **lane_find(struct form_checker *checker, const struct rule *rule, bool is_large)
 {
     struct lane **link = &checker->lanes;
 
-    while (*link != NULL && ((*link)->rule != rule || (*link)->is_large != is_large)) {
+    while (*link != NULL &&
+           (!share_lanes((*link)->first->rule, rule) || (*link)->is_large != is_large)) {
         link = &(*link)->next;
     }
     return link;
@@ -454,8 +439,7 @@ static int lane_add(struct form_checker *checker, struct form_job *job)
     if (lane != NULL) {
         lane->last->next = job;
     } else if ((lane = *link = malloc(sizeof(*lane))) != NULL) {
-        *lane = (struct lane){
-            .rule = job->rule, .is_large = is_large, .first = job, .served_us = checker->served_us};
+        *lane = (struct lane){.is_large = is_large, .first = job, .served_us = checker->served_us};
     } else {
         return REPLICA_NO_MEMORY;
     }
@@ -483,11 +467,12 @@ static void lane_remove_first(struct form_checker *checker, struct lane *lane)
     budget_give(checker->budget, bytes);
     checker->bytes -= bytes;
     lane->bytes -= bytes;
-    lane->first = lane->first->next;
-    if (--lane->n == 0) {
-        *lane_find(checker, lane->rule, lane->is_large) = lane->next;
-        free(lane);
+    if (--lane->n > 0) {
+        lane->first = lane->first->next;
+        return;
     }
+    *lane_find(checker, lane->first->rule, lane->is_large) = lane->next;
+    free(lane);
 }
 
 /* Waits for a job, and returns the lane that has used the least time. Returns NULL if the thread
@@ -529,7 +514,7 @@ static void checker_run(void *context)
         }
     }
     thread_unlock(&checker->thread);
-    schemas_switch_rules(&checker->schemas, NULL);
+    schema_cache_switch(&checker->schemas, rules_empty());
     form_store_close(&checker->store);
 }
 
@@ -543,6 +528,7 @@ struct form_checker *form_checker_start(struct tiers *tiers, struct budget *budg
     }
     checker->store.tiers = tiers;
     checker->budget = budget;
+    checker->schemas.bytes_max = SCHEMA_CACHE_BYTES_MAX;
     checker->lane_jobs_max = lane_jobs_max;
     if (thread_start(&checker->thread, "forms", checker_run, checker) != 0) {
         free(checker);

@@ -2,9 +2,9 @@
  * thread may submit a write.
  *
  * Writes wait in queues, called lanes. Each rule has one lane for small writes and one for large
- * writes. The lane that has used the least of the thread's time goes next, so a write waits for
- * about one value from each other lane. A lane holds a limited number of writes and bytes, and
- * refuses further writes.
+ * writes, and all rules of a team share two such lanes. The lane that has used the least of the
+ * thread's time goes next, so a write waits for about one value from each other lane. A lane holds
+ * a limited number of writes and bytes, and refuses further writes.
  */
 #ifndef TIERKV_FRONT_LOOP_FORM_CHECKER_H
 #define TIERKV_FRONT_LOOP_FORM_CHECKER_H
@@ -35,7 +35,8 @@ struct form_job {
     bool has_quota; /* The write is a dry run, and a rule with a quota matches one of its keys */
 
     /* Private to form_checker.c: */
-    size_t n_checked; /* The number of puts that have been checked */
+    size_t n_checked;       /* The number of puts that have been checked */
+    size_t n_rules_checked; /* The number of rules that the next put has passed */
     struct form_job *next;
     /* These fields cache the last lookup of whether the keys in a folder (a key prefix that ends
      * with a slash) hold whole documents or single fields of a document. Further puts into the same

@@ -7,17 +7,21 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define WAITING_MAX 32
+#define WAITING_MAX      32
+#define TEAM_WAITING_MAX 4
 
 struct schema_checks {
     struct worker *worker;
     struct inbox *replies;
     h2o_socket_t *socket;
+    h2o_linklist_t open; /* The checks whose result has not been taken yet */
 };
 
 struct check {
     struct worker_job job; /* Must be the first field, for casts */
     struct inbox_item item;
+    h2o_linklist_t link; /* Link in schema_checks.open */
+    struct rule_team team;
     struct inbox *reply;
     struct request *request;
     schema_check_done done;
@@ -48,6 +52,7 @@ static void replies_take(struct inbox *replies)
     for (struct inbox_item *item = inbox_take(replies); item != NULL;) {
         struct check *check = H2O_STRUCT_FROM_MEMBER(struct check, item, item);
         item = item->next;
+        h2o_linklist_unlink(&check->link);
         if (check->request->waits) {
             check->done(check->request, check->result, &check->fault);
         }
@@ -70,9 +75,13 @@ static bool checks_open(struct loop *loop)
 {
     if (loop->schema_checks == NULL) {
         loop->schema_checks = calloc(1, sizeof(*loop->schema_checks));
+        if (loop->schema_checks == NULL) {
+            return false;
+        }
+        h2o_linklist_init_anchor(&loop->schema_checks->open);
     }
     struct schema_checks *checks = loop->schema_checks;
-    if (checks == NULL || (checks->replies == NULL && (checks->replies = inbox_new()) == NULL)) {
+    if (checks->replies == NULL && (checks->replies = inbox_new()) == NULL) {
         return false;
     }
     if (checks->socket == NULL) {
@@ -84,11 +93,23 @@ static bool checks_open(struct loop *loop)
     return checks->socket != NULL && checks->worker != NULL;
 }
 
-bool schema_check_begin(struct request *request, const char *schema, schema_check_done done)
+static bool team_must_wait(const struct schema_checks *checks, const struct rule_team *team)
+{
+    size_t n = 0;
+
+    for (h2o_linklist_t *link = checks->open.next; link != &checks->open; link = link->next) {
+        const struct check *check = H2O_STRUCT_FROM_MEMBER(struct check, link, link);
+        n += strcmp(check->team.role, team->role) == 0;
+    }
+    return rule_team_is_set(team) && n >= TEAM_WAITING_MAX;
+}
+
+bool schema_check_begin(struct request *request, const char *schema, const struct rule_team *team,
+                        schema_check_done done)
 {
     struct loop *loop = request->loop;
     const size_t bytes = strlen(schema) + 1;
-    if (!checks_open(loop)) {
+    if (!checks_open(loop) || team_must_wait(loop->schema_checks, team)) {
         return false;
     }
     struct check *check = malloc(sizeof(*check) + bytes);
@@ -96,6 +117,7 @@ bool schema_check_begin(struct request *request, const char *schema, schema_chec
         return false;
     }
     *check = (struct check){.job.run = check_run,
+                            .team = *team,
                             .reply = loop->schema_checks->replies,
                             .request = request,
                             .done = done,
@@ -105,6 +127,7 @@ bool schema_check_begin(struct request *request, const char *schema, schema_chec
         free(check);
         return false;
     }
+    h2o_linklist_insert(&loop->schema_checks->open, &check->link);
     request_hold(request);
     return true;
 }

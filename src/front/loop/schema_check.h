@@ -9,15 +9,17 @@
 
 #include "base/form/form.h"
 #include "front/loop/request.h"
+#include "state/rules/rules.h"
 
 /* Completion callback, with the results of form_schema_new(). It is called later, unless the
  * request has ended by then. */
 typedef void (*schema_check_done)(struct request *request, enum form_result result,
                                   const struct form_fault *fault);
 
-/* Queues a copy of the schema for compilation. Returns false if the queue is full, or if memory or
- * the thread cannot be allocated. */
-bool schema_check_begin(struct request *request, const char *schema, schema_check_done done);
+/* Queues a copy of the schema for compilation. Returns false if the queue, or the part of it that
+ * `team` may use, is full, or if memory or the thread cannot be allocated. */
+bool schema_check_begin(struct request *request, const char *schema, const struct rule_team *team,
+                        schema_check_done done);
 
 /* A loop calls schema_checks_close() at the end of its thread, and schema_checks_free() when no
  * request waits any more. */

@@ -206,3 +206,27 @@ bool authorize_part(const struct grants *grants, const struct client_identity *i
     }
     return true;
 }
+
+const struct grants_role *authorize_schema(const struct grants *grants,
+                                           const struct client_identity *identity, const char *name,
+                                           size_t *ret_prefix_len)
+{
+    const struct grants_role *found = NULL;
+    const size_t name_len = strlen(name);
+    struct held_rights held;
+    if (!identity_rights(grants, identity, &held)) {
+        return NULL;
+    }
+    for (size_t r = 0; r < held.n; r++) {
+        for (size_t i = 0; i < held.roles[r]->n_grants; i++) {
+            const struct grant *grant = &held.roles[r]->grants[i];
+            const size_t n = grant->from_len;
+            if ((grant->rights & RIGHT_SCHEMA) != 0 && n <= name_len &&
+                memcmp(grant->from, name, n) == 0 && (found == NULL || n < *ret_prefix_len)) {
+                found = held.roles[r];
+                *ret_prefix_len = n;
+            }
+        }
+    }
+    return found;
+}

@@ -74,6 +74,13 @@ enum verdict authorize(const struct grants *grants, const struct client_identity
 bool authorize_part(const struct grants *grants, const struct client_identity *identity,
                     unsigned rights, struct scope *scope);
 
+/* Returns the role that gives the identity RIGHT_SCHEMA on the shortest prefix of `name`, and
+ * stores the length of that prefix. Returns NULL if there is none. RIGHT_ADMIN does not count here.
+ */
+const struct grants_role *authorize_schema(const struct grants *grants,
+                                           const struct client_identity *identity, const char *name,
+                                           size_t *ret_prefix_len);
+
 /* Whether rights are checked for this identity at all. */
 static inline bool identity_is_checked(const struct grants *grants,
                                        const struct client_identity *identity)

@@ -485,7 +485,7 @@ static int apply_new(struct state *state, const struct command_view *command,
     case COMMAND_NAMING:
         return names_apply(&state->names, *command, ret_result);
     case COMMAND_RULE:
-        return rule_rows_apply(&state->rules, *command, ret_result);
+        return rule_rows_apply(&state->rules, *command, state->cluster_version, ret_result);
     case COMMAND_GRANT:
         return access_apply(&state->access, *command, ret_result);
     default:

@@ -10,6 +10,7 @@
  * disk.
  */
 #include "state/machine/preload.h"
+#include "state/rules/change.h"
 
 #include "state/machine/erasure_rows.h"
 #include "state/machine/finished_copies.h"
@@ -280,6 +281,20 @@ static void import_op_add(struct preload *preload, struct command_op op)
     }
 }
 
+/* Announces the row of the changed rule, and the row with the version of all rules. */
+static void rule_op_add(struct preload *preload, const struct command_op *op)
+{
+    char key[1 + RULE_NAME_BYTES_MAX] = {STORE_ROW_RULE};
+    struct rules_change change;
+    if (!rules_change_decode(op->value, op->value_len, &change)) {
+        return;
+    }
+    const size_t name_len = strlen(change.name);
+    memcpy(key + 1, change.name, name_len);
+    (void)tiers_preload_key(preload->engine, TIERS_SPACE_SYSTEM, key, 1);
+    (void)tiers_preload_key(preload->engine, TIERS_SPACE_SYSTEM, key, 1 + name_len);
+}
+
 /* Runs round 1 for all commands of the log entry at `index`. */
 static void commands_add(struct preload *preload, const struct names *names, uint64_t index,
                          struct command_entry_view entry)
@@ -308,12 +323,14 @@ static void commands_add(struct preload *preload, const struct names *names, uin
                 step_add(preload, names, &op);
             } else if (type == COMMAND_IMPORT) {
                 import_op_add(preload, op);
+            } else if (type == COMMAND_RULE) {
+                rule_op_add(preload, &op);
             }
         }
         if (type == COMMAND_NAMING || type == COMMAND_LEASE_END) {
             lease_add(preload, names_first_timer(index));
-        } else if (type == COMMAND_GRANT || type == COMMAND_RULE) {
-            const char from = type == COMMAND_GRANT ? STORE_ROW_ACCESS : STORE_ROW_RULE;
+        } else if (type == COMMAND_GRANT) {
+            const char from = STORE_ROW_ACCESS;
             const char to = (char)(from + 1);
             range_add(preload, TIERS_SPACE_SYSTEM, &from, 1, &to, 1, COMMAND_RANGE_KEYS_MAX, false);
         } else if (type == COMMAND_ERASE) {

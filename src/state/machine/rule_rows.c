@@ -97,7 +97,7 @@ done:
     return error;
 }
 
-int rule_rows_apply(struct rule_rows *rows, struct command_view command,
+int rule_rows_apply(struct rule_rows *rows, struct command_view command, uint64_t cluster_version,
                     struct state_result *ret_result)
 {
     struct command_op op = {0};
@@ -107,12 +107,12 @@ int rule_rows_apply(struct rule_rows *rows, struct command_view command,
     }
     struct rules_change change;
     const struct rules *after = NULL;
-    /* Count this change towards the limit on the work of one log entry. A change sorts all rules,
+    /* Count this change towards the limit on the work of one log entry. A change indexes all rules,
      * so its cost grows with their number. */
     rows->store->entry_work += rows->rules->n;
     int refusal = RULES_INVALID;
     if (rules_change_decode(op.value, op.value_len, &change)) {
-        refusal = rules_change_apply(rows->rules, &change, &after);
+        refusal = rules_change_apply(rows->rules, &change, cluster_version, &after);
     }
     if (refusal == RULES_NO_MEMORY) {
         return TIERS_NO_MEMORY;

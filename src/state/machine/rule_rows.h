@@ -29,7 +29,7 @@ void rule_rows_close(struct rule_rows *rows);
 /* Applies a COMMAND_RULE. Other threads see the change before any later command is applied.
  * ret_result->present gets the new version of the rules, or an enum rules_refusal if the status is
  * STATE_REFUSED. */
-int rule_rows_apply(struct rule_rows *rows, struct command_view command,
+int rule_rows_apply(struct rule_rows *rows, struct command_view command, uint64_t cluster_version,
                     struct state_result *ret_result);
 
 #endif

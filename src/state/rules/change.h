@@ -2,21 +2,37 @@
  * log, and each node applies it. A schema is not parsed here, because the node that received the
  * request has validated it. The functions have no side effects except allocation.
  *
+ * An administrator may change every rule, which then is an administrator's. A team (rules.h) may
+ * set only formats and schemas, only within its granted prefix, and only in place of a team's rule.
+ * The node that received the request has checked the right, and named the team in the change. All
+ * else is decided here, against the rules as they are when the change is applied.
+ *
+ * The *share* of a team is the rules that were set through its role, or through the same granted
+ * prefix. So a team gains nothing from more users, more roles for a prefix, or more prefixes for a
+ * role. All teams together must leave the room of one share to the administrators.
+ *
  * Integers are little-endian. A change is:
  *
  *   u64  match
  *   u64  none_match
+ *        only from a team: u8 0, then the team
  *   u8   size of the name, then the name
  *        the row, or nothing to remove the rule
  *
  * A *row* is the stored form of a rule:
  *
  *   u8   syntax
- *   u8   1 if the rule makes earlier values secret
+ *   u8   flags: 1 if the rule makes earlier values secret, 2 if it is a team's
  *   u64  bytes_max, keys_max, write_bytes_per_second
  *   u16  prefix_len, then the prefix
  *   u8   suffix_len, then the suffix
+ *        the team, if the rule has one
  *        the schema, or nothing
+ *
+ * A team is:
+ *
+ *   u8   granted_len
+ *   u8   size of the role's name, then that name
  */
 #ifndef TIERKV_STATE_RULES_CHANGE_H
 #define TIERKV_STATE_RULES_CHANGE_H
@@ -25,15 +41,30 @@
 
 #define RULE_PREFIX_BYTES_MAX 2048
 #define RULE_ANY_VERSION      UINT64_MAX
+/* Limits on the bytes of all schemas, and on a team's share. */
+#define RULES_SCHEMA_BYTES_MAX       (32 << 20)
+#define RULES_SHARE_MAX              100
+#define RULES_SHARE_SCHEMA_BYTES_MAX (1 << 20)
+/* Below the cluster version RULES_MANY_CLUSTER_VERSION, there may be only RULES_FEW_MAX rules. */
+#define RULES_MANY_CLUSTER_VERSION 5
+#define RULES_FEW_MAX              256
 
-/* The results of a change, as X(identifier, message for the client). */
+/* The results of a change, as X(identifier, message for the client). Their numbers are stored. */
 #define RULES_REFUSALS(X)                                                                          \
     X(RULES_ACCEPTED, "the change is made")                                                        \
     X(RULES_INVALID, "the change is not valid")                                                    \
     X(RULES_NO_RULE, "there is no such rule")                                                      \
     X(RULES_MISMATCH, "the rule is absent, or has another version than If-Match names")            \
     X(RULES_EXISTS, "the rule exists, and If-None-Match excludes it")                              \
-    X(RULES_TOO_MANY, "there may be 256 rules")
+    X(RULES_TOO_MANY, "a cluster may have 2100 rules with 32 MiB of schemas; the last 100 rules "  \
+                      "and 1 MiB are for administrators")                                          \
+    X(RULES_SHARE_FULL, "a team may have 100 rules with 1 MiB of schemas")                         \
+    X(RULES_OF_ADMIN, "the rule of this name is an administrator's: give yours another name that " \
+                      "begins with its prefix")                                                    \
+    X(RULES_OUTSIDE_GRANT,                                                                         \
+      "the rule reaches beyond the prefix on which you have the right schema")                     \
+    X(RULES_NEEDS_ADMIN, "a quota or secret needs the right admin")                                \
+    X(RULES_MISNAMED, "the name of a team's rule must begin with the rule's prefix")
 
 enum rules_refusal {
 #define X(id, sentence) id,
@@ -51,6 +82,7 @@ struct rules_change {
     uint64_t match, none_match;
     const void *row; /* The encoded rule, borrowed. NULL removes the rule */
     size_t row_bytes;
+    struct rule_team team; /* Who makes the change. The row must name the same team */
 };
 
 /* Whether `name` consists of 1 to RULE_NAME_BYTES_MAX bytes of UTF-8 without control characters. */
@@ -69,13 +101,9 @@ bool rules_change_decode(const void *bytes, size_t n, struct rules_change *ret_c
 int rule_row_decode(const char *name, uint64_t version, const void *row, size_t bytes,
                     struct rule **ret_rule);
 
-/* Checks the change's conditions and the limit on the number of rules, against the rule set
- * `before`. Does not validate change->row. */
-enum rules_refusal rules_change_check(const struct rules *before,
-                                      const struct rules_change *change);
 /* Builds the rule set that results from applying the change to `before`. Returns an enum
  * rules_refusal, or RULES_NO_MEMORY. After RULES_ACCEPTED the caller must release *ret_after. */
 int rules_change_apply(const struct rules *before, const struct rules_change *change,
-                       const struct rules **ret_after);
+                       uint64_t cluster_version, const struct rules **ret_after);
 
 #endif

@@ -14,8 +14,8 @@
 /* A node of the tree. All prefixes at and below the node share their first `depth` bytes. */
 struct rules_node {
     uint16_t depth;
-    uint16_t first, n;  /* The slice of rules->items whose prefix ends at this node */
-    uint16_t next[256]; /* Index of the child for each next byte; 0 if there is none */
+    uint16_t first, n;                /* The slice of rules->items whose prefix ends at this node */
+    uint16_t first_child, n_children; /* A slice of rules->nodes and rules->labels */
 };
 
 static struct rules empty;
@@ -82,11 +82,24 @@ void rules_publish(struct published *published, const struct rules *rules)
 
 /* ---- Building a rule set and its prefix tree ---- */
 
-static int rule_order(const void *a, const void *b)
+int rule_order(const struct rule *a, const struct rule *b)
 {
-    const struct rule *x = *(struct rule *const *)a, *y = *(struct rule *const *)b;
-    const int order = key_compare(x->prefix, x->prefix_len, y->prefix, y->prefix_len);
-    return order != 0 ? order : strcmp(x->name, y->name);
+    const int order = key_compare(a->prefix, a->prefix_len, b->prefix, b->prefix_len);
+    return order != 0 ? order : strcmp(a->name, b->name);
+}
+
+/* Inserts a rule into the sorted items, and takes a reference to it. The search begins at the end,
+ * because a change of one rule leaves all others in order. */
+static void item_insert(struct rules *rules, struct rule *rule)
+{
+    size_t i = rules->n++;
+    for (; i > 0 && rule_order(rules->items[i - 1], rule) > 0; i--) {
+        rules->items[i] = rules->items[i - 1];
+    }
+    rules->items[i] = rule;
+    atomic_fetch_add(&rule->references, 1);
+    rules->kinds |= rule->kinds;
+    rules->has_teams |= rule_team_is_set(&rule->team);
 }
 
 /* Builds the tree over the sorted rules, breadth first. Each node starts with all rules of its
@@ -102,17 +115,19 @@ static void tree_build(struct rules *rules)
         const struct rule *low = items[node->first], *high = items[end - 1];
         const size_t most = low->prefix_len < high->prefix_len ? low->prefix_len : high->prefix_len;
         node->depth = (uint16_t)key_shared(low->prefix, high->prefix, most);
+        node->first_child = n_nodes;
         for (uint16_t i = node->first; i < end; i++) {
             if (items[i]->prefix_len == node->depth) {
                 continue;
             }
-            uint16_t *next = &node->next[(unsigned char)items[i]->prefix[node->depth]];
-            if (*next == 0) {
+            const unsigned char label = (unsigned char)items[i]->prefix[node->depth];
+            if (node->n_children == 0 || rules->labels[n_nodes - 1] != label) {
                 assert(n_nodes < 2 * rules->n);
-                *next = n_nodes++;
-                rules->nodes[*next].first = i;
+                rules->labels[n_nodes] = label;
+                rules->nodes[n_nodes++].first = i;
+                node->n_children++;
             }
-            rules->nodes[*next].n++;
+            rules->nodes[n_nodes - 1].n++;
             node->n--;
         }
     }
@@ -121,23 +136,21 @@ static void tree_build(struct rules *rules)
 const struct rules *rules_new(uint64_t version, struct rule *const *items, size_t n)
 {
     assert(n <= RULES_MAX);
-    struct rules *rules =
-        calloc(1, sizeof(*rules) + n * (sizeof(struct rule *) + 2 * sizeof(struct rules_node)));
+    const size_t n_nodes = 2 * n;
+    struct rules *rules = calloc(1, sizeof(*rules) + n * sizeof(struct rule *) +
+                                        n_nodes * (sizeof(struct rules_node) + 1));
     if (rules == NULL) {
         return NULL;
     }
     atomic_init(&rules->references, 1);
     rules->version = version;
-    rules->n = n;
     rules->items = (struct rule **)(rules + 1);
     rules->nodes = (struct rules_node *)(rules->items + n);
+    rules->labels = (unsigned char *)(rules->nodes + n_nodes);
     for (size_t i = 0; i < n; i++) {
-        atomic_fetch_add(&items[i]->references, 1);
-        rules->items[i] = items[i];
-        rules->kinds |= items[i]->kinds;
+        item_insert(rules, items[i]);
     }
     if (n > 0) {
-        qsort(rules->items, n, sizeof(struct rule *), rule_order);
         tree_build(rules);
     }
     return rules;
@@ -153,6 +166,21 @@ const struct rule *rules_find(const struct rules *rules, const char *name)
         }
     }
     return NULL;
+}
+
+size_t rule_place(const struct rule *const *sorted, size_t n, const struct rule *rule)
+{
+    size_t low = 0, high = n;
+    while (low < high) {
+        const size_t middle = (low + high) / 2;
+        const int order = sorted[middle] == rule ? 0 : rule_order(sorted[middle], rule);
+        if (order == 0) {
+            return middle;
+        }
+        low = order < 0 ? middle + 1 : low;
+        high = order < 0 ? high : middle;
+    }
+    return n;
 }
 
 static bool is_among(const struct rule *rule, const struct rule *const *rules, size_t n)
@@ -189,11 +217,15 @@ static size_t matches_add(const struct rules *rules, unsigned kinds, const void 
                 matches[n++] = items[i];
             }
         }
-        const size_t next = node->depth < key_len ? node->next[bytes[node->depth]] : 0;
-        if (next == 0) {
+        if (node->depth == key_len) {
             break;
         }
-        node = &rules->nodes[next];
+        const unsigned char *label =
+            memchr(rules->labels + node->first_child, bytes[node->depth], node->n_children);
+        if (label == NULL) {
+            break;
+        }
+        node = &rules->nodes[label - rules->labels];
     }
     return n;
 }

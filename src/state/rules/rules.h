@@ -3,7 +3,7 @@
  * release a snapshot.
  *
  * Rules are checked before a write is proposed, never while it is applied. A write must pass every
- * matching rule.
+ * matching rule. So no rule can weaken another, however long its prefix is.
  */
 #ifndef TIERKV_STATE_RULES_RULES_H
 #define TIERKV_STATE_RULES_RULES_H
@@ -17,15 +17,28 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define RULES_MAX             256
+#define RULES_MAX             2100
 #define RULE_BYTES_MAX        65536 /* Largest schema of a rule, as compact JSON */
 #define RULE_NAME_BYTES_MAX   255
 #define RULE_SUFFIX_BYTES_MAX 64
+#define RULE_ROLE_BYTES_MAX   128
 #define RULES_CLUSTER_VERSION 3
 /* From this cluster version on, a rule with a schema is also consulted for keys that lack its
  * suffix (RULE_SETTINGS in enum rule_kind). At lower versions, all members validate values as
  * release 0.4 does. */
 #define RULES_SETTINGS_CLUSTER_VERSION 4
+
+/* A *team* is a role with the right `schema` on a prefix. The names of its rules begin with that
+ * prefix. A struct of zeros stands for an administrator. */
+struct rule_team {
+    char role[RULE_ROLE_BYTES_MAX + 1];
+    size_t granted_len; /* The granted prefix is this many bytes at the start of the rule's name */
+};
+
+static inline bool rule_team_is_set(const struct rule_team *team)
+{
+    return team->role[0] != '\0';
+}
 
 /* A rule applies to the keys that begin with `prefix` and end with `suffix`. All strings are UTF-8.
  */
@@ -41,6 +54,8 @@ struct rule {
     char *schema;                                         /* A JSON Schema, or NULL */
     uint64_t bytes_max, keys_max, write_bytes_per_second; /* Quotas; 0 means no limit */
     bool is_secret;
+    size_t schema_len;     /* Set by rule_row_decode() */
+    struct rule_team team; /* Who has set the rule last */
 };
 
 /* What a rule enforces: a format (RULE_FORM), a quota (RULE_ROOM), or secrecy of earlier values
@@ -62,6 +77,12 @@ static inline bool rule_has_suffix(const struct rule *rule, const char *key, siz
                       memcmp(key + key_len - n, rule->suffix, n) == 0);
 }
 
+/* Compares two rules by prefix, and then by name, like strcmp(). */
+int rule_order(const struct rule *a, const struct rule *b);
+/* Searches `n` rules that are sorted by rule_order(). Returns the index of the one with the prefix
+ * and name of `rule`, or `n` if there is none. */
+size_t rule_place(const struct rule *const *sorted, size_t n, const struct rule *rule);
+
 /* Drops a reference to a rule from rule_row_decode(). Accepts NULL. */
 void rule_release(struct rule *rule);
 
@@ -69,15 +90,17 @@ struct rules {
     atomic_uint references;
     uint64_t version; /* Grows with each change; the same on all members */
     unsigned kinds;   /* The union of the kinds of all rules */
+    bool has_teams;   /* Some rule belongs to a team */
     size_t n;
-    struct rule **items; /* Sorted by prefix, then by name */
+    struct rule **items; /* Sorted by rule_order() */
     struct rules_node *nodes;
+    unsigned char *labels; /* For each node, the byte of the key that leads to it */
 };
 
 /* Returns the static empty snapshot, with version 0. Retaining or releasing it has no effect. */
 const struct rules *rules_empty(void);
 /* Creates a snapshot of `n` rules with distinct names, and takes a reference to each. Returns NULL
- * if memory runs out. */
+ * if memory runs out. It is fastest if `items` is nearly sorted. */
 const struct rules *rules_new(uint64_t version, struct rule *const *items, size_t n);
 const struct rules *rules_retain(const struct rules *rules);
 /* Drops a reference, and frees the snapshot if it was the last. `rules` may be NULL. */

@@ -1,4 +1,5 @@
-/* tierkv rule and check, dry runs at the server, and masks. Each case is a shell script in a common folder. */
+/* tierkv rule and check, dry runs at the server, and masks. Each case is a shell script in a common
+ * folder. */
 #include "lib/cluster.h"
 #include "lib/process.h"
 #include "lib/test.h"
@@ -22,7 +23,8 @@ static struct process_result run(const char *script)
     return process_run_list(300000, "/bin/bash", "-ec", prelude, TIERKV_PATH, script, NULL);
 }
 
-/* The script must end with the status, and have the text in its output. No value that is hunter2 is ever shown. */
+/* The script must end with the status, and have the text in its output. No value that is hunter2 is
+ * ever shown. */
 static void expect(const char *script, int status, const char *text)
 {
     struct process_result result = run(script);
@@ -70,6 +72,29 @@ static void set_changes_only_the_given_fields(void **state)
     expect(
         "t rule set a/x/ --secret --dry-run; t rule remove a/; no 1 t rule get a/; t rule get a/x/",
         1, "no such rule");
+}
+
+static void a_team_sets_its_schema_and_an_administrator_takes_it_only_by_force(void **state)
+{
+    expect("t role add team read,write,schema --prefix team/; t user add team --no-password --role "
+           "team;"
+           "t user token team >team.token; t put team/port 80; t rule set team/ --keys 9;"
+           "echo '{\"properties\":{\"port\":{\"type\":\"string\"}}}' >team.schema;"
+           "as team rule set team/ --format json --schema team.schema",
+           4, "is an administrator's: give yours another name");
+    expect("as team rule set team/ --name team/own --format json --schema team.schema >/dev/null;"
+           "as team rule set team/ --name team/own --format yaml | tr -s ' '",
+           0, "\nteam team\n");
+    expect("as team rule list | tr -s ' '", 0, "\nteam/own team/ - yaml yes - - - - team\n");
+    expect("as team export team/ --format json", 0, "\"port\": \"80\"");
+    expect("t rule set team/ --format json "
+           "--schema <(sed s/string/integer/ team.schema) >/dev/null;"
+           "as team export team/ --format json",
+           0, "\"port\": 80");
+    expect("t rule set team/ --name team/own --keys 5", 1, "belongs to the team team");
+    expect("t rule set team/ --name team/own --keys 5 --force; no 4 as team rule remove team/own;"
+           "t rule remove team/own; t rule remove team/",
+           0, "");
 }
 
 static void a_star_parts_prefix_and_suffix(void **state)
@@ -617,6 +642,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(set_changes_only_the_given_fields),
+        cmocka_unit_test(a_team_sets_its_schema_and_an_administrator_takes_it_only_by_force),
         cmocka_unit_test(a_star_parts_prefix_and_suffix),
         cmocka_unit_test(get_and_remove_take_what_set_takes),
         cmocka_unit_test(set_warns_about_a_rule_that_does_nothing),

@@ -26,7 +26,6 @@ case " $* " in
 *" render web/ hosts/"*) user=${{PWD##*/}}- ;;
 *" render web/ "* | *" exec web/ "*) user=web1- ;;
 *" rollout status "*) user=viewer- ;;
-*" rule set "*) user= ;;
 *" web/"*) user=CI- ;;
 *) user= ;;
 esac

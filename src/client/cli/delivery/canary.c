@@ -232,9 +232,7 @@ static bool layer_merge(const struct settings *base, const struct plan *changes,
         if (!row_to_setting(&row, skip, merged)) {
             return false;
         }
-        for (size_t k = 0; k < typing->n; k++) {
-            typing_apply(&typing->forms[k], &row, &merged->list[merged->n - 1]);
-        }
+        typing_apply_all(typing, &row, &merged->list[merged->n - 1]);
     }
     for (size_t i = (size_t)(next - base->list); i < base->n; i++) {
         if (settings_copy(merged, &base->list[i]) == NULL) {

@@ -23,6 +23,20 @@ static bool output_has_types(const struct cli *cli)
     return format != NULL && format != format_named("env");
 }
 
+static void forms_add(struct typing *typing, const json_t *rules, const char *prefix, bool of_teams)
+{
+    for (size_t i = 0; i < json_array_size(rules); i++) {
+        const json_t *rule = json_array_get(rules, i);
+        const struct form_rule form = rulebook_form(rule);
+        if (json_object_get(rule, "schema") != NULL &&
+            (json_object_get(rule, "team") != NULL) == of_teams &&
+            (text_begins(prefix, strlen(prefix), form.prefix) ||
+             text_begins(form.prefix, strlen(form.prefix), prefix))) {
+            typing->n += rulebook_form_read(rule, &typing->forms[typing->n]) == CLI_OK;
+        }
+    }
+}
+
 int typing_read(struct cli *cli, const char *prefix, struct typing *typing)
 {
     const struct call call = {
@@ -36,16 +50,13 @@ int typing_read(struct cli *cli, const char *prefix, struct typing *typing)
     }
     const json_t *rules = json_object_get(typing->answer, "rules");
     typing->forms = calloc(json_array_size(rules) + 1, sizeof(*typing->forms));
-    for (size_t i = 0; typing->forms != NULL && i < json_array_size(rules); i++) {
-        const json_t *rule = json_array_get(rules, i);
-        const struct form_rule form = rulebook_form(rule);
-        if (json_object_get(rule, "schema") != NULL &&
-            (text_begins(prefix, strlen(prefix), form.prefix) ||
-             text_begins(form.prefix, strlen(form.prefix), prefix))) {
-            typing->n += rulebook_form_read(rule, &typing->forms[typing->n]) == CLI_OK;
-        }
+    if (typing->forms == NULL) {
+        return TIERKV_NO_MEMORY;
     }
-    return typing->forms != NULL ? 0 : TIERKV_NO_MEMORY;
+    forms_add(typing, rules, prefix, false);
+    typing->n_of_admins = typing->n;
+    forms_add(typing, rules, prefix, true);
+    return 0;
 }
 
 void typing_free(struct typing *typing)
@@ -67,4 +78,19 @@ void typing_apply(const struct form_rule *form, const struct tierkv_row *row,
         format_type_set(setting, reading.type == FORM_AS_STRING);
     }
     setting->shape |= shape_of_slashes(reading.inner_slashes, setting->name, setting->name_len);
+}
+
+void typing_apply_all(const struct typing *typing, const struct tierkv_row *row,
+                      struct setting *setting)
+{
+    const struct form_key key = rulebook_key(row);
+    size_t n = typing->n;
+
+    for (size_t i = 0; i < n; i++) {
+        typing_apply(&typing->forms[i], row, setting);
+        if (i < typing->n_of_admins && n > typing->n_of_admins &&
+            form_rule_names(&typing->forms[i], &key)) {
+            n = typing->n_of_admins;
+        }
+    }
 }

@@ -14,8 +14,8 @@
 /* The rules whose schema may apply to keys under one prefix. Zero it before use. */
 struct typing {
     json_t *answer;
-    struct form_rule *forms;
-    size_t n;
+    struct form_rule *forms; /* Those of administrators come first, then those of teams */
+    size_t n, n_of_admins;
 };
 
 /* Fetches the rules for `prefix`, unless the output format has no types. Each call asks the server,
@@ -27,5 +27,9 @@ void typing_free(struct typing *typing);
  * `setting` is the entry of the output file that was created from it. */
 void typing_apply(const struct form_rule *form, const struct tierkv_row *row,
                   struct setting *setting);
+/* Calls typing_apply() for the rules of `typing`. If an administrator's schema names the key, the
+ * schemas of teams are skipped, since their types could break it. */
+void typing_apply_all(const struct typing *typing, const struct tierkv_row *row,
+                      struct setting *setting);
 
 #endif

@@ -44,13 +44,14 @@ static json_t *limit_cell(const json_t *rule, const char *limit, bool is_bytes)
 /* Returns the table cells of one rule as a JSON object, or NULL if out of memory. */
 static json_t *cells_make(const json_t *rule)
 {
-    return json_pack("{ss ss ss ss ss so so so ss}", "name", row_text(rule, "name"), "prefix",
+    return json_pack("{ss ss ss ss ss so so so ss ss*}", "name", row_text(rule, "name"), "prefix",
                      row_text(rule, "prefix"), "suffix", row_text(rule, "suffix"), "format",
                      row_text(rule, "format"), "schema",
                      json_object_get(rule, "schema") != NULL ? "yes" : "", "bytes",
                      limit_cell(rule, "bytes", true), "keys", limit_cell(rule, "keys", false),
                      "write_bytes_per_second", limit_cell(rule, "write_bytes_per_second", true),
-                     "secret", json_is_true(json_object_get(rule, "secret")) ? "yes" : "");
+                     "secret", json_is_true(json_object_get(rule, "secret")) ? "yes" : "", "team",
+                     json_string_value(json_object_get(rule, "team")));
 }
 
 static int rule_print(json_t *rule)
@@ -340,6 +341,7 @@ static json_t *rule_merge(const json_t *old, json_t *changes)
     }
     json_object_del(rule, "version");
     json_object_del(rule, "usage");
+    json_object_del(rule, "team");
     json_object_foreach(changes, member, value)
     {
         if (json_is_null(value)) {
@@ -443,7 +445,7 @@ static int change_send(struct cli *cli, struct access_request request, json_t **
 }
 
 /* Writes the rule, on the condition that the stored one is still `old`. If `old` is NULL, the rule
- * must not exist yet. */
+ * must not exist yet. A dry run also sets the field "team" of `rule`, as the server would. */
 static int rule_put(struct cli *cli, const json_t *old, json_t *rule, bool is_dry)
 {
     char header[48] = "If-None-Match: *";
@@ -461,8 +463,24 @@ static int rule_put(struct cli *cli, const json_t *old, json_t *rule, bool is_dr
     if (code == CLI_NO) {
         fputs("tierkv: another client has changed the rule meanwhile; try again\n", stderr);
     }
+    if (json_object_get(answer, "team") != NULL) {
+        json_object_set(rule, "team", json_object_get(answer, "team"));
+    }
     json_decref(answer);
     return code;
+}
+
+/* Stops an administrator from taking a rule from its team by accident, as by adding a quota. */
+static int takeover_check(const struct cli *cli, const json_t *old, const json_t *rule)
+{
+    if (cli->force || *row_text(old, "team") == '\0' || *row_text(rule, "team") != '\0') {
+        return CLI_OK;
+    }
+    fprintf(stderr,
+            "tierkv: the rule %s belongs to the team %s, which could not change it any more. Set a "
+            "rule of your own with another --name, or take this one over with --force\n",
+            row_text(old, "name"), row_text(old, "team"));
+    return CLI_NO;
 }
 
 /* Applies `changes` to the rule `old`, which is NULL for a new rule. Checks the result, stores it
@@ -500,6 +518,10 @@ static int rule_change(struct cli *cli, const json_t *old, json_t *changes)
     /* Start with a dry run, so that the server checks the rule and the user's rights before any key
      * is read. */
     code = rule_put(cli, old, rule, true);
+    if (code != CLI_OK) {
+        goto done;
+    }
+    code = takeover_check(cli, old, rule);
     if (code != CLI_OK) {
         goto done;
     }

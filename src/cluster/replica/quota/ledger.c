@@ -68,20 +68,22 @@ bool ledger_may_match(const struct ledger *ledger, const void *key, size_t key_l
 
 /* ---- Creating accounts, and finding those that cover a key ---- */
 
+static bool cover_same_keys(const struct rule *a, const struct rule *b)
+{
+    return key_compare(a->prefix, a->prefix_len, b->prefix, b->prefix_len) == 0 &&
+           key_compare(a->suffix, a->suffix_len, b->suffix, b->suffix_len) == 0;
+}
+
 /* Copies from an account of the previous ledger: the usage if both rules cover the same keys, and
  * the statistics and token buckets if they have the same name. */
 static void account_inherit(struct quota_account *account, const struct quota_account *old)
 {
     const struct rule *rule = account->rule;
-    if (key_compare(rule->prefix, rule->prefix_len, old->rule->prefix, old->rule->prefix_len) ==
-            0 &&
-        key_compare(rule->suffix, rule->suffix_len, old->rule->suffix, old->rule->suffix_len) ==
-            0 &&
-        !account->is_counted) {
+    if (cover_same_keys(rule, old->rule) && !account->is_counted) {
         account->used = old->used;
         account->is_counted = old->is_counted;
-        account->last_len = old->last_len;
-        memcpy(account->last, old->last, old->last_len);
+        account->last_len = old->is_counted ? 0 : old->last_len;
+        memcpy(account->last, old->last, account->last_len);
     }
     if (strcmp(rule->name, old->rule->name) == 0) {
         memcpy(account->refusals, old->refusals, sizeof(account->refusals));
@@ -90,6 +92,21 @@ static void account_inherit(struct quota_account *account, const struct quota_ac
         if (rule->write_bytes_per_second == old->rule->write_bytes_per_second) {
             memcpy(account->buckets, old->buckets, sizeof(account->buckets));
         }
+    }
+}
+
+/* Lets both accounts of a rule inherit. Only a new or moved rule must look at all earlier ones. */
+static void accounts_inherit(struct quota_account *account, struct quota_account *staged,
+                             const struct ledger *before)
+{
+    size_t first = rule_place(before->rule_of, before->n, account->rule), end = first + 1;
+    if (first == before->n || !cover_same_keys(account->rule, before->rule_of[first])) {
+        first = 0;
+        end = before->n;
+    }
+    for (size_t old = first; old < end; old++) {
+        account_inherit(staged, &before->accounts[before->n + old]);
+        account_inherit(account, &before->accounts[old]);
     }
 }
 
@@ -103,6 +120,14 @@ struct ledger *ledger_new(const struct rules *rules, const struct ledger *before
     if (ledger == NULL) {
         return NULL;
     }
+    ledger->lasts = malloc(2 * n * TIERS_LONG_KEY_BYTES_MAX + 1);
+    if (ledger->lasts == NULL) {
+        free(ledger);
+        return NULL;
+    }
+    for (size_t i = 0; i < 2 * n; i++) {
+        ledger->accounts[i].last = ledger->lasts + i * TIERS_LONG_KEY_BYTES_MAX;
+    }
     ledger->rules = rules_retain(rules);
     ledger->has_changed = true;
     for (size_t i = 0; i < rules->n; i++) {
@@ -114,9 +139,8 @@ struct ledger *ledger_new(const struct rules *rules, const struct ledger *before
         struct quota_account *staged = account + n;
         staged->rule = account->rule;
         staged->real = account;
-        for (size_t old = 0; before != NULL && old < before->n; old++) {
-            account_inherit(staged, &before->accounts[before->n + old]);
-            account_inherit(account, &before->accounts[old]);
+        if (before != NULL) {
+            accounts_inherit(account, staged, before);
         }
         staged->is_dormant = !staged->is_counted;
         ledger->n_uncounted += !account->is_counted;
@@ -130,6 +154,7 @@ void ledger_free(struct ledger *ledger)
     if (ledger != NULL) {
         rules_release(ledger->rules);
         free(ledger->late);
+        free(ledger->lasts);
         free(ledger);
     }
 }
@@ -140,11 +165,7 @@ static size_t find_accounts(const struct ledger *ledger, const void *key, size_t
     const struct rule *matches[RULES_MAX];
     const size_t n = rules_match(ledger->rules, RULE_ROOM, key, key_len, matches);
     for (size_t i = 0; i < n; i++) {
-        uint16_t place = 0;
-        while (ledger->rule_of[place] != matches[i]) {
-            place++;
-        }
-        ret_places[i] = place;
+        ret_places[i] = (uint16_t)rule_place(ledger->rule_of, ledger->n, matches[i]);
     }
     return n;
 }

@@ -63,8 +63,8 @@ struct quota_account {
     /* The usage. Until is_counted is set, it covers only the keys up to `last`. */
     struct quota_amount used;
     bool is_counted;
-    size_t last_len; /* Length of `last`, the last key counted; 0: none yet */
-    unsigned char last[TIERS_LONG_KEY_BYTES_MAX];
+    size_t last_len;     /* Length of `last`, the last key counted; 0: none yet */
+    unsigned char *last; /* Points into ledger->lasts */
 
     /* verdict.c writes the next three fields. */
     struct quota_amount in_flight; /* The most that accepted, unapplied writes can add */
@@ -94,6 +94,9 @@ struct ledger {
      * filter_len bytes of its prefix. filter_len is the length of the shortest prefix. */
     size_t filter_len;
     uint64_t filter[LEDGER_FILTER_WORDS];
+    /* Room for the longest key of each account. It is apart from the accounts, so that it stays
+     * untouched unless keys are counted. */
+    unsigned char *lasts;
     size_t n;
     /* The rule of each main account, in a compact array for fast searches. */
     const struct rule *rule_of[RULES_MAX];

@@ -425,8 +425,9 @@ void replica_quotas(struct replica *replica, struct replica_quotas *ret_quotas)
 {
     struct quotas *quotas = &replica->quotas;
     pthread_mutex_lock(&quotas->mutex);
-    *ret_quotas = quotas->shown;
-    (void)rules_retain(ret_quotas->rules);
+    ret_quotas->rules = rules_retain(quotas->shown.rules);
+    ret_quotas->n = quotas->shown.n;
+    memcpy(ret_quotas->items, quotas->shown.items, ret_quotas->n * sizeof(*ret_quotas->items));
     pthread_mutex_unlock(&quotas->mutex);
 }
 

@@ -20,6 +20,7 @@ static _Atomic char begun[16]; /* The first byte of each value */
 __typeof__(form_rule_check) check_held __asm__("__wrap_form_rule_check");
 __typeof__(form_schema_new) schema_counted __asm__("__wrap_form_schema_new");
 __typeof__(form_schema_free) schema_freed __asm__("__wrap_form_schema_free");
+__typeof__(form_schema_bytes) schema_sized __asm__("__wrap_form_schema_bytes");
 __typeof__(gate_submit) submit_counted __asm__("__wrap_gate_submit");
 __typeof__(gate_submit) submit_real __asm__("__real_gate_submit");
 
@@ -46,6 +47,11 @@ void schema_freed(struct form_schema *schema)
     free(schema);
 }
 
+size_t schema_sized(const struct form_schema *schema)
+{
+    return 1;
+}
+
 int submit_counted(struct request *request, struct replica_operation *operation)
 {
     const int status = submit_real(request, operation);
@@ -54,7 +60,7 @@ int submit_counted(struct request *request, struct replica_operation *operation)
     return status;
 }
 
-static struct rule *rule_new(const char *prefix)
+static struct rule *rule_new(const char *prefix, struct rule_team team)
 {
     char text[8], schema[] = "{}";
     struct rule *rule;
@@ -65,7 +71,8 @@ static struct rule *rule_new(const char *prefix)
                                                .prefix_len = strlen(text),
                                                .suffix = text,
                                                .syntax = FORM_JSON,
-                                               .schema = schema},
+                                               .schema = schema,
+                                               .team = team},
                                 &bytes);
     assert_int_equal(rule_row_decode(prefix, 1, row, bytes, &rule), RULES_ACCEPTED);
     free(row);
@@ -74,14 +81,17 @@ static struct rule *rule_new(const char *prefix)
 
 static int gate_set_up(void **state)
 {
-    struct rule *items[] = {rule_new("a/"), rule_new("b/")};
-    const struct rules *rules = rules_new(1, items, 2);
+    const struct rule_team admin = {0}, team = {.role = "team"};
+    struct rule *items[] = {rule_new("a/", admin), rule_new("b/", admin), rule_new("b/t/", team),
+                            rule_new("t/", team)};
+    const struct rules *rules = rules_new(1, items, 4);
 
     rules_publish_first(&published);
     rules_publish(&published, rules);
     rules_release(rules);
-    rule_release(items[0]);
-    rule_release(items[1]);
+    for (size_t i = 0; i < 4; i++) {
+        rule_release(items[i]);
+    }
     sem_init(&may_end, 0, 0);
     n_submitted = n_begun = n_compiled = 0;
     set_up(state);
@@ -165,6 +175,25 @@ static void a_full_lane_neither_blocks_nor_delays_another(void **state)
     assert_int_equal(n_compiled, 2);
 }
 
+static void all_writes_that_a_team_checks_share_its_lane(void **state)
+{
+    ((struct fixture *)*state)->options.requests_in_flight_max = 6;
+    struct fixture *f = start(state);
+    const int fds[] = {put_begin(f, "t/1", '1'), put_begin(f, "t/2", '2'),
+                       put_begin(f, "t/3", '3')};
+
+    expect(AT(f->address), "PUT /key/b/t/1 4", 503, "{'error':{'code':'busy'}}");
+    expect(AT(f->address),
+           "POST /txn {'then':[{'put':'a/1','value':'1'},{'put':'t/4','value':'4'}]}", 503,
+           "{'error':{'code':'busy'}}");
+    const int other = put_begin(f, "b/1", 'b');
+    checks_end(4);
+    put_end(other, "200 OK");
+    for (size_t i = 0; i < 3; i++) {
+        put_end(fds[i], "200 OK");
+    }
+}
+
 static void the_write_of_a_client_that_left_is_dropped(void **state)
 {
     struct fixture *f = start(state);
@@ -217,6 +246,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         GATE_TEST(the_writes_of_a_connection_keep_their_order_and_others_pass),
         GATE_TEST(a_full_lane_neither_blocks_nor_delays_another),
+        GATE_TEST(all_writes_that_a_team_checks_share_its_lane),
         GATE_TEST(the_write_of_a_client_that_left_is_dropped),
         GATE_TEST(a_write_whose_time_is_over_is_not_checked),
         GATE_TEST(a_stop_answers_the_writes_that_wait),

@@ -10,6 +10,8 @@
 
 #define TEXT_BYTES 8
 
+static uint64_t cluster_version = RULES_MANY_CLUSTER_VERSION;
+
 /* By way of the bytes of a command. `rule` NULL: removes it. */
 static int change_apply(const struct rules **rules, size_t number, const struct rule *rule)
 {
@@ -17,11 +19,14 @@ static int change_apply(const struct rules **rules, size_t number, const struct 
     const struct rules *after;
     size_t n;
     snprintf(change.name, sizeof(change.name), "%zu", number);
+    if (rule != NULL) {
+        change.team = rule->team;
+    }
     void *row = rule != NULL ? rule_row_encode(rule, &change.row_bytes) : NULL;
     change.row = row;
     void *bytes = rules_change_encode(&change, &n);
     assert_true(rules_change_decode(bytes, n, &decoded));
-    const int refusal = rules_change_apply(*rules, &decoded, &after);
+    const int refusal = rules_change_apply(*rules, &decoded, cluster_version, &after);
     if (refusal == RULES_ACCEPTED) {
         rules_release(*rules);
         *rules = after;
@@ -96,11 +101,65 @@ static void at_the_limit_a_rule_can_be_replaced_but_none_added(void **state)
     rules_release(rules);
 }
 
+static void an_earlier_cluster_version_keeps_its_limit(void **state)
+{
+    const struct rules *rules = rules_empty();
+    const struct rule rule = {.is_secret = true};
+    cluster_version = RULES_MANY_CLUSTER_VERSION - 1;
+    for (size_t i = 0; i <= RULES_FEW_MAX; i++) {
+        assert_int_equal(change_apply(&rules, i, &rule),
+                         i < RULES_FEW_MAX ? RULES_ACCEPTED : RULES_TOO_MANY);
+    }
+    cluster_version = RULES_MANY_CLUSTER_VERSION;
+    assert_int_equal(change_apply(&rules, RULES_FEW_MAX, &rule), RULES_ACCEPTED);
+    rules_release(rules);
+}
+
+/* The team 10 has the prefix "10", and its rules have the names 10000 to 10999. */
+static int team_set(const struct rules **rules, size_t team, size_t number, char *schema)
+{
+    struct rule rule = {.prefix_len = 2, .syntax = FORM_JSON, .schema = schema};
+    rule.team.granted_len = (size_t)snprintf(rule.team.role, sizeof(rule.team.role), "%zu", team);
+    rule.prefix = rule.team.role;
+    return change_apply(rules, 1000 * team + number, &rule);
+}
+
+/* Lets one team after the other fill its share of `n` rules, until the teams have no room left. */
+static void expect_shares(char *schema, size_t n, size_t n_teams)
+{
+    const struct rules *rules = rules_empty();
+    const struct rule of_admin = {.syntax = FORM_JSON, .schema = schema};
+    for (size_t team = 10; team < 10 + n_teams; team++) {
+        for (size_t i = 0; i <= n; i++) {
+            assert_int_equal(team_set(&rules, team, i, schema),
+                             i < n ? RULES_ACCEPTED : RULES_SHARE_FULL);
+        }
+    }
+    assert_int_equal(team_set(&rules, 99, 0, schema), RULES_TOO_MANY);
+    for (size_t i = 0; i <= n; i++) {
+        assert_int_equal(change_apply(&rules, i, &of_admin),
+                         i < n ? RULES_ACCEPTED : RULES_TOO_MANY);
+    }
+    assert_int_equal(team_set(&rules, 10, 0, schema), RULES_ACCEPTED);
+    rules_release(rules);
+}
+
+static void each_team_has_a_share_and_all_leave_one_to_the_administrators(void **state)
+{
+    static char largest[RULE_BYTES_MAX + 1];
+    memset(largest, ' ', RULE_BYTES_MAX);
+    expect_shares(NULL, 100, 20);
+    expect_shares(largest, 16, 31);
+}
+
 static void a_row_that_is_cut_off_is_invalid_and_a_schema_is_only_a_text(void **state)
 {
     char prefix[] = "a/", schema[] = "no schema";
-    const struct rule rule = {
-        .prefix = prefix, .prefix_len = 2, .syntax = FORM_YAML, .schema = schema};
+    const struct rule rule = {.prefix = prefix,
+                              .prefix_len = 2,
+                              .syntax = FORM_YAML,
+                              .schema = schema,
+                              .team = {"role", 1}};
     struct rule *read = NULL;
     size_t n;
     void *row = rule_row_encode(&rule, &n);
@@ -109,6 +168,7 @@ static void a_row_that_is_cut_off_is_invalid_and_a_schema_is_only_a_text(void **
     }
     assert_int_equal(rule_row_decode("a", 1, row, n, &read), RULES_ACCEPTED);
     assert_string_equal(read->schema, schema);
+    assert_string_equal(read->team.role, "role");
     rule_release(read);
     free(row);
 }
@@ -118,6 +178,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_key_matches_each_rule_of_its_prefix_and_suffix),
         cmocka_unit_test(at_the_limit_a_rule_can_be_replaced_but_none_added),
+        cmocka_unit_test(an_earlier_cluster_version_keeps_its_limit),
+        cmocka_unit_test(each_team_has_a_share_and_all_leave_one_to_the_administrators),
         cmocka_unit_test(a_row_that_is_cut_off_is_invalid_and_a_schema_is_only_a_text),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

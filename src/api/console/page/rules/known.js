@@ -5,7 +5,7 @@ import {session} from '../session.js';
 
 /**
  * @typedef {{name: string, prefix?: string, suffix?: string, format?: string, has_schema?: boolean, bytes?: number,
- *   keys?: number, write_bytes_per_second?: number, secret?: boolean,
+ *   keys?: number, write_bytes_per_second?: number, secret?: boolean, team?: string,
  *   usage?: {bytes: number, keys: number, share: number}}} Rule
  */
 

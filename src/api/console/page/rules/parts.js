@@ -31,9 +31,10 @@ async function showSchema({name}) {
 
 /** @param {Rule} rule */
 export function demands(rule) {
-  const {format, has_schema: hasSchema, write_bytes_per_second: rate, secret} = rule;
+  const {format, has_schema: hasSchema, write_bytes_per_second: rate, secret, team} = rule;
   const tags = [format && (FORMATS[format] ?? format), rate && `writes up to ${bytes(rate)}/s`, secret && 'secret'];
   return h('div.demands', null, tags.map(text => text && h('span.tag', null, text)),
+    team && h('span.tag', null, 'team ', visible(team)),
     hasSchema && h('button.link', {click: () => showSchema(rule)}, 'Schema…'));
 }
 

@@ -150,6 +150,35 @@ static void expect_cluster_version(struct fixture *fixture, uint64_t version)
     assert_int_equal(status_of(leader).cluster_version, version);
 }
 
+static int schema_grant(struct node *node)
+{
+    const struct grant grant = {.space = GRANT_KEYS, .rights = RIGHT_READ | RIGHT_SCHEMA};
+    const struct grants_change change = {
+        .verb = GRANTS_ROLE_SET, .name = "team", .grants = &grant, .n_grants = 1};
+    return submit_free(node, replica_grant_new(&change));
+}
+
+static void the_right_schema_begins_once_no_member_runs_release_0_6(void **state)
+{
+    struct fixture *fixture = *state;
+    struct node *old = &fixture->nodes[2];
+
+    nodes_know_all(fixture);
+    fixture->nodes[0].version = old->version = "0.6.0";
+    three_nodes(fixture);
+    fixture->nodes[0].version = "0.7.0";
+    WAIT_UNTIL(join(wait_for_leader(fixture), &fixture->nodes[0]) == 0);
+    for (size_t k = 0; k < VOTERS; k++) {
+        int status;
+        WAIT_UNTIL(role_set(&fixture->nodes[k], 0) == 0);
+        WAIT_UNTIL((status = schema_grant(&fixture->nodes[k])) != REPLICA_NO_LEADER);
+        assert_int_equal(status, REPLICA_TOO_EARLY);
+    }
+    node_restart_with(old, "0.7.0");
+    WAIT_UNTIL(join(wait_for_leader(fixture), old) == 0);
+    WAIT_UNTIL(schema_grant(old) == 0);
+}
+
 static uint64_t durable_index(const struct node *node)
 {
     struct tiers_position position;
@@ -299,6 +328,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(long_keys_begin_once_no_member_runs_release_0_2),
         TEST(lz4_begins_once_no_member_runs_release_0_6),
+        TEST(the_right_schema_begins_once_no_member_runs_release_0_6),
         TEST(only_a_member_that_runs_the_release_counts_as_upgraded),
         TEST(an_earlier_release_does_not_clear_a_members_place),
         TEST(an_earlier_release_gets_no_vote_if_the_request_names_none),
