@@ -65,8 +65,8 @@ static bool load_schema(struct form_schema *schema, const char *text, size_t n)
     return schema_compile(schema);
 }
 
-enum form_result form_schema_new(const char *text, size_t n, struct form_schema **ret_schema,
-                                 struct form_fault *ret_fault)
+static enum form_result schema_new(const char *text, size_t n, bool is_hurried,
+                                   struct form_schema **ret_schema, struct form_fault *ret_fault)
 {
     struct form_schema *schema = calloc(1, sizeof(*schema));
 
@@ -76,6 +76,7 @@ enum form_result form_schema_new(const char *text, size_t n, struct form_schema 
     }
     struct tree *tree = &schema->tree;
     tree->fault = ret_fault;
+    schema->patterns.is_hurried = is_hurried;
     if (!load_schema(schema, text, n)) {
         const enum form_result result = tree_failure(tree);
         form_schema_free(schema);
@@ -84,6 +85,19 @@ enum form_result form_schema_new(const char *text, size_t n, struct form_schema 
     tree->fault = NULL;
     *ret_schema = schema;
     return FORM_FITS;
+}
+
+enum form_result form_schema_new(const char *text, size_t n, struct form_schema **ret_schema,
+                                 struct form_fault *ret_fault)
+{
+    return schema_new(text, n, false, ret_schema, ret_fault);
+}
+
+enum form_result form_schema_new_quickly(const char *text, size_t n,
+                                         struct form_schema **ret_schema,
+                                         struct form_fault *ret_fault)
+{
+    return schema_new(text, n, true, ret_schema, ret_fault);
 }
 
 size_t form_schema_bytes(const struct form_schema *schema)

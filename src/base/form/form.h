@@ -33,6 +33,11 @@ struct form_schema;
  * an unsupported keyword. */
 enum form_result form_schema_new(const char *text, size_t n, struct form_schema **ret_schema,
                                  struct form_fault *ret_fault);
+/* Like form_schema_new(), but also returns FORM_BROKEN for a schema whose patterns could take long
+ * to compile. */
+enum form_result form_schema_new_quickly(const char *text, size_t n,
+                                         struct form_schema **ret_schema,
+                                         struct form_fault *ret_fault);
 /* Returns about how much memory the compiled schema holds. */
 size_t form_schema_bytes(const struct form_schema *schema);
 /* Frees a schema. `schema` may be NULL. */

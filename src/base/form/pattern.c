@@ -12,10 +12,13 @@
 #include "base/text.h"
 
 #define PCRE2_CODE_UNIT_WIDTH 8
+#include <ctype.h>
 #include <pcre2.h>
 #include <stdlib.h>
 
 #define PATTERNS_BYTES_MAX (1 << 20) /* The limit for all compiled patterns of one schema */
+#define CODE_POINTS        UINT64_C(0x110000)
+#define FOLDED_MAX         (4 * CODE_POINTS) /* The limit for patterns.n_folded */
 #define HEAP_KIB_MAX       16384 /* The limit for PCRE2's backtracking memory in one validation */
 
 #define OPTIONS       (PCRE2_UTF | PCRE2_DOLLAR_ENDONLY | PCRE2_NEVER_BACKSLASH_C | PCRE2_AUTO_CALLOUT)
@@ -64,6 +67,51 @@ static void hyphens_escape(const char *at, const char *end, struct text *out)
     }
 }
 
+/* Whether the pattern may have an option that ignores case, such as (?i) or (?si:. */
+static bool may_ignore_case(const char *text, size_t n)
+{
+    bool is_in_options = false;
+
+    for (size_t i = 2; i < n; i++) {
+        is_in_options = (is_in_options || (text[i - 2] == '(' && text[i - 1] == '?')) &&
+                        (isalpha((unsigned char)text[i]) || text[i] == '^');
+        if (is_in_options && text[i] == 'i') {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns an upper bound for the code point that begins at `at`, or 0 for ASCII. */
+static uint64_t code_point_bound(const char *at, const char *end)
+{
+    const unsigned char first = (unsigned char)at[0];
+
+    if (first == '\\' && end - at >= 3 && isalpha((unsigned char)at[1])) {
+        if (at[2] == '{') {
+            return strchr("uxoN", at[1]) != NULL ? CODE_POINTS : 0;
+        }
+        return at[1] == 'u' ? 0x10000 : 0;
+    }
+    return first >= 0xf0 ? CODE_POINTS : first >= 0xe0 ? 0x10000 : first >= 0xc0 ? 0x800 : 0;
+}
+
+/* Returns about how many characters PCRE2 may look up to compile the pattern. To ignore case, it
+ * visits each character of a range, which takes milliseconds for the widest. Any character might
+ * end a range. */
+static uint64_t folded_count(const char *text, size_t n)
+{
+    uint64_t sum = 0;
+
+    if (!may_ignore_case(text, n)) {
+        return 0;
+    }
+    for (size_t i = 0; i < n; i++) {
+        sum += code_point_bound(text + i, text + n);
+    }
+    return sum;
+}
+
 /* Compiles pattern->text into pattern->code. Returns 0, or a PCRE2 error code. */
 static int compile(struct pattern *pattern, bool is_plain)
 {
@@ -95,6 +143,14 @@ const struct pattern *pattern_new(struct patterns *patterns, struct walk *walk,
     }
     pattern->older = patterns->newest;
     patterns->newest = pattern;
+    if (patterns->is_hurried) {
+        patterns->n_folded += folded_count(text, n);
+    }
+    if (patterns->n_folded > FOLDED_MAX) {
+        walk_fail(walk, spot,
+                  "patterns with (?i) have too many characters beyond ASCII to compile quickly");
+        return NULL;
+    }
     if (patterns->is_plain) {
         text_add(&pattern->text, text, n);
     } else {

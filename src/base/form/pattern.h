@@ -15,7 +15,9 @@ struct pattern;
 struct patterns {
     struct pattern *newest;
     size_t bytes;
-    bool is_plain; /* Use PCRE2's own syntax instead of JavaScript's; only \n ends a line */
+    bool is_plain;     /* Use PCRE2's own syntax instead of JavaScript's; only \n ends a line */
+    bool is_hurried;   /* Refuse patterns that could take long to compile */
+    uint64_t n_folded; /* With `is_hurried`: the most characters whose case PCRE2 has looked up */
 };
 
 /* Compiles a pattern, which `patterns` then owns. On failure, reports the error to `walk` with the

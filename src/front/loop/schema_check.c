@@ -35,12 +35,14 @@ static int check_run(struct worker_job *job)
 {
     struct check *check = (struct check *)job;
     struct form_schema *schema = NULL;
+    const size_t n = strlen(check->schema);
 
-    if (clock_now_ms() < check->until_ms) {
-        check->result =
-            form_schema_new(check->schema, strlen(check->schema), &schema, &check->fault);
-    } else {
+    if (clock_now_ms() >= check->until_ms) {
         check->result = FORM_NO_MEMORY;
+    } else if (rule_team_is_set(&check->team)) {
+        check->result = form_schema_new_quickly(check->schema, n, &schema, &check->fault);
+    } else {
+        check->result = form_schema_new(check->schema, n, &schema, &check->fault);
     }
     form_schema_free(schema);
     inbox_put_chain(check->reply, &check->item, &check->item);

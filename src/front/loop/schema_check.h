@@ -3,6 +3,8 @@
  * Compiling a schema's patterns can take seconds, so a worker thread does it. Each loop starts its
  * worker on first use. The usual request timeout applies. Call these functions on the loop's
  * thread.
+ *
+ * A team's schema is refused if it would take that long, since it would hold up other teams.
  */
 #ifndef TIERKV_FRONT_LOOP_SCHEMA_CHECK_H
 #define TIERKV_FRONT_LOOP_SCHEMA_CHECK_H

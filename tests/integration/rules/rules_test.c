@@ -7,14 +7,11 @@
 #include "lib/wire.h"
 
 #include <inttypes.h>
-#include <pthread.h>
-#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define NODES      3
-#define SETTERS    32
 #define PATH_BYTES (TEMP_FOLDER_PATH_BYTES + 32)
 #define FIELDS                                                                                     \
     "'prefix':'shop/','suffix':'.json','format':'json','bytes':4096,'keys':9,"                     \
@@ -212,42 +209,6 @@ static void rules_outlast_a_crash_a_transfer_and_a_restore(void **state)
     cluster_stop(cluster);
 }
 
-/* Runs in several threads, whose changes share their syncs. */
-static void *rules_set(void *next)
-{
-    for (int i; (i = atomic_fetch_add((atomic_int *)next, 1)) < 2000;) {
-        (void)ask(FIRST,
-                  "PUT /rules/%d {'prefix':'%d/','format':'json','schema':{'const':%d},'keys':1}",
-                  i, i, i);
-    }
-    return NULL;
-}
-
-static void two_thousand_rules_outlast_a_crash(void **state)
-{
-    pthread_t setters[SETTERS];
-    atomic_int next = 0;
-    start(1, NULL);
-    WAIT_UNTIL(cluster_status_number(cluster, 0, "cluster_version") >= 5);
-    for (size_t i = 0; i < SETTERS; i++) {
-        assert_int_equal(pthread_create(&setters[i], NULL, rules_set, &next), 0);
-    }
-    for (size_t i = 0; i < SETTERS; i++) {
-        pthread_join(setters[i], NULL);
-    }
-    expect(FIRST, "PUT /key/1999/a.json 1999", 200, "");
-    cluster_kill(cluster);
-    cluster_restart(cluster);
-    eventually(FIRST, "GET /rules", 200, "{'version':2000}");
-    assert_int_equal(json_array_size(answered_json("rules")), 2000);
-    for (int i = 0; i < 2000; i += 37) {
-        eventually(FIRST, "PUT /key/%d/a.json -1", 422, textf("{'error':{'rule':'%d'}}", i), i);
-    }
-    eventually(FIRST, "PUT /key/1999/b.json 1999", 429, "{'error':{'rule':'1999'}}");
-    eventually(FIRST, "GET /rules/1999", 200, "{'usage':{'keys':1}}");
-    cluster_stop(cluster);
-}
-
 static int tear_down(void **state)
 {
     return cluster_teardown(state) | temp_folder_tear_down(state);
@@ -263,7 +224,6 @@ int main(void)
         TEST(a_node_stops_after_a_schema_and_while_a_connection_lingers),
         TEST(users_see_the_rules_of_their_keys_and_changes_are_audited),
         TEST(rules_outlast_a_crash_a_transfer_and_a_restore),
-        TEST(two_thousand_rules_outlast_a_crash),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

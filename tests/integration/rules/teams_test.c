@@ -166,6 +166,22 @@ static void more_roles_or_prefixes_give_a_team_no_larger_share(void **state)
     cluster_stop(cluster);
 }
 
+static void only_an_administrator_may_set_a_schema_that_compiles_slowly(void **state)
+{
+    static const char request[] = "PUT /rules/shop/?dry_run {'prefix':'shop/','format':'json',"
+                                  "'schema':{'pattern':'%s%s%s%s%s%s'}}";
+    static const char *const wide[] = {"[a-\\\\u{10ffff}]", "[a-\U0010ffff]"};
+    for (size_t i = 0; i < 2; i++) {
+        const char *range = wide[i];
+        expect(AS(shop), request, 400, "~compile quickly", "(?si)", range, range, range, range,
+               range);
+        expect(AS(shop), request, 200, "", "(?:i)", range, range, range, range, range);
+        expect(AS(shop), request, 200, "", "(?i)[a-zäöü]", range, "", "", "", "");
+        expect(AS(rights.root), request, 200, "", "(?si)", range, range, range, range, range);
+    }
+    cluster_stop(cluster);
+}
+
 static bool trail_has(const char *text)
 {
     char *lines = whole_file_read(trail, NULL), *wanted = rights_quoted(text);
@@ -218,6 +234,7 @@ int main(void)
         TEST(a_team_loses_a_rule_to_an_administrator_or_with_its_right),
         TEST(the_right_needs_a_prefix_and_read),
         TEST(more_roles_or_prefixes_give_a_team_no_larger_share),
+        TEST(only_an_administrator_may_set_a_schema_that_compiles_slowly),
         TEST(the_audit_trail_names_team_and_user_and_shows_refusals),
         TEST(a_backup_keeps_whose_a_rule_is),
     };
