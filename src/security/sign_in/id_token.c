@@ -4,10 +4,10 @@
 
 #include "base/base64.h"
 #include "base/utf8.h"
-#include "security/token.h"
 
 #include <cjose/cjose.h>
 #include <openssl/err.h>
+#include <openssl/sha.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -276,8 +276,10 @@ bool id_token_check_claims(const struct id_token *token, const struct grants_iss
 /* Replaces the end of `user`, which is cut off, with a tilde and a hash of the whole `name`. */
 static void name_shorten(char user[static GRANTS_NAME_BYTES_MAX + 1], const char *name)
 {
-    unsigned char digest[GRANTS_DIGEST_BYTES];
-    token_digest(name, strlen(name), digest);
+    unsigned char digest[SHA256_DIGEST_LENGTH];
+    if (SHA256((const unsigned char *)name, strlen(name), digest) == NULL) {
+        abort(); /* A wrong digest could give the name of another user */
+    }
     const size_t kept =
         utf8_prefix(user, GRANTS_NAME_BYTES_MAX - 1 - BASE64_BYTES(NAME_HASH_BYTES));
     user[kept] = '~';

@@ -1,4 +1,5 @@
-/* Every native write with an Idempotency-Key happens once, and a repetition gets the first answer from any node. */
+/* Every native write with an Idempotency-Key happens once, and a repetition gets the first answer
+ * from any node. */
 #include "lib/cluster.h"
 #include "lib/http.h"
 #include "lib/wait.h"
@@ -18,8 +19,9 @@
 static struct cluster *cluster;
 static size_t leader;
 
-/* Requests are lines: "METHOD PATH BODY", with ' for ", and @ for the revision of the write before. A write is repeated after `between`, which would give a
- * second execution another effect or another answer. */
+/* Requests are lines: "METHOD PATH BODY", with ' for ", and @ for the revision of the write before.
+ * A write is repeated after `between`, which would give a second execution another effect or
+ * another answer. */
 /* clang-format off */
 static const struct write {
     const char *line;
@@ -75,13 +77,17 @@ static const struct write {
     {"POST /users/ann/tokens {'secret':'" SECRET "'}", 200, "3eb1bd439947eb76", NULL},
     {"DELETE /users/ann/tokens/3eb1bd439947eb76", 200, "version", NULL},
     {"DELETE /users/ann", 200, "version", "PUT /users/ann {}"},
+    {"PUT /issuers/ci {'url':'https://ci.test','audience':'a'}", 200, "version", NULL},
+    {"POST /roles/r/trust {'issuer':'ci','claims':{'a':'b'}}", 200, "version", NULL},
+    {"POST /roles/r/distrust {'issuer':'ci'}", 200, "version", NULL},
+    {"DELETE /issuers/ci", 200, "version", NULL},
     {"DELETE /roles/r", 200, "version", "PUT /roles/r {}"},
     {"PUT /auth {'enabled':false}", 200, "version", NULL},
 };
 /* clang-format on */
 
-/* These are no commands of the log. A change of the membership goes on where its last request has ended. The steps of
- * an import have numbers of their own. */
+/* These are no commands of the log. A change of the membership goes on where its last request has
+ * ended. The steps of an import have numbers of their own. */
 static const char *const unkept[] = {"/join",     "/observers", "/leave",      "/members/",
                                      "/transfer", "/login",     "/defragment", "/import"};
 
@@ -282,7 +288,8 @@ static void a_request_and_its_repetition_wait_for_one_lock(void **state)
     pair_expect_equal(pair);
 }
 
-/* They take no lock, so no release calls the next one. At one a second, the last clients would give up. */
+/* They take no lock, so no release calls the next one. At one a second, the last clients would give
+ * up. */
 static void repetitions_in_a_queue_hold_nobody_up(void **state)
 {
     static const char line[] = "POST /lock/queue {'ttl':'1h','wait':'10m'}";

@@ -194,9 +194,13 @@ class OpenApi(unittest.TestCase):
         login = self.call("POST /login", {"user": "u", "password": "a password"})["token"]
         self.call("GET /whoami", token=login)
         self.call("PUT /whoami/password", {"password": "another one"}, login)
-        for target in "auth users users/u roles roles/r".split():
+        self.call("PUT /issuers/ci", {"url": "https://ci.example", "audience": "tierkv"})
+        trust = {"issuer": "ci", "claims": {"groups": "shop"}}
+        for request in ("POST /roles/root/trust", "POST /roles/root/distrust", "POST /roles/root/trust"):
+            self.call(request, trust)
+        for target in "auth users users/u roles roles/r issuers issuers/ci login".split():
             self.call(f"GET /{target}")
-        for target in f"users/u/tokens/{token} users/u/roles/r users/u roles/r".split():
+        for target in f"users/u/tokens/{token} users/u/roles/r users/u roles/r issuers/ci".split():
             self.call(f"DELETE /{target}")
 
     def use_rules(self) -> None:

@@ -1,5 +1,5 @@
-/* The native API: see generators.h. No request makes an administrator, or names a member that runs, but to hand over
- * the leadership. */
+/* The native API: see generators.h. No request makes an administrator, or names a member that runs,
+ * but to hand over the leadership. */
 #include "generators.h"
 
 /* clang-format off */
@@ -96,6 +96,9 @@ const struct generator native_generators[] = {
     {3, "POST /users/ann/tokens", "{~('label':'ci',)^('secret':'" USER_TOKEN "'|)}"},
     {1, "(DELETE /users/$user~(/tokens/$token_id)|(PUT|DELETE) /users/$user/roles/$role|DELETE /roles/$role)"},
     {3, "^(PUT /roles/$role|POST /roles/$role/(grant|revoke))", "$grants"},
+    {1, "^(GET /login|GET /issuers|GET /issuers/ci|DELETE /issuers/ci)"},
+    {1, "PUT /issuers/ci", "{'url':'https://ci.test','audience':'a'}"},
+    {1, "POST /roles/$role/^(trust|distrust)", "{'issuer':'ci','claims':{'sub':'(a|b)'}}"},
     {2, "^(GET|HEAD) /rules(|/(a/|b))"},
     {2, "PUT /rules/(a/|b)~(?dry_run)", "{^('prefix':'$folder/','secret':true|'prefix':'unused/','format':'json','keys':9)}"},
     {1, "DELETE /rules/(a/|b)"},

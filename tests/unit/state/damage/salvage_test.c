@@ -14,6 +14,8 @@ static void a_range_may_span_several_spare_kinds(void **state)
     assert_true(salvage_range_is_spare(RANGE("F1", "X9")));
     assert_true(salvage_range_is_spare(RANGE("Auann", "D1")));
     assert_true(salvage_range_is_spare(RANGE("", "As")));
+    assert_string_equal(salvage_range_kinds(RANGE("Aia", "Aiz"), kinds), "issuer");
+    assert_true(salvage_range_is_spare(RANGE("Aia", "Aiz")));
     assert_string_equal(salvage_range_kinds(RANGE("K1", "L9"), kinds), "lease, key of a lease");
 }
 

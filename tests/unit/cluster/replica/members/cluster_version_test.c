@@ -323,12 +323,49 @@ static void lz4_begins_once_no_member_runs_release_0_6(void **state)
     WAIT_UNTIL(log_has(old, "TKVL"));
 }
 
+static int issuer_set(struct node *node)
+{
+    const struct grants_change change = {.verb = GRANTS_ISSUER_SET,
+                                         .name = "ci",
+                                         .settings = "{\"url\":\"https://ci\",\"audience\":\"a\"}"};
+    return submit_free(node, replica_grant_new(&change));
+}
+
+static int token_add(struct node *node, uint64_t expires_ms)
+{
+    const struct grants_token token = {.expires_ms = expires_ms};
+    const struct grants_change change = {.verb = GRANTS_TOKEN_ADD, .name = "none", .token = &token};
+    return submit_free(node, replica_grant_new(&change));
+}
+
+static void issuers_and_expiring_tokens_begin_once_no_member_runs_release_0_6(void **state)
+{
+    struct fixture *fixture = *state;
+    struct node *old = &fixture->nodes[2];
+    nodes_know_all(fixture);
+    fixture->nodes[0].version = old->version = "0.6.0";
+    three_nodes(fixture);
+    fixture->nodes[0].version = "0.7.0";
+    WAIT_UNTIL(join(wait_for_leader(fixture), &fixture->nodes[0]) == 0);
+    for (size_t i = 0; i < VOTERS; i++) {
+        WAIT_UNTIL(token_add(&fixture->nodes[i], 0) == REPLICA_REFUSED);
+        WAIT_UNTIL(token_add(&fixture->nodes[i], 1) == REPLICA_TOO_EARLY);
+        WAIT_UNTIL(issuer_set(&fixture->nodes[i]) == REPLICA_TOO_EARLY);
+    }
+
+    node_restart_with(old, "0.7.0");
+    WAIT_UNTIL(join(wait_for_leader(fixture), old) == 0);
+    WAIT_UNTIL(issuer_set(old) == 0);
+    WAIT_UNTIL(token_add(old, 1) == REPLICA_REFUSED);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(long_keys_begin_once_no_member_runs_release_0_2),
         TEST(lz4_begins_once_no_member_runs_release_0_6),
         TEST(the_right_schema_begins_once_no_member_runs_release_0_6),
+        TEST(issuers_and_expiring_tokens_begin_once_no_member_runs_release_0_6),
         TEST(only_a_member_that_runs_the_release_counts_as_upgraded),
         TEST(an_earlier_release_does_not_clear_a_members_place),
         TEST(an_earlier_release_gets_no_vote_if_the_request_names_none),

@@ -1,0 +1,293 @@
+/* A real node and a small identity provider on loopback: discovery, keys, codes and outages. */
+#include "lib/certificates.h"
+#include "lib/expect.h"
+#include "lib/id_tokens.h"
+#include "lib/port.h"
+#include "lib/rights.h"
+#include "lib/whole_file.h"
+
+#include <netinet/in.h>
+#include <openssl/ssl.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define CODE_LOGIN                                                                                 \
+    "POST /login {'issuer':'corp','code':'%s','code_verifier':'v','redirect_uri':'https://a/?b',"  \
+    "'nonce':'%s'}"
+
+static struct cluster *cluster;
+static struct rights rights;
+static struct signing_key *first_key, *second_key;
+
+#define ROOT   AT(rights.address, .token = rights.root)
+#define PUBLIC AT(rights.address)
+
+/* ---- The provider: one thread, which serves one connection after the other ---- */
+
+static struct {
+    int listener;
+    SSL_CTX *tls;
+    pthread_t thread;
+    char url[48];
+    pthread_mutex_t gate; /* While the test holds it, the provider hangs */
+    atomic_uint n_connections, n_key_fetches;
+    _Atomic(const char *) keys, id_token;
+} provider = {.gate = PTHREAD_MUTEX_INITIALIZER};
+
+static void answer_send(SSL *tls, int status, const char *body)
+{
+    char head[96];
+    const int n = snprintf(head, sizeof(head), "HTTP/1.1 %d .\r\nContent-Length: %zu\r\n\r\n",
+                           status, strlen(body));
+    SSL_write(tls, head, n);
+    SSL_write(tls, body, (int)strlen(body));
+}
+
+static void request_serve(SSL *tls, const char *request)
+{
+    char body[2048];
+    if (strstr(request, "GET /.well-known/openid-configuration ") == request) {
+        snprintf(body, sizeof(body),
+                 "{\"issuer\":\"%s\",\"jwks_uri\":\"%s/keys\",\"token_endpoint\":\"%s/token\","
+                 "\"authorization_endpoint\":\"%s/auth\"}",
+                 provider.url, provider.url, provider.url, provider.url);
+        answer_send(tls, 200, body);
+    } else if (strstr(request, "GET /keys ") == request) {
+        provider.n_key_fetches++;
+        answer_send(tls, 200, provider.keys);
+    } else if (strstr(request, "Authorization: Basic a3Y6YSUyQmI=\r\n") != NULL && /* kv:a%2Bb */
+               strstr(request, "\r\n\r\ngrant_type=authorization_code&code=good&code_verifier=v&"
+                               "redirect_uri=https%3A%2F%2Fa%2F%3Fb") != NULL) {
+        snprintf(body, sizeof(body), "{\"id_token\":\"%s\"}", provider.id_token);
+        answer_send(tls, 200, body);
+    } else {
+        answer_send(tls, 400, "{\"error\":\"invalid_grant\"}");
+    }
+}
+
+static bool is_whole(const char *request)
+{
+    return strstr(request, request[0] == 'P' ? "redirect_uri=" : "\r\n\r\n") != NULL;
+}
+
+static void connection_serve(int fd)
+{
+    SSL *tls = SSL_new(provider.tls);
+    SSL_set_fd(tls, fd);
+    SSL_set_accept_state(tls);
+    char request[4096] = "";
+    size_t n = 0, more;
+    while (!is_whole(request) &&
+           SSL_read_ex(tls, request + n, sizeof(request) - 1 - n, &more) == 1) {
+        n += more;
+    }
+    if (is_whole(request)) {
+        request_serve(tls, request);
+    }
+    SSL_free(tls);
+}
+
+static void *provider_run(void *unused)
+{
+    for (int fd; (fd = accept(provider.listener, NULL, NULL)) >= 0; close(fd)) {
+        provider.n_connections++;
+        pthread_mutex_lock(&provider.gate);
+        pthread_mutex_unlock(&provider.gate);
+        connection_serve(fd);
+    }
+    return NULL;
+}
+
+static void provider_start(const char *folder)
+{
+    certificates_authority(folder, "ca");
+    certificates_authority(folder, "foreign");
+    const struct certificate_files files = certificates_node(folder, "provider");
+    provider.tls = SSL_CTX_new(TLS_server_method());
+    assert_int_equal(SSL_CTX_use_certificate_chain_file(provider.tls, files.certificate), 1);
+    assert_int_equal(SSL_CTX_use_PrivateKey_file(provider.tls, files.key, SSL_FILETYPE_PEM), 1);
+    const uint16_t port = port_free();
+    const struct sockaddr_in address = {
+        .sin_family = AF_INET, .sin_port = htons(port), .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    provider.listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    setsockopt(provider.listener, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
+    assert_int_equal(bind(provider.listener, (const struct sockaddr *)&address, sizeof(address)),
+                     0);
+    assert_int_equal(listen(provider.listener, 16), 0);
+    snprintf(provider.url, sizeof(provider.url), "https://127.0.0.1:%u", port);
+    assert_int_equal(pthread_create(&provider.thread, NULL, provider_run, NULL), 0);
+}
+
+/* ---- The tests ---- */
+
+/* Sets the issuer corp. Each call has another audience, so the node forgets what it has fetched. */
+static void issuer_set(const char *authority)
+{
+    static int n_calls;
+    size_t n;
+    char *pem =
+        whole_file_read(certificates_files(cluster_folder(cluster), authority).certificate, &n);
+    json_t *json = json_stringn(pem, n);
+    char *quoted = json_dumps(json, JSON_ENCODE_ANY);
+    expect(ROOT,
+           "PUT /issuers/corp {'url':'%s','audience':'%d','client_id':'kv','client_secret':'a+b',"
+           "'name_claim':'email','scopes':['groups'],'authority':%s}",
+           200, "", provider.url, n_calls++, quoted);
+    expect(ROOT, "POST /roles/root/trust {'issuer':'corp','claims':{'groups':'ops'}}", 200, "");
+    provider.n_key_fetches = 0;
+    provider.keys = signing_key_set(first_key);
+    free(quoted);
+    json_decref(json);
+    free(pem);
+}
+
+static char *token_of(const struct signing_key *key)
+{
+    return id_token_mint(
+        key, 300, "{'iss':'%s','aud':'kv','email':'a@b','groups':'ops','nonce':'n'}", provider.url);
+}
+
+static void login_expect(const struct signing_key *key, long status, const char *wanted)
+{
+    char *token = token_of(key);
+    expect(PUBLIC, "POST /login {'id_token':'%s'}", status, wanted, token);
+    free(token);
+}
+
+static void the_first_sign_in_after_a_rotation_works(void **state)
+{
+    issuer_set("ca");
+    login_expect(first_key, 200, "{'user':'corp:a@b'}");
+    login_expect(first_key, 200, "");
+    assert_int_equal(provider.n_key_fetches, 1);
+    provider.keys = signing_key_set(second_key);
+    login_expect(second_key, 200, "");
+    login_expect(first_key, 401, "~has no key");
+    assert_int_equal(provider.n_key_fetches, 2);
+}
+
+static void a_failed_fetch_keeps_the_old_keys(void **state)
+{
+    static char huge[300 << 10];
+    issuer_set("ca");
+    login_expect(first_key, 200, "");
+    provider.keys = "<html>";
+    login_expect(second_key, 401, "~has no key");
+    assert_int_equal(provider.n_key_fetches, 2);
+    login_expect(first_key, 200, "");
+
+    issuer_set("ca");
+    provider.keys = memset(huge, ' ', sizeof(huge) - 1);
+    login_expect(first_key, 503, "~more than 256 KiB");
+    assert_string_equal(answered_text("error.code"), "provider_unavailable");
+}
+
+static void a_provider_needs_a_certificate_of_its_authority(void **state)
+{
+    issuer_set("foreign");
+    login_expect(first_key, 503, "~certificate");
+}
+
+static void the_node_redeems_a_code(void **state)
+{
+    issuer_set("ca");
+    expect(
+        PUBLIC, "GET /login?issuer=corp", 200,
+        textf("{'client_id':'kv','authorization_endpoint':'%s/auth','scope':'openid email groups'}",
+              provider.url));
+    char *token = token_of(first_key);
+    provider.id_token = token;
+    expect(PUBLIC, CODE_LOGIN, 200, "{'user':'corp:a@b'}", "good", "n");
+    expect(PUBLIC, CODE_LOGIN, 401, "~nonce", "good", "other");
+    expect(PUBLIC, CODE_LOGIN, 401, "~invalid_grant", "bad", "n");
+    expect(PUBLIC, "POST /login {'issuer':'corp','code':'good'}", 400, "~nonce");
+    free(token);
+}
+
+static _Atomic long login_status; /* Of the sign-in of login_run(); 0 while it waits */
+
+static void *login_run(void *unused)
+{
+    char *token = token_of(first_key);
+    login_status = ask(PUBLIC, "POST /login {'id_token':'%s'}", token);
+    free(token);
+    return NULL;
+}
+
+static void a_hanging_provider_delays_nobody_else(void **state)
+{
+    issuer_set("ca");
+    expect(ROOT, "PUT /users/ann {'password':'a password'}", 200, "");
+    expect(ROOT, "PUT /issuers/ci {'url':'ci','audience':'kv','keys':%s}", 200, "",
+           signing_key_set(second_key));
+    expect(ROOT, "POST /roles/root/trust {'issuer':'ci','claims':{'sub':'job'}}", 200, "");
+    pthread_mutex_lock(&provider.gate);
+    const unsigned n_connections = provider.n_connections;
+    login_status = 0;
+    pthread_t thread;
+    assert_int_equal(pthread_create(&thread, NULL, login_run, NULL), 0);
+    WAIT_UNTIL(provider.n_connections > n_connections);
+
+    expect(PUBLIC, "POST /login {'user':'ann','password':'a password'}", 200, "");
+    expect(PUBLIC, "GET /login", 200, "{'issuers':[{'name':'corp'}]}");
+    char *token = id_token_mint(second_key, 300, "{'iss':'ci','aud':'kv','sub':'job'}");
+    expect(PUBLIC, "POST /login {'id_token':'%s'}", 200, "", token);
+    free(token);
+    assert_int_equal(login_status, 0);
+
+    pthread_mutex_unlock(&provider.gate);
+    pthread_join(thread, NULL);
+    assert_int_equal(login_status, 200);
+}
+
+static void the_node_stops_while_a_provider_hangs(void **state)
+{
+    issuer_set("ca");
+    pthread_mutex_lock(&provider.gate);
+    const unsigned n_connections = provider.n_connections;
+    login_status = 0;
+    pthread_t thread;
+    assert_int_equal(pthread_create(&thread, NULL, login_run, NULL), 0);
+    WAIT_UNTIL(provider.n_connections > n_connections);
+    cluster_node_stop(cluster, 0);
+    pthread_join(thread, NULL);
+    assert_int_equal(login_status, 503);
+
+    pthread_mutex_unlock(&provider.gate);
+    shutdown(provider.listener, SHUT_RDWR);
+    pthread_join(provider.thread, NULL);
+    close(provider.listener);
+    SSL_CTX_free(provider.tls);
+    signing_key_free(first_key);
+    signing_key_free(second_key);
+    cluster_stop(cluster);
+}
+
+static int start(void **state)
+{
+    signal(SIGPIPE, SIG_IGN);
+    first_key = signing_key_new("ES256", "first");
+    second_key = signing_key_new("ES256", "second");
+    cluster = cluster_start(1, (const char *[]){"--drain-timeout=500ms", NULL});
+    provider_start(cluster_folder(cluster));
+    eventually(NODE(cluster, 0), "GET /status", 200, "{'cluster_version':5}");
+    rights_open(&rights, cluster_address(cluster, 0));
+    return 0;
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_first_sign_in_after_a_rotation_works),
+        cmocka_unit_test(a_failed_fetch_keeps_the_old_keys),
+        cmocka_unit_test(a_provider_needs_a_certificate_of_its_authority),
+        cmocka_unit_test(the_node_redeems_a_code),
+        cmocka_unit_test(a_hanging_provider_delays_nobody_else),
+        cmocka_unit_test(the_node_stops_while_a_provider_hangs),
+    };
+    return cmocka_run_group_tests(tests, start, cluster_teardown);
+}

@@ -1,0 +1,136 @@
+/* Issuers, their trusts and their users. */
+#include "unit/state/grants/story.h"
+
+#include "state/grants/issuer.h"
+
+#include <stdio.h>
+
+#define SETTINGS .settings = "{\"url\":\"https://ci\",\"audience\":\"a\"}"
+
+static void issuer_add(void)
+{
+    CHANGE(GRANTS_ROLE_ADD, "shop");
+    CHANGE(GRANTS_ISSUER_SET, "ci", SETTINGS);
+    CHANGE(GRANTS_ROLE_TRUST, "shop", .issuer = "ci", .claims = "{\"groups\":\"shop\",\"id\":\"7\"}");
+    CHANGE(GRANTS_ROLE_TRUST, GRANTS_ROOT, .issuer = "ci", .claims = "{\"admin\":\"true\"}");
+}
+
+static void sign_in(const char *name, const char *role, const char *secret)
+{
+    CHANGE(GRANTS_SIGN_IN, name, ROLE(role), .password = secret,
+           .issuer_version = grants_issuer(present, "ci")->version);
+}
+
+static size_t roles_count(const char *text)
+{
+    json_t *claims = json_loads(text, 0, NULL);
+    struct issuer_roles roles;
+    assert_true(issuer_roles_find(present, grants_issuer(present, "ci"), claims, &roles));
+    json_decref(claims);
+    return roles.n;
+}
+
+static void all_claims_of_a_trust_must_match(void **state)
+{
+    issuer_add();
+    assert_int_equal(roles_count("{\"groups\":\"shop\"}"), 0);
+    assert_int_equal(roles_count("{\"groups\":[[\"shop\"]],\"id\":7,\"admin\":false}"), 0);
+    assert_int_equal(roles_count("{\"groups\":[\"x\",\"shop\"],\"id\":7}"), 1);
+    assert_int_equal(roles_count("{\"groups\":\"shop\",\"id\":\"7\",\"admin\":true}"), 2);
+    assert_int_equal(TRY(GRANTS_ROLE_TRUST, "shop", .issuer = "ci", .claims = "{}"), GRANTS_INVALID);
+}
+
+static void only_other_roles_replace_the_secret(void **state)
+{
+    issuer_add();
+    sign_in("ci:ann", "shop", "first");
+    sign_in("ci:ann", "shop", "second");
+    assert_string_equal(grants_user(present, "ci:ann")->password, "first");
+    sign_in("ci:ann", GRANTS_ROOT, "third");
+    assert_string_equal(grants_user(present, "ci:ann")->password, "third");
+    assert_int_equal(grants_user(present, "ci:ann")->n_roles, 1);
+    assert_false(grants_has_admin(present));
+}
+
+static void a_sign_in_cannot_land_behind_a_distrust(void **state)
+{
+    issuer_add();
+    sign_in("ci:ann", "shop", "secret");
+    sign_in("ci:bob", GRANTS_ROOT, "secret");
+    const uint64_t version = grants_issuer(present, "ci")->version;
+    CHANGE(GRANTS_ROLE_DISTRUST, "shop", .issuer = "ci");
+    assert_null(grants_user(present, "ci:ann"));
+    assert_non_null(grants_user(present, "ci:bob"));
+    assert_int_equal(TRY(GRANTS_SIGN_IN, "ci:ann", ROLE("shop"), .password = "secret",
+                         .issuer_version = version), GRANTS_OUTDATED);
+    CHANGE(GRANTS_ISSUER_SET, "ci", SETTINGS);
+    assert_int_equal(present->users.n, 0);
+    assert_int_equal(json_array_size(grants_issuer(present, "ci")->trusts), 1);
+}
+
+static void a_removed_role_takes_its_trusts_along(void **state)
+{
+    issuer_add();
+    sign_in("ci:ann", "shop", "secret");
+    CHANGE(GRANTS_ROLE_REMOVE, "shop");
+    assert_null(grants_user(present, "ci:ann"));
+    CHANGE(GRANTS_ROLE_ADD, "shop");
+    assert_int_equal(roles_count("{\"groups\":\"shop\",\"id\":7}"), 0);
+}
+
+static void an_issuers_names_are_its_own(void **state)
+{
+    CHANGE(GRANTS_USER_ADD, "corp:old");
+    assert_int_equal(TRY(GRANTS_ISSUER_SET, "corp", SETTINGS), GRANTS_NAME_TAKEN);
+    issuer_add();
+    sign_in("ci:ann", GRANTS_ROOT, "secret");
+    const struct client_identity ann = certified("ci:ann"), bob = certified("ci:bob");
+    const struct scope cluster = {.shape = SCOPE_CLUSTER};
+    assert_int_equal(authorize(present, &ann, RIGHT_ADMIN, cluster), VERDICT_UNKNOWN);
+    assert_int_equal(authorize(present, &bob, RIGHT_SELF, cluster), VERDICT_UNKNOWN);
+    CHANGE(GRANTS_ISSUER_REMOVE, "ci");
+    assert_null(grants_user(present, "ci:ann"));
+}
+
+static void the_oldest_user_makes_room(void **state)
+{
+    issuer_add();
+    sign_in("ci:oldest", "shop", "secret");
+    for (int i = 0; i < ISSUER_USERS_MAX; i++) {
+        char name[16];
+        snprintf(name, sizeof(name), "ci:%d", i);
+        sign_in(name, "shop", "secret");
+    }
+    assert_int_equal(present->users.n, ISSUER_USERS_MAX);
+    assert_null(grants_user(present, "ci:oldest"));
+    CHANGE(GRANTS_USER_ADD, "local");
+}
+
+static void issuers_and_trusts_are_limited(void **state)
+{
+    char text[32];
+    for (int i = 0; i <= ISSUERS_MAX; i++) {
+        snprintf(text, sizeof(text), "%d", i);
+        assert_int_equal(TRY(GRANTS_ISSUER_SET, text, SETTINGS),
+                         i < ISSUERS_MAX ? GRANTS_ACCEPTED : GRANTS_TOO_MANY_TRUSTS);
+    }
+    for (int i = 0; i <= ISSUER_TRUSTS_MAX; i++) {
+        snprintf(text, sizeof(text), "{\"sub\":\"%d\"}", i);
+        assert_int_equal(TRY(GRANTS_ROLE_TRUST, GRANTS_ROOT, .issuer = "0", .claims = text),
+                         i < ISSUER_TRUSTS_MAX ? GRANTS_ACCEPTED : GRANTS_TOO_MANY_TRUSTS);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        STORY(all_claims_of_a_trust_must_match),
+        STORY(only_other_roles_replace_the_secret),
+        STORY(a_sign_in_cannot_land_behind_a_distrust),
+        STORY(a_removed_role_takes_its_trusts_along),
+        STORY(an_issuers_names_are_its_own),
+        STORY(the_oldest_user_makes_room),
+        STORY(issuers_and_trusts_are_limited),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
