@@ -157,7 +157,8 @@ static void rights_join(struct grant *grants, size_t last)
 
 bool role_json_read(h2o_req_t *req, struct loop *loop, struct grants_change *change)
 {
-    const json_t *body = form_body(req, loop, "allow, grants, name");
+    /* The name and the trusts are ignored, so that a role can be sent back as it was read. */
+    const json_t *body = form_body(req, loop, "allow, grants, name, trusts");
     if (body == NULL) {
         return false;
     }
