@@ -61,7 +61,7 @@ static bool dots_find(const char *text, size_t n, size_t ret_dots[static 2])
     for (size_t i = 0; i < n; i++) {
         if (text[i] == '.' && n_dots < 2) {
             ret_dots[n_dots++] = i;
-        } else if (memchr(BASE64_URL, text[i], strlen(BASE64_URL)) == NULL) {
+        } else if (text[i] == '\0' || strchr(BASE64_URL, text[i]) == NULL) {
             return false;
         }
     }

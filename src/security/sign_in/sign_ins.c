@@ -132,7 +132,8 @@ static enum step code_send(struct sign_ins *sign_ins, struct sign_in *sign_in)
     return STEP_WAITS;
 }
 
-/* Gets the ID token for a code. *ret_text is valid as long as sign_in->redeeming. */
+/* Gets the ID token for a code. *ret_text is set only after STEP_PASSES, and is valid as long as
+ * sign_in->redeeming. */
 static enum step code_redeem(struct sign_ins *sign_ins, struct sign_in *sign_in,
                              const char **ret_text)
 {
@@ -230,7 +231,7 @@ static enum step steps_take(struct sign_ins *sign_ins, struct sign_in *sign_in)
     }
     if (text == NULL) {
         const enum step step = code_redeem(sign_ins, sign_in, &text);
-        if (step != STEP_PASSES) {
+        if (text == NULL) {
             return step;
         }
     }
