@@ -149,6 +149,26 @@ struct ledger *ledger_new(const struct rules *rules, const struct ledger *before
     return ledger;
 }
 
+bool ledger_adopt(struct ledger *ledger, const struct rules *rules)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < rules->n; i++) {
+        if (n < ledger->n && rules->items[i] == ledger->rule_of[n]) {
+            n++;
+        } else if ((rules->items[i]->kinds & RULE_ROOM) != 0) {
+            return false;
+        }
+    }
+    if (n < ledger->n) {
+        return false;
+    }
+    const struct rules *former = ledger->rules;
+    ledger->rules = rules_retain(rules);
+    rules_release(former);
+    ledger->has_changed = true;
+    return true;
+}
+
 void ledger_free(struct ledger *ledger)
 {
     if (ledger != NULL) {

@@ -112,6 +112,9 @@ struct ledger {
  * flight, and no page being read.
  */
 struct ledger *ledger_new(const struct rules *rules, const struct ledger *before);
+/* Switches the ledger to `rules` if these have the very same quotas, and returns whether it has.
+ * The accounts stay as they are, and a page that is being read stays valid. */
+bool ledger_adopt(struct ledger *ledger, const struct rules *rules);
 /* Frees the ledger, which may be NULL. */
 void ledger_free(struct ledger *ledger);
 

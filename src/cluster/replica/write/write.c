@@ -130,10 +130,11 @@ void write_take(struct replica *replica, struct replica_operation *write)
 /* Updates the quotas after the rules that define them have changed. Pending writes may have been
  * judged by outdated rules, for example because a new leader takes writes before it has applied all
  * entries. So they pass the quota stage again. Writes in the log can no longer be refused, but
- * count against the new quotas. */
+ * count against the new quotas. A change that leaves all quotas alone disturbs no write. */
 void write_rules_follow(struct replica *replica)
 {
-    if (!quotas_are_outdated(replica)) {
+    if (!quotas_are_outdated(replica) ||
+        ledger_adopt(replica->quotas.ledger, state_rules(replica->state))) {
         return;
     }
     released_run(replica);

@@ -126,9 +126,26 @@ static void another_limit_keeps_the_count_and_other_keys_do_not(void **state)
     ledger_free(after);
 }
 
+static void a_ledger_adopts_only_rules_with_its_own_quotas(void **state)
+{
+    struct ledger *ledger =
+        ledger_of((const struct wish[]){{.prefix = "a/", .keys = 1}, {.prefix = "b/"}, {0}}, NULL);
+    struct ledger *other = ledger_of((const struct wish[]){{.prefix = "c/", .keys = 1}, {0}}, NULL);
+    struct rule *items[] = {ledger->rules->items[0], other->rules->items[0]};
+    for (size_t n = 0; n <= 2; n++) {
+        const struct rules *rules = rules_new(2, items, n);
+        assert_int_equal(ledger_adopt(ledger, rules), n == 1);
+        assert_int_equal(ledger->rules == rules, n == 1);
+        rules_release(rules);
+    }
+    ledger_free(other);
+    ledger_free(ledger);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_ledger_adopts_only_rules_with_its_own_quotas),
         cmocka_unit_test(the_usage_is_exact_whatever_changes_during_the_count),
         cmocka_unit_test(a_page_is_read_again_after_too_many_changes),
         cmocka_unit_test(another_limit_keeps_the_count_and_other_keys_do_not),
