@@ -59,9 +59,9 @@
       "Requests refused for want of an identity or a right")                                       \
     X(METRIC_DENIED_RIGHT, "tierkv_access_denied_total{reason=\"right\"}",                         \
       "Requests refused for want of an identity or a right")                                       \
-    X(METRIC_LOGINS_OK, "tierkv_logins_total{result=\"ok\"}", "Passwords checked")                 \
-    X(METRIC_LOGINS_WRONG, "tierkv_logins_total{result=\"wrong\"}", "Passwords checked")           \
-    X(METRIC_LOGINS_SLOWED, "tierkv_logins_total{result=\"slowed\"}", "Passwords checked")         \
+    X(METRIC_LOGINS_OK, "tierkv_logins_total{result=\"ok\"}", "Sign-in attempts")                  \
+    X(METRIC_LOGINS_WRONG, "tierkv_logins_total{result=\"wrong\"}", "Sign-in attempts")            \
+    X(METRIC_LOGINS_SLOWED, "tierkv_logins_total{result=\"slowed\"}", "Sign-in attempts")          \
     X(METRIC_AUDIT_LOST, "tierkv_audit_lines_lost_total", "Lines that the audit log has not got")  \
     X(METRIC_ACCESS_TRACE_LOST, "tierkv_access_trace_lost_total",                                  \
       "Requests for sampled keys that the access trace has not got")                               \

@@ -42,7 +42,7 @@ static bool transfer_prepare(struct fetch *fetch, const struct fetch_options *op
         return false;
     }
     return SET(URL, options->url) && SET(USERPWD, options->basic) && SET(NOSIGNAL, 1L) &&
-           SET(PROXY, "") && SET(FORBID_REUSE, 1L) && SET(SSL_SESSIONID_CACHE, 0L) &&
+           SET(FORBID_REUSE, 1L) && SET(SSL_SESSIONID_CACHE, 0L) &&
 #if LIBCURL_VERSION_NUM >= 0x075700
            SET(PROTOCOLS_STR, "https") && SET(QUICK_EXIT, 1L) &&
 #else

@@ -1,7 +1,7 @@
 /* One request to an identity provider, whose response is JSON. It runs in a multi handle of
- * libcurl, so it never blocks. Only HTTPS is used, without a proxy and without redirects. A request
- * fails after 10 s, or if the response exceeds 256 KiB. One thread owns the multi handle and all
- * its requests. */
+ * libcurl, so it never blocks. Only HTTPS is used, without redirects, and through a proxy if the
+ * variables https_proxy and no_proxy say so. A request fails after 10 s, or if the response exceeds
+ * 256 KiB. One thread owns the multi handle and all its requests. */
 #ifndef TIERKV_SECURITY_SIGN_IN_FETCH_H
 #define TIERKV_SECURITY_SIGN_IN_FETCH_H
 

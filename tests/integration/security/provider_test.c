@@ -218,6 +218,25 @@ static void *login_run(void *unused)
     return NULL;
 }
 
+static void node_restart_with_exceptions(const char *no_proxy)
+{
+    cluster_node_stop(cluster, 0);
+    setenv("no_proxy", no_proxy, 1);
+    cluster_node_run(cluster, 0);
+}
+
+/* Nothing listens at the proxy's port. */
+static void the_node_asks_its_proxy_unless_the_provider_is_an_exception(void **state)
+{
+    issuer_set("ca");
+    setenv("https_proxy", textf("http://127.0.0.1:%u", port_free()), 1);
+    node_restart_with_exceptions("other.example");
+    login_expect(first_key, 503, "~provider_unavailable");
+    assert_int_equal(provider.n_key_fetches, 0);
+    node_restart_with_exceptions("127.0.0.1");
+    login_expect(first_key, 200, "");
+}
+
 static void a_hanging_provider_delays_nobody_else(void **state)
 {
     issuer_set("ca");
@@ -270,6 +289,7 @@ static void the_node_stops_while_a_provider_hangs(void **state)
 static int start(void **state)
 {
     signal(SIGPIPE, SIG_IGN);
+    setenv("no_proxy", "127.0.0.1", 1);
     first_key = signing_key_new("ES256", "first");
     second_key = signing_key_new("ES256", "second");
     cluster = cluster_start(1, (const char *[]){"--drain-timeout=500ms", NULL});
@@ -286,6 +306,7 @@ int main(void)
         cmocka_unit_test(a_failed_fetch_keeps_the_old_keys),
         cmocka_unit_test(a_provider_needs_a_certificate_of_its_authority),
         cmocka_unit_test(the_node_redeems_a_code),
+        cmocka_unit_test(the_node_asks_its_proxy_unless_the_provider_is_an_exception),
         cmocka_unit_test(a_hanging_provider_delays_nobody_else),
         cmocka_unit_test(the_node_stops_while_a_provider_hangs),
     };
