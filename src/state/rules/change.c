@@ -17,7 +17,7 @@ enum row_flag { ROW_SECRET = 1, ROW_TEAM = 2 };
 const char *rules_refusal_text(enum rules_refusal refusal)
 {
     static const char *const sentences[] = {
-#define X(id, sentence) sentence,
+#define X(id, sentence) (sentence),
         RULES_REFUSALS(X)
 #undef X
     };
