@@ -11,7 +11,8 @@ static void issuer_add(void)
 {
     CHANGE(GRANTS_ROLE_ADD, "shop");
     CHANGE(GRANTS_ISSUER_SET, "ci", SETTINGS);
-    CHANGE(GRANTS_ROLE_TRUST, "shop", .issuer = "ci", .claims = "{\"groups\":\"shop\",\"id\":\"7\"}");
+    CHANGE(GRANTS_ROLE_TRUST, "shop", .issuer = "ci",
+           .claims = "{\"groups\":\"shop\",\"id\":\"7\"}");
     CHANGE(GRANTS_ROLE_TRUST, GRANTS_ROOT, .issuer = "ci", .claims = "{\"admin\":\"true\"}");
 }
 
@@ -37,7 +38,8 @@ static void all_claims_of_a_trust_must_match(void **state)
     assert_int_equal(roles_count("{\"groups\":[[\"shop\"]],\"id\":7,\"admin\":false}"), 0);
     assert_int_equal(roles_count("{\"groups\":[\"x\",\"shop\"],\"id\":7}"), 1);
     assert_int_equal(roles_count("{\"groups\":\"shop\",\"id\":\"7\",\"admin\":true}"), 2);
-    assert_int_equal(TRY(GRANTS_ROLE_TRUST, "shop", .issuer = "ci", .claims = "{}"), GRANTS_INVALID);
+    assert_int_equal(TRY(GRANTS_ROLE_TRUST, "shop", .issuer = "ci", .claims = "{}"),
+                     GRANTS_INVALID);
 }
 
 static void only_other_roles_replace_the_secret(void **state)
@@ -62,7 +64,8 @@ static void a_sign_in_cannot_land_behind_a_distrust(void **state)
     assert_null(grants_user(present, "ci:ann"));
     assert_non_null(grants_user(present, "ci:bob"));
     assert_int_equal(TRY(GRANTS_SIGN_IN, "ci:ann", ROLE("shop"), .password = "secret",
-                         .issuer_version = version), GRANTS_OUTDATED);
+                         .issuer_version = version),
+                     GRANTS_OUTDATED);
     CHANGE(GRANTS_ISSUER_SET, "ci", SETTINGS);
     assert_int_equal(present->users.n, 0);
     assert_int_equal(json_array_size(grants_issuer(present, "ci")->trusts), 1);
