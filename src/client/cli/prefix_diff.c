@@ -14,7 +14,9 @@
 #include "base/progress.h"
 #include "base/syntax/format_flags.h"
 #include "base/text.h"
+#include "client/cli/revision_diff.h"
 #include "client/cli/rows.h"
+#include "client/cli/rules/rulebook.h"
 #include "client/library/call.h"
 
 #include <inttypes.h>
@@ -79,14 +81,56 @@ static int rights_check(struct cli *cli, const struct side *first, const struct 
 
 /* ---- Listing a folder ---- */
 
+/* Reports why the next page of an earlier revision is gone. Either the history has ended, or the
+ * page has a secret key whose old value the user may not read. The server does not name that key,
+ * so this lists the page without values, and reads each key. Returns an exit code, never CLI_OK. */
+static int gone_report(struct rows *rows)
+{
+    struct cli *cli = rows->cli;
+
+    rows->silent = false;
+    rows->options.keys_only = 1;
+    for (;;) {
+        const struct tierkv_row *listed = NULL;
+        struct tierkv_row *old = NULL;
+        const int code = rows_next(rows, &listed);
+        if (code != CLI_OK) {
+            return code;
+        }
+        if (listed == NULL) {
+            fputs("tierkv: rules or rights have changed meanwhile: run diff again\n", stderr);
+            return CLI_UNAVAILABLE;
+        }
+        const int status = call_peek_row(cli->client, listed->key, listed->key_len, cli->level,
+                                         cli->revision, &old);
+        tierkv_row_free(old);
+        if (status != 0 && past_is_withheld(cli)) {
+            return past_secret_report(cli, listed, status);
+        }
+        if (status != 0) {
+            return cli_report(cli, status);
+        }
+    }
+}
+
+static int failure_report(struct rows *rows)
+{
+    progress_clear();
+    if (rows->status == TIERKV_GONE && rows->cli->revision != 0) {
+        return gone_report(rows);
+    }
+    return cli_report(rows->cli, rows->status);
+}
+
 static int side_next(struct side *side)
 {
-    int code;
     do {
-        code = rows_next(&side->rows, &side->row);
-    } while (code == CLI_OK && side->row != NULL && side->inner != NULL &&
+        if (rows_next(&side->rows, &side->row) != CLI_OK) {
+            return failure_report(&side->rows);
+        }
+    } while (side->row != NULL && side->inner != NULL &&
              text_begins(side->row->key, side->row->key_len, side->inner));
-    return code;
+    return CLI_OK;
 }
 
 static int empty_report(const struct cli *cli, const struct side *side)
@@ -117,6 +161,7 @@ static int side_begin(struct cli *cli, struct side *side, const struct side *oth
         fputc('\n', stderr);
     }
     rows_open_all(&side->rows, cli, side->folder, revision);
+    side->rows.silent = true;
     const int code = side_next(side);
     if (code == CLI_OK && side->row == NULL) {
         return empty_report(cli, side);
@@ -154,12 +199,43 @@ static const char *flags_difference(const struct tierkv_row *a, const struct tie
     return NULL;
 }
 
-/* Prints how two keys of the same name differ, and returns whether they do. NULL stands for a key
- * that its folder lacks. */
+/* Whether the next key of `side` would be secret in the folder of `other`. Also true if out of
+ * memory, so that no secret is printed. */
+static bool would_be_secret(struct cli *cli, const struct side *side, const struct side *other)
+{
+    const size_t name_len = side->row->key_len - side->folder_len;
+    char *key = malloc(other->folder_len + name_len + 1);
+
+    if (key == NULL) {
+        return true;
+    }
+    memcpy(mempcpy(key, other->folder, other->folder_len), side->row->key + side->folder_len,
+           name_len);
+    const bool is_secret = rulebook_hides(cli, key, other->folder_len + name_len);
+    free(key);
+    return is_secret;
+}
+
+/* Prints the next key of `side`, whose name the folder of `other` lacks. */
+static void unmatched_print(struct cli *cli, const struct side *side, const struct side *other,
+                            bool is_first)
+{
+    char mask[] = RULEBOOK_MASK;
+    struct tierkv_row shown = *side->row;
+
+    progress_clear();
+    if (would_be_secret(cli, side, other)) {
+        shown.value = mask;
+        shown.value_len = strlen(mask);
+    }
+    row_difference_print(cli, is_first ? &shown : NULL, is_first ? NULL : &shown);
+}
+
+/* Prints how two keys of the same name differ, and returns whether they do. */
 static bool difference_print(struct cli *cli, const struct tierkv_row *a,
                              const struct tierkv_row *b)
 {
-    if (a == NULL || b == NULL || !row_equal(a, b, false)) {
+    if (!row_equal(a, b, false)) {
         progress_clear();
         row_difference_print(cli, a, b);
         return true;
@@ -183,8 +259,12 @@ static int sides_merge(struct cli *cli, struct side *first, struct side *second,
     for (size_t n = 0; code == CLI_OK && (first->row != NULL || second->row != NULL); n++) {
         const int order = names_compare(first, second);
         progress_show(0, 0, "comparing: key %zu", n);
-        if (difference_print(cli, order <= 0 ? first->row : NULL,
-                             order >= 0 ? second->row : NULL)) {
+        if (order < 0) {
+            unmatched_print(cli, first, second, true);
+        } else if (order > 0) {
+            unmatched_print(cli, second, first, false);
+        }
+        if (order != 0 || difference_print(cli, first->row, second->row)) {
             *ret_differs = true;
         }
         if (order <= 0) {

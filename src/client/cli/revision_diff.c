@@ -211,12 +211,12 @@ done:
     return code;
 }
 
-static bool is_withheld(const struct cli *cli)
+bool past_is_withheld(const struct cli *cli)
 {
     return strcmp(cli->client->reason, "secret") == 0;
 }
 
-static int secret_fail(const struct cli *cli, const struct tierkv_row *row, int status)
+int past_secret_report(const struct cli *cli, const struct tierkv_row *row, int status)
 {
     const int code = cli_report(cli, status);
     fputs("tierkv: the secret key ", stderr);
@@ -245,12 +245,12 @@ static int key_read(struct past *past)
     struct tierkv_row *before = NULL;
     const int status = call_peek_row(cli->client, after->key, after->key_len, cli->level,
                                      past->range->revision, &before);
-    if (status != 0 && is_withheld(cli)) {
+    if (status != 0 && past_is_withheld(cli)) {
         char mask[] = RULEBOOK_MASK;
         const struct tierkv_row masked = {
             .key = after->key, .key_len = after->key_len, .value = mask, .value_len = strlen(mask)};
         if (!past->range->masks) {
-            return secret_fail(cli, after, status);
+            return past_secret_report(cli, after, status);
         }
         return key_report(past, &masked);
     }

@@ -27,4 +27,10 @@ struct past_range {
 int past_compare(struct cli *cli, const struct past_range *range, past_difference differs,
                  void *context);
 
+/* Whether the last request has failed because the user may not read a secret key's old value. */
+bool past_is_withheld(const struct cli *cli);
+/* Reports such a failure with the TIERKV_ code `status`, names the key of `row`, and says what the
+ * user can do. Returns an exit code. */
+int past_secret_report(const struct cli *cli, const struct tierkv_row *row, int status);
+
 #endif

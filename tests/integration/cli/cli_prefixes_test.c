@@ -188,6 +188,28 @@ static void a_secret_on_one_side_masks_both(void **state)
     expect("t diff s1 s2 --show-secrets", 1, "    + hunter2\n");
 }
 
+static void a_key_is_masked_if_it_would_be_secret_on_the_other_side(void **state)
+{
+    run("t put m1/open 1; t put m1/new.pw $'a\\nhunter2'; t put prod/m2/other 2;"
+        "t rule set 'prod/m2/*.pw' --secret");
+    expect_only("t diff m1 prod/m2", 1,
+                "- m1/new.pw\t(secret)\n- m1/open\t1\n+ prod/m2/other\t2\n");
+    expect_only("t diff prod/m2 m1", 1,
+                "+ m1/new.pw\t(secret)\n+ m1/open\t1\n- prod/m2/other\t2\n");
+    expect("t diff m1 prod/m2 --show-secrets", 1, "hunter2");
+}
+
+/* The secret key is on the second page of its folder. */
+static void a_changed_secret_is_named_to_who_may_not_read_its_past(void **state)
+{
+    run("fill was1 1100; fill was2 1100; t rule set was2/pw --secret; user past was1/ was2/;"
+        "t put was2/pw old | cut -d' ' -f2 >then; t put was2/pw new");
+    const char *advice = "the secret key was2/pw has changed since then. Ask an administrator";
+    expect("as past diff was1 was2 --revision $(<then)", 4, advice);
+    expect("as past diff was2 was1 --revision $(<then)", 4, advice);
+    expect_only("t diff was1 was2 --revision $(<then)", 1, "+ was2/pw\t(secret)\n");
+}
+
 static void unreadable_keys_never_count_as_equal(void **state)
 {
     run("for e in u1 u2; do t put $e/open/a 1; t put $e/closed/a $e; done; user part u1/ u2/open/;"
@@ -243,6 +265,8 @@ int main(void)
         cmocka_unit_test(a_mistake_is_neither_equal_nor_different),
         cmocka_unit_test(an_inner_prefix_is_no_part_of_the_outer_one),
         cmocka_unit_test(a_secret_on_one_side_masks_both),
+        cmocka_unit_test(a_key_is_masked_if_it_would_be_secret_on_the_other_side),
+        cmocka_unit_test(a_changed_secret_is_named_to_who_may_not_read_its_past),
         cmocka_unit_test(unreadable_keys_never_count_as_equal),
         cmocka_unit_test(large_prefixes_are_compared_page_by_page),
     };
