@@ -33,9 +33,19 @@ static uint64_t cluster_version(struct loop *loop)
     return loop->view.cluster_version;
 }
 
+/* The usual text of RULES_OF_ADMIN advises another name, which does not help a DELETE. */
+static const char *refusal_text(const h2o_req_t *req, enum rules_refusal refusal)
+{
+    if (refusal == RULES_OF_ADMIN &&
+        h2o_memis(req->method.base, req->method.len, H2O_STRLIT("DELETE"))) {
+        return "the rule is an administrator's: only an administrator can remove it";
+    }
+    return rules_refusal_text(refusal);
+}
+
 static void refuse(h2o_req_t *req, struct loop *loop, enum rules_refusal refusal)
 {
-    const char *text = rules_refusal_text(refusal);
+    const char *text = refusal_text(req, refusal);
     if (refusal == RULES_NO_RULE) {
         respond_error(req, loop, 404, "no_rule", text, OUTCOME_NOT_APPLIED);
     } else if (refusal == RULES_MISMATCH || refusal == RULES_EXISTS) {

@@ -76,12 +76,14 @@ static void set_changes_only_the_given_fields(void **state)
 
 static void a_team_sets_its_schema_and_an_administrator_takes_it_only_by_force(void **state)
 {
-    expect("t role add team read,write,schema --prefix team/; t user add team --no-password --role "
+    expect("t role add team read,write,watch,schema --prefix team/; t user add team --no-password "
+           "--role "
            "team;"
            "t user token team >team.token; t put team/port 80; t rule set team/ --keys 9;"
            "echo '{\"properties\":{\"port\":{\"type\":\"string\"}}}' >team.schema;"
            "as team rule set team/ --format json --schema team.schema",
            4, "is an administrator's: give yours another name");
+    expect("as team rule remove team/", 4, "only an administrator can remove it\n");
     expect("as team rule set team/ --name team/own --format json --schema team.schema >/dev/null;"
            "as team rule set team/ --name team/own --format yaml | tr -s ' '",
            0, "\nteam team\n");
@@ -91,6 +93,9 @@ static void a_team_sets_its_schema_and_an_administrator_takes_it_only_by_force(v
            "--schema <(sed s/string/integer/ team.schema) >/dev/null;"
            "as team export team/ --format json",
            0, "\"port\": 80");
+    expect("t put team/port 81 | cut -d' ' -f2 >before; t put team/port 82;"
+           "as team rollback --prefix team/ $(<before); test $(t get team/port) = 81",
+           0, "");
     expect("t rule set team/ --name team/own --keys 5", 1, "belongs to the team team");
     expect("t rule set team/ --name team/own --keys 5 --force; no 4 as team rule remove team/own;"
            "t rule remove team/own; t rule remove team/",

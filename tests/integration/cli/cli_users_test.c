@@ -17,7 +17,8 @@
 static struct cluster *cluster;
 static struct process_result last;
 
-/* Runs tierkv without a terminal. It must end with this status, and have these words in its output or its errors. */
+/* Runs tierkv without a terminal. It must end with this status, and have these words in its output
+ * or its errors. */
 #define RUN_WITH(input, status, words, ...)                                                        \
     run(input, status, words,                                                                      \
         (const char *[]){"/usr/bin/setsid", "-w", TIERKV_PATH, "-t", "60s", __VA_ARGS__, NULL})
@@ -65,6 +66,8 @@ static void roles_get_and_lose_rights(void **state)
 static void mistakes_are_explained(void **state)
 {
     RUN(2, "need a range", "role", "grant", "app", "read");
+    RUN(2, "schema needs --prefix", "role", "grant", "app", "schema");
+    RUN(2, "lock and schema", "role", "grant", "app", "monitor", "--prefix", "a");
     RUN(2, "a range needs", "role", "grant", "app", "monitor", "--prefix", "a");
     RUN(2, "RIGHTS are", "role", "grant", "app", "reed", "--prefix", "a");
     RUN(2, "must follow a --from", "role", "grant", "app", "read", "--to", "a");

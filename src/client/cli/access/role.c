@@ -165,9 +165,9 @@ static int rights_check(bool revokes, const json_t *on_ranges, const json_t *bod
         fault = "revoke needs rights on the cluster, or a range such as --prefix app/";
     } else if (!revokes && has_rights && !has_ranges) {
         fault = "read, write, watch and lock need a range, such as --prefix app/ or --exact KEY; "
-                "--prefix '' is all keys";
+                "schema needs --prefix; --prefix '' is all keys";
     } else if (!revokes && has_ranges && !has_rights) {
-        fault = "a range needs some of the rights read, write, watch and lock";
+        fault = "a range needs some of the rights read, write, watch, lock and schema";
     }
     if (fault != NULL) {
         fprintf(stderr, "tierkv: %s\n", fault);
