@@ -21,6 +21,9 @@
  * The client does not resend a write only because the response is late: the first copy may still
  * wait in the socket of a paused server. So each attempt of a write gets all the remaining time.
  *
+ * The last attempt often meets the deadline, or a node that is down. The call then reports a node's
+ * recent "unavailable" instead, because that response names the cause.
+ *
  * Waiting does not fix a TLS error. So the call ends once TLS has failed with all endpoints, or
  * with a leader that an endpoint has just named but will not forward to.
  */
@@ -81,6 +84,16 @@ enum verdict {
     VERDICT_ELSEWHERE /* Try the next endpoint */
 };
 
+/* What an error response says about a write. */
+enum outcome { OUTCOME_UNSTATED, OUTCOME_NOT_APPLIED, OUTCOME_UNKNOWN };
+
+/* The last response in which a node has explained why it is unavailable. */
+struct cause {
+    long status;       /* 0 if there is no such response */
+    unsigned n_pauses; /* Pauses since the response, or since a later timeout */
+    char text[CALL_ERROR_TEXT_BYTES];
+};
+
 /* The state of one call across its attempts. */
 struct progress {
     uint64_t deadline_ms;
@@ -106,6 +119,7 @@ struct progress {
      * have sent it twice, or a node had begun it before redirecting. */
     bool doubted;
     int error; /* TIERKV_ code of the last attempt */
+    struct cause cause;
 };
 
 static void make_idempotency_key(char *header, size_t size)
@@ -170,10 +184,10 @@ void call_sleep(const struct tierkv_client *client, uint64_t ms)
     }
 }
 
-/* Parses an error response, {"error":{…}}, into the client's error fields. Returns true if the
- * server reports the outcome as unknown. */
-static bool read_error(struct tierkv_client *client, const char *endpoint,
-                       const struct exchange_answer *answer)
+/* Parses an error response, {"error":{…}}, into the client's error fields. Returns the
+ * outcome that the server reports. */
+static enum outcome read_error(struct tierkv_client *client, const char *endpoint,
+                               const struct exchange_answer *answer)
 {
     const char *code = "", *message = "", *outcome = "", *reason = NULL, *place = NULL;
     json_t *root = NULL;
@@ -195,9 +209,14 @@ static bool read_error(struct tierkv_client *client, const char *endpoint,
     /* Servers before 0.6 name the failed operation only at the start of the message. */
     place = place != NULL ? place : strncmp(message, "then[", 5) == 0 ? message : "";
     snprintf(client->place, sizeof(client->place), "%.*s", (int)strcspn(place, ":"), place);
-    bool unknown = strcmp(outcome, "unknown") == 0;
+    enum outcome stated = OUTCOME_UNSTATED;
+    if (strcmp(outcome, "unknown") == 0) {
+        stated = OUTCOME_UNKNOWN;
+    } else if (strcmp(outcome, "not applied") == 0) {
+        stated = OUTCOME_NOT_APPLIED;
+    }
     json_decref(root);
-    return unknown;
+    return stated;
 }
 
 /* Returns whether a redirect says that the write may still be applied, because the redirecting node
@@ -262,7 +281,8 @@ static enum verdict judge_status(struct tierkv_client *client, const struct call
         }
         return VERDICT_FOLLOW;
     }
-    bool unknown = read_error(client, endpoint, answer);
+    const enum outcome outcome = read_error(client, endpoint, answer);
+    const bool unknown = outcome == OUTCOME_UNKNOWN;
     /* 401 with Retry-After means that the node has not yet received the cluster's user accounts, so
      * try another node. The exception is a client whose may_forward is false. A TierKV server uses
      * such a client, which must talk to this specific address. */
@@ -318,7 +338,7 @@ static enum verdict judge_status(struct tierkv_client *client, const struct call
         progress->error = TIERKV_UNAVAILABLE;
         return VERDICT_ELSEWHERE;
     case 504:
-        progress->unknown |= call->write;
+        progress->unknown |= call->write && outcome != OUTCOME_NOT_APPLIED;
         progress->error = TIERKV_UNAVAILABLE;
         return VERDICT_ELSEWHERE;
     case 507:
@@ -326,8 +346,8 @@ static enum verdict judge_status(struct tierkv_client *client, const struct call
         progress->error = TIERKV_UNAVAILABLE;
         return VERDICT_STOP;
     default:
-        progress->unknown |=
-            call->write && (unknown || (status >= 500 && strcmp(client->code, "corrupt") != 0));
+        progress->unknown |= call->write && outcome != OUTCOME_NOT_APPLIED &&
+                             (unknown || (status >= 500 && strcmp(client->code, "corrupt") != 0));
         progress->unknown = progress->unknown && !is_invalid_request(status);
         progress->error = status == 501 || (status >= 400 && status < 500) ? TIERKV_REFUSED
                           : status >= 500                                  ? TIERKV_UNAVAILABLE
@@ -480,6 +500,42 @@ static enum verdict call_judge(struct tierkv_client *client, const struct call *
     }
 }
 
+/* Updates progress->cause after a failed attempt. A redirect, a timeout and an unreachable node
+ * explain nothing, so they do not replace it. */
+static void cause_update(const struct tierkv_client *client, const struct exchange_answer *answer,
+                         struct progress *progress)
+{
+    const bool is_answered = answer->failure == EXCHANGE_ANSWERED;
+    const bool is_silent =
+        answer->failure == EXCHANGE_TIMEOUT || answer->failure == EXCHANGE_UNREACHABLE;
+    struct cause *cause = &progress->cause;
+    /* Near the deadline, whole rounds time out only because the attempts get too little time. */
+    if (answer->failure == EXCHANGE_TIMEOUT) {
+        cause->n_pauses = 0;
+    }
+    if ((is_answered && answer->status < 400) || (is_silent && !answer->passed_on)) {
+        return;
+    }
+    cause->status = is_answered && progress->error == TIERKV_UNAVAILABLE ? answer->status : 0;
+    cause->n_pauses = 0;
+    memcpy(cause->text, client->error_text, sizeof(cause->text));
+}
+
+/* Makes progress->cause the error of a call whose last attempt got no response. The cause is
+ * outdated once all endpoints were unreachable for a whole round. If a write may have been applied,
+ * the last error stays, since it may explain the doubt. */
+static void cause_restore(struct tierkv_client *client, struct progress *progress)
+{
+    const struct cause *cause = &progress->cause;
+    if (cause->status == 0 || cause->n_pauses > 1 || progress->unknown ||
+        (progress->error != TIERKV_TIMEOUT && progress->error != TIERKV_UNREACHABLE)) {
+        return;
+    }
+    progress->error = TIERKV_UNAVAILABLE;
+    client->status = cause->status;
+    memcpy(client->error_text, cause->text, sizeof(client->error_text));
+}
+
 void call_wait_tell(struct tierkv_client *client)
 {
     if (client->wait_tell != NULL && (strcmp(client->code, "quota_exceeded") == 0 ||
@@ -507,6 +563,7 @@ static bool pause_between_rounds(struct tierkv_client *client, struct progress *
     progress->retry_after_ms = 0;
     progress->n_failures = 0;
     progress->n_redirects = 0;
+    progress->cause.n_pauses++;
     return true;
 }
 
@@ -683,6 +740,7 @@ int call_send(struct tierkv_client *client, const struct call *call, uint64_t un
             *ret_answer = answer;
             return 0;
         }
+        cause_update(client, &answer, &progress);
         exchange_answer_free(&answer);
         /* Stop if a retry is useless or unsafe. Also stop if a proxy has cut off a request that
          * waits in a lock's queue: the caller then sends a new request for the rest of its wait. */
@@ -696,6 +754,7 @@ int call_send(struct tierkv_client *client, const struct call *call, uint64_t un
     }
     client->met = progress.met;
     assert(progress.error < 0);
+    cause_restore(client, &progress);
     if (progress.doubted && !progress.unknown) {
         const size_t n = strlen(client->error_text);
         snprintf(client->error_text + n, sizeof(client->error_text) - n,

@@ -1,10 +1,12 @@
 /* libtierkv behind a proxy: whose answers count, and what it does if the leader is out of reach. */
 #include "client/library/call.h"
 #include "lib/several_addresses.h"
+#include "lib/wait.h"
 #include "unit/client/library/story.h"
 
 #include <netinet/in.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -374,6 +376,79 @@ static void a_proxy_may_have_tried_another_node_first(void **state)
     }
 #define OLDER "\"message\":\"then[1]: which earlier values of a secret key need\""
 
+static void a_write_that_a_node_has_not_applied_is_not_in_doubt(void **state)
+{
+    const struct stub_answer old_member = {
+        .status = 501, .body = "{\"error\":{\"code\":\"old_member\",\"outcome\":\"not applied\"}}"};
+    const struct stub_answer internal = {.status = 500,
+                                         .body = "{\"error\":{\"outcome\":\"not applied\"}}"};
+    const struct {
+        struct stub_answer first, later;
+        int status;
+    } cases[] = {{old_member, old_member, TIERKV_REFUSED},
+                 {internal, internal, TIERKV_UNAVAILABLE},
+                 {unknown, old_member, TIERKV_OUTCOME_UNKNOWN},
+                 {{.status = 501}, {.status = 501}, TIERKV_OUTCOME_UNKNOWN}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct story story = {.answers = {cases[i].first, cases[i].later}, .n_answers = 2};
+        story_open(&story);
+        assert_int_equal(put(), cases[i].status);
+        assert_int_equal(client->has_written, cases[i].status == TIERKV_OUTCOME_UNKNOWN);
+        story_close();
+    }
+}
+
+/* Retry-After ends each call after one round. */
+static void a_silent_or_dead_node_does_not_hide_the_cause_that_another_has_named(void **state)
+{
+    struct story story = {.answers = {{.status = 503,
+                                       .body = "{\"error\":{\"code\":\"provider_unavailable\"}}",
+                                       .header = "retry-after",
+                                       .header_value = "3599"}},
+                          .n_answers = 1};
+    struct mute *mute = mute_start(MUTE_KEEPS);
+    char dead[32];
+    stub_dead_endpoint(dead);
+    const char *const others[] = {mute_endpoint(mute), dead};
+    for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
+        char endpoints[80];
+        char *text = NULL;
+        stub = stub_start(tell, &story);
+        snprintf(endpoints, sizeof(endpoints), "%s,%s", stub_endpoint(stub), others[i]);
+        client = open_client(endpoints, FAIL_MS);
+        client->cursor = 0;
+        const struct call call = {.method = "GET", .target = "/whoami"};
+        assert_int_equal(call_text(client, &call, &text), TIERKV_UNAVAILABLE);
+        assert_non_null(strstr(tierkv_client_error_text(client), "503 provider_unavailable"));
+        story_close();
+    }
+    mute_stop(mute);
+}
+
+static void answer_once_then_hang(void *has_ended, const struct stub_request *request,
+                                  struct stub_answer *answer)
+{
+    WAIT_UNTIL(request->number == 1 || *(atomic_bool *)has_ended);
+    *answer = busy;
+}
+
+/* Near the deadline the attempts get ever less time, so several rounds time out. */
+static void the_cause_outlasts_rounds_of_timeouts(void **state)
+{
+    atomic_bool has_ended = false;
+    char dead[32], endpoints[80];
+    char *text = NULL;
+    stub_dead_endpoint(dead);
+    stub = stub_start(answer_once_then_hang, &has_ended);
+    snprintf(endpoints, sizeof(endpoints), "%s,%s", stub_endpoint(stub), dead);
+    client = open_client(endpoints, FAIL_MS);
+    const int status = call_text(client, &(struct call){.method = "GET", .target = "/"}, &text);
+    has_ended = true;
+    assert_int_equal(status, TIERKV_UNAVAILABLE);
+    assert_non_null(strstr(tierkv_client_error_text(client), "503 no_leader"));
+    story_close();
+}
+
 static void the_words_of_an_error_count_only_without_its_fields(void **state)
 {
     static const char *const expected[][2] = {
@@ -408,6 +483,9 @@ int main(void)
         cmocka_unit_test(a_backup_goes_on_at_the_node_that_began_it),
         cmocka_unit_test(a_truncated_backup_is_no_success),
         cmocka_unit_test(a_proxy_may_have_tried_another_node_first),
+        cmocka_unit_test(a_write_that_a_node_has_not_applied_is_not_in_doubt),
+        cmocka_unit_test(a_silent_or_dead_node_does_not_hide_the_cause_that_another_has_named),
+        cmocka_unit_test(the_cause_outlasts_rounds_of_timeouts),
         cmocka_unit_test(the_words_of_an_error_count_only_without_its_fields),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
