@@ -9,6 +9,14 @@
 #include <errno.h>
 #include <string.h>
 
+/* Whether a node has refused a token that is a JWT. A JWT begins with {" in Base64. */
+static bool is_misplaced_jwt(const struct cli *cli)
+{
+    const char *token = cli->security.token;
+    return cli->client != NULL && cli->client->status == 401 && token != NULL &&
+           strncmp(token, "eyJ", 3) == 0 && strchr(token, '.') != strrchr(token, '.');
+}
+
 int cli_report(const struct cli *cli, int error)
 {
     const char *detail = cli->client != NULL ? tierkv_client_error_text(cli->client) : "";
@@ -34,6 +42,10 @@ int cli_report(const struct cli *cli, int error)
     const bool is_rate = error == TIERKV_UNAVAILABLE && strcmp(code, "quota_exceeded") == 0;
     fprintf(stderr, "tierkv: %s%s%s%s\n", what, *detail != '\0' ? ": " : "", detail,
             is_rate ? "; that is longer than --timeout lets this command wait" : "");
+    if (is_misplaced_jwt(cli)) {
+        fputs("tierkv: the token looks like a JWT; sign in with --id-token-file FILE instead\n",
+              stderr);
+    }
     return cli_exit_of(error);
 }
 

@@ -291,10 +291,14 @@ bool id_token_user(const struct id_token *token, const struct grants_issuer *iss
                    char ret_reason[static ID_TOKEN_REASON_BYTES])
 {
     const char *claim = issuer->name_claim != NULL ? issuer->name_claim : "sub";
-    const char *name = text_of(token->claims, claim);
-    if (*name == '\0') {
+    if (json_object_get(token->claims, claim) == NULL) {
         return id_token_refuse(ret_reason, "the token lacks the claim \"%.128s\", the user's name",
                                claim);
+    }
+    const char *name = text_of(token->claims, claim);
+    if (*name == '\0') {
+        return id_token_refuse(
+            ret_reason, "the claim \"%.128s\", the user's name, must be a non-empty string", claim);
     }
     char user[GRANTS_NAME_BYTES_MAX + 1];
     if (snprintf(user, sizeof(user), "%s:%s", issuer->item.name, name) > GRANTS_NAME_BYTES_MAX) {

@@ -131,6 +131,9 @@ static void mistakes_are_explained(void **state)
     expect("root --id-token-file job.jwt get a", 2, "excludes");
     token_write("job", "shop", VALID_S);
     expect("t --id-token-file \"$(cat job.jwt)\" get a", 6, "the file of the ID token");
+    expect("t --token-file job.jwt get a", 4, "sign in with --id-token-file");
+    expect("t --token wrong get a", 4, "401");
+    assert_null(strstr(last.output, "--id-token-file"));
     expect("t --id-token-file certificates/ca.key get a", 6, "a JWT and nothing else");
     token_write("job", "shop", EXPIRED_S);
     expect("t --id-token-file job.jwt lock shop/lock true", 4, "cannot sign in");
@@ -144,6 +147,7 @@ static void a_job_signs_in_and_is_named(void **state)
     token_write("job", "shop", VALID_S);
     expect("TIERKV_ID_TOKEN_FILE=job.jwt t put shop/port 1 && root history shop/port", 0, "ci:job");
     expect("cat job.jwt | t --id-token-file - whoami", 0, "issuer   ci\n");
+    assert_non_null(strstr(last.output, "by       ID token\n"));
     expect("export TIERKV_ID_TOKEN_FILE=job.jwt TIERKV_TOKEN=old; TIERKV_TOKEN=$(t login) && "
            "rm job.jwt && t get shop/port",
            0, "1");

@@ -102,6 +102,7 @@ static void a_wrong_token_is_refused_with_its_cause(void **state)
     refusal_expect(id_token_mint(key, 300, "{" CLAIMS ",'nbf':9999999999}"), "~(nbf)");
     refusal_expect(id_token_mint(key, 300, "{" CLAIMS ",'email_verified':false}"), "~e-mail");
     refusal_expect(id_token_mint(key, 300, "{" CLAIMS ",'groups':'shop'}"), "~lacks the claim");
+    refusal_expect(id_token_mint(key, 300, "{" CLAIMS ",'sub':12345}"), "~a non-empty string");
     refusal_expect(id_token_mint(key, 300, "{" CLAIMS ",'sub':'a\\nb'}"), "~control character");
     signing_key_free(foreign);
     login_expect(0, id_token_mint(key, -10, "{" CLAIMS ",'sub':'eve','groups':'shops'}"), 403,

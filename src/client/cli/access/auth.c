@@ -98,9 +98,12 @@ int cli_run_login(struct cli *cli, char **arguments, int n)
 
 static int whoami_print(json_t *answer)
 {
-    printf("user     %s\nby       %s\nroles    ", row_text(answer, "user"), row_text(answer, "by"));
+    /* A node reports each session as "password", but a user of an issuer has no password. */
+    const bool has_issuer = *row_text(answer, "issuer") != '\0';
+    printf("user     %s\nby       %s\nroles    ", row_text(answer, "user"),
+           has_issuer ? "ID token" : row_text(answer, "by"));
     access_list_print(stdout, json_object_get(answer, "roles"));
-    if (*row_text(answer, "issuer") != '\0') {
+    if (has_issuer) {
         printf("\nissuer   %s", row_text(answer, "issuer"));
     }
     printf("\nchecked  %s\n", json_is_true(json_object_get(answer, "checked"))
