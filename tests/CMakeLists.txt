@@ -346,6 +346,7 @@ if(NOT TIERKV_SANITIZE)
   tierkv_test(clients/rollout_return clients 1 ${system}/rollout/run $<TARGET_FILE:tierkv> ${server} Returns)
   tierkv_test(clients/rollout_rivals clients 1 ${system}/rollout/run $<TARGET_FILE:tierkv> ${server} Rivals)
   tierkv_test(clients/tutorial clients 1 ${system}/tutorial/run $<TARGET_FILE:tierkv> ${server})
+  tierkv_test(clients/secrets clients 1 ${system}/secrets/run $<TARGET_FILE:tierkv> ${server})
   tierkv_test(clients/sign_in clients 1 ${system}/sign_in/run $<TARGET_FILE:tierkv> ${server})
   tierkv_test(clients/prediction clients 1 ${system}/prediction/run $<TARGET_FILE:tierkv> ${server}
               $<TARGET_FILE:tierbench>)
