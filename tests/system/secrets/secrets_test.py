@@ -1,4 +1,4 @@
-"""Types the commands of "Encrypt secrets and backups" in docs/operating/security.md, and checks its promises."""
+"""Types the commands of "Encrypt secrets and backups" in docs/operating/security.md, with real age."""
 import os
 import sys
 
