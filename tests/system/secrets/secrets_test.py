@@ -38,4 +38,4 @@ def main(tierkv: str, tierkvd: str) -> None:
 
 
 if __name__ == "__main__":
-    main(*map(os.path.abspath, sys.argv[1:]))
+    main(*(os.path.abspath(program) for program in sys.argv[1:]))
