@@ -85,6 +85,8 @@ OTHERS = (
     (0, "lease grant 1h", ""), (0, "status", "node"), (0, "tiers", ""), (0, "top", ""),
     (0, "user add WAY --role WAY --password-stdin", ""), (0, "user token WAY", ""), (0, "login WAY", ""),
     (0, "whoami", "root"), (0, "auth", ""), (0, "rule set WAY/ --keys 99", ""),
+    (0, "issuer set WAY --url https://127.0.0.1:1/WAY --audience tierkv", ""),
+    (0, "issuer list", "WAY"), (0, "issuer remove WAY", ""),
     (0, "backup --history WAY.history", ""), (0, "backup --check WAY.history", ""),
     (0, "erase --wait WAY//b", ""))
 
