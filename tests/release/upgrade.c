@@ -218,7 +218,8 @@ static long post(struct story *story, const char *path, const char *body)
     return status;
 }
 
-/* Deletes more keys than level 2 allows. Members of release 0.2.0 do that, so all must as long as there is one. */
+/* Deletes more keys than level 2 allows. Members of release 0.2.0 do that, so all must as long as
+ * there is one. */
 static bool large_delete_is_taken(struct story *story)
 {
     enum { PARTS = 18, KEYS = 4000 };
@@ -288,6 +289,9 @@ static void an_upgrade_under_load_loses_no_acknowledged_write(void **unused)
     json_t *status = cluster_status(story.cluster, 0);
     const char *version = json_string_value(json_object_get(status, "version"));
     former_level = version != NULL ? (unsigned)strtoul(version + strlen("0."), NULL, 10) - 1 : 0;
+    if (former_level > 4) { /* Release 0.6.0 has the cluster version of 0.5.0 */
+        former_level--;
+    }
     json_decref(status);
     story.load = load_start(&(struct load_options){.endpoints = cluster_endpoints(story.cluster),
                                                    .n_threads = 6,
