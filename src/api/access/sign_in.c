@@ -177,7 +177,9 @@ static void verified(struct request *request, const struct sign_in *sign_in)
     struct signing *signing = runner_new(request, sizeof(*signing), call_ended);
     memcpy(signing->user, sign_in->user, sizeof(signing->user));
     signing->claims = form_keep(request->req, json_incref(sign_in->claims));
-    signing->settings = form_keep(request->req, json_incref(sign_in->issuer->settings));
+    /* Copy the settings: all loops share them, and jansson reads a reference count without a
+     * lock. */
+    signing->settings = form_keep(request->req, json_deep_copy(sign_in->issuer->settings));
     signing_continue(signing);
 }
 
