@@ -24,6 +24,7 @@
 
 #include "base/clock.h"
 #include "base/damage_site.h"
+#include "cold/dictionary.h"
 #include "damage.h"
 #include "fetcher/fetcher.h"
 #include "kept_versions.h"
@@ -44,7 +45,8 @@
 /* Limit on the keys of a generation while the on-disk index has its old format, which is updated in
  * place. In that format, each flushed key may cost a page write. */
 #define ROW_KEYS_MAX 16384
-/* The longest value for which engine_short_record makes a record. */
+/* The longest value that engine_short_record reads, and the longest frame that engine_short_packed
+ * reads. */
 #define SHORT_VALUE_BYTES_MAX 4096
 /* A generation with at least this many keys may wait longer for its flush, as long as writes keep
  * coming (generation_is_old). */
@@ -265,7 +267,10 @@ const struct tiers_record *engine_short_record(struct warm_read *read, const voi
 
 const struct tiers_packed *engine_short_packed(struct warm_read *read, const struct warm_item *item)
 {
-    if (item->cold || item->value_len > SHORT_VALUE_BYTES_MAX || item->frame == NULL) {
+    if (item->cold || item->frame == NULL) {
+        return NULL;
+    }
+    if (item->frame_len > SHORT_VALUE_BYTES_MAX || item->value_len > COLD_DICTIONARY_VALUE_MAX) {
         return NULL;
     }
     return warm_packed(read, item);

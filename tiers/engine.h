@@ -368,7 +368,7 @@ static inline struct engine_current engine_current_of(const struct warm_item *it
 const struct tiers_record *engine_short_record(struct warm_read *read, const void *key,
                                                size_t key_len, const struct warm_item *item);
 /* Like engine_short_record, but leaves the value compressed. Returns NULL unless the value is
- * short, compressed and in the warm tier. */
+ * in the warm tier as a short frame, and small enough for a dictionary. */
 const struct tiers_packed *engine_short_packed(struct warm_read *read,
                                                const struct warm_item *item);
 

@@ -18,6 +18,7 @@
 #ifndef TIERS_KEPT_H
 #define TIERS_KEPT_H
 
+#include "tiers/packed.h"
 #include "tiers/tiers.h"
 
 #ifdef __cplusplus
@@ -86,6 +87,15 @@ size_t tiers_kept_read(struct tiers *tiers, const struct tiers_kept *versions, s
                        void (*take)(void *context, size_t i, int status,
                                     const struct tiers_record *record),
                        void *context);
+/* Like tiers_kept_read, for a program that stores the versions compressed (tiers/packed.h). Beside
+ * a verified record, `take` borrows the same version as the disk has it. `packed` is NULL if the
+ * value is not compressed there, or if a purge is unfinished: a dictionary may then still contain
+ * pieces of the erased values. */
+size_t tiers_kept_read_packed(struct tiers *tiers, const struct tiers_kept *versions, size_t n,
+                              void (*take)(void *context, size_t i, int status,
+                                           const struct tiers_record *record,
+                                           const struct tiers_packed *packed),
+                              void *context);
 /* Returns true if the cold-tier file that holds the version's value is known to be missing or
  * truncated, and has not come back. The version stays kept, and reading it gives TIERS_IO. Accesses
  * the cold disk only for a file that is known to be damaged. */

@@ -212,7 +212,7 @@ struct cold_item {
     struct tiers_meta meta;
     const void *value; /* The uncompressed value */
     size_t value_len;
-    /* The value in compressed form, if available. Used only for encoding. */
+    /* The value in compressed form, if available. */
     struct cold_frame frame;
 };
 /* A scan reads the records of a segment in large sequential reads. It covers the records that were

@@ -18,6 +18,7 @@ struct cold_piece {
     unsigned char *bytes; /* The file's bytes from `begin` to `end`, in whole blocks */
     uint64_t begin, end;
     uint64_t offset; /* File offset of the next record, or of the padding before it */
+    const struct tiers_dictionary *dictionary; /* The last result of cold_piece_dictionary */
 };
 
 /* Replaces the piece's bytes by the blocks from the next record up to `end`, or up to the end of
@@ -141,6 +142,7 @@ void cold_piece_close(struct cold_piece *piece)
     if (piece->file != NULL) {
         cold_files_release(&piece->cold->files, piece->file);
     }
+    tiers_dictionary_release(piece->dictionary);
     cold_codec_free(piece->codec);
     free(piece->bytes);
     free(piece);
@@ -171,9 +173,26 @@ int cold_piece_next(struct cold_piece *piece, struct cold_item *ret_item)
     if (status == 0) {
         ret_item->location = (struct cold_location){
             .segment = piece->file->id, .offset = piece->offset, .bytes = n_bytes};
+        ret_item->frame = cold_record_frame(next_bytes(piece));
         piece->offset = end;
     }
     return status;
+}
+
+const struct tiers_dictionary *cold_piece_dictionary(struct cold_piece *piece, uint32_t id)
+{
+    if (piece->dictionary != NULL && cold_dictionary_id(piece->dictionary->id) == id) {
+        return piece->dictionary;
+    }
+    struct cold *cold = piece->cold;
+    struct cold_dictionary *found = NULL;
+    if (cold_dictionaries_get(&cold->dictionaries, &cold->files, piece->file, id, &found) != 0) {
+        return NULL;
+    }
+    tiers_dictionary_release(piece->dictionary);
+    piece->dictionary = tiers_dictionary_new(found->bytes, found->n_bytes);
+    cold_dictionary_release(found);
+    return piece->dictionary;
 }
 
 uint64_t cold_piece_offset(const struct cold_piece *piece)

@@ -8,6 +8,7 @@
 #define TIERS_COLD_PIECE_H
 
 #include "cold/cold.h"
+#include "tiers/packed.h"
 
 struct cold_piece;
 
@@ -28,9 +29,13 @@ bool cold_piece_seek(struct cold_piece *piece, const struct cold_location *place
  * freed. */
 void cold_piece_close(struct cold_piece *piece);
 
-/* Verifies and decodes the next record, which is valid until the next call. Returns TIERS_NOT_FOUND
- * at the end of the piece. Other errors: TIERS_CORRUPT, TIERS_IO, TIERS_NO_MEMORY. */
+/* Verifies and decodes the next record, and also sets its compressed `frame`. The record is valid
+ * until the next call. Returns TIERS_NOT_FOUND at the end of the piece. Other errors:
+ * TIERS_CORRUPT, TIERS_IO, TIERS_NO_MEMORY. */
 int cold_piece_next(struct cold_piece *piece, struct cold_item *ret_item);
+/* Returns the dictionary that a record's frame names, or NULL on failure. The piece holds the
+ * reference. */
+const struct tiers_dictionary *cold_piece_dictionary(struct cold_piece *piece, uint32_t id);
 /* Returns the offset at which to read the next piece: just after the records returned so far. */
 uint64_t cold_piece_offset(const struct cold_piece *piece);
 

@@ -10,6 +10,8 @@
 #include "kept_versions.h"
 #include "mover/damaged_segments.h"
 #include "mover/mover.h"
+#include "record/packed.h"
+#include "tiers/purge.h"
 
 /* Limit for the bytes of one read. A hard disk transfers about this much in the time of one seek.
  */
@@ -119,6 +121,14 @@ struct reading {
     struct warm_read *read;
     struct cold_piece *piece; /* The bytes last read from the cold disk, or NULL */
     bool has_sought;
+    bool wants_packed;
+    const struct tiers_packed *packed; /* The version last read, in compressed form; or NULL */
+
+    /* The caller's callback: one of these two is set. */
+    void (*take)(void *context, size_t i, int status, const struct tiers_record *record);
+    void (*take_packed)(void *context, size_t i, int status, const struct tiers_record *record,
+                        const struct tiers_packed *packed);
+    void *context;
 };
 
 static int record_make(const struct tiers_kept *version, const struct warm_item *item,
@@ -160,7 +170,11 @@ static int item_take(struct reading *reading, const struct tiers_kept *version,
     if (error) {
         return error;
     }
-    return record_make(version, ret_item, value, ret_record);
+    error = record_make(version, ret_item, value, ret_record);
+    if (error == 0 && reading->wants_packed && ret_item->frame != NULL) {
+        reading->packed = warm_packed(reading->read, ret_item);
+    }
+    return error;
 }
 
 /* Reads the cold record at `place` into reading->piece. The same disk read covers the following
@@ -185,22 +199,45 @@ static int piece_open(struct reading *reading, const struct cold_location *place
                               &reading->piece);
 }
 
+/* Copies the frame of a cold record. Returns NULL on failure. */
+static const struct tiers_packed *
+cold_packed(struct cold_piece *piece, const struct warm_item *item, const struct cold_frame *frame)
+{
+    struct tiers_packed packed = {.meta = item->meta,
+                                  .claims = item->claims,
+                                  .digest = item->digest,
+                                  .value_len = item->value_len,
+                                  .frame_len = (uint32_t)frame->n_bytes,
+                                  .frame = frame->bytes};
+    if (frame->dictionary != 0) {
+        packed.dictionary = cold_piece_dictionary(piece, frame->dictionary);
+        if (packed.dictionary == NULL) {
+            return NULL;
+        }
+    }
+    return packed_copy(&packed);
+}
+
 static int cold_take(struct reading *reading, const struct tiers_kept *version,
                      const struct warm_item *item, const struct tiers_record **ret_record)
 {
     struct cold_item record;
-    const int error = cold_piece_next(reading->piece, &record);
+    int error = cold_piece_next(reading->piece, &record);
     if (error) {
         return error;
     }
     if (record.value_len != item->value_len) {
         return TIERS_CORRUPT;
     }
-    return record_make(version, item, record.value, ret_record);
+    error = record_make(version, item, record.value, ret_record);
+    if (error == 0 && reading->wants_packed && record.frame.bytes != NULL) {
+        reading->packed = cold_packed(reading->piece, item, &record.frame);
+    }
+    return error;
 }
 
 /* Reads versions[0] into *ret_record. Returns TIERS_PENDING if that would need a second seek in
- * this call of tiers_kept_read.
+ * this call of versions_read.
  *
  * If the cold record is missing or fails its check, compaction may have moved it, so the version is
  * looked up again. If the index still has the same location, the record is reported as damaged.
@@ -237,37 +274,69 @@ static int version_read(struct reading *reading, const struct tiers_kept *versio
     }
 }
 
-size_t tiers_kept_read(struct tiers *tiers, const struct tiers_kept *versions, size_t n,
-                       void (*take)(void *context, size_t i, int status,
-                                    const struct tiers_record *record),
-                       void *context)
+/* Passes the result for version `i` to the caller's callback. */
+static void result_give(struct reading *reading, size_t i, int status,
+                        const struct tiers_record *record)
 {
-    struct reading reading = {.tiers = tiers};
-    const int error = warm_read_open(tiers->warm, &reading.read);
+    if (reading->take != NULL) {
+        reading->take(reading->context, i, status, record);
+        return;
+    }
+    reading->take_packed(reading->context, i, status, record, reading->packed);
+    tiers_packed_release(reading->packed);
+    reading->packed = NULL;
+}
+
+static size_t versions_read(struct reading *reading, const struct tiers_kept *versions, size_t n)
+{
+    const int error = warm_read_open(reading->tiers->warm, &reading->read);
     if (error) {
         for (size_t i = 0; i < n; i++) {
-            take(context, i, error, NULL);
+            result_give(reading, i, error, NULL);
         }
         return n;
     }
     size_t i = 0;
     for (uint64_t bytes = 0; i < n && bytes < READ_BYTES_MAX; i++) {
         const struct tiers_record *record = NULL;
-        const int status = version_read(&reading, versions + i, n - i, &record);
+        const int status = version_read(reading, versions + i, n - i, &record);
         if (status == TIERS_PENDING) {
             break;
         }
         /* End the snapshot first, because the callback may wait for a disk. */
-        warm_read_rest(reading.read);
-        take(context, i, status, record);
+        warm_read_rest(reading->read);
+        result_give(reading, i, status, record);
         if (record != NULL) {
-            bytes += reading.has_sought ? 0 : record->charge;
+            bytes += reading->has_sought ? 0 : record->charge;
             tiers_record_release(record);
         }
     }
-    if (reading.piece != NULL) {
-        cold_piece_close(reading.piece);
+    if (reading->piece != NULL) {
+        cold_piece_close(reading->piece);
     }
-    warm_read_close(reading.read);
+    warm_read_close(reading->read);
     return i;
+}
+
+size_t tiers_kept_read(struct tiers *tiers, const struct tiers_kept *versions, size_t n,
+                       void (*take)(void *context, size_t i, int status,
+                                    const struct tiers_record *record),
+                       void *context)
+{
+    struct reading reading = {.tiers = tiers, .take = take, .context = context};
+    return versions_read(&reading, versions, n);
+}
+
+size_t tiers_kept_read_packed(struct tiers *tiers, const struct tiers_kept *versions, size_t n,
+                              void (*take)(void *context, size_t i, int status,
+                                           const struct tiers_record *record,
+                                           const struct tiers_packed *packed),
+                              void *context)
+{
+    const uint64_t last_purge = tiers_purge_last(tiers);
+    struct reading reading = {.tiers = tiers,
+                              .wants_packed = tiers_purged(tiers) >= last_purge,
+                              .take_packed = take,
+                              .context = context};
+    return versions_read(&reading, versions, n);
 }

@@ -5,6 +5,7 @@
  * 1. List the engine's kept versions. Release those that nobody needs, and choose a bounded number
  *    of the others.
  * 2. Read the chosen versions in disk order, and add them to the version stores (version_store.h).
+ *    A compressed value keeps its zstd frame.
  * 3. Sync the stores, and only then release the versions in the engine.
  *
  * A version whose read fails stays in the engine for a later round. A damaged value is stored as
@@ -358,7 +359,8 @@ static bool is_in_order(struct period *period, const struct tiers_kept *version)
     return error == 0 && newest < version->revision;
 }
 
-static void version_take(void *context, size_t i, int status, const struct tiers_record *record)
+static void version_take(void *context, size_t i, int status, const struct tiers_record *record,
+                         const struct tiers_packed *packed)
 {
     struct kept_round *round = context;
     assert(round->n_read + i < round->n);
@@ -367,7 +369,10 @@ static void version_take(void *context, size_t i, int status, const struct tiers
     if (round->error != 0 || fate == FATE_LATER || (status != 0 && status != TIERS_CORRUPT)) {
         kept->until = 0;
     } else if (fate != FATE_NEEDLESS) {
-        const struct stored_change version = replaced_change(kept, record);
+        struct stored_change version = replaced_change(kept, record);
+        if (volume_series_allows_lz4(&round->period->journal.options)) {
+            version.packed = packed;
+        }
         if (fate == FATE_REPLACED) {
             round->error = period_keep_replaced(period_of(round->period, kept), &version);
         }
@@ -422,8 +427,8 @@ static int reading_step(struct kept_round *round, uint64_t now_ms)
         return round_end(round);
     }
     do {
-        round->n_read += tiers_kept_read(tiers, round->versions + round->n_read,
-                                         round->n - round->n_read, version_take, round);
+        round->n_read += tiers_kept_read_packed(tiers, round->versions + round->n_read,
+                                                round->n - round->n_read, version_take, round);
     } while (round->n_read < round->n && round->error == 0 &&
              clock_now_ms() < now_ms + STEP_MS / 4);
     const struct tiers_kept *last = &round->versions[round->n_read - 1];

@@ -8,7 +8,8 @@
  * Reading:
  * 1. The reader gets the list from packed_entry_needs, and passes the entries that hold these
  *    dictionaries to unpacking_learn.
- * 2. unpacking_expand decompresses and verifies each value, and builds an ordinary entry.
+ * 2. unpacking_expand decompresses and verifies each value, and builds an ordinary entry. A reader
+ *    that only moves versions takes their frames with unpacking_peek instead.
  *
  * An entry that does not have this format gives -EBADMSG.
  */
@@ -295,21 +296,36 @@ static bool version_decode(const struct command_op puts[2], struct tiers_packed 
     return !in.failed && ret_packed->value_len <= TIERS_VALUE_BYTES_MAX;
 }
 
-/* Turns the two puts of a packed version into those of an ordinary one, or of a lost one. */
-static int version_unpack(struct unpacking *unpacking, const struct dictionary_places *needed,
-                          size_t n, struct command_op puts[2])
+int unpacking_peek(const struct unpacking *unpacking, const struct command_op puts[2],
+                   struct tiers_packed *ret_packed)
 {
-    struct tiers_packed packed;
+    if (puts[0].expires_ms != PACKED_MARK) {
+        *ret_packed = (struct tiers_packed){0};
+        return 0;
+    }
     size_t number;
-    if (!version_decode(puts, &packed, &number) || number > n) {
+    if (!version_decode(puts, ret_packed, &number) || number > unpacking->n_needed) {
         return DAMAGE_FOUND(-EBADMSG);
     }
-    if (number > 0) {
-        const size_t i = known_find(unpacking, needed[number - 1].id);
-        if (i == ENTRY_DICTIONARIES_MAX) {
-            return DAMAGE_FOUND(-EBADMSG);
-        }
-        packed.dictionary = unpacking->known[i];
+    if (number == 0) {
+        return 0;
+    }
+    const size_t i = known_find(unpacking, unpacking->needed[number - 1].id);
+    if (i == ENTRY_DICTIONARIES_MAX) {
+        return DAMAGE_FOUND(-EBADMSG);
+    }
+    ret_packed->dictionary = unpacking->known[i];
+    return 0;
+}
+
+/* If the two puts are those of a packed version, turns them into those of an ordinary one, or of a
+ * lost one. */
+static int version_unpack(struct unpacking *unpacking, struct command_op puts[2])
+{
+    struct tiers_packed packed;
+    const int error = unpacking_peek(unpacking, puts, &packed);
+    if (error != 0 || packed.frame == NULL) {
+        return error;
     }
     if (!array_reserve(&unpacking->value, &unpacking->value_capacity,
                        packed.value_len + (size_t)1)) {
@@ -327,8 +343,7 @@ static int version_unpack(struct unpacking *unpacking, const struct dictionary_p
 }
 
 /* Appends the version that `command` holds to the ordinary entry. */
-static int version_expand(struct unpacking *unpacking, const struct dictionary_places *needed,
-                          size_t n, struct command_view command)
+static int version_expand(struct unpacking *unpacking, struct command_view command)
 {
     struct command_op puts[2];
     if (command.type != COMMAND_WRITE || command.n_ops != 2) {
@@ -336,18 +351,16 @@ static int version_expand(struct unpacking *unpacking, const struct dictionary_p
     }
     command_view_next(&command, &puts[0]);
     command_view_next(&command, &puts[1]);
-    if (puts[0].expires_ms == PACKED_MARK) {
-        const int error = version_unpack(unpacking, needed, n, puts);
-        if (error != 0) {
-            return error;
-        }
+    int error = version_unpack(unpacking, puts);
+    if (error != 0) {
+        return error;
     }
-    const int error = version_entry_add(&unpacking->plain, puts, command.time_ms);
+    error = version_entry_add(&unpacking->plain, puts, command.time_ms);
     return error == -EINVAL ? DAMAGE_FOUND(-EBADMSG) : error;
 }
 
-int unpacking_expand(struct unpacking *unpacking, const struct dictionary_places *needed, size_t n,
-                     struct command_entry_view inner, const void **ret_entry, size_t *ret_bytes)
+int unpacking_expand(struct unpacking *unpacking, struct command_entry_view inner,
+                     const void **ret_entry, size_t *ret_bytes)
 {
     if (inner.count == 0) {
         return DAMAGE_FOUND(-EBADMSG);
@@ -358,7 +371,7 @@ int unpacking_expand(struct unpacking *unpacking, const struct dictionary_places
     for (size_t i = 0; i < inner.count; i++) {
         struct command_view command;
         command_entry_view_next(&inner, &command);
-        const int error = version_expand(unpacking, needed, n, command);
+        const int error = version_expand(unpacking, command);
         if (error != 0) {
             version_entry_free(&unpacking->plain);
             return error;

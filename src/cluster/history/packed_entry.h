@@ -81,6 +81,9 @@ size_t packed_entry_needs(const struct log_entry *entry,
 struct unpacking {
     /* The dictionaries that were last used, the latest first. */
     const struct tiers_dictionary *known[ENTRY_DICTIONARIES_MAX];
+    /* The dictionaries of the loaded entry, from packed_entry_needs. */
+    struct dictionary_places needed[ENTRY_DICTIONARIES_MAX];
+    size_t n_needed;
     struct tiers_unpacker *unpacker;
     unsigned char *value; /* The plain value of one version */
     size_t value_capacity;
@@ -91,11 +94,15 @@ struct unpacking {
 int unpacking_learn(struct unpacking *unpacking, const struct log_entry *entry, uint64_t id);
 /* Returns whether the dictionary is known, and marks it as used. */
 bool unpacking_use(struct unpacking *unpacking, uint64_t id);
-/* Makes an ordinary entry with the versions of `inner`, whose n dictionaries must be known. It is
- * valid until the next call. A value that fails its digest was damaged in the engine; its version
- * is marked as lost. */
-int unpacking_expand(struct unpacking *unpacking, const struct dictionary_places *needed, size_t n,
-                     struct command_entry_view inner, const void **ret_entry, size_t *ret_bytes);
+/* Makes an ordinary entry with the versions of `inner`, whose needed dictionaries must be known. It
+ * is valid until the next call. A value that fails its digest was damaged in the engine; its
+ * version is marked as lost. */
+int unpacking_expand(struct unpacking *unpacking, struct command_entry_view inner,
+                     const void **ret_entry, size_t *ret_bytes);
+/* Decodes one version of an inner entry from its two puts, and leaves its value compressed. The
+ * result borrows the frame and the dictionary. Its `frame` is NULL if the version is not packed. */
+int unpacking_peek(const struct unpacking *unpacking, const struct command_op puts[2],
+                   struct tiers_packed *ret_packed);
 void unpacking_close(struct unpacking *unpacking);
 
 #endif

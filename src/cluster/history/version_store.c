@@ -356,12 +356,35 @@ struct walk {
     void *context;
 };
 
+/* If the found version is packed, describes its value in *ret_packed, and makes `version` refer to
+ * that. */
+static int packed_attach(const struct entry_reader *reader, const struct stored_change *found,
+                         struct stored_change *version, struct tiers_packed *ret_packed)
+{
+    struct command_view command = found->entry.command;
+    struct command_op puts[2] = {[1] = found->entry.op};
+    command_view_next(&command, &puts[0]);
+    const int error = unpacking_peek(&reader->unpacking, puts, ret_packed);
+    if (error != 0 || ret_packed->frame == NULL) {
+        return error;
+    }
+    version->packed = ret_packed;
+    version->entry.op.value = NULL;
+    version->entry.op.value_len = ret_packed->value_len;
+    return 0;
+}
+
 static int walk_visit(void *context, const struct stored_change *found)
 {
     struct walk *walk = context;
     struct version_store_item item;
     if (!version_store_item_read(found, &item)) {
         return DAMAGE_FOUND(-EBADMSG);
+    }
+    struct tiers_packed packed;
+    const int error = packed_attach(walk->reader, found, &item.version, &packed);
+    if (error != 0) {
+        return error;
     }
     item.bytes = VERSION_STORE_ITEM_BYTES + found->key_len +
                  item.bytes * walk->reader->stored_bytes / walk->reader->entry_bytes;
@@ -373,12 +396,17 @@ int version_store_walk(struct version_store *store, uint64_t *place,
                        int (*visit)(void *context, const struct version_store_item *item),
                        void *context)
 {
-    struct walk walk = {&store->series.reader, *place, visit, context};
+    struct entry_reader *reader = &store->series.reader;
+    struct walk walk = {reader, *place, visit, context};
+    /* A dictionary may contain pieces of erased values. So it must not move on to a volume that the
+     * erasure has passed already. */
+    entry_reader_leave_packed(reader, !erasures_wait(store->options.erasures));
     int error;
     while ((error = volume_series_changes(&store->series, "", 0, NULL, 0, walk.place, walk_visit,
                                           &walk)) == -EBADMSG) {
         walk.place = volume_after(store, walk.place)->last_revision;
     }
+    entry_reader_leave_packed(reader, false);
     *place = walk.place;
     return error;
 }

@@ -85,7 +85,10 @@ int version_store_find(struct version_store *store, const void *key, size_t key_
                        uint64_t before, uint64_t *place, change_visitor visit, void *context);
 /* Visits the versions after *place, in the order in which they were added, and advances *place,
  * which is 0 at first. Skips the rest of a damaged volume. `visit` returns 0 to go on, 1 to stop,
- * or a negative errno number. */
+ * or a negative errno number.
+ *
+ * The versions are meant for version_store_add of another store. So a value that is stored as a
+ * zstd frame may come only in that form, as version.packed. */
 int version_store_walk(struct version_store *store, uint64_t *place,
                        int (*visit)(void *context, const struct version_store_item *item),
                        void *context);

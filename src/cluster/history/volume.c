@@ -344,21 +344,22 @@ static int dictionary_find(struct entry_reader *reader, const struct volume *vol
     return error;
 }
 
-/* Decompresses the values of the packed entry `stored`. reader->entry has its commands, and then
- * those with the plain values. */
+/* Finds the dictionaries of the packed entry `stored`, and decompresses its values unless the
+ * reader leaves them packed. reader->entry has its commands, and then those with the plain
+ * values. */
 static int entry_unpack(struct entry_reader *reader, const struct volume *volume,
                         const struct log_entry *stored)
 {
-    struct dictionary_places needed[ENTRY_DICTIONARIES_MAX];
-    const size_t n = packed_entry_needs(stored, needed);
+    struct unpacking *unpacking = &reader->unpacking;
+    unpacking->n_needed = packed_entry_needs(stored, unpacking->needed);
     int error = 0;
-    for (size_t i = 0; i < n && error == 0; i++) {
-        error = dictionary_find(reader, volume, &needed[i]);
+    for (size_t i = 0; i < unpacking->n_needed && error == 0; i++) {
+        error = dictionary_find(reader, volume, &unpacking->needed[i]);
     }
-    if (error == 0) {
-        error = unpacking_expand(&reader->unpacking, needed, n, reader->entry, &reader->plain,
-                                 &reader->plain_bytes);
+    if (error != 0 || reader->leaves_packed) {
+        return error;
     }
+    error = unpacking_expand(unpacking, reader->entry, &reader->plain, &reader->plain_bytes);
     if (error != 0) {
         return error;
     }

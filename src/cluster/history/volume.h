@@ -146,6 +146,7 @@ struct entry_reader {
     /* The stored entry is packed (packed_entry.h). It is valid only in its volume, so copy `plain`
      * instead. */
     bool is_packed;
+    bool leaves_packed; /* Set with entry_reader_leave_packed */
     struct unpacking unpacking;
     struct outcome_reader outcome; /* Points at the entry's first change; zeros for no outcome */
     bool is_puts; /* The entry has only plain puts or no outcome, so no outcome names its keys */
@@ -166,6 +167,13 @@ struct entry_reader {
 };
 
 void entry_reader_close(struct entry_reader *reader);
+/* Chooses whether entry_load leaves the values of a packed entry compressed. Forgets the loaded
+ * entry, which may be in the other form. */
+static inline void entry_reader_leave_packed(struct entry_reader *reader, bool leaves_packed)
+{
+    reader->leaves_packed = leaves_packed;
+    reader->volume = 0;
+}
 /* Brings the entry at that position into memory. Results as for entry_change. */
 int entry_load(struct entry_reader *reader, const struct volume *volume, uint64_t position);
 /* Returns the store's revision after the loaded entry, given the revision before it. */

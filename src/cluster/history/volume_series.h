@@ -35,8 +35,8 @@ struct volume_series_options {
     uint64_t log_free_bytes_min;
     uint8_t command_type; /* The type of the log entries that hold commands */
     bool is_version_store;
-    /* Points to whether a version store may compress with LZ4, which earlier releases cannot read.
-     * NULL means no. */
+    /* Points to whether a version store may have LZ4 and packed entries (packed_entry.h), which
+     * earlier releases cannot read. NULL means no. */
     const atomic_bool *allows_lz4;
     /* Pending requests to erase keys from the history; may be NULL. */
     const struct erasures *erasures;
@@ -151,8 +151,8 @@ struct stored_change {
     /* The value was unreadable. Such a version has the flag COMMAND_ERASED, like an erased version,
      * but version_store_add still stores it. */
     bool is_lost;
-    /* Set only for version_store_add: the value in compressed form. entry.op then has its plain
-     * length, but no value. */
+    /* The value in compressed form, for version_store_add; or NULL. If it is set, entry.op has the
+     * plain length, but may lack the value. */
     const struct tiers_packed *packed;
 };
 

@@ -1,4 +1,5 @@
-/* The engine keeps replaced versions, whatever else it does, until they are released or it says that they are lost. */
+/* The engine keeps replaced versions, whatever else it does, until they are released or it says
+ * that they are lost. */
 #include "unit/tiers/checkpoint/tape.h"
 #include "unit/tiers/small_disk.h"
 
@@ -13,6 +14,7 @@
 
 #define KEYS        1500
 #define VALUE_BYTES 2500
+#define TEXT_BYTES  8000 /* Compressed, these values still exceed the warm tier */
 
 /* By key: the version that should be kept. Revision 0: none. */
 static struct wanted {
@@ -99,7 +101,8 @@ static int places_compare(const void *a, const void *b)
     return tiers_kept_compare(a, b);
 }
 
-/* Exactly the wanted versions are found, and the state is that of the model. Returns the number of reads. */
+/* Exactly the wanted versions are found, and the state is that of the model. Returns the number of
+ * reads. */
 static size_t expect_kept(struct fixture *f)
 {
     size_t n_reads = 0;
@@ -367,6 +370,68 @@ static void a_version_waits_for_its_segment_unless_it_alone_holds_up_a_purge(voi
     assert_int_equal(tiers_purged(f->tiers), 1);
 }
 
+/* Counts the versions that came compressed, and with a dictionary. */
+static struct packed_counts {
+    size_t n_warm, n_cold;
+} packed_counts;
+
+static void packed_check(void *context, size_t i, int status, const struct tiers_record *record,
+                         const struct tiers_packed *packed)
+{
+    unsigned char value[TEXT_BYTES];
+    const struct tiers_kept *version = &listing.versions[listing.first + i];
+    value_check(NULL, i, status, record);
+    if (packed == NULL) {
+        return;
+    }
+    assert_int_equal(tiers_unpack(context, version->key, version->key_len, packed, value), 0);
+    assert_memory_equal(value, tiers_record_value(record), TEXT_BYTES);
+    packed_counts.n_warm += version->segment == 0;
+    packed_counts.n_cold += version->segment != 0 && packed->dictionary != NULL;
+}
+
+static struct packed_counts packed_count(struct fixture *f)
+{
+    struct tiers_unpacker *unpacker = tiers_unpacker_new();
+    packed_counts = (struct packed_counts){0};
+    expect_kept(f);
+    for (listing.first = 0; listing.first < listing.n;) {
+        listing.first += tiers_kept_read_packed(f->tiers, listing.versions + listing.first,
+                                                listing.n - listing.first, packed_check, unpacker);
+    }
+    tiers_unpacker_free(unpacker);
+    return packed_counts;
+}
+
+static void compressed_versions_come_with_their_frames_except_during_a_purge(void **state)
+{
+    struct fixture *f = *state;
+    f->options.cold_segment_bytes = 4u << 20; /* Smaller segments get no dictionary */
+    fixture_reopen(f, false);
+    tiers_keep_begin(f->tiers);
+    tiers_compression_begin(f->tiers);
+    model_text_revision = f->model->revision;
+    for (int i = 0; i < 3; i++) { /* The first values train the dictionary */
+        fixture_fill(f, f->model, 0, KEYS, TEXT_BYTES);
+        work(f);
+    }
+    assert_in_range(fixture_stats(f).cold_keys, 1, KEYS - 1);
+    assert_true(fixture_stats(f).cold_dictionaries > 0);
+    tiers_apply_observe_replaced(f->tiers, f->model->revision, replaced_keep, f);
+    keys_replace(f, 0, KEYS, 1);
+    assert_true(packed_count(f).n_warm > 0);
+    assert_true(packed_count(f).n_cold > 0);
+
+    assert_int_equal(tiers_purge(f->tiers, 1, "~", 1, "~~", 2), 0);
+    assert_int_equal(packed_count(f).n_warm + packed_count(f).n_cold, 0);
+    for (unsigned i = 0; tiers_purged(f->tiers) == 0; i++) {
+        assert_true(i < 100);
+        work(f);
+    }
+    assert_true(packed_count(f).n_cold > 0);
+    model_text_revision = UINT64_MAX;
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, fixture_tear_down)
 
 int main(void)
@@ -381,6 +446,7 @@ int main(void)
         TEST(beyond_the_limit_a_large_delete_loses_its_own_first),
         TEST(a_full_ssd_gives_them_up_and_says_so),
         TEST(a_sole_member_flushes_beside_versions_that_damage_hides),
+        TEST(compressed_versions_come_with_their_frames_except_during_a_purge),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -25,14 +25,22 @@ static const struct tiers_dictionary *dictionaries[DICTIONARIES];
 static ZSTD_CCtx *compressor;
 static const atomic_bool allows_lz4 = true;
 
-static void store_open(void)
+static struct erasures erasures;
+
+static void store_open_at(struct version_store *opened, const char *name)
 {
     const struct volume_series_options options = {.directory = folder,
                                                   .bytes_max = 256 << 20,
                                                   .age_ms_max = UINT64_MAX,
                                                   .command_type = 1,
-                                                  .allows_lz4 = &allows_lz4};
-    assert_int_equal(version_store_open(&store, &options, "replaced"), 0);
+                                                  .allows_lz4 = &allows_lz4,
+                                                  .erasures = &erasures};
+    assert_int_equal(version_store_open(opened, &options, name), 0);
+}
+
+static void store_open(void)
+{
+    store_open_at(&store, "replaced");
 }
 
 /* The new reader knows no dictionary. */
@@ -60,6 +68,7 @@ static int set_up(void **state)
 static int tear_down(void **state)
 {
     version_store_close(&store);
+    erasures_drop(&erasures, UINT64_MAX);
     ZSTD_freeCCtx(compressor);
     for (size_t i = 0; i < DICTIONARIES; i++) {
         tiers_dictionary_release(dictionaries[i]);
@@ -227,6 +236,60 @@ static void damage_in_a_dictionary_costs_only_the_entry_that_holds_it(void **sta
     assert_int_equal(find(4, 0), UNREADABLE);
 }
 
+struct move {
+    struct version_store to;
+    size_t n_packed;
+};
+
+static int item_move(void *context, const struct version_store_item *item)
+{
+    struct move *move = context;
+    assert_int_equal(item->version.entry.op.value_len, VALUE_BYTES);
+    move->n_packed += item->version.packed != NULL;
+    return version_store_add(&move->to, &item->version, item->stamp, item->rank);
+}
+
+/* Moves all versions to a new store, which then takes the place of `store`. Returns how many of
+ * them came in compressed form. */
+static size_t versions_move(const char *name)
+{
+    struct move move = {0};
+    store_open_at(&move.to, name);
+    assert_int_equal(version_store_walk(&store, &(uint64_t){0}, item_move, &move), 0);
+    assert_int_equal(version_store_sync(&move.to, true), 0);
+    version_store_close(&move.to);
+    assert_int_equal(find(0, 0), RIGHT); /* A search gets plain values again */
+    version_store_close(&store);
+    store_open_at(&store, name);
+    return move.n_packed;
+}
+
+static void a_move_to_another_store_keeps_the_frames(void **state)
+{
+    enum { KINDS = DICTIONARIES + 1, KEYS = 10 * KINDS };
+    for (uint64_t key = 0; key < KEYS; key++) {
+        add(key, key % KINDS);
+    }
+    add_flipped(KEYS, 0, 4);
+    store_reopen(true);
+    assert_int_equal(find(0, 0), RIGHT); /* The reader has this entry with plain values */
+    assert_int_equal(versions_move("moved"), 10 * DICTIONARIES + 1);
+    for (uint64_t key = 0; key < KEYS; key++) {
+        assert_int_equal(find(key, key % KINDS), RIGHT);
+    }
+    assert_int_equal(find(KEYS, 0), LOST);
+}
+
+static void no_dictionary_moves_while_an_erasure_waits(void **state)
+{
+    add(0, 0);
+    store_reopen(true);
+    assert_int_equal(versions_move("moved"), 1);
+    erasures_add(&erasures, 1, 1, 1, &(struct history_span){"other", "others", 5, 6});
+    assert_int_equal(versions_move("moved again"), 0);
+    assert_int_equal(find(0, 0), RIGHT);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -235,6 +298,8 @@ int main(void)
         TEST(plain_values_mix_with_those_of_more_dictionaries_than_an_entry_takes),
         TEST(a_value_that_the_engine_has_damaged_is_lost_alone),
         TEST(damage_in_a_dictionary_costs_only_the_entry_that_holds_it),
+        TEST(a_move_to_another_store_keeps_the_frames),
+        TEST(no_dictionary_moves_while_an_erasure_waits),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
