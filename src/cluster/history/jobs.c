@@ -192,7 +192,8 @@ static uint64_t fetch_due_ms(struct history *history)
 
 static void fetch_step(struct history *history)
 {
-    history_step_end(history, kept_fetch_step(&history->fetch, &history->period));
+    const uint64_t erased = history->erase.state.done;
+    history_step_end(history, kept_fetch_step(&history->fetch, &history->period, erased));
 }
 
 static uint64_t upkeep_due_ms(struct history *history)

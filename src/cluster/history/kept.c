@@ -5,7 +5,7 @@
  * 1. List the engine's kept versions. Release those that nobody needs, and choose a bounded number
  *    of the others.
  * 2. Read the chosen versions in disk order, and add them to the version stores (version_store.h).
- *    A compressed value keeps its zstd frame.
+ *    A value keeps its zstd frame, if the engine offers that and the cluster version allows it.
  * 3. Sync the stores, and only then release the versions in the engine.
  *
  * A version whose read fails stays in the engine for a later round. A damaged value is stored as
@@ -23,6 +23,7 @@
 #include "base/clock.h"
 #include "base/number.h"
 #include "cluster/history/replaced.h"
+#include "tiers/purge.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -481,9 +482,15 @@ static int round_begin(struct kept_fetch *fetch, struct period *period, uint64_t
     return 0;
 }
 
-int kept_fetch_step(struct kept_fetch *fetch, struct period *period)
+int kept_fetch_step(struct kept_fetch *fetch, struct period *period, uint64_t erased)
 {
     const uint64_t now_ms = clock_now_ms();
+    /* After a crash, the engine may not know of a finished erasure until its log entry is applied
+     * again. It would hand over erased values, and the history would not erase them once more. */
+    if (tiers_purge_last(period->tiers) < erased) {
+        fetch->due_ms = now_ms + ROUND_MS_MIN;
+        return 0;
+    }
     if (fetch->round == NULL) {
         return round_begin(fetch, period, now_ms);
     }

@@ -228,6 +228,7 @@ int version_store_sync(struct version_store *store, bool finish)
     const int error = entry_end(store);
     if (store->entry.capacity > 2 * ENTRY_BYTES) { /* A large value has grown the buffers */
         version_entry_free(&store->entry);
+        packing_close(&store->packing);
     }
     if (error != 0 || !has_begun(store)) {
         return error;

@@ -144,7 +144,7 @@ struct entry_reader {
     const void *plain;
     size_t plain_bytes;
     /* The stored entry is packed (packed_entry.h). It is valid only in its volume, so copy `plain`
-     * instead. */
+     * instead. That is an ordinary entry unless `leaves_packed` is set. */
     bool is_packed;
     bool leaves_packed; /* Set with entry_reader_leave_packed */
     struct unpacking unpacking;

@@ -6,6 +6,7 @@
 #include "cluster/history/kept.h"
 #include "cluster/history/page.h"
 #include "tiers/kept.h"
+#include "tiers/purge.h"
 #include "tiers/replaced.h"
 #include "unit/cluster/history/keeper.h"
 
@@ -329,12 +330,31 @@ static void a_version_is_stored_once_although_a_stop_prevents_its_release(void *
     struct kept_fetch fetch = {0};
     (void)all_keep();
     for (size_t i = 0; i < 1000 && shelved->revision == 0; i++) {
-        assert_int_equal(kept_fetch_step(&fetch, &keeper.period), 0);
+        assert_int_equal(kept_fetch_step(&fetch, &keeper.period, 0), 0);
     }
     assert_false(all_are_released());
     kept_fetch_close(&fetch);
     for (size_t i = 0; i < 1000 && !all_are_released(); i++) {
-        assert_int_equal(kept_fetch_step(&fetch, &keeper.period), 0);
+        assert_int_equal(kept_fetch_step(&fetch, &keeper.period, 0), 0);
+    }
+    kept_fetch_close(&fetch);
+    assert_int_equal(shelved->revision, STORY_KEYS);
+}
+
+/* The history has finished erasure 1, but a crash has made the engine forget it. */
+static void no_version_is_fetched_until_the_engine_knows_of_all_finished_erasures(void **state)
+{
+    const struct history_place *shelved = &keeper.period.replaced.series.writer.place;
+    struct kept_fetch fetch = {0};
+    (void)all_keep();
+    for (size_t i = 0; i < 1000; i++) {
+        assert_int_equal(kept_fetch_step(&fetch, &keeper.period, 1), 0);
+    }
+    assert_int_equal(shelved->revision, 0);
+
+    assert_int_equal(tiers_purge(story.tiers, 1, "other", 5, "others", 6), 0);
+    for (size_t i = 0; i < 1000 && !all_are_released(); i++) {
+        assert_int_equal(kept_fetch_step(&fetch, &keeper.period, 1), 0);
     }
     kept_fetch_close(&fetch);
     assert_int_equal(shelved->revision, STORY_KEYS);
@@ -352,6 +372,9 @@ int main(void)
                                         all_close),
         cmocka_unit_test_setup_teardown(
             a_version_is_stored_once_although_a_stop_prevents_its_release, all_open, all_close),
+        cmocka_unit_test_setup_teardown(
+            no_version_is_fetched_until_the_engine_knows_of_all_finished_erasures, all_open,
+            all_close),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
