@@ -33,7 +33,8 @@ static void two_thousand_rules_outlast_a_crash(void **state)
     for (size_t i = 0; i < SETTERS; i++) {
         pthread_join(setters[i], NULL);
     }
-    expect(FIRST, "PUT /key/1999/a.json 1999", 200, "");
+    /* The write gets 503 if the leader is still counting the keys of the new quotas. */
+    eventually(FIRST, "PUT /key/1999/a.json 1999", 200, "");
     cluster_kill(cluster);
     cluster_restart(cluster);
     eventually(FIRST, "GET /rules", 200, "{'version':2000}");
