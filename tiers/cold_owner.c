@@ -121,12 +121,31 @@ struct tally {
     bool hidden; /* Damage in the index has made the look-up of some record's key fail */
 };
 
+static bool points_to(const struct warm_item *item, const struct cold_item *record)
+{
+    return item->cold && item->location.segment == record->location.segment &&
+           item->location.offset == record->location.offset;
+}
+
+/* Finds the item that points to the record, or else the key's present one. A replaced version that
+ * the engine keeps (tiers/kept.h) has a live record too. */
+static int item_find(struct warm_read *read, const struct cold_item *record,
+                     struct warm_item *ret_item)
+{
+    if (record->space == TIERS_SPACE_USER &&
+        warm_get(read, WARM_SPACE_KEPT, record->key, record->key_len, ret_item) == 0 &&
+        points_to(ret_item, record)) {
+        return 0;
+    }
+    return warm_get(read, record->space, record->key, record->key_len, ret_item);
+}
+
 /* Looks up the record's key in the index, and adds the outcome to `tally`. */
 static int record_compare(struct warm_read *read, const struct cold_item *record,
                           struct tally *tally)
 {
     struct warm_item item;
-    const int error = warm_get(read, record->space, record->key, record->key_len, &item);
+    const int error = item_find(read, record, &item);
     tally->records++;
     if (error != 0) {
         tally->hidden |= error == TIERS_CORRUPT;
@@ -136,8 +155,7 @@ static int record_compare(struct warm_read *read, const struct cold_item *record
         item.digest == record_digest(record->space, record->key, record->key_len, record->value,
                                      record->value_len, &item.meta, &item.claims);
     tally->held += same && item.meta.mod_revision == record->meta.mod_revision;
-    if (item.cold && item.location.segment == record->location.segment &&
-        item.location.offset == record->location.offset) {
+    if (points_to(&item, record)) {
         tally->placed++;
         tally->placed_bytes += record->location.bytes;
         tally->contradicted |= !same;

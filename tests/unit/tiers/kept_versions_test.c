@@ -3,6 +3,7 @@
 #include "unit/tiers/checkpoint/tape.h"
 #include "unit/tiers/small_disk.h"
 
+#include "cold_owner.h"
 #include "lib/damage.h"
 #include "lib/whole_file.h"
 #include "mover/private.h"
@@ -11,6 +12,8 @@
 #include "tiers/purge.h"
 #include "tiers/repair.h"
 #include "tiers/room.h"
+
+#include <unistd.h>
 
 #define KEYS        1500
 #define VALUE_BYTES 2500
@@ -370,6 +373,19 @@ static void a_version_waits_for_its_segment_unless_it_alone_holds_up_a_purge(voi
     assert_int_equal(tiers_purged(f->tiers), 1);
 }
 
+/* Without its mark, the engine recognizes the cold directory by the live records. */
+static void a_store_that_has_lost_its_mark_opens_beside_kept_versions(void **state)
+{
+    struct fixture *f = *state;
+    char mark[PATH_MAX];
+    keys_replace(f, 0, KEYS, 3);
+    fixture_close(f);
+    snprintf(mark, sizeof(mark), "%s/" OWNER_MARK_NAME, f->warm_dir);
+    assert_int_equal(unlink(mark), 0);
+    engine_begin(f);
+    expect_kept(f);
+}
+
 /* Counts the versions that came compressed, and with a dictionary. */
 static struct packed_counts {
     size_t n_warm, n_cold;
@@ -447,6 +463,7 @@ int main(void)
         TEST(a_full_ssd_gives_them_up_and_says_so),
         TEST(a_sole_member_flushes_beside_versions_that_damage_hides),
         TEST(compressed_versions_come_with_their_frames_except_during_a_purge),
+        TEST(a_store_that_has_lost_its_mark_opens_beside_kept_versions),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
