@@ -1,5 +1,5 @@
 /* Parses and checks ID tokens. Of cjose only the functions for keys and signatures are used, and
- * they see only tokens whose form and algorithm have been checked here. */
+ * they see only keys and tokens whose form and algorithm have been checked here. */
 #include "security/sign_in/id_token.h"
 
 #include "base/base64.h"
@@ -145,6 +145,15 @@ static bool allows(const json_t *key, const char *member, const char *text)
     return json_object_get(key, member) == NULL || strcmp(text_of(key, member), text) == 0;
 }
 
+/* Whether a number of a key is in base64url, with or without padding. cjose ends the process if
+ * padding follows a single digit of a group of four. */
+static bool is_number(const char *text)
+{
+    const size_t digits = strspn(text, BASE64_URL);
+    const size_t padding = strspn(text + digits, "=");
+    return digits > 0 && digits % 4 != 1 && text[digits + padding] == '\0';
+}
+
 /* Imports the public part of a key. Returns NULL if the key does not suit the algorithm. */
 static cjose_jwk_t *key_import(const json_t *key, const char *algorithm)
 {
@@ -155,7 +164,7 @@ static cjose_jwk_t *key_import(const json_t *key, const char *algorithm)
         return NULL;
     }
     const char *first = is_elliptic ? "x" : "n", *second = is_elliptic ? "y" : "e";
-    if (*text_of(key, first) == '\0' || *text_of(key, second) == '\0') {
+    if (!is_number(text_of(key, first)) || !is_number(text_of(key, second))) {
         return NULL;
     }
     json_t *public_part =
