@@ -109,7 +109,7 @@ static bool edit_read(json_t *json, struct edit *edit)
                     "settings", &edit->settings, "claims", &edit->claims, "issuer_version",
                     &edit->issuer_version) != 0 ||
         !json_is_array(edit->grants) || (edit->roles != NULL && !json_is_array(edit->roles)) ||
-        strlen(edit->name) > GRANTS_NAME_BYTES_MAX) {
+        strlen(edit->name) > GRANTS_NAME_BYTES_MAX || (edit->rights & ~RIGHTS_ON_CLUSTER) != 0) {
         return false;
     }
     for (edit->verb = 0; edit->verb < GRANTS_VERBS_N; edit->verb++) {

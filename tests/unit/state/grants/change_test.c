@@ -128,6 +128,16 @@ static void the_rows_that_differ_make_the_same_grants(void **state)
     grants_release(stored);
 }
 
+static void a_change_with_an_unknown_right_is_not_decoded(void **state)
+{
+    const struct grants_change change = {GRANTS_ROLE_SET, .name = "app",
+                                         .rights = RIGHT_MONITOR | (RIGHT_SCHEMA << 1)};
+    char *text = grants_change_encode(&change);
+    assert_null(grants_change_decode(text, strlen(text)));
+    free(text);
+    assert_int_equal(story_change(change), GRANTS_INVALID);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -137,6 +147,7 @@ int main(void)
         STORY(each_mistake_has_its_refusal),
         STORY(tokens_are_bounded),
         STORY(the_rows_that_differ_make_the_same_grants),
+        STORY(a_change_with_an_unknown_right_is_not_decoded),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
