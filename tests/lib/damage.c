@@ -338,6 +338,50 @@ size_t damage_index(struct damage_node node, enum damage_way way, struct random 
     return hits;
 }
 
+struct live_copies {
+    const char *text;
+    size_t *offsets;
+    size_t n;
+};
+
+static void block_search(const struct image *image, size_t row, struct live_copies *copies)
+{
+    const size_t block = row_data_at(image, row), end = block + number_at(image, row, 4);
+    const size_t length = strlen(copies->text);
+
+    for (size_t at = block; at + length <= end && end <= image->size; at++) {
+        if (memcmp(image->bytes + at, copies->text, length) != 0) {
+            continue;
+        }
+        if (copies->n < 2) {
+            copies->offsets[copies->n] = at;
+        }
+        copies->n++;
+    }
+}
+
+static void tree_search(const struct image *image, size_t page, int depth,
+                        struct live_copies *copies)
+{
+    for (size_t i = 0; depth < TREE_DEPTH_MAX && i < rows_count(image, page); i++) {
+        const size_t row = row_at(image, page, i);
+        if (number_at(image, page + PAGE_FLAGS_AT, 2) & PAGE_BRANCH) {
+            tree_search(image, number_at(image, row, 6) * image->page_bytes, depth + 1, copies);
+        } else {
+            block_search(image, row, copies);
+        }
+    }
+}
+
+size_t damage_live_copies(const char *path, const char *text, size_t ret_offsets[static 2])
+{
+    const struct image image = image_read(path);
+    struct live_copies copies = {.text = text, .offsets = ret_offsets};
+    tree_search(&image, root_find(&image), 0, &copies);
+    free(image.bytes);
+    return copies.n;
+}
+
 /* Computes the check of tiers/warm/block.h without the engine, which may be at fault. */
 static bool block_is_intact(const struct image *image, size_t row)
 {

@@ -61,6 +61,9 @@ size_t damage_value_count(struct damage_node node, enum damage_kind kind, const 
 size_t damage_index(struct damage_node node, enum damage_way way, struct random *random);
 /* Whether each live block has an intact directory. After damage_index() it proves that the block has been replaced. */
 bool damage_index_is_gone(struct damage_node node);
+/* Finds a text in the live blocks of a warm file, and so skips its copies on pages that are free again.
+ * Returns the number of copies, and the offsets of the first two. */
+size_t damage_live_copies(const char *path, const char *text, size_t ret_offsets[static 2]);
 /* Damages a random byte that is not zero, in a random file of that kind. It may be a dead one.
  * `ret_spot` may be NULL. */
 size_t damage_anywhere(struct damage_node node, enum damage_kind kind, enum damage_way way,

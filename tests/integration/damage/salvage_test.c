@@ -246,22 +246,20 @@ static void a_damaged_record_is_repaired_from_its_twin(void **state)
     for (int copy = 0; copy < 2; copy++) {
         struct cluster *cluster =
             cluster_start(1, (const char *const[]){"--flush-interval=1m", NULL});
-        size_t size;
+        size_t offsets[2];
         expect(NODE(cluster, 0), "PUT /rules/few {'prefix':'of-the-rule/','keys':1}", 200, "");
         cluster_node_stop(cluster, 0);
         glob_t files = damage_files(damage_node_of(cluster, 0), DAMAGE_WARM);
-        char *image = whole_file_read(files.gl_pathv[0], &size), *at = image;
-        for (int i = 0; i <= copy; i++) {
-            at = memmem(at + 1, size - (size_t)(at + 1 - image), "of-the-rule/", 12);
-            assert_non_null(at);
-        }
-        assert_int_equal(damage_place(files.gl_pathv[0], (size_t)(at - image), DAMAGE_FLIP), 1);
-        free(image);
-        globfree(&files);
+        const char *path = files.gl_pathv[0];
+        assert_int_equal(damage_live_copies(path, "of-the-rule/", offsets), 2);
+        assert_int_equal(damage_place(path, offsets[copy], DAMAGE_FLIP), 1);
+        assert_int_equal(damage_live_copies(path, "of-the-rule/", offsets), 1);
         vital_lose(cluster);
         cluster_node_run(cluster, 0);
         expect(NODE(cluster, 0), "GET /rules/few", 200, "{'prefix':'of-the-rule/'}");
-        cluster_wait_logged(cluster, 0, "values_repaired", 1);
+        /* Either the scrubber has the record repaired, or a merge copies the sound one first. */
+        WAIT_UNTIL(damage_live_copies(path, "of-the-rule/", offsets) >= 2);
+        globfree(&files);
         TIERKV(0, "revision", cluster, "backup", file);
         cluster_stop(cluster);
     }
