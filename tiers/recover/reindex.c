@@ -411,8 +411,6 @@ static int put_segment(struct attempt *attempt, struct segment *segment)
     assert(attempt->reindex.write != NULL);
     assert(segment == attempt->segments || segment[-1].id < segment->id);
     struct warm_reindex *reindex = &attempt->reindex;
-    unsigned char id[WARM_SEGMENT_KEY_BYTES], bytes[WARM_SEGMENT_ROW_BYTES];
-    MDB_val key = warm_val(id, sizeof(id)), row = warm_val(bytes, sizeof(bytes));
     if (attempt->is_whole) {
         const int error = find_segment_size(attempt, segment);
         if (error != 0) {
@@ -421,8 +419,10 @@ static int put_segment(struct attempt *attempt, struct segment *segment)
     } else if (segment->stored.bytes < segment->counted.bytes) {
         return DAMAGE_FOUND(TIERS_CORRUPT);
     }
+    unsigned char id[WARM_SEGMENT_KEY_BYTES], bytes[WARM_SEGMENT_ROW_BYTES];
     warm_segment_key(segment->id, id);
     warm_segment_row_encode(attempt->is_whole ? &segment->counted : &segment->stored, id, bytes);
+    MDB_val key = warm_val(id, sizeof(id)), row = warm_val(bytes, sizeof(bytes));
     const int rc = mdb_put(reindex->write->view.txn, reindex->warm->segments, &key, &row, 0);
     return warm_write_error(reindex->write, rc);
 }

@@ -330,6 +330,7 @@ static int keys_move(struct merge *merge, struct warm_range *range)
 /* Runs steps 1 to 4 of the list at the top of this file. */
 static int sources_merge(struct merge *merge, struct warm_range *range)
 {
+    assert(merge->n > TARGET);
     struct warm_runs *runs = merge->write->view.runs;
     const MDB_val first = warm_name_key(range->progress);
     warm_source_begin(&merge->sources[ROWS], WARM_SOURCE_ROWS);

@@ -93,7 +93,7 @@ static int trailer_read(int fd, uint64_t number, uint64_t *ret_contents)
 int volume_open(int folder, uint64_t number, struct volume *ret_volume)
 {
     char name[32];
-    uint64_t contents[BLOCK_BYTES / sizeof(uint64_t)];
+    uint64_t contents[BLOCK_BYTES / sizeof(uint64_t)] = {0};
     snprintf(name, sizeof(name), VOLUME_NAME, (unsigned long long)number);
     int fd = file_open(folder, name, O_RDONLY, 0);
     if (fd < 0) {
