@@ -28,6 +28,7 @@
 
 #include <glob.h>
 #include <limits.h>
+#include <signal.h>
 
 #define ANSWER_BYTES 16384
 #define LISTS_MAX    64
@@ -232,6 +233,7 @@ int main(int argc, char **argv)
     char pattern[PATH_MAX], nobody[32];
     glob_t lists;
 
+    signal(SIGHUP, SIG_DFL); /* Under nohup, the programs would ignore the workflows' SIGHUP */
     snprintf(nobody, sizeof(nobody), "127.0.0.1:%u", port_free());
     setenv("nobody", nobody, 1);
     setenv("releases", RELEASES_FOLDER, 1);
