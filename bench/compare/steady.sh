@@ -307,9 +307,10 @@ part_steady() {
     store_defaults rounds=1 seconds=60 keys=300000 value_bytes=1024 values=json rate=2000 memory=0
     store_limit "$memory"
     if $have_etcd && wanted etcd && { measured closed || measured open; }; then sides+=(etcd); fi
-    if [[ -z ${given[keys]:-}${given[value_bytes]:-}${given[values]:-} ]]; then steady_load 2.4 JSON; fi
+    local -A times_etcd=([json]=2.4 [random]=5)
+    if [[ -z ${given[keys]:-}${given[value_bytes]:-}${given[values]:-} ]]; then steady_load "${times_etcd[json]}" JSON; fi
     store_defaults keys=1000000 value_bytes=256 values=random
-    steady_load 5
+    steady_load "${times_etcd[$values]}"
     $have_etcd || note "$no_etcd"
 }
 
