@@ -89,6 +89,17 @@ static int refuse_errno(struct recovery *recovery, int error)
     return refuse(recovery, error, "%s", strerror(-error));
 }
 
+/* Sets the error text for a log that does not reach back to the state. `first` is the first entry
+ * that the log has. Returns `error`. */
+static int refuse_state(struct recovery *recovery, int error, uint64_t first)
+{
+    return refuse(recovery, error,
+                  "the log begins after entry %llu, but the state is only at index %llu: the state "
+                  "was removed or replaced",
+                  (unsigned long long)first - 1,
+                  (unsigned long long)recovery->log->options.applied);
+}
+
 static bool has_proof(const struct recovery *recovery, enum log_proof proof)
 {
     return recovery->bad_blocks != NULL && recovery->bad_blocks->proof >= proof;
@@ -343,6 +354,10 @@ static int gap_note(struct recovery *recovery, size_t at, int cause)
     const unsigned long long index = recovery->seen.index + 1;
     if (recovery->segment->number == recovery->missing) {
         refuse(recovery, cause, "it is missing");
+    } else if (cause == -ENOENT && recovery->segment[1].first <= recovery->log->settled + 1) {
+        /* The missing files had only settled entries, so the log may have discarded them. The
+         * current file was then discarded too, and is still waiting to be reused. */
+        refuse_state(recovery, cause, recovery->segment[1].first);
     } else if (cause == -ENOENT) {
         refuse(recovery, cause, "it ends before entry %llu: is the next file missing?", index);
     } else if (cause != -EBADMSG) {
@@ -623,11 +638,7 @@ static int start_segment(struct recovery *recovery, size_t *ret_start)
     if (log->segments[needed].first > log->options.applied + 1 &&
         log->segments[needed].number != recovery->headerless) {
         recovery->segment = &log->segments[start];
-        return refuse(recovery, -EBADMSG,
-                      "the log begins after entry %llu, but the state is only at index %llu: the "
-                      "state was removed or replaced",
-                      (unsigned long long)log->segments[start].first - 1,
-                      (unsigned long long)log->options.applied);
+        return refuse_state(recovery, -EBADMSG, log->segments[start].first);
     }
     *ret_start = needed;
     return 0;

@@ -296,6 +296,11 @@ bool log_disk_files_damage(struct log_disk_files *files)
     return false;
 }
 
+void log_disk_files_delete(struct log_disk_files *files, uint64_t segment)
+{
+    drop(files, find(files, segment));
+}
+
 void log_disk_files_damage_at(struct log_disk_files *files, uint64_t segment, uint64_t offset)
 {
     const struct file *file = find(files, segment);

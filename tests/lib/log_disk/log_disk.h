@@ -60,6 +60,8 @@ void log_disk_files_fail(struct log_disk_files *files, int error);
  * they were reported durable. */
 void log_disk_files_lose(struct log_disk_files *files, bool vote, bool write);
 
+/* Deletes the file of a segment, so that no start finds it again. */
+void log_disk_files_delete(struct log_disk_files *files, uint64_t segment);
 /* Changes one bit of a segment that has data. False: there is none. */
 bool log_disk_files_damage(struct log_disk_files *files);
 /* Changes one bit of that byte. */

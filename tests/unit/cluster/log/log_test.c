@@ -3,6 +3,7 @@
  * the first of the others. */
 #include "lib/test.h"
 
+#include "cluster/log/disk.h"
 #include "cluster/log/log.h"
 #include "lib/log_disk/log_disk.h"
 #include "lib/random.h"
@@ -568,13 +569,14 @@ static void a_write_that_fails_is_told_without_another_request(void **unused)
     }
 }
 
-static void a_state_that_lags_is_continued_from_settled_segments(void **unused)
+/* Writes four segments, of which all but the last are settled, and closes the log. Returns the last
+ * index in the first segment. */
+static uint64_t settled_segments_write(void)
 {
     char error_text[256] = "";
-    story_begin(3);
     append_some();
     settle();
-    const uint64_t lagging = story.last;
+    const uint64_t first_end = story.last;
     for (unsigned i = 0; i < 3; i++) { /* Each start begins a segment */
         story.applied = story.last;
         log_close(story.log);
@@ -584,6 +586,14 @@ static void a_state_that_lags_is_continued_from_settled_segments(void **unused)
         settle();
     }
     log_close(story.log);
+    return first_end;
+}
+
+static void a_state_that_lags_is_continued_from_settled_segments(void **unused)
+{
+    char error_text[256] = "";
+    story_begin(3);
+    const uint64_t lagging = settled_segments_write();
     assert_int_equal(log_begin(error_text, sizeof(error_text)), 0);
     assert_true(story.first_loaded > lagging + 1);
     log_close(story.log);
@@ -592,6 +602,37 @@ static void a_state_that_lags_is_continued_from_settled_segments(void **unused)
     assert_true(story.first_loaded <= lagging + 1);
     assert_int_equal(story.last_loaded, story.last);
     story_end();
+}
+
+static void second_segment_remove(void)
+{
+    struct log_disk *disk;
+    uint64_t *numbers;
+    size_t n;
+    assert_int_equal(log_disk_open("log", -1, &disk), 0);
+    assert_int_equal(log_disk_list(disk, &numbers, &n), 0);
+    assert_true(n > 2);
+    log_disk_files_delete(story.disk, numbers[1]);
+    free(numbers);
+    log_disk_close(disk);
+}
+
+/* A discarded segment keeps its file until that is reused, so it may outlive later segments. */
+static void a_lost_state_is_named_although_a_discarded_segment_is_left(void **unused)
+{
+    char error_text[256] = "";
+    story_begin(3);
+    (void)settled_segments_write();
+    second_segment_remove();
+    assert_int_equal(log_begin(error_text, sizeof(error_text)), 0);
+    log_close(story.log);
+
+    story.applied = 0;
+    assert_int_not_equal(log_begin(error_text, sizeof(error_text)), 0);
+    if (strstr(error_text, "the state is only at index 0") == NULL) {
+        fail_msg("\"%s\" does not name the state", error_text);
+    }
+    log_disk_files_free(story.disk);
 }
 
 int main(void)
@@ -607,6 +648,7 @@ int main(void)
         cmocka_unit_test(each_crash_may_cut_a_write_of_term_and_vote),
         cmocka_unit_test(the_log_begins_where_it_was_trimmed_and_not_at_the_state),
         cmocka_unit_test(a_state_that_lags_is_continued_from_settled_segments),
+        cmocka_unit_test(a_lost_state_is_named_although_a_discarded_segment_is_left),
         cmocka_unit_test(a_write_that_fails_is_told_without_another_request),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
