@@ -5,11 +5,16 @@
 #include "runtime/log.h"
 #include "tiers/tiers.h"
 
+#include <dlfcn.h>
 #include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/types.h>
 
 #define ARENAS 4 /* Must equal narenas in malloc_conf below */
+/* A node with less memory than this returns freed pages to the kernel at once. A burst of large
+ * requests frees up to 100 MiB within a second, which would not fit into such a node's reserve. */
+#define SMALL_NODE_BYTES (1ull << 30)
 
 /* The options of jemalloc, which reads them before main.
  *
@@ -48,6 +53,26 @@ static void arenas_limit(void)
     }
 }
 
+/* Makes jemalloc return freed pages to the kernel at once. Does nothing in a program that was built
+ * without jemalloc. */
+static void freed_pages_return_at_once(void)
+{
+    int (*control)(const char *, void *, size_t *, void *, size_t);
+    ssize_t decay_ms = 0;
+
+    *(void **)&control = dlsym(RTLD_DEFAULT, "mallctl");
+    if (control == NULL) {
+        return;
+    }
+    /* The first call applies to the arenas that do not exist yet. For those, the loop's call fails. */
+    (void)control("arenas.dirty_decay_ms", NULL, NULL, &decay_ms, sizeof(decay_ms));
+    for (int i = 0; i < ARENAS; i++) {
+        char name[48];
+        snprintf(name, sizeof(name), "arena.%d.dirty_decay_ms", i);
+        (void)control(name, NULL, NULL, &decay_ms, sizeof(decay_ms));
+    }
+}
+
 void memory_share(const struct config *config, unsigned loops, struct memory_budget *ret_budget)
 {
     const uint64_t bytes = memory_bytes_of(config);
@@ -58,6 +83,9 @@ void memory_share(const struct config *config, unsigned loops, struct memory_bud
     const uint64_t needed =
         memory_budget_share(bytes, config_write_bytes_max(config), loops, ret_budget);
     arenas_limit();
+    if (bytes < SMALL_NODE_BYTES) {
+        freed_pages_return_at_once();
+    }
     log_info("memory", LOG_U64("memory_bytes", bytes), LOG_U64("hot_bytes", ret_budget->hot.bytes),
              LOG_U64("buffers_bytes_max", ret_budget->buffers.bytes),
              LOG_U64("operations_bytes_max", ret_budget->operations.bytes),
