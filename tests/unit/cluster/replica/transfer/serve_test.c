@@ -9,6 +9,9 @@
 #define VALUES      48
 #define VALUE_BYTES (128u << 10)
 #define BREAK_BYTES 900000
+/* More than the messages that can wait for one peer: 16 MiB and one further message
+ * (docs/internals/raft.md). */
+#define BEYOND_QUEUE_BYTES (18u << 20)
 
 static _Atomic uint64_t sent_bytes, n_breaks, waited_s, n_senders;
 static pthread_key_t sender_key;
@@ -57,6 +60,8 @@ int clock_gettime(clockid_t clock, struct timespec *ret_time)
 }
 /* NOLINTEND(readability-inconsistent-declaration-parameter-name) */
 
+/* Stops a follower, and writes until only a state transfer can bring it back. The log must also
+ * drop entries beyond the leader's queue, since a follower that returns soon still gets those. */
 static struct node *leave_behind(struct fixture *fixture)
 {
     static char value[VALUE_BYTES];
@@ -65,6 +70,10 @@ static struct node *leave_behind(struct fixture *fixture)
     nodes_know_all(fixture);
     struct node *leader = three_nodes(fixture), *away = a_follower(fixture, leader);
     node_stop(away);
+    random_text(0, value, sizeof(value));
+    for (size_t bytes = 0; bytes < BEYOND_QUEUE_BYTES; bytes += sizeof(value)) {
+        put_settled(fixture, "A", value);
+    }
     const uint64_t before = status_of(leader).last_log_index;
     for (unsigned i = 0; i < VALUES; i++) {
         const char key[] = {(char)('A' + i), '\0'};
