@@ -17,6 +17,7 @@
 #include "node/datadir.h"
 
 #include "base/clock.h"
+#include "base/cluster_version_table.h"
 #include "base/disk.h"
 #include "base/file.h"
 #include "base/named_files.h"
@@ -42,9 +43,10 @@
 
 #define CURRENT_MAGIC "tierkv-state "
 /* Format versions of the file CURRENT. From version 2 on, the file has the state's number twice.
- * From version 3 on, it also repeats the version at its end. datadir_upgrade raises the version. */
+ * From version 3 on, it also repeats the version at its end. datadir_upgrade keeps the version one
+ * above the cluster version. */
 #define CURRENT_VERSION     2
-#define CURRENT_VERSION_MAX 6
+#define CURRENT_VERSION_MAX (CLUSTER_VERSION_NOW + 1)
 
 #define CURRENT_NAMES "CURRENT(\\.new)?"
 #define WRONG_NAMES   "node\\.wrong"
@@ -686,8 +688,8 @@ int datadir_next_commit(const struct datadir *datadir, char *error_text, size_t 
 int datadir_upgrade(struct datadir *datadir, unsigned cluster_version, char *error_text,
                     size_t error_text_size)
 {
-    const unsigned version =
-        cluster_version < CURRENT_VERSION_MAX ? cluster_version + 1 : CURRENT_VERSION_MAX;
+    assert(cluster_version <= CLUSTER_VERSION_NOW);
+    const unsigned version = cluster_version + 1;
     if (version <= datadir->version) {
         return 0;
     }

@@ -6,6 +6,7 @@
  * either refuses the data, or goes on with them. In the end every acknowledged write must be on every
  * node, and the former release must refuse the upgraded data, unless it has the present cluster version.
  * TIERKV_SEED repeats a run. */
+#include "base/cluster_version_table.h"
 #include "lib/cluster.h"
 #include "lib/http.h"
 #include "lib/load.h"
@@ -61,7 +62,7 @@ static void writes_pass(struct story *story)
 
 static bool raises_level(void)
 {
-    return former_level < COMMAND_CLUSTER_VERSION_NOW;
+    return former_level < CLUSTER_VERSION_NOW;
 }
 
 /* Whether the leader lists all members with the present version. */
@@ -316,7 +317,7 @@ static void an_upgrade_under_load_loses_no_acknowledged_write(void **unused)
     for (size_t i = 0; i < NODES; i++) {
         WAIT_UNTIL(compresses(&story, i));
         WAIT_UNTIL(cluster_status_number(story.cluster, i, "cluster_version") ==
-                   COMMAND_CLUSTER_VERSION_NOW);
+                   CLUSTER_VERSION_NOW);
         stop(&story, i);
         if (former_goes_on(&story, i)) {
             assert_false(raises_level());

@@ -1,6 +1,7 @@
 /* See sim_failover.h. */
 #include "sim/sim_failover.h"
 
+#include "base/cluster_version_table.h"
 #include "sim/sim_erasure.h"
 #include "sim/sim_link.h"
 #include "sim/sim_members.h"
@@ -190,8 +191,8 @@ static bool is_settled(const struct sim_failover *trial, uint64_t index)
         }
         sim_node_status(node, &status);
         if (status.term != trial->term || status.leader_id != trial->leader->endpoint.id ||
-            status.applied_index < index || status.cluster_version < COMMAND_VERSION_OF_REPAIR ||
-            !status.registered) {
+            status.applied_index < index ||
+            status.cluster_version < CLUSTER_VERSION_OF_FAST_FAILOVER || !status.registered) {
             return false;
         }
     }

@@ -14,6 +14,7 @@
 #include "sim/sim_stream.h"
 #include "sim/sim_watch.h"
 #include "sim/sim_world.h"
+#include "tierkv/version.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -333,7 +334,7 @@ static int tiers_start(struct sim_node *node, char *error, size_t error_size)
 
 const char *sim_node_version(const struct sim_node *node)
 {
-    return node->old ? "0.1.0" : "0.7.0";
+    return node->old ? "0.1.0" : TIERKV_VERSION;
 }
 
 static struct replica_options options_of(struct sim_node *node, bool bootstrap)

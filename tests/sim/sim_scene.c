@@ -1,6 +1,7 @@
 /* See sim_scene.h. */
 #include "sim/sim_scene.h"
 
+#include "base/cluster_version_table.h"
 #include "core/kv/write.h"
 #include "lib/folder_copy.h"
 #include "sim/sim_members.h"
@@ -60,7 +61,7 @@ static bool is_settled(const struct sim_world *world)
         sim_node_status(node, &status);
         if (status.applied_index != sim_checks_committed(world->checks) ||
             status.applied_index != node->disk.last || status.last_log_index != node->disk.last ||
-            status.cluster_version < COMMAND_VERSION_OF_REPAIR) {
+            status.cluster_version < CLUSTER_VERSION_OF_REPAIR) {
             return false;
         }
     }

@@ -9,6 +9,7 @@
 
 #include "api/access/form.h"
 #include "api/access/rule_body.h"
+#include "base/cluster_version_table.h"
 #include "base/text.h"
 #include "front/http/call_error.h"
 #include "front/http/parameters.h"
@@ -50,7 +51,7 @@ static void refuse(h2o_req_t *req, struct loop *loop, enum rules_refusal refusal
         respond_error(req, loop, 404, "no_rule", text, OUTCOME_NOT_APPLIED);
     } else if (refusal == RULES_MISMATCH || refusal == RULES_EXISTS) {
         respond_error(req, loop, 412, "changed", text, OUTCOME_NOT_APPLIED);
-    } else if (refusal == RULES_TOO_MANY && cluster_version(loop) < RULES_MANY_CLUSTER_VERSION) {
+    } else if (refusal == RULES_TOO_MANY && cluster_version(loop) < CLUSTER_VERSION_OF_MANY_RULES) {
         respond_replica_status(req, loop, REPLICA_TOO_EARLY, true);
     } else if (refusal == RULES_TOO_MANY || refusal == RULES_SHARE_FULL) {
         respond_error(req, loop, 409, "too_many", text, OUTCOME_NOT_APPLIED);
@@ -268,7 +269,7 @@ static void dry_answer(h2o_req_t *req, struct loop *loop, const struct rules_cha
     const uint64_t version = cluster_version(loop);
     const int refusal = rules_change_apply(rules, change, version, &after);
     rules_release(after);
-    if (version < RULES_CLUSTER_VERSION) {
+    if (version < CLUSTER_VERSION_OF_RULES) {
         respond_replica_status(req, loop, REPLICA_TOO_EARLY, true);
     } else if (refusal == RULES_NO_MEMORY) {
         respond_unavailable(req, loop, "out_of_memory", "out of memory", OUTCOME_NOT_APPLIED);

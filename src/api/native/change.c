@@ -11,6 +11,7 @@
 #include "api/native/keys.h"
 #include "api/native/short_path.h"
 #include "base/clock.h"
+#include "base/cluster_version_table.h"
 #include "base/json/text.h"
 #include "front/http/respond.h"
 #include "front/loop/write_gate.h"
@@ -244,9 +245,9 @@ static void rollback_prepare(struct put *put, const struct kv_row *former)
     replica_status(put->runner.loop->server->options.replica, &status);
     put->op.value = former->value;
     put->op.flags = former->flags;
-    put->op.keeps_lease = !names_end && status.cluster_version >= 1;
-    put->op.keeps_expiry =
-        !names_end && (former->expires_ms != 0 || !may_extend) && status.cluster_version >= 2;
+    put->op.keeps_lease = !names_end && status.cluster_version >= CLUSTER_VERSION_OF_TXN;
+    put->op.keeps_expiry = !names_end && (former->expires_ms != 0 || !may_extend) &&
+                           status.cluster_version >= CLUSTER_VERSION_OF_KEEP_EXPIRY;
     if (put->may_revive) {
         /* Require that the key exists. This guard goes first, so that an absent key fails it before
          * any other. */

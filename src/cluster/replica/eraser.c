@@ -12,6 +12,7 @@
  */
 #include "cluster/replica/eraser.h"
 
+#include "base/cluster_version_table.h"
 #include "cluster/history/history.h"
 #include "cluster/replica/history_leftover.h"
 #include "cluster/replica/replica_private.h"
@@ -74,7 +75,7 @@ static uint64_t finished(const struct replica *replica)
 
 bool eraser_is_full(const struct replica *replica, uint64_t n_unapplied)
 {
-    const bool is_early = state_cluster_version(replica->state) < COMMAND_VERSION_OF_REPAIR;
+    const bool is_early = state_cluster_version(replica->state) < CLUSTER_VERSION_OF_MANY_ERASURES;
     return replica->eraser.last - finished(replica) + n_unapplied >=
            (is_early ? PENDING_EARLY_MAX : PENDING_MAX);
 }

@@ -5,13 +5,12 @@
 
 #include "cluster/replica/replica_private.h"
 
+#include "base/cluster_version_table.h"
 #include "cluster/replica/forward/transport.h"
 #include "tiers/hints.h"
 
 #include <stdlib.h>
 #include <string.h>
-
-#define CLUSTER_VERSION_MIN 2
 
 /* The size limit of a batch of hints. hint_relay_turn sends one batch, so a member gets at most 320
  * KiB a second. */
@@ -159,7 +158,7 @@ void hint_relay_receive(struct replica *replica, const struct forward_frame *fra
 
 void hint_relay_turn(struct replica *replica)
 {
-    if (state_cluster_version(replica->state) < CLUSTER_VERSION_MIN) {
+    if (state_cluster_version(replica->state) < CLUSTER_VERSION_OF_HINTS) {
         return;
     }
     if (driver_is_leader(&replica->driver)) {

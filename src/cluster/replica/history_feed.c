@@ -309,7 +309,7 @@ static void replaced_packed(void *context, const struct tiers_record *by,
  * contain pieces of the erased values. */
 static void formats_choose(struct replica *replica)
 {
-    const bool is_allowed = state_cluster_version(replica->state) >= COMMAND_VERSION_OF_LZ4;
+    const bool is_allowed = state_cluster_version(replica->state) >= CLUSTER_VERSION_OF_LZ4;
     const bool is_erasing = tiers_purged(replica->tiers) < replica->eraser.last;
     if (is_allowed) {
         history_lz4_begin(replica->history_feed.history);
@@ -322,7 +322,7 @@ static void formats_choose(struct replica *replica)
  * pending erasures again, as tiers_keep_begin requires. */
 static void keeping_begin(struct replica *replica)
 {
-    if (state_cluster_version(replica->state) >= COMMAND_VERSION_OF_REPAIR) {
+    if (state_cluster_version(replica->state) >= CLUSTER_VERSION_OF_KEPT_VERSIONS) {
         tiers_keep_begin(replica->tiers);
         if (replica->history_feed.history != NULL) {
             history_inventory_begin(replica->history_feed.history);

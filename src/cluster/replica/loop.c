@@ -13,6 +13,7 @@
 
 #include "cluster/replica/replica_private.h"
 
+#include "base/cluster_version_table.h"
 #include "cluster/replica/forward/messages.h"
 #include "cluster/replica/recent_changes.h"
 #include "runtime/access_trace/trace.h"
@@ -339,7 +340,8 @@ static bool may_stand(void *context)
 
 static bool fails_over(void *context)
 {
-    return state_cluster_version(((struct replica *)context)->state) >= COMMAND_VERSION_OF_REPAIR;
+    return state_cluster_version(((struct replica *)context)->state) >=
+           CLUSTER_VERSION_OF_FAST_FAILOVER;
 }
 
 /* Whether a follower's log has room for another entry, in memory and on disk.

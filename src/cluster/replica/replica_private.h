@@ -4,6 +4,7 @@
 #ifndef TIERKV_CLUSTER_REPLICA_REPLICA_PRIVATE_H
 #define TIERKV_CLUSTER_REPLICA_REPLICA_PRIVATE_H
 
+#include "base/cluster_version_table.h"
 #include "base/thread.h"
 #include "cluster/peer/identity.h"
 #include "cluster/raft/backend.h"

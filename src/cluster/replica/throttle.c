@@ -16,11 +16,11 @@
 
 #include "tiers/backlog.h"
 
+#include "base/cluster_version_table.h"
+
 /* A follower does not count for the quickest majority if it lacks an entry that was committed this
  * long ago. */
 #define CURRENT_MS 250
-/* From this cluster version on, followers report their pressure. */
-#define VERSION_OF_PRESSURE 3
 /* At the same pressure, a follower's rate limit for applying entries is this many times the
  * leader's limit for proposing them. So a follower whose pressure already slows the leader does not
  * fall behind. */
@@ -69,7 +69,7 @@ void throttle_update(struct replica *replica)
     }
     throttle->pressure = engine > log ? engine : log;
     driver_set_pressure(&replica->driver,
-                        state_cluster_version(replica->state) >= VERSION_OF_PRESSURE
+                        state_cluster_version(replica->state) >= CLUSTER_VERSION_OF_PRESSURE
                             ? (uint8_t)(throttle->pressure * DRIVER_PRESSURE_MAX)
                             : 0);
     if (driver_is_leader(&replica->driver)) {

@@ -4,6 +4,7 @@
  * Idempotency-Key, so that a retried write is applied only once. */
 #include "front/http/write.h"
 
+#include "base/cluster_version_table.h"
 #include "base/utf8.h"
 #include "front/http/forward.h"
 #include "front/http/respond.h"
@@ -232,7 +233,8 @@ void write_dispatch(h2o_req_t *req, struct loop *loop, const struct route *route
      * treated as a retry. */
     if (found.id.len > 0 && !write.query.dry_run) {
         loop_view_renew(loop);
-        if (has_origin || loop->view.cluster_version >= WRITE_VERSION_OF_ALL_IDS) {
+        /* In older clusters, only the routes with the flag HEADER_ORIGIN take a request id. */
+        if (has_origin || loop->view.cluster_version >= CLUSTER_VERSION_OF_ALL_IDS) {
             request_id_make(req, loop, &found);
         }
     }

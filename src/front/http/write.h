@@ -39,11 +39,6 @@ struct write_request {
     struct kv_origin origin;
 };
 
-/* From this cluster version (the feature level that all members support) on, all writes support the
- * header Idempotency-Key. In older versions, only the routes that accept the headers tierkv-by and
- * tierkv-note (flag HEADER_ORIGIN) support it. */
-#define WRITE_VERSION_OF_ALL_IDS 3
-
 /* Parses the request and calls route->write, or responds with an error. `path` is the whole path,
  * without the query. */
 void write_dispatch(h2o_req_t *req, struct loop *loop, const struct route *route, h2o_iovec_t path);

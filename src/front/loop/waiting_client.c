@@ -4,6 +4,7 @@
 #include "front/loop/waiting_client.h"
 
 #include "base/clock.h"
+#include "base/cluster_version_table.h"
 #include "front/loop/buffers.h"
 #include "front/loop/watching_private.h"
 #include "runtime/metrics.h"
@@ -16,8 +17,7 @@
 #define LAG_MS_LEAST 3000
 /* The shortest time without contact to a leader before this node counts as cut off from the
  * cluster. On a busy machine, an election takes longer than a short election timeout. */
-#define CUT_OFF_MS_LEAST  2000
-#define VERSION_OF_PULSES 3
+#define CUT_OFF_MS_LEAST 2000
 
 static void client_link(struct watching *watching, struct waiting_client *client, uint64_t at_ms)
 {
@@ -103,11 +103,10 @@ static const struct watching *refresh_cut_off(const struct loop *loop, uint64_t 
     if (now_ms >= watching->cut_off_look_ms) {
         replica_status(loop->server->options.replica, &status);
         const uint64_t age_ms = status.caught_up ? status.state_age_ms : status.adrift_ms;
-        /* In cluster versions below VERSION_OF_PULSES, the leader does not confirm that it receives
-         * a member's messages. The only sign that this node's messages are lost is then that it
-         * lags. */
+        /* Below CLUSTER_VERSION_OF_PULSES, the leader does not confirm that it receives a member's
+         * messages. The only sign that this node's messages are lost is then that it lags. */
         const bool is_unheard =
-            status.unheard || (status.lags && status.cluster_version < VERSION_OF_PULSES);
+            status.unheard || (status.lags && status.cluster_version < CLUSTER_VERSION_OF_PULSES);
         /* The time after which this node counts as cut off. It is a third shorter if a leader
          * exists but does not receive this node's messages, because there is then no election to
          * wait for. */

@@ -154,17 +154,6 @@ enum command_type {
     /* One step of a migration from another store: see machine/import.h. Needs cluster version 3. */
     COMMAND_IMPORT = 19,
 };
-/* The newest cluster version that this program knows, and the versions that some features need.
- *
- * Cluster version 2 adds no command. It limits the work of an entry: see state/machine/store.h. It
- * also allows notes, COMMAND_KEEP_EXPIRY, and keys and range bounds longer than
- * TIERS_KEY_BYTES_MAX.
- */
-#define COMMAND_CLUSTER_VERSION_NOW 5
-#define COMMAND_VERSION_OF_LZ4      5
-#define COMMAND_VERSION_OF_REPAIR   4
-#define COMMAND_VERSION_OF_ERASE    3
-#define COMMAND_VERSION_OF_IMPORT   3
 
 enum command_import_step {
     COMMAND_IMPORT_RAISE = 1,

@@ -39,7 +39,7 @@ size_t command_entry_compress(struct command_compressor *compressor, const void 
                               size_t bytes, const void **ret_compressed);
 /* Makes the compressor use LZ4 instead of zstd from now on. On JSON, LZ4 takes two thirds of the
  * time, and its result is about a tenth larger. Call it only from the cluster version
- * COMMAND_VERSION_OF_LZ4 on, because earlier releases cannot read such entries. */
+ * CLUSTER_VERSION_OF_LZ4 on, because earlier releases cannot read such entries. */
 void command_compressor_use_lz4(struct command_compressor *compressor);
 /* Makes the compressor accept entries that shrink by only an eighth, for a caller to whom space
  * matters more than time. */

@@ -14,7 +14,6 @@
 
 #include "state/command/command.h"
 
-#define COMMAND_VERSION_OF_STRICT_IDS 3
 /* The leader fills in the elapsed time (`expires_ms` above) only if it is at least this long. */
 #define COMMAND_ELAPSED_MS_MIN 1000
 

@@ -13,15 +13,13 @@
  */
 #include "state/grants/change.h"
 
+#include "base/cluster_version_table.h"
 #include "state/grants/issuer.h"
 #include "state/grants/issuer_change.h"
 #include "state/grants/rows.h"
 
 #include <stdlib.h>
 #include <string.h>
-
-/* The first cluster version with issuers, and with API tokens that expire. */
-#define VERSION_OF_ISSUERS 5
 
 #define USER_ROOT  "{\"roles\":[\"" GRANTS_ROOT "\"],\"password\":\"\",\"tokens\":[]}"
 #define ROLE_EMPTY "{\"rights\":0,\"grants\":[]}"
@@ -51,11 +49,11 @@ unsigned grants_change_cluster_version(const struct grants_change *change)
 {
     for (size_t i = 0; i < change->n_grants; i++) {
         if ((change->grants[i].rights & RIGHT_SCHEMA) != 0) {
-            return RIGHT_SCHEMA_CLUSTER_VERSION;
+            return CLUSTER_VERSION_OF_SCHEMA_RIGHT;
         }
     }
     const bool expires = change->token != NULL && change->token->expires_ms != 0;
-    return change->verb >= GRANTS_ISSUER_SET || expires ? VERSION_OF_ISSUERS : 0;
+    return change->verb >= GRANTS_ISSUER_SET || expires ? CLUSTER_VERSION_OF_ISSUERS : 0;
 }
 
 /* ---- Encoding ---- */

@@ -43,9 +43,8 @@ enum right {
      * that a role has it only if it was granted by name. */
     RIGHT_SCHEMA = 256,
 };
-#define RIGHT_SCHEMA_CLUSTER_VERSION 5
-#define RIGHTS_ON_KEYS               (RIGHT_READ | RIGHT_WRITE | RIGHT_WATCH | RIGHT_LOCK)
-#define RIGHTS_ON_CLUSTER            (RIGHT_MONITOR | RIGHT_JOIN | RIGHT_ADMIN)
+#define RIGHTS_ON_KEYS    (RIGHT_READ | RIGHT_WRITE | RIGHT_WATCH | RIGHT_LOCK)
+#define RIGHTS_ON_CLUSTER (RIGHT_MONITOR | RIGHT_JOIN | RIGHT_ADMIN)
 
 /* Returns the name of the lowest bit set in `rights`, such as "read". */
 const char *right_name(unsigned rights);

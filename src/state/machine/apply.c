@@ -22,6 +22,7 @@
  * - A *reset* starts a new cluster with the data of one member.
  * - A *salvage* drops the unreadable keys of a damaged index.
  */
+#include "base/cluster_version_table.h"
 #include "state/command/codec.h"
 #include "state/command/compression.h"
 #include "state/command/request.h"
@@ -50,16 +51,7 @@
 #define COMPACTED_KEY       "compacted"
 /* Number of revisions that a reset skips if its command does not name the last revision to skip.
  * The commands of release 0.2 never name it. */
-#define RESET_BUMP        1000000
-#define VERSION_OF_LIMITS 2
-#define VERSION_OF_KEEP   2
-/* The cluster version from which the warm tier compresses values. At lower versions, values stay
- * uncompressed: a member with an older release may have to receive them, or this node may be
- * downgraded. */
-#define VERSION_OF_COMPRESSION 2
-/* The cluster version from which the warm tier may write sorted runs, an on-disk format that older
- * releases cannot read. */
-#define VERSION_OF_RUNS 3
+#define RESET_BUMP 1000000
 
 struct state {
     struct store store;
@@ -126,7 +118,7 @@ static int row_load(void *context, const struct tiers_row *row)
         }
         uint64_t number = command_id_decode(row->value);
         *(is_cluster_version ? &state->cluster_version : &state->compacted) = number;
-        return is_cluster_version && number > COMMAND_CLUSTER_VERSION_NOW ? TIERS_VERSION : 0;
+        return is_cluster_version && number > CLUSTER_VERSION_NOW ? TIERS_VERSION : 0;
     }
     if (row_has_key(row, SALVAGED_KEY)) {
         state->salvaged =
@@ -145,18 +137,19 @@ static int row_load(void *context, const struct tiers_row *row)
     return cluster_load(&state->cluster, row->key, row->key_len, row->value, row->value_len);
 }
 
-/* Enables the features that the current cluster version allows. */
+/* Enables the features that the current cluster version allows. The engine's formats wait for it
+ * too: a member with an older release may have to receive them, or this node may be downgraded. */
 static void enable_version_features(struct state *state)
 {
-    state->store.has_limits = state->cluster_version >= VERSION_OF_LIMITS;
-    state->once.is_strict = state->cluster_version >= COMMAND_VERSION_OF_STRICT_IDS;
-    state->effects.with_expiry = state->cluster_version >= VERSION_OF_KEEP;
-    if (state->cluster_version >= COMMAND_VERSION_OF_REPAIR) {
+    state->store.has_limits = state->cluster_version >= CLUSTER_VERSION_OF_LIMITS;
+    state->once.is_strict = state->cluster_version >= CLUSTER_VERSION_OF_STRICT_IDS;
+    state->effects.with_expiry = state->cluster_version >= CLUSTER_VERSION_OF_KEEP_EXPIRY;
+    if (state->cluster_version >= CLUSTER_VERSION_OF_WIDE_BLOCKS) {
         tiers_wide_begin(state->store.tiers);
     }
-    if (state->cluster_version >= VERSION_OF_RUNS) {
+    if (state->cluster_version >= CLUSTER_VERSION_OF_RUNS) {
         tiers_runs_begin(state->store.tiers);
-    } else if (state->cluster_version >= VERSION_OF_COMPRESSION) {
+    } else if (state->cluster_version >= CLUSTER_VERSION_OF_COMPRESSION) {
         tiers_compression_begin(state->store.tiers);
     }
 }
@@ -346,7 +339,7 @@ const struct state_copies *state_copies(const struct state *state)
 
 size_t state_members_max(const struct state *state)
 {
-    return state->cluster_version == 0 ? 16 : STATE_MEMBERS_MAX;
+    return state->cluster_version < CLUSTER_VERSION_OF_MANY_MEMBERS ? 16 : STATE_MEMBERS_MAX;
 }
 
 const struct command_member *state_members(const struct state *state, size_t *ret_n)
@@ -410,7 +403,7 @@ static void prefetch_commands(const struct state *state, struct command_entry_vi
 static int apply_write(struct state *state, struct command_view *command)
 {
     struct store *store = &state->store;
-    if (state->cluster_version == 0) {
+    if (state->cluster_version < CLUSTER_VERSION_OF_IDLE_WRITES) {
         (void)store_revision(store);
     }
     for (size_t i = 0; i < command->n_ops; i++) {
@@ -542,7 +535,8 @@ static int apply_once(struct state *state, const struct command_view *command,
  * changes, and an old ETag could match. */
 static void reset_bump_revision(struct state *state)
 {
-    const uint64_t fixed = state->cluster_version > 0 ? state->store.revision + RESET_BUMP : 0;
+    const bool bumps = state->cluster_version >= CLUSTER_VERSION_OF_RESET_BUMP;
+    const uint64_t fixed = bumps ? state->store.revision + RESET_BUMP : 0;
     tiers_revision_skip(state->store.tiers, state->skipped_last != 0 ? state->skipped_last : fixed);
     state->effects.changes_lost = true;
 }
@@ -600,7 +594,7 @@ static int apply_cluster_version(struct state *state, struct command_view *comma
     if (cluster_version <= state->cluster_version) {
         return 0;
     }
-    if (cluster_version > COMMAND_CLUSTER_VERSION_NOW) {
+    if (cluster_version > CLUSTER_VERSION_NOW) {
         return TIERS_VERSION;
     }
     state->cluster_version = cluster_version;
@@ -671,10 +665,10 @@ static bool writes_keys(enum command_type type)
  */
 static int command_refusal(const struct state *state, enum command_type type)
 {
-    if ((type > COMMAND_CLUSTER_VERSION && state->cluster_version == 0) ||
-        (type == COMMAND_ERASE && state->cluster_version < COMMAND_VERSION_OF_ERASE) ||
-        (type == COMMAND_IMPORT && state->cluster_version < COMMAND_VERSION_OF_IMPORT) ||
-        (type == COMMAND_RULE && state->cluster_version < RULES_CLUSTER_VERSION)) {
+    if ((type > COMMAND_CLUSTER_VERSION && state->cluster_version < CLUSTER_VERSION_OF_TXN) ||
+        (type == COMMAND_ERASE && state->cluster_version < CLUSTER_VERSION_OF_ERASE) ||
+        (type == COMMAND_IMPORT && state->cluster_version < CLUSTER_VERSION_OF_IMPORT) ||
+        (type == COMMAND_RULE && state->cluster_version < CLUSTER_VERSION_OF_RULES)) {
         return STATE_TOO_EARLY;
     }
     if (state->import_changed &&

@@ -6,6 +6,7 @@
 #include "state/machine/erasure_rows.h"
 
 #include "base/bytes.h"
+#include "base/cluster_version_table.h"
 
 #include <string.h>
 
@@ -90,8 +91,9 @@ int erasure_rows_add(struct store *store, uint64_t serial, unsigned cluster_vers
         command_view_next(&command, &op);
     } while (op.type != COMMAND_OP_DELETE && op.type != COMMAND_OP_DELETE_RANGE);
 
-    const uint64_t n_kept =
-        cluster_version >= COMMAND_VERSION_OF_REPAIR ? ERASURE_ROWS_MAX : ERASURE_ROWS_EARLY_MAX;
+    const uint64_t n_kept = cluster_version >= CLUSTER_VERSION_OF_MANY_ERASURES
+                                ? ERASURE_ROWS_MAX
+                                : ERASURE_ROWS_EARLY_MAX;
     if (serial > n_kept) {
         command_id_encode(serial - n_kept, key + 1);
         const int error = store_row_delete(store, key, sizeof(key));

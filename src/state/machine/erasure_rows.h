@@ -14,7 +14,7 @@
 /* Number of erasures that are kept. Each further erasure removes the oldest row. */
 #define ERASURE_ROWS_MAX 8192
 /* The number of erasures that are kept until the cluster version (the feature level that all
- * members support) reaches COMMAND_VERSION_OF_REPAIR. */
+ * members support) reaches CLUSTER_VERSION_OF_MANY_ERASURES. */
 #define ERASURE_ROWS_EARLY_MAX 256
 
 /* Calls `visit` for each stored erasure, the oldest first. */

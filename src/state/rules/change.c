@@ -3,6 +3,7 @@
 #include "state/rules/change.h"
 
 #include "base/bytes.h"
+#include "base/cluster_version_table.h"
 #include "base/text.h"
 #include "base/utf8.h"
 
@@ -305,7 +306,7 @@ static enum rules_refusal limits_check(const struct rules *rules, const struct e
         most.n -= share.n;
         most.bytes -= share.bytes;
     }
-    if (cluster_version < RULES_MANY_CLUSTER_VERSION) {
+    if (cluster_version < CLUSTER_VERSION_OF_MANY_RULES) {
         most.n = RULES_FEW_MAX;
     }
     return grows_beyond(rules, edit, false, most) ? RULES_TOO_MANY : RULES_ACCEPTED;

@@ -45,9 +45,8 @@
 #define RULES_SCHEMA_BYTES_MAX       (32 << 20)
 #define RULES_SHARE_MAX              100
 #define RULES_SHARE_SCHEMA_BYTES_MAX (1 << 20)
-/* Below the cluster version RULES_MANY_CLUSTER_VERSION, there may be only RULES_FEW_MAX rules. */
-#define RULES_MANY_CLUSTER_VERSION 5
-#define RULES_FEW_MAX              256
+/* Below CLUSTER_VERSION_OF_MANY_RULES, there may be only RULES_FEW_MAX rules. */
+#define RULES_FEW_MAX 256
 
 /* The results of a change, as X(identifier, message for the client). Their numbers are stored. */
 #define RULES_REFUSALS(X)                                                                          \

@@ -22,11 +22,6 @@
 #define RULE_NAME_BYTES_MAX   255
 #define RULE_SUFFIX_BYTES_MAX 64
 #define RULE_ROLE_BYTES_MAX   128
-#define RULES_CLUSTER_VERSION 3
-/* From this cluster version on, a rule with a schema is also consulted for keys that lack its
- * suffix (RULE_SETTINGS in enum rule_kind). At lower versions, all members validate values as
- * release 0.4 does. */
-#define RULES_SETTINGS_CLUSTER_VERSION 4
 
 /* A *team* is a role with the right `schema` on a prefix. The names of its rules begin with that
  * prefix. A struct of zeros stands for an administrator. */

@@ -1,5 +1,6 @@
 #include "fake_replica.h"
 
+#include "base/cluster_version_table.h"
 #include "cluster/replica/operation_private.h"
 #include "state/command/member.h"
 #include "state/machine/state.h"
@@ -84,7 +85,7 @@ struct replica *fake_replica_new(struct tiers *tiers)
     fake_replica_become(replica, REPLICA_LEADER, "127.0.0.1:1");
     if (state_cluster_version(replica->state) == 0) {
         size_t bytes;
-        void *level = command_cluster_version(COMMAND_CLUSTER_VERSION_NOW, 1, &bytes);
+        void *level = command_cluster_version(CLUSTER_VERSION_NOW, 1, &bytes);
         (void)apply(replica, level, bytes);
         free(level);
     }

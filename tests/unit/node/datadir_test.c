@@ -1,5 +1,6 @@
 #include "lib/test.h"
 
+#include "base/cluster_version_table.h"
 #include "lib/faults/crash_points.h"
 #include "lib/folder_copy.h"
 #include "lib/temp_folder.h"
@@ -210,8 +211,12 @@ static void an_unknown_version_or_damage_of_current_is_refused(void **unused)
 {
     struct datadir datadir = open_datadir("");
     datadir_close(&datadir);
-    write_current("tierkv-state 7\nsomething new\n", 29);
-    assert_refused("", "format version 7, which this program does not know");
+    char text[128];
+    snprintf(text, sizeof(text), "tierkv-state %d\nsomething new\n", CLUSTER_VERSION_NOW + 2);
+    write_current(text, strlen(text));
+    snprintf(text, sizeof(text), "format version %d, which this program does not know",
+             CLUSTER_VERSION_NOW + 2);
+    assert_refused("", text);
     static const char *const damaged[] = {"",
                                           "tierkv-state 1\n",
                                           "tierkv-state 1\n0\n",
@@ -235,6 +240,21 @@ static void the_first_version_of_current_is_still_read(void **unused)
     datadir = open_datadir("");
     assert_int_equal(datadir.state, 1);
     datadir_close(&datadir);
+}
+
+static void each_cluster_version_locks_out_the_releases_before_it(void **unused)
+{
+    char error_text[512];
+    for (unsigned cluster_version = 2; cluster_version <= CLUSTER_VERSION_NOW; cluster_version++) {
+        struct datadir datadir = open_datadir("");
+        const unsigned before = datadir.version;
+        assert_int_equal(datadir_upgrade(&datadir, cluster_version, error_text, sizeof(error_text)),
+                         0);
+        datadir_close(&datadir);
+        datadir = open_datadir("");
+        assert_int_equal(datadir.version, before + 1);
+        datadir_close(&datadir);
+    }
 }
 
 static void an_upgraded_directory_keeps_its_state_and_stays_upgraded(void **unused)
@@ -575,6 +595,7 @@ int main(void)
         TEST(a_folder_of_a_node_is_no_directory_for_another_one),
         TEST(an_unknown_version_or_damage_of_current_is_refused),
         TEST(the_first_version_of_current_is_still_read),
+        TEST(each_cluster_version_locks_out_the_releases_before_it),
         TEST(an_upgraded_directory_keeps_its_state_and_stays_upgraded),
         TEST(no_flipped_bit_of_current_leads_to_another_state),
         TEST(a_first_start_may_be_cut_off_anywhere),

@@ -17,6 +17,7 @@
 #include "cluster/replica/forward/client.h"
 
 #include "base/bytes.h"
+#include "base/cluster_version_table.h"
 #include "cluster/replica/replica_private.h"
 
 #include "cluster/replica/forward/codec.h"
@@ -38,8 +39,7 @@
 /* Requests are sent in batches. If a batch has reads or lease renewals, writes are added to it only
  * up to this size. Such a batch must stay small, so that it can overtake large messages in the send
  * queue (peer/backlog.h). */
-#define MIXED_BYTES_MAX     2048
-#define VERSION_OF_DRY_RUNS 3
+#define MIXED_BYTES_MAX 2048
 
 struct request {
     struct request *next;
@@ -154,7 +154,7 @@ static bool request_id_add(struct replica *replica, struct request *request)
     operation->command = command;
     limit_resize(&replica->queue.limit, operation, bytes);
     request->added = true;
-    if (state_cluster_version(replica->state) >= COMMAND_VERSION_OF_STRICT_IDS) {
+    if (state_cluster_version(replica->state) >= CLUSTER_VERSION_OF_STRICT_IDS) {
         command_request_since_set(command, raft_commit_index(&replica->driver.raft));
     }
     return true;
@@ -169,15 +169,15 @@ bool forward_client_take(struct replica *replica, struct replica_operation *oper
      * for dry runs, report success without forwarding. An older leader would really carry the write
      * out, and its cluster has no quotas to check. */
     if (elsewhere && operation->type == REPLICA_WRITE && operation->is_dry &&
-        state_cluster_version(replica->state) < VERSION_OF_DRY_RUNS) {
+        state_cluster_version(replica->state) < CLUSTER_VERSION_OF_DRY_RUNS) {
         operation->forward = false;
         operation_return(replica, operation, 0);
         return true;
     }
     if ((!elsewhere && !open) || !forward_is_possible(operation->type) ||
         (write && open && !command_has_request(operation->command)) ||
-        state_cluster_version(replica->state) == 0 || replica->driver.closing ||
-        replica->driver.failed) {
+        state_cluster_version(replica->state) < CLUSTER_VERSION_OF_FORWARDING ||
+        replica->driver.closing || replica->driver.failed) {
         return false;
     }
     struct forward_client *client = &replica->client;

@@ -9,6 +9,7 @@
 
 #include "cluster/replica/replica_private.h"
 
+#include "base/cluster_version_table.h"
 #include "cluster/replica/forward/mail_codec.h"
 
 #include <stdio.h>
@@ -86,10 +87,9 @@ static uint64_t patience_ms(const struct replica *replica)
     return PATIENCE_TIMEOUTS * (uint64_t)replica->options.election_timeout_ms;
 }
 
-static bool has_release(const struct command_member *member, const char *release)
+static bool supports(const struct command_member *member, unsigned cluster_version)
 {
-    return member != NULL &&
-           cluster_version_of_release(member->version) >= cluster_version_of_release(release);
+    return member != NULL && cluster_version_of_release(member->version) >= cluster_version;
 }
 
 static bool has_room(const struct mail *mail, raft_id to)
@@ -142,10 +142,12 @@ static struct replica_operation *letter_remove(struct letter **link)
 void mail_ask(struct replica *replica, struct replica_operation *operation)
 {
     const struct command_member *member = state_member_find(replica->state, operation->asked);
+    const unsigned needed =
+        operation->is_about_checks ? CLUSTER_VERSION_OF_CHECK_MAIL : CLUSTER_VERSION_OF_MAIL;
     int status;
     if (member == NULL) {
         status = REPLICA_NO_MEMBER;
-    } else if (!has_release(member, operation->is_about_checks ? "0.4" : "0.3")) {
+    } else if (!supports(member, needed)) {
         status = REPLICA_TOO_EARLY;
     } else {
         status = letter_send(replica, operation, member->raft_id, QUESTION_MS);
@@ -182,7 +184,8 @@ void mail_change_return(struct replica *replica, struct replica_operation *opera
 {
     const raft_id leader =
         status == REPLICA_NOT_LEADER && operation->change->forward ? leadership_leader(replica) : 0;
-    if (leader != 0 && has_release(state_member_find(replica->state, leader), "0.3")) {
+    if (leader != 0 &&
+        supports(state_member_find(replica->state, leader), CLUSTER_VERSION_OF_MAIL)) {
         status = letter_send(replica, operation, leader,
                              change_ms_max(replica, operation) + patience_ms(replica));
         if (status == 0) {

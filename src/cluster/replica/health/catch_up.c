@@ -4,6 +4,7 @@
 
 #include "cluster/replica/replica_private.h"
 
+#include "base/cluster_version_table.h"
 #include "runtime/log.h"
 
 #define PROBE_MS_MIN 40
@@ -78,7 +79,7 @@ void catch_up_turn(struct replica *replica)
          * may have been elected since. */
         const uint64_t followed_ms = driver_majority_followed_ms(&replica->driver);
         current_note(replica, followed_ms != 0 ? followed_ms : now);
-    } else if (state_cluster_version(replica->state) == 0) {
+    } else if (state_cluster_version(replica->state) < CLUSTER_VERSION_OF_FORWARDING) {
         if (catch_up->target != 0 && replica->driver.applied >= catch_up->target) {
             catch_up->target = 0;
             current_note(replica, catch_up->target_ms);

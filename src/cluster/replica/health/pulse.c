@@ -14,6 +14,7 @@
 #include "cluster/replica/health/pulse.h"
 
 #include "base/bytes.h"
+#include "base/cluster_version_table.h"
 #include "cluster/replica/replica_private.h"
 
 #include "base/clock.h"
@@ -21,9 +22,8 @@
 
 #include <stdlib.h>
 
-#define VERSION_OF_PULSES 3
-#define INTERVAL_MS_MAX   500
-#define UNHEARD_TIMEOUTS  3
+#define INTERVAL_MS_MAX  500
+#define UNHEARD_TIMEOUTS 3
 /* A node changes its verdict only after this many contradicting echoes in a row. After a jump of a
  * clock, or under a new leader, the members report one by one, and the majority is wrong for a
  * while. */
@@ -453,7 +453,7 @@ void pulse_receive(struct replica *replica, const struct forward_frame *frame)
 
 static bool has_pulses(const struct replica *replica)
 {
-    return state_cluster_version(replica->state) >= VERSION_OF_PULSES;
+    return state_cluster_version(replica->state) >= CLUSTER_VERSION_OF_PULSES;
 }
 
 uint64_t pulse_read_fingerprint(const struct replica *replica, uint64_t index)

@@ -180,7 +180,7 @@ static bool inquiry_advance(struct replica *replica, struct history_inquiry *inq
     if (asking->question == NULL) {
         struct replica_operation *operation = inquiry->lookup.operation;
         if (operation->type == REPLICA_CHANGES &&
-            state_cluster_version(replica->state) < COMMAND_VERSION_OF_REPAIR) {
+            state_cluster_version(replica->state) < CLUSTER_VERSION_OF_KEY_LIMITS) {
             operation->changes->keys_max = 0;
         }
         asking->question =

@@ -176,7 +176,8 @@ void history_serve_turn(struct replica *replica)
             continue;
         }
         errand->state = ERRAND_LOOKS;
-        errand->is_sealed = state_cluster_version(replica->state) >= COMMAND_VERSION_OF_REPAIR;
+        errand->is_sealed =
+            state_cluster_version(replica->state) >= CLUSTER_VERSION_OF_SEALED_ANSWERS;
         const int status = history_lookup_begin(replica, &errand->lookup, errand->moment);
         if (status == 0) {
             return;

@@ -5,8 +5,6 @@
 
 #include "cluster/replica/replica_private.h"
 
-#define VERSION_OF_SHARING 3
-
 int history_sharing_open(struct history_sharing *sharing)
 {
     sharing->landing = inbox_new();
@@ -22,7 +20,7 @@ void history_sharing_close(struct history_sharing *sharing)
 bool history_sharing_is_possible(const struct replica *replica)
 {
     return !replica->sharing.has_ended && !replica->has_wrong_data &&
-           state_cluster_version(replica->state) >= VERSION_OF_SHARING;
+           state_cluster_version(replica->state) >= CLUSTER_VERSION_OF_SHARED_HISTORY;
 }
 
 void history_sharing_send(struct replica *replica, enum forward_kind kind, raft_id to, uint64_t run,

@@ -8,6 +8,7 @@
 
 #include "cluster/replica/replica_private.h"
 
+#include "base/cluster_version_table.h"
 #include "state/command/codec.h"
 #include "state/machine/session.h"
 #include "tiers/repair.h"
@@ -16,8 +17,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define VERSION_OF_KEEP 2
-#define BATCH_KEYS_MAX  256
+#define BATCH_KEYS_MAX 256
 /* A batch ends once the values that it found in memory reach this total size. Reads from disk are
  * limited by the engine's reader instead. */
 #define BATCH_BYTES_MAX (4u << 20)
@@ -46,7 +46,7 @@ static void key_propose(struct replica *replica, const struct tiers_record *reco
 {
     struct session_orphans_work *work = replica->orphans.work;
     const struct tiers_meta *meta = tiers_record_meta(record);
-    const bool keeps = state_cluster_version(replica->state) >= VERSION_OF_KEEP;
+    const bool keeps = state_cluster_version(replica->state) >= CLUSTER_VERSION_OF_KEEP_EXPIRY;
     const struct command_op ops[] = {
         {.type = COMMAND_OP_GUARD,
          .options = COMMAND_GUARD(COMMAND_MOD_REVISION, COMMAND_EQUAL),

@@ -10,6 +10,7 @@
 #include "cluster/replica/lease/timekeeper.h"
 
 #include "base/bytes.h"
+#include "base/cluster_version_table.h"
 #include "cluster/replica/lease/token_expiry.h"
 #include "cluster/replica/replica_private.h"
 
@@ -20,14 +21,13 @@
 
 #include <stdlib.h>
 
-#define VERSION_OF_CLOCK 3
-#define QUESTION_BYTES   8
-#define ANSWER_BYTES     16
-#define TELL_EVERY_MS    1000
-#define ANSWER_LASTS_MS  (3 * TELL_EVERY_MS)
-#define NOTE_AGAIN_MS    1000
-#define READING_MS       10
-#define READING_TRIES    8
+#define QUESTION_BYTES  8
+#define ANSWER_BYTES    16
+#define TELL_EVERY_MS   1000
+#define ANSWER_LASTS_MS (3 * TELL_EVERY_MS)
+#define NOTE_AGAIN_MS   1000
+#define READING_MS      10
+#define READING_TRIES   8
 /* How often the time is written to the Raft log while keys have a TTL. If all nodes restart with
  * wall clocks that are behind, the cluster continues from the last written time. */
 #define NOTE_EVERY_MS 60000
@@ -64,7 +64,7 @@ static uint64_t machine_of(const struct replica *replica)
 
 static bool is_shared(const struct replica *replica)
 {
-    return state_cluster_version(replica->state) >= VERSION_OF_CLOCK;
+    return state_cluster_version(replica->state) >= CLUSTER_VERSION_OF_CLOCK;
 }
 
 /* Returns the cluster's time, or 0 if this node does not know it. */

@@ -5,21 +5,38 @@
 
 #include "cluster/replica/replica_private.h"
 
+#include "base/cluster_version_table.h"
 #include "base/number.h"
 #include "runtime/log.h"
 #include "state/command/signature.h"
 #include "state/grants/change.h"
-#include "state/rules/rules.h"
+#include "tierkv/version.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-/* The first cluster version that allows long keys, COMMAND_OP_NOTE and COMMAND_KEEP_EXPIRY. */
-#define VERSION_OF_LONG_KEYS 2
-
 /* For each cluster version, the first release that supports it. */
-static const char *const first_releases[COMMAND_CLUSTER_VERSION_NOW + 1] = {
-    "0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.7.0"};
+#define FIRST_RELEASE(number, major, minor) #major "." #minor ".0",
+static const char *const first_releases[] = {
+    CLUSTER_VERSION_TABLE(FIRST_RELEASE, CLUSTER_VERSION_SKIP)};
+
+/* A member counts as supporting a version by the release that it reports. If this program's release
+ * were older than the newest row, its cluster would never reach that version. */
+#define RELEASE_ORDER(major, minor) ((uint64_t)(major) << 32 | (minor))
+#define ROW_CHECK(number, major, minor)                                                            \
+    _Static_assert(CLUSTER_VERSION_ROW_##number == (number),                                       \
+                   "cluster versions are numbered without a gap");                                 \
+    _Static_assert(RELEASE_ORDER(major, minor) <=                                                  \
+                       RELEASE_ORDER(TIERKV_VERSION_MAJOR, TIERKV_VERSION_MINOR),                  \
+                   "raise tierkv/version.h to the first release of cluster version " #number);
+CLUSTER_VERSION_TABLE(ROW_CHECK, CLUSTER_VERSION_SKIP)
+
+/* Expands to `0 < FIRST && FIRST < SECOND && ... && LAST < UINT64_MAX`. If two versions shared a
+ * release, the programs of that release would count as supporting both. */
+#define RELEASE_BETWEEN(number, major, minor)                                                      \
+    RELEASE_ORDER(major, minor) && RELEASE_ORDER(major, minor) <
+_Static_assert(0 < CLUSTER_VERSION_TABLE(RELEASE_BETWEEN, CLUSTER_VERSION_SKIP) UINT64_MAX,
+               "each cluster version needs a later release than the one before it");
 
 /* Returns a number that orders releases by major and minor version, or 0 if the text is no
  * release. */
@@ -29,13 +46,13 @@ static uint64_t release_order(const char *release)
     if (sscanf(release, "%u.%u", &major, &minor) != 2) {
         return 0;
     }
-    return (uint64_t)major << 32 | minor;
+    return RELEASE_ORDER(major, minor);
 }
 
 unsigned cluster_version_of_release(const char *release)
 {
     const uint64_t order = release_order(release);
-    unsigned version = COMMAND_CLUSTER_VERSION_NOW;
+    unsigned version = CLUSTER_VERSION_NOW;
     while (version > 0 && order < release_order(first_releases[version])) {
         version--;
     }
@@ -44,7 +61,7 @@ unsigned cluster_version_of_release(const char *release)
 
 const char *cluster_version_first_release(unsigned version)
 {
-    return first_releases[number_least(version, COMMAND_CLUSTER_VERSION_NOW)];
+    return first_releases[number_least(version, CLUSTER_VERSION_NOW)];
 }
 
 /* Returns the sum of the cluster versions that the rows of the member table list. It changes when
@@ -69,7 +86,7 @@ static unsigned versions_sum(const struct replica *replica)
 static unsigned version_of_all(const struct replica *replica)
 {
     const struct raft_configuration *configuration = &replica->driver.raft.configuration;
-    unsigned lowest = COMMAND_CLUSTER_VERSION_NOW;
+    unsigned lowest = CLUSTER_VERSION_NOW;
     for (unsigned i = 0; i < configuration->n; i++) {
         if (forming_is_mark(configuration->servers[i].id)) {
             continue;
@@ -153,7 +170,7 @@ static bool row_is_confirmed(struct replica *replica, raft_id id)
 {
     const struct command_member *row = state_member_find(replica->state, id);
     const unsigned listed = row != NULL ? cluster_version_of_release(row->version) : 0;
-    if (listed < cluster_version_of_release("0.4")) {
+    if (listed < CLUSTER_VERSION_OF_RELEASE_ASKING) {
         return false;
     }
     const char *release = releases_ask(replica, id);
@@ -168,8 +185,8 @@ void cluster_version_turn(struct replica *replica)
 {
     report_upgrade(replica);
     flush_after_raise(replica);
-    if (effective_version(replica) >= COMMAND_CLUSTER_VERSION_NOW ||
-        !leadership_is_established(replica) || change_is_under_way(replica)) {
+    if (effective_version(replica) >= CLUSTER_VERSION_NOW || !leadership_is_established(replica) ||
+        change_is_under_way(replica)) {
         return;
     }
     const unsigned listed = version_of_all(replica);
@@ -209,7 +226,7 @@ bool cluster_version_refuses(const struct replica *replica, const char *release)
 
 void cluster_version_adapt(struct replica *replica, struct replica_operation *write)
 {
-    if (effective_version(replica) == 0) {
+    if (effective_version(replica) < CLUSTER_VERSION_OF_SIGNATURES) {
         limit_resize(&replica->queue.limit, write,
                      command_unsign(write->command, write->command_bytes));
     }
@@ -281,37 +298,39 @@ static int too_early_status(const struct replica *replica, unsigned version, int
 {
     if (!driver_is_leader(&replica->driver)) {
         const bool may_be_old = version_of_all(replica) < version;
-        return may_be_old && state_cluster_version(replica->state) > 0 ? refusal : 0;
+        const bool forwards =
+            state_cluster_version(replica->state) >= CLUSTER_VERSION_OF_FORWARDING;
+        return may_be_old && forwards ? refusal : 0;
     }
     return leadership_is_established(replica) ? refusal : REPLICA_NO_LEADER;
 }
 
 int cluster_version_check(const struct replica *replica, const struct replica_operation *write)
 {
-    if (effective_version(replica) < VERSION_OF_LONG_KEYS && has_long_key(write)) {
-        return too_early_status(replica, VERSION_OF_LONG_KEYS, REPLICA_KEY_TOO_EARLY);
+    if (effective_version(replica) < CLUSTER_VERSION_OF_LONG_KEYS && has_long_key(write)) {
+        return too_early_status(replica, CLUSTER_VERSION_OF_LONG_KEYS, REPLICA_KEY_TOO_EARLY);
     }
-    if (effective_version(replica) < VERSION_OF_LONG_KEYS &&
+    if (effective_version(replica) < CLUSTER_VERSION_OF_KEEP_EXPIRY &&
         command_notes_or_keeps(write->command, write->command_bytes)) {
-        return too_early_status(replica, VERSION_OF_LONG_KEYS, REPLICA_TOO_EARLY);
+        return too_early_status(replica, CLUSTER_VERSION_OF_KEEP_EXPIRY, REPLICA_TOO_EARLY);
     }
     unsigned type = *(const unsigned char *)write->command;
-    if (type == COMMAND_ERASE && effective_version(replica) < COMMAND_VERSION_OF_ERASE) {
-        return too_early_status(replica, COMMAND_VERSION_OF_ERASE, REPLICA_TOO_EARLY);
+    if (type == COMMAND_ERASE && effective_version(replica) < CLUSTER_VERSION_OF_ERASE) {
+        return too_early_status(replica, CLUSTER_VERSION_OF_ERASE, REPLICA_TOO_EARLY);
     }
-    if (type == COMMAND_IMPORT && effective_version(replica) < COMMAND_VERSION_OF_IMPORT) {
-        return too_early_status(replica, COMMAND_VERSION_OF_IMPORT, REPLICA_TOO_EARLY);
+    if (type == COMMAND_IMPORT && effective_version(replica) < CLUSTER_VERSION_OF_IMPORT) {
+        return too_early_status(replica, CLUSTER_VERSION_OF_IMPORT, REPLICA_TOO_EARLY);
     }
-    if (type == COMMAND_RULE && effective_version(replica) < RULES_CLUSTER_VERSION) {
-        return too_early_status(replica, RULES_CLUSTER_VERSION, REPLICA_TOO_EARLY);
+    if (type == COMMAND_RULE && effective_version(replica) < CLUSTER_VERSION_OF_RULES) {
+        return too_early_status(replica, CLUSTER_VERSION_OF_RULES, REPLICA_TOO_EARLY);
     }
-    if (type == COMMAND_GRANT && effective_version(replica) < COMMAND_CLUSTER_VERSION_NOW) {
+    if (type == COMMAND_GRANT && effective_version(replica) < CLUSTER_VERSION_NOW) {
         const unsigned version = grant_version(write);
         if (effective_version(replica) < version) {
             return too_early_status(replica, version, REPLICA_TOO_EARLY);
         }
     }
-    if (type <= COMMAND_CLUSTER_VERSION || effective_version(replica) > 0 ||
+    if (type <= COMMAND_CLUSTER_VERSION || effective_version(replica) >= CLUSTER_VERSION_OF_TXN ||
         !driver_is_leader(&replica->driver)) {
         return 0;
     }

@@ -1,6 +1,6 @@
-/* The cluster version says which commands the cluster may use: see COMMAND_CLUSTER_VERSION. The
- * leader raises the version once the running process of each member has reported a release that
- * supports it (releases.h). After that, no older release can join. Runs on the Raft loop. */
+/* The cluster version says which commands the cluster may use (base/cluster_version_table.h).
+ * The leader raises the version once the running process of each member has reported a release
+ * that supports it (releases.h). After that, no older release can join. Runs on the Raft loop. */
 #ifndef TIERKV_CLUSTER_REPLICA_MEMBERS_CLUSTER_VERSION_H
 #define TIERKV_CLUSTER_REPLICA_MEMBERS_CLUSTER_VERSION_H
 

@@ -20,6 +20,7 @@
  */
 #include "cluster/replica/replica_private.h"
 
+#include "base/cluster_version_table.h"
 #include "runtime/log.h"
 #include "tiers/repair.h"
 
@@ -57,7 +58,8 @@ static void member_of(const struct replica_join *join, uint64_t raft_id,
 static bool etcd_address_fits(const struct replica *replica, const struct command_member *row,
                               const struct replica_join *join)
 {
-    return join->version[0] == '\0' || state_cluster_version(replica->state) == 0 ||
+    return join->version[0] == '\0' ||
+           state_cluster_version(replica->state) < CLUSTER_VERSION_OF_ETCD_ADDRESSES ||
            strcmp(row->etcd_address, join->etcd_address) == 0;
 }
 
@@ -137,10 +139,13 @@ static int rejoin_with_new_directory(struct replica *replica, struct change *cha
  * make an observer a voter when the observer announces a new address. */
 bool observers_known(const struct replica *replica, struct change *change)
 {
+    if (state_cluster_version(replica->state) >= CLUSTER_VERSION_OF_OBSERVERS) {
+        return true;
+    }
     size_t n;
     const struct command_member *members = state_members(replica->state, &n);
-    for (size_t i = 0; i < n && state_cluster_version(replica->state) == 0; i++) {
-        if (cluster_version_of_release(members[i].version) == 0) {
+    for (size_t i = 0; i < n; i++) {
+        if (cluster_version_of_release(members[i].version) < CLUSTER_VERSION_OF_OBSERVERS) {
             change_explain(change, "an observer needs version 0.2.0 on every member: %s has %s",
                            members[i].name,
                            *members[i].version != '\0' ? members[i].version : "another");
@@ -233,7 +238,8 @@ static void probe_send(struct driver *driver, struct change *change,
  * or else CHANGE_WAITS or REPLICA_CONFLICT. */
 static int check_release(struct replica *replica, struct change *change, uint64_t raft_id)
 {
-    if (!cluster_version_refuses(replica, "0.3")) {
+    const char *silent = cluster_version_first_release(CLUSTER_VERSION_OF_RELEASE_ASKING - 1);
+    if (!cluster_version_refuses(replica, silent)) {
         /* Do not ask the node: this cluster still accepts releases before 0.4, and those cannot
          * report their version. */
         return 0;

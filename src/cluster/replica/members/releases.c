@@ -4,6 +4,8 @@
 
 #include "cluster/replica/replica_private.h"
 
+#include "base/cluster_version_table.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -64,7 +66,7 @@ const char *releases_ask(struct replica *replica, raft_id id)
 static const char *release_that_rejects(const struct replica *replica)
 {
     const unsigned version = state_cluster_version(replica->state);
-    const unsigned last = cluster_version_of_release("0.3");
+    const unsigned last = CLUSTER_VERSION_OF_RELEASE_ASKING - 1;
     return cluster_version_first_release(version < last ? version : last);
 }
 

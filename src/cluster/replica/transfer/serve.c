@@ -18,6 +18,7 @@
 
 #include "base/bytes.h"
 #include "base/clock.h"
+#include "base/cluster_version_table.h"
 #include "cluster/peer/window.h"
 #include "cluster/peer/wire.h"
 #include "cluster/replica/replica_private.h"
@@ -369,7 +370,7 @@ static void serving_run(void *argument)
 
 static bool knows_repair(const struct replica *replica)
 {
-    return state_cluster_version(replica->state) >= COMMAND_VERSION_OF_REPAIR;
+    return state_cluster_version(replica->state) >= CLUSTER_VERSION_OF_REPAIR;
 }
 
 static void serving_cancel(struct transfer_serving *serving)

@@ -2,6 +2,7 @@
 #include "unit/cluster/history/story.h"
 
 #include "base/bytes.h"
+#include "base/cluster_version_table.h"
 #include "lib/temp_folder.h"
 #include "lib/test.h"
 
@@ -122,7 +123,7 @@ static size_t lease_new(struct story *story, void **ret_command)
 static size_t cluster_version_new(struct story *story, void **ret_command)
 {
     size_t bytes;
-    *ret_command = command_cluster_version(COMMAND_CLUSTER_VERSION_NOW, time_next(story), &bytes);
+    *ret_command = command_cluster_version(CLUSTER_VERSION_NOW, time_next(story), &bytes);
     assert_non_null(*ret_command);
     return bytes;
 }

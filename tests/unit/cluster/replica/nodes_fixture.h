@@ -10,6 +10,7 @@
 #include "lib/temp_folder.h"
 #include "lib/wait.h"
 #include "runtime/log.h"
+#include "tierkv/version.h"
 
 #include <poll.h>
 #include <pthread.h>
@@ -317,7 +318,7 @@ static inline int teardown(void **state)
 static inline void nodes_know_all(struct fixture *fixture)
 {
     for (int i = 0; i < NODES; i++) {
-        fixture->nodes[i].version = "0.7.0";
+        fixture->nodes[i].version = TIERKV_VERSION;
     }
 }
 

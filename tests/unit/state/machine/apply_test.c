@@ -3,6 +3,7 @@
 
 #include "state/machine/state.h"
 
+#include "base/cluster_version_table.h"
 #include "state/command/command.h"
 #include "state/command/compression.h"
 
@@ -367,7 +368,7 @@ static void repeating_a_member_command_changes_nothing(void **unused)
 static struct blob cluster_version_up(void)
 {
     struct blob blob;
-    blob.bytes = command_cluster_version(COMMAND_CLUSTER_VERSION_NOW, 1, &blob.size);
+    blob.bytes = command_cluster_version(CLUSTER_VERSION_NOW, 1, &blob.size);
     assert_non_null(blob.bytes);
     return blob;
 }

@@ -54,7 +54,7 @@ static void the_last_erasures_outlast_a_restart(void **unused)
     struct node *node = node_seeing();
     const struct command_op op = range(COMMAND_OP_DELETE_RANGE, "a/", "a0");
     (void)apply_one(node, COMMAND_CLUSTER_VERSION,
-                    lease_op(COMMAND_OP_PUT, COMMAND_VERSION_OF_REPAIR, 0));
+                    lease_op(COMMAND_OP_PUT, CLUSTER_VERSION_OF_MANY_ERASURES, 0));
     for (int i = 0; i < ERASURE_ROWS_MAX + 5; i++) {
         (void)apply_one(node, COMMAND_ERASE, op);
     }

@@ -5,6 +5,7 @@
 #include "lib/temp_folder.h"
 #include "lib/test.h"
 
+#include "base/cluster_version_table.h"
 #include "state/command/codec.h"
 #include "state/command/member.h"
 #include "state/command/outcome.h"
@@ -147,10 +148,10 @@ static inline struct command_op lock(const char *key, uint64_t lease, uint8_t op
 
 static inline void cluster_version_up(struct node *node)
 {
-    struct command_op op = lease_op(COMMAND_OP_PUT, COMMAND_CLUSTER_VERSION_NOW, 0);
+    struct command_op op = lease_op(COMMAND_OP_PUT, CLUSTER_VERSION_NOW, 0);
     assert_int_equal(apply(node, COMMAND_CLUSTER_VERSION, &op, 1).status, 0);
     assert_true(effects.members_changed);
-    assert_int_equal(state_cluster_version(node->state), COMMAND_CLUSTER_VERSION_NOW);
+    assert_int_equal(state_cluster_version(node->state), CLUSTER_VERSION_NOW);
 }
 
 static inline struct node *node_new(void)

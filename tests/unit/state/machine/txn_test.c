@@ -1,6 +1,8 @@
 /* What a command changes, when it is refused, and what a repeated one gets. */
 #include "node_fixture.h"
 
+#include "base/cluster_version_table.h"
+
 static void all_changes_happen_with_one_revision_or_none(void **unused)
 {
     struct node *node = node_new();
@@ -154,7 +156,7 @@ static void later_commands_are_refused_before_the_cluster_version_is_set(void **
     assert_int_equal(apply(&node, COMMAND_TXN, &op, 1).revision, 2);
     node_close(&node);
     node_open(&node, "a");
-    assert_int_equal(state_cluster_version(node.state), COMMAND_CLUSTER_VERSION_NOW);
+    assert_int_equal(state_cluster_version(node.state), CLUSTER_VERSION_NOW);
     node_close(&node);
 }
 

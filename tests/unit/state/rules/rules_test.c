@@ -1,6 +1,7 @@
 /* The tree of prefixes finds what a plain search finds, and changes take any bytes. */
 #include "state/rules/change.h"
 
+#include "base/cluster_version_table.h"
 #include "lib/random.h"
 #include "lib/test.h"
 
@@ -10,7 +11,7 @@
 
 #define TEXT_BYTES 8
 
-static uint64_t cluster_version = RULES_MANY_CLUSTER_VERSION;
+static uint64_t cluster_version = CLUSTER_VERSION_OF_MANY_RULES;
 
 /* By way of the bytes of a command. `rule` NULL: removes it. */
 static int change_apply(const struct rules **rules, size_t number, const struct rule *rule)
@@ -105,12 +106,12 @@ static void an_earlier_cluster_version_keeps_its_limit(void **state)
 {
     const struct rules *rules = rules_empty();
     const struct rule rule = {.is_secret = true};
-    cluster_version = RULES_MANY_CLUSTER_VERSION - 1;
+    cluster_version = CLUSTER_VERSION_OF_MANY_RULES - 1;
     for (size_t i = 0; i <= RULES_FEW_MAX; i++) {
         assert_int_equal(change_apply(&rules, i, &rule),
                          i < RULES_FEW_MAX ? RULES_ACCEPTED : RULES_TOO_MANY);
     }
-    cluster_version = RULES_MANY_CLUSTER_VERSION;
+    cluster_version = CLUSTER_VERSION_OF_MANY_RULES;
     assert_int_equal(change_apply(&rules, RULES_FEW_MAX, &rule), RULES_ACCEPTED);
     rules_release(rules);
 }

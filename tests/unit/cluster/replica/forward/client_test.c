@@ -2,6 +2,7 @@
  * far. So here it forgets by order, on all nodes alike. */
 #include "unit/cluster/replica/forward/stored_version.h"
 
+#include "base/cluster_version_table.h"
 #include "cluster/replica/forward/codec.h"
 #include "state/machine/deduplication.h"
 
@@ -75,7 +76,7 @@ static struct node *follower_ready(struct fixture *fixture, uint64_t *ret_index)
     nodes_know_all(fixture);
     struct node *follower = a_follower(fixture, three_nodes(fixture));
     WAIT_UNTIL((replica_status(follower->replica, &status),
-                status.cluster_version == COMMAND_CLUSTER_VERSION_NOW));
+                status.cluster_version == CLUSTER_VERSION_NOW));
     WAIT_UNTIL(put_anywhere(follower, "other", ret_index) == 0);
     return follower;
 }

@@ -4,6 +4,8 @@
 
 #include "lib/test.h"
 
+#include "base/cluster_version_table.h"
+
 #include <stdlib.h>
 
 #define FRAMES_MAX  64
@@ -229,7 +231,7 @@ static void a_large_answer_comes_in_parts_although_some_are_lost(void **state)
 static void a_member_is_asked_by_key_only_if_all_know_that_question(void **state)
 {
     for (unsigned is_known = 0; is_known < 2; is_known++) {
-        cluster_version = COMMAND_VERSION_OF_REPAIR - 1 + is_known;
+        cluster_version = CLUSTER_VERSION_OF_KEY_LIMITS - 1 + is_known;
         clients_ask(1, 19);
         time_pass(5000);
         assert_int_equal(world->n_found, 1 + is_known);

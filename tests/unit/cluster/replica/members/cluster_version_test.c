@@ -2,6 +2,7 @@
  * note or `keep`. So none enters the log while there is such a member. */
 #include "unit/cluster/replica/nodes_fixture.h"
 
+#include "base/cluster_version_table.h"
 #include "cluster/peer/identity.h"
 #include "cluster/peer/messages.h"
 #include "cluster/peer/preamble.h"
@@ -252,7 +253,7 @@ static void an_earlier_release_gets_no_vote_if_the_request_names_none(void **sta
 {
     struct fixture *fixture = *state;
     struct node *old = &fixture->nodes[1];
-    nodes_know_all(fixture);
+    fixture->nodes[0].version = "0.7.0";
     struct node *leader = node_lead(fixture, &fixture->nodes[0]);
     WAIT_UNTIL(status_of(leader).cluster_version == 5);
     node_restart_with(old, "0.6.0");
@@ -318,7 +319,7 @@ static void lz4_begins_once_no_member_runs_release_0_6(void **state)
 
     node_restart_with(old, "0.7.0");
     WAIT_UNTIL(join(wait_for_leader(fixture), old) == 0);
-    WAIT_UNTIL(status_of(old).cluster_version == COMMAND_VERSION_OF_LZ4);
+    WAIT_UNTIL(status_of(old).cluster_version == CLUSTER_VERSION_OF_LZ4);
     put_settled(fixture, "large", value);
     WAIT_UNTIL(log_has(old, "TKVL"));
 }
