@@ -26,6 +26,8 @@
 #include "front/server/server.h"
 #include "front/server/stand_by.h"
 #include "node/dns_service.h"
+#include "node/memory.h"
+#include "node/memory_governor.h"
 #include "node/placement.h"
 #include "node/rival_search.h"
 #include "node/tracing.h"
@@ -56,6 +58,7 @@ static struct {
     struct backups *backups;
     struct monitor *monitor;
     struct http_server *http;
+    struct memory_governor *governor;
     struct dns_service dns;
     struct checker *checker;
     struct rival_search *rival_search;
@@ -230,6 +233,32 @@ static int monitor_open(struct node *node)
     return 0;
 }
 
+static struct memory_governor_clients clients_measure(void *http)
+{
+    return (struct memory_governor_clients){.buffers_bytes = http_server_buffers_bytes(http),
+                                            .socket_bytes = http_server_socket_bytes(http)};
+}
+
+static void sockets_limit(void *http, uint64_t bytes)
+{
+    http_server_sockets_limit(http, bytes);
+}
+
+static int governor_open(struct node *node)
+{
+    const struct memory_governor_options options = {
+        .plan = memory_plan_of(&node->config, node->capacity.loops, &node->memory),
+        .tiers = node->storage.tiers,
+        .clients_measure = clients_measure,
+        .sockets_limit = sockets_limit,
+        .context = program.http};
+    program.governor = memory_governor_start(&options);
+    if (program.governor == NULL) {
+        return node_fail("memory governor not started", "out of memory or threads");
+    }
+    return 0;
+}
+
 static int dns_open(struct node *node)
 {
     char error_text[ERROR_TEXT_BYTES] = "";
@@ -286,7 +315,8 @@ static int services_open(struct node *node)
         return stand_by_open(node);
     }
     tracing_describe(node->trace, node->storage.tiers);
-    if (backups_open_for(node) != 0 || monitor_open(node) != 0 || http_open(node) != 0) {
+    if (backups_open_for(node) != 0 || monitor_open(node) != 0 || http_open(node) != 0 ||
+        governor_open(node) != 0) {
         return -1;
     }
     if (node->state == NODE_ISOLATED) {
@@ -352,6 +382,7 @@ static int node_close(struct node *node, bool is_final)
     if (program.http != NULL) {
         http_server_stop(program.http, (uint32_t)drain_ms);
     }
+    memory_governor_stop(program.governor);
     monitor_stop(program.monitor);
     dns_service_close(&program.dns);
     joining_stop(&node->joining, is_final);
@@ -372,6 +403,7 @@ static int node_close(struct node *node, bool is_final)
     }
     node_place_close(node);
     program.checker = NULL;
+    program.governor = NULL;
     program.monitor = NULL;
     program.http = NULL;
     program.feed = NULL;

@@ -20,7 +20,7 @@
  * call that changes the hot tier, except for that tier's switch_mutex, which comes before 3.
  *
  * The mutex `turn` (mover/standby_flusher.h), which decides which thread may flush, comes before
- * all of these. No other lock is held while a disk is read or written, with one exception: a
+ * all of these, and so does the mutex of struct engine_sizing. No other lock is held while a disk is read or written, with one exception: a
  * look-up of the applier holds apply_mutex, and may have to load a page of the LMDB file unless it
  * was preloaded.
  */
@@ -116,9 +116,20 @@ static inline void engine_count(_Atomic uint64_t *counter, uint64_t n)
 /* The options that tiers_resize changes. Any thread reads them. */
 struct engine_budgets {
     _Atomic uint64_t hot_bytes, warm_bytes, flush_bytes, dirty_bytes_max;
-    /* The configured limit on unflushed bytes. After a resize has lowered it, dirty_bytes_max
-     * follows in steps, one for each flush. */
+    /* The hot tier's limit: hot_bytes, or less under a cap (tiers_hot_cap). A cap also lowers
+     * flush_bytes and dirty_bytes_wanted. */
+    _Atomic uint64_t hot_limit_bytes;
+    /* The wanted limit on unflushed bytes. After it was lowered, dirty_bytes_max follows in steps,
+     * one for each flush. */
     _Atomic uint64_t dirty_bytes_wanted;
+};
+
+/* What the caller has asked for, from which the budgets follow. */
+struct engine_sizing {
+    /* Guards the fields below. Only its holder changes the budgets, or resizes the hot tier. */
+    pthread_mutex_t mutex;
+    uint64_t flush_bytes, dirty_bytes_max; /* The options */
+    uint64_t hot_cap_bytes;
 };
 
 struct tiers {
@@ -126,6 +137,7 @@ struct tiers {
      * strings are NULL, because the caller may have freed them. */
     struct tiers_options options;
     struct engine_budgets budgets;
+    struct engine_sizing sizing;
     _Atomic uint64_t kept_free_bytes; /* Disk space to leave free; set by tiers_room_keep */
     _Atomic uint64_t overhead_bytes;  /* Hot-tier memory taken by heat and Bloom filters */
     /* Part of the hot tier's memory budget that the compaction of cold segments is using. */
@@ -256,6 +268,9 @@ int engine_options_complete(struct tiers_options *options, char *error_text,
 /* Applies the budgets in `options`, and all sizes derived from them. The options must have passed
  * engine_options_complete. Only the hot tier's limit is left to hot_resize. Defined in open.c. */
 void engine_budgets_set(struct tiers *tiers, const struct tiers_options *options);
+/* Derives the limits of the hot tier and of unflushed bytes from hot_bytes and tiers->sizing. Leaves
+ * the hot tier to hot_resize, too. Defined in resize.c. */
+void engine_limits_set(struct tiers *tiers);
 
 /* Deducts the memory of the heat, of the warm tier's Bloom filters, and lent_bytes from the hot
  * tier's budget. Any thread may call this. Defined in open.c. */

@@ -27,7 +27,7 @@ static uint64_t records_estimated_bytes(const struct warm_usage *warm)
  * function solves that for m. The larger the records are, the earlier a shard is full. */
 static uint64_t memory_limit_bytes(const struct tiers *tiers, const struct warm_usage *warm)
 {
-    const uint64_t budget_bytes = tiers->budgets.hot_bytes;
+    const uint64_t budget_bytes = tiers->budgets.hot_limit_bytes;
     const uint64_t room_bytes = budget_bytes - budget_bytes / HOT_FREE_DIVISOR;
     const uint64_t user_keys = warm->keys - warm->system_keys;
 

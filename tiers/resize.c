@@ -1,13 +1,41 @@
-/* Changes the budgets of a running engine (tiers/resize.h). All steps that can fail come first.
- * Then the tiers get their new sizes, and the engine's threads see the new budgets at their next
- * step. */
+/* Changes the budgets of a running engine (tiers/resize.h), and caps its hot tier (tiers/memory.h).
+ * All steps that can fail come first. Then the tiers get their new sizes, and the engine's threads
+ * see the new budgets at their next step. */
 #include "tiers/resize.h"
 
 #include "base/error_text.h"
+#include "base/number.h"
 #include "engine.h"
 #include "fetcher/fetcher.h"
 #include "fetcher/keep_warm.h"
 #include "mover/mover.h"
+#include "tiers/memory.h"
+
+/* Returns the limit of a hot tier with the option `hot_bytes`, under the present cap. */
+static uint64_t hot_limit_bytes(const struct tiers *tiers, uint64_t hot_bytes)
+{
+    return number_least(hot_bytes, tiers->sizing.hot_cap_bytes);
+}
+
+void engine_limits_set(struct tiers *tiers)
+{
+    struct engine_budgets *budgets = &tiers->budgets;
+    const uint64_t limit = hot_limit_bytes(tiers, budgets->hot_bytes);
+    uint64_t dirty_bytes_max = tiers->sizing.dirty_bytes_max;
+    uint64_t flush_bytes = tiers->sizing.flush_bytes;
+
+    if (limit < budgets->hot_bytes && limit / 2 < dirty_bytes_max) {
+        dirty_bytes_max = limit / 2;
+        /* A flush should end before the unflushed bytes reach their limit. */
+        flush_bytes = number_least(flush_bytes, dirty_bytes_max / 3);
+    }
+    budgets->hot_limit_bytes = limit;
+    budgets->flush_bytes = flush_bytes;
+    budgets->dirty_bytes_wanted = dirty_bytes_max;
+    if (budgets->dirty_bytes_max < dirty_bytes_max) {
+        budgets->dirty_bytes_max = dirty_bytes_max;
+    }
+}
 
 int tiers_resize(struct tiers *tiers, const struct tiers_options *options, char *error_text,
                  size_t error_text_size)
@@ -37,17 +65,48 @@ int tiers_resize(struct tiers *tiers, const struct tiers_options *options, char 
     /* engine_budgets_set resizes the access statistics, whose memory is deducted from the hot tier.
      * So shrink them before the hot tier, and grow them after it. The opposite order would evict
      * more records. */
+    pthread_mutex_lock(&tiers->sizing.mutex);
+    const uint64_t limit = hot_limit_bytes(tiers, next.hot_bytes);
     if (next.hot_bytes < tiers->budgets.hot_bytes) {
         tiers_flush_soon(tiers); /* Only flushed records can be evicted */
         engine_budgets_set(tiers, &next);
-        hot_resize(tiers->hot, next.hot_bytes);
+        hot_resize(tiers->hot, limit);
     } else {
-        hot_resize(tiers->hot, next.hot_bytes);
+        hot_resize(tiers->hot, limit);
         engine_budgets_set(tiers, &next);
     }
     engine_dirty_limit_lower(tiers);
+    pthread_mutex_unlock(&tiers->sizing.mutex);
     atomic_store(&tiers->resized, true);
     mover_wake(tiers->mover);
     fetcher_wake(tiers->fetcher);
     return 0;
+}
+
+void tiers_hot_cap(struct tiers *tiers, uint64_t bytes)
+{
+    pthread_mutex_lock(&tiers->sizing.mutex);
+    tiers->sizing.hot_cap_bytes = number_most(bytes, hot_bytes_min(tiers->hot));
+    const uint64_t limit = hot_limit_bytes(tiers, tiers->budgets.hot_bytes);
+    if (limit != tiers->budgets.hot_limit_bytes) {
+        engine_limits_set(tiers);
+        engine_dirty_limit_lower(tiers);
+        if (dirty_bytes(tiers->dirty) > limit / 2) {
+            tiers_flush_soon(tiers); /* Only flushed records can be evicted */
+        }
+        hot_resize(tiers->hot, limit);
+    }
+    pthread_mutex_unlock(&tiers->sizing.mutex);
+}
+
+void tiers_hot_memory(struct tiers *tiers, struct tiers_hot_memory *ret_memory)
+{
+    struct hot_stats stats;
+
+    pthread_mutex_lock(&tiers->sizing.mutex);
+    hot_stats(tiers->hot, &stats);
+    *ret_memory = (struct tiers_hot_memory){.used_bytes = stats.bytes,
+                                            .limit_bytes = tiers->budgets.hot_limit_bytes,
+                                            .budget_bytes = tiers->budgets.hot_bytes};
+    pthread_mutex_unlock(&tiers->sizing.mutex);
 }

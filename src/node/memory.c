@@ -1,33 +1,12 @@
-/* Divides the memory budget among the node's parts, and configures the allocator (jemalloc or
- * glibc). */
+/* Divides the memory budget among the node's parts. */
 #include "node/memory.h"
 
+#include "base/number.h"
+#include "node/allocator.h"
 #include "runtime/log.h"
 #include "tiers/tiers.h"
 
-#include <dlfcn.h>
-#include <malloc.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <sys/types.h>
-
-#define ARENAS 4 /* Must equal narenas in malloc_conf below */
-/* A node with less memory than this returns freed pages to the kernel at once. A burst of large
- * requests frees up to 100 MiB within a second, which would not fit into such a node's reserve. */
-#define SMALL_NODE_BYTES (1ull << 30)
-
-/* The options of jemalloc, which reads them before main.
- *
- * - The hot tier's budget limits resident memory. So a background thread of jemalloc returns freed
- *   pages to the kernel within a second.
- * - There are few arenas, because each arena retains pages, and records are allocated on one thread
- *   and freed on another.
- * - Thread caches are enlarged. libh2o allocates 4 KiB for each request, and hundreds of requests
- *   run at once. By default a thread would cache only 20 such blocks.
- */
-extern const char *malloc_conf;
-const char *malloc_conf = "background_thread:true,dirty_decay_ms:1000,muzzy_decay_ms:0,narenas:4,"
-                          "tcache_nslots_small_min:512,tcache_nslots_small_max:512";
 
 static struct memory_part memory_part(uint64_t setting)
 {
@@ -44,35 +23,6 @@ uint64_t memory_bytes_of(const struct config *config)
     return memory_budget_default(container_bytes, machine_bytes, config->hot_bytes != 0);
 }
 
-/* Limits the arenas of glibc, which would create eight for each core. That matters only in a
- * program that was built without jemalloc. */
-static void arenas_limit(void)
-{
-    if (getenv("MALLOC_ARENA_MAX") == NULL) {
-        (void)mallopt(M_ARENA_MAX, ARENAS);
-    }
-}
-
-/* Makes jemalloc return freed pages to the kernel at once. Does nothing in a program that was built
- * without jemalloc. */
-static void freed_pages_return_at_once(void)
-{
-    int (*control)(const char *, void *, size_t *, void *, size_t);
-    ssize_t decay_ms = 0;
-
-    *(void **)&control = dlsym(RTLD_DEFAULT, "mallctl");
-    if (control == NULL) {
-        return;
-    }
-    /* The first call applies to the arenas that do not exist yet. For those, the loop's call fails. */
-    (void)control("arenas.dirty_decay_ms", NULL, NULL, &decay_ms, sizeof(decay_ms));
-    for (int i = 0; i < ARENAS; i++) {
-        char name[48];
-        snprintf(name, sizeof(name), "arena.%d.dirty_decay_ms", i);
-        (void)control(name, NULL, NULL, &decay_ms, sizeof(decay_ms));
-    }
-}
-
 void memory_share(const struct config *config, unsigned loops, struct memory_budget *ret_budget)
 {
     const uint64_t bytes = memory_bytes_of(config);
@@ -82,10 +32,7 @@ void memory_share(const struct config *config, unsigned loops, struct memory_bud
                                          .log_cache = memory_part(config->log_cache_bytes)};
     const uint64_t needed =
         memory_budget_share(bytes, config_write_bytes_max(config), loops, ret_budget);
-    arenas_limit();
-    if (bytes < SMALL_NODE_BYTES) {
-        freed_pages_return_at_once();
-    }
+    allocator_tune(bytes);
     log_info("memory", LOG_U64("memory_bytes", bytes), LOG_U64("hot_bytes", ret_budget->hot.bytes),
              LOG_U64("buffers_bytes_max", ret_budget->buffers.bytes),
              LOG_U64("operations_bytes_max", ret_budget->operations.bytes),
@@ -117,4 +64,23 @@ int memory_reshare(const struct config *config, unsigned loops, struct memory_bu
     }
     *budget = next;
     return 0;
+}
+
+struct hot_cap_plan memory_plan_of(const struct config *config, unsigned loops,
+                                   const struct memory_budget *budget)
+{
+    const uint64_t bytes = memory_bytes_of(config);
+    struct memory_budget others = *budget;
+    uint64_t container_bytes, machine_bytes;
+
+    others.hot = (struct memory_part){.bytes = 0, .fixed = true};
+    others.buffers.fixed = others.operations.fixed = others.log_cache.fixed = true;
+    const uint64_t needed =
+        memory_budget_share(bytes, config_write_bytes_max(config), loops, &others);
+    tiers_memory_limits(&container_bytes, &machine_bytes);
+    return (struct hot_cap_plan){.memory_bytes = bytes,
+                                 .physical_bytes = number_least(container_bytes, machine_bytes),
+                                 .others_bytes = needed / 8 * 7,
+                                 .buffers_bytes = budget->buffers.bytes,
+                                 .operations_bytes = budget->operations.bytes};
 }

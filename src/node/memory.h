@@ -3,6 +3,7 @@
 #ifndef TIERKV_NODE_MEMORY_H
 #define TIERKV_NODE_MEMORY_H
 
+#include "node/hot_cap.h"
 #include "runtime/memory_budget.h"
 #include "runtime/settings/config.h"
 
@@ -17,5 +18,8 @@ void memory_share(const struct config *config, unsigned loops, struct memory_bud
  * error_text if a larger hot tier does not fit. *budget is then unchanged. */
 int memory_reshare(const struct config *config, unsigned loops, struct memory_budget *budget,
                    char *error_text, size_t error_text_size);
+/* Returns the figures by which the memory governor judges a node with this budget. */
+struct hot_cap_plan memory_plan_of(const struct config *config, unsigned loops,
+                                   const struct memory_budget *budget);
 
 #endif

@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <netdb.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -200,6 +201,15 @@ int listeners_bind(const char *listen, bool shared, struct listeners *ret_listen
     return error == 0 ? 0 : -1;
 }
 
+int listeners_start(int fd, int backlog)
+{
+    const int unsent_bytes = LISTENERS_UNSENT_BYTES;
+
+    /* Accepted sockets inherit the option. A kernel without it still serves. */
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent_bytes, sizeof(unsent_bytes));
+    return listen(fd, backlog);
+}
+
 int listeners_listen(const struct listeners *shared, int backlog, struct listeners *ret_listeners)
 {
     struct listeners listeners = {.shared = shared->shared};
@@ -213,7 +223,8 @@ int listeners_listen(const struct listeners *shared, int backlog, struct listene
         (void)getsockopt(shared->fds[i], IPPROTO_IPV6, IPV6_V6ONLY, &ipv6_only, &size);
         listeners.ipv6_only = ipv6_only != 0;
         if (getsockname(shared->fds[i], &name.any, &length) != 0 ||
-            listener_add(&listeners, &name, false) != 0 || listen(listeners.fds[i], backlog) != 0) {
+            listener_add(&listeners, &name, false) != 0 ||
+            listeners_start(listeners.fds[i], backlog) != 0) {
             int error = errno;
             listeners_close(&listeners);
             errno = error;

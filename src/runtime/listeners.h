@@ -9,6 +9,8 @@
 
 /* The most sockets for one host name. A name with more addresses on this machine is refused. */
 #define LISTENERS_MAX 16
+/* Without this limit, the kernel would hold megabytes for each client that stops reading. */
+#define LISTENERS_UNSENT_BYTES (16 << 10)
 
 /* A set of bound sockets. A zeroed struct is an empty set. */
 struct listeners {
@@ -26,8 +28,12 @@ struct listeners {
  */
 int listeners_bind(const char *listen, bool shared, struct listeners *ret_listeners,
                    char *error_text, size_t error_text_size);
-/* Opens a new listening socket at the address of each socket in `shared`, with the same socket
- * options. Returns 0, or -1 with errno. */
+/* Lets a bound socket listen for clients. Each accepted socket takes no more output while it has
+ * LISTENERS_UNSENT_BYTES unsent; the write that reaches this limit may add one packet of up to
+ * 64 KiB. Bytes in flight are not limited. Returns 0, or -1 with errno. */
+int listeners_start(int fd, int backlog);
+/* Opens a new socket at the address of each socket in `shared`, with the same socket options, and
+ * calls listeners_start() for it. Returns 0, or -1 with errno. */
 int listeners_listen(const struct listeners *shared, int backlog, struct listeners *ret_listeners);
 /* Binds a UDP socket to the address and port of each socket in `tcp`. Returns 0, or -1 with errno.
  */

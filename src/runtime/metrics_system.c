@@ -7,6 +7,7 @@
 #include "base/file.h"
 
 #include <dirent.h>
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,6 +17,8 @@
 
 static _Atomic uint64_t free_bytes[METRICS_DISKS_N], size_bytes[METRICS_DISKS_N];
 static uint64_t started_wall_ms;
+static pthread_mutex_t memory_mutex = PTHREAD_MUTEX_INITIALIZER;
+static struct metrics_memory memory;
 
 __attribute__((constructor)) static void start_note(void)
 {
@@ -50,7 +53,47 @@ static void disks_render(struct text *text, const char *family, const char *help
     }
 }
 
+void metrics_memory_set(const struct metrics_memory *figures)
+{
+    pthread_mutex_lock(&memory_mutex);
+    memory = *figures;
+    pthread_mutex_unlock(&memory_mutex);
+}
+
 static void memory_render(struct text *text)
+{
+    pthread_mutex_lock(&memory_mutex);
+    const struct metrics_memory figures = memory;
+    pthread_mutex_unlock(&memory_mutex);
+
+    metrics_render_one(text, "tierkv_memory_limit_bytes", "gauge",
+                       "Memory that the node keeps to: usually the setting memory_bytes",
+                       (double)figures.limit_bytes);
+    metrics_render_one(text, "tierkv_memory_used_bytes", "gauge",
+                       "Memory of the node that the kernel cannot reclaim, with page tables and "
+                       "sockets; 0 if unknown",
+                       (double)figures.used_bytes);
+    metrics_render_one(text, "tierkv_memory_socket_bytes", "gauge",
+                       "Memory that the kernel holds for the sockets of clients",
+                       (double)figures.socket_bytes);
+    metrics_render_one(text, "tierkv_memory_waste_bytes", "gauge",
+                       "Free memory between blocks in use, which the allocator cannot return; 0 "
+                       "without jemalloc",
+                       (double)figures.waste_bytes);
+    metrics_render_one(text, "tierkv_memory_hot_yielded_bytes", "gauge",
+                       "Part of hot_bytes that the hot tier has given up, so that the node stays "
+                       "within its memory",
+                       (double)figures.yielded_bytes);
+    metrics_render_one(text, "tierkv_memory_compacted_bytes_total", "counter",
+                       "Bytes that the hot tier has moved in memory, to win waste back",
+                       (double)figures.compacted_bytes);
+    metrics_render_one(text, "tierkv_memory_short", "gauge",
+                       "1 if a full hot tier has given up over a third of hot_bytes, or the node "
+                       "uses over 90 % of its memory",
+                       figures.is_short);
+}
+
+static void address_space_render(struct text *text)
 {
     const double page_bytes = (double)sysconf(_SC_PAGESIZE);
     char line[128], *rest;
@@ -95,6 +138,7 @@ void metrics_system_render(struct text *text)
     disks_render(text, "tierkv_disk_size_bytes", "Size of the disk of data_dir or cold_dir",
                  size_bytes);
     memory_render(text);
+    address_space_render(text);
     metrics_render_one(text, "process_start_time_seconds", "gauge",
                        "Unix time at which the process started", (double)started_wall_ms / 1e3);
     if (clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used) == 0) {

@@ -5,6 +5,7 @@
 
 #include "runtime/metrics.h"
 
+#include <stdbool.h>
 #include <sys/statvfs.h>
 
 enum metrics_disk { METRICS_DISK_DATA, METRICS_DISK_COLD, METRICS_DISKS_N };
@@ -17,6 +18,15 @@ struct metrics_disk_space {
     uint64_t free_bytes, size_bytes; /* size_bytes is 0 if the figures are unknown */
 };
 struct metrics_disk_space metrics_disk_space(enum metrics_disk disk);
+
+/* The figures of the thread that keeps the process within its memory. */
+struct metrics_memory {
+    uint64_t limit_bytes;
+    uint64_t used_bytes; /* 0 if it is unknown */
+    uint64_t socket_bytes, waste_bytes, yielded_bytes, compacted_bytes;
+    bool is_short;
+};
+void metrics_memory_set(const struct metrics_memory *figures);
 
 void metrics_system_render(struct text *text);
 

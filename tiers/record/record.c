@@ -168,6 +168,26 @@ struct tiers_record *record_new(enum tiers_space space, const void *key, size_t 
     return record;
 }
 
+struct tiers_record *record_duplicate(const struct tiers_record *record)
+{
+    const struct tiers_record_tail *tail = tiers_record_tail(record);
+    const struct tiers_claims *claims = record->has_claims ? (const void *)(tail + 1) : NULL;
+    void *room = NULL;
+
+    assert(!record->tombstone);
+    struct tiers_record *copy =
+        record_blank_new((enum tiers_space)record->space, tiers_record_key(record), record->key_len,
+                         record->value_len, &tail->meta, claims, tail->digest, &room);
+    if (copy == NULL) {
+        return NULL;
+    }
+    memcpy(room, record->bytes + record->key_len, record->value_len);
+    if (copy->has_note_ && record->has_note_) {
+        *record_note(copy) = *record_note(record);
+    }
+    return copy;
+}
+
 struct tiers_record *record_tombstone_new(enum tiers_space space, const void *key, size_t key_len,
                                           uint64_t revision)
 {

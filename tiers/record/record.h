@@ -74,6 +74,10 @@ struct record_former {
 struct record_former record_former_get(const struct tiers_record *record);
 void record_former_set(const struct tiers_record *record, struct record_former former);
 
+/* Returns a copy of a clean record in a new allocation, with one reference. The copy has not been
+ * in the hot tier. Returns NULL if out of memory. */
+struct tiers_record *record_duplicate(const struct tiers_record *record);
+
 /* Describes the item that a flush has written for this record, if the value is inline in the warm
  * index. All zero if unknown. */
 struct record_note {

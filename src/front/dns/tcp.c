@@ -22,7 +22,8 @@
 /* How long accepting pauses after the process ran out of descriptors or memory. */
 #define PAUSE_MS       1000
 #define LISTEN_BACKLOG 128
-#define LENGTH_BYTES   2 /* Size of the length prefix of each message */
+#define UNREAD_BYTES   8192 /* Queries that the kernel holds for a connection; TCP holds back more */
+#define LENGTH_BYTES   2    /* Size of the length prefix of each message */
 
 struct reply {
     size_t length, sent; /* Bytes in total and bytes sent so far, including the length prefix */
@@ -223,7 +224,9 @@ int dns_tcp_open(struct dns_tcp *tcp, int epoll, const struct listeners *listene
     for (size_t i = 0; i < listeners->n; i++) {
         struct dns_tcp_listener *listener = &tcp->listeners[tcp->n_listeners++];
         *listener = (struct dns_tcp_listener){.watch = {listeners->fds[i], on_client}, .tcp = tcp};
-        if (listen(listeners->fds[i], LISTEN_BACKLOG) != 0 ||
+        (void)setsockopt(listeners->fds[i], SOL_SOCKET, SO_RCVBUF, &(int){UNREAD_BYTES},
+                         sizeof(int));
+        if (listeners_start(listeners->fds[i], LISTEN_BACKLOG) != 0 ||
             dns_watch_set(epoll, EPOLL_CTL_ADD, &listener->watch, EPOLLIN) != 0) {
             return -1;
         }

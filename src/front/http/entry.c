@@ -229,6 +229,9 @@ void http_configure(struct http_server *server)
     /* This timeout can be long, because server/connection_monitor.c closes idle and stalled
      * connections. */
     config->http1.req_timeout = REQUEST_MS_MAX;
+    /* For a distant client, libh2o would set TCP_NOTSENT_LOWAT itself, and later remove it. That
+     * would lift the limit of runtime/listeners.h. */
+    config->http2.latency_optimization.min_rtt = UINT_MAX;
     config->http2.idle_timeout = http_server_keepalive_ms(server);
     /* Turn off libh2o's limit on concurrent requests, because the checks around libh2o
      * (h2o/guard.h) enforce their own. */

@@ -44,6 +44,9 @@ struct http_server {
         _Atomic size_t held_bytes; /* Memory held by the connections of all loops */
         /* The part of held_bytes that is held for requests rather than for responses. */
         _Atomic size_t request_bytes;
+        /* The memory that the kernel holds for the sockets of all loops, the unsent bytes in it,
+         * and the most that the node has room for (http_server_sockets_limit). */
+        _Atomic size_t socket_bytes, unsent_bytes, socket_bytes_max;
         _Atomic uint64_t refused_ms; /* When a response was last refused memory */
         /* Measures the memory that a loop's connections hold. */
         void (*look)(struct loop *loop, uint64_t now_ms);
@@ -80,6 +83,14 @@ struct connection_mark {
     uint64_t ms, received, taken;
 };
 
+/* The last measurement of a socket's memory in the kernel (socket_memory.h). */
+struct connection_socket_memory {
+    uint64_t measured_ms;
+    uint64_t moved_bytes; /* Bytes received and acknowledged until then; 0 without a queue */
+    size_t bytes, unsent_bytes;
+    bool is_stuck; /* The socket has a queue, and has moved no byte since the measurement before */
+};
+
 struct connection {
     struct loop *loop;
     h2o_socket_t *socket;
@@ -112,6 +123,7 @@ struct connection {
     /* connection_monitor.c updates the remaining fields each time it checks the connections. */
     /* Memory held for requests, and memory held for responses (not counting pinned_bytes). */
     size_t held_bytes, answer_bytes;
+    struct connection_socket_memory socket_memory;
     /* `receiving`: at least one request is arriving. `answering`: at least one response is being
      * sent. */
     bool receiving, answering;
@@ -186,8 +198,8 @@ struct loop {
         /* The bytes that this loop has charged to server->budget: standing_bytes for open requests,
          * and answer_bytes for responses. */
         size_t standing_bytes, answer_bytes;
-        /* This loop's parts of the totals held_bytes and request_bytes in server->buffers. */
-        size_t held_bytes, request_bytes;
+        /* This loop's parts of the totals of the same names in server->buffers. */
+        size_t held_bytes, request_bytes, socket_bytes, unsent_bytes;
         /* The part of answer_bytes that consists of small reservations, each at most an eighth of
          * the memory budget. They are counted separately because a part of the budget is set aside
          * for them (room.h). server->rooms.granted has the sum for all loops. */

@@ -3,6 +3,7 @@
  *
  * - measures the memory that each connection holds, and updates the memory budget;
  * - cuts the largest connections while the budget is far exceeded;
+ * - cuts connections whose sockets are stuck, while all sockets hold more than the node has;
  * - cuts stalled connections, and closes idle ones;
  * - cuts slow clients if other requests wait for memory.
  *
@@ -21,6 +22,7 @@
 #include "front/loop/buffers.h"
 #include "front/loop/tls_socket.h"
 #include "front/server/handshake.h"
+#include "front/server/socket_memory.h"
 
 #include <h2o/http2_internal.h>
 
@@ -168,6 +170,29 @@ static size_t other_bytes(const struct loop *loop)
                : 0;
 }
 
+/* Updates the server's totals of the memory of sockets, and charges their unsent bytes to the memory
+ * budget. Bytes in flight are not charged, so that a fast client far away displaces nobody. Nor is
+ * unread input: an upload that waits for room would be in its own way. */
+static void sockets_publish(struct loop *loop)
+{
+    struct http_server *server = loop->server;
+    size_t bytes = 0, unsent = 0;
+
+    for (const struct connection *connection = loop->connections; connection != NULL;
+         connection = connection->next) {
+        if (!connection->cut) {
+            bytes += connection->socket_memory.bytes;
+            unsent += connection->socket_memory.unsent_bytes;
+        }
+    }
+    budget_force(server->budget, subtract_or_zero(unsent, loop->buffers.unsent_bytes));
+    budget_give(server->budget, subtract_or_zero(loop->buffers.unsent_bytes, unsent));
+    server->buffers.socket_bytes += bytes - loop->buffers.socket_bytes;
+    server->buffers.unsent_bytes += unsent - loop->buffers.unsent_bytes;
+    loop->buffers.socket_bytes = bytes;
+    loop->buffers.unsent_bytes = unsent;
+}
+
 /* Replaces the loop's earlier charges to the memory budget by the amounts just measured, and
  * updates the server's totals. */
 static void held_publish(struct loop *loop)
@@ -241,7 +266,10 @@ void connection_monitor_look(struct loop *loop, uint64_t now)
         }
         /* Do not blame a client for sending slowly while its body waits for the server's memory. */
         connection->receiving &= connection->n_bodies_waiting == 0;
+        socket_memory_measure(connection, now);
+        connection->answering |= connection->socket_memory.unsent_bytes > 0;
     }
+    sockets_publish(loop);
     held_publish(loop);
     loop->buffers.looked_ms = now;
 }
@@ -343,15 +371,45 @@ static bool is_idle(struct connection *connection, uint64_t now)
 
 /* ---- Aborting connections ---- */
 
+static void connection_abort(struct connection *connection, const char *reason)
+{
+    buffers_tell_cut(connection, reason);
+    socket_memory_drop_at_close(connection);
+    shutdown(h2o_socket_get_fd(connection->socket), SHUT_RDWR);
+    intake_abandon(connection);
+}
+
+/* Aborts the connection, or only those of its HTTP/2 streams that wait for the client. */
 static void connection_cut(struct connection *connection, const char *reason)
 {
     if (guard_cut(connection, reason)) {
         connection->sends_slowly = connection->reads_slowly = false;
         return;
     }
-    buffers_tell_cut(connection, reason);
-    shutdown(h2o_socket_get_fd(connection->socket), SHUT_RDWR);
-    intake_abandon(connection);
+    connection_abort(connection, reason);
+}
+
+/* Aborts connections whose sockets are stuck, the newest first, while all sockets together hold more
+ * memory than the node has for them. */
+static void stuck_cut(struct loop *loop)
+{
+    const struct http_server *server = loop->server;
+    const size_t excess =
+        subtract_or_zero(server->buffers.socket_bytes, server->buffers.socket_bytes_max);
+    size_t freed = 0;
+
+    for (struct connection *connection = loop->connections, *next;
+         connection != NULL && freed < excess; connection = next) {
+        next = connection->next;
+        if (!connection->cut && connection->socket_memory.is_stuck) {
+            freed += connection->socket_memory.bytes;
+            connection_abort(connection, "sockets hold more memory than memory_bytes leaves, and "
+                                         "this one's data does not move");
+        }
+    }
+    if (freed > 0) {
+        sockets_publish(loop);
+    }
 }
 
 enum excess { EXCESS_NONE, EXCESS_REQUESTS, EXCESS_ANSWERS };
@@ -370,7 +428,8 @@ static bool is_overdrawn(const struct http_server *server, size_t ignored_bytes)
 /* Returns which kind of memory is far over its limit: that of requests, that of responses, or
  * neither. Requests and the first bytes of bodies arrive without a reservation, even when responses
  * fill the budget, so they have a separate limit. Small responses make no reservation either, and
- * so can overdraw the budget. */
+ * so can overdraw the budget. Unsent bytes in sockets come on top of a reservation, and a client
+ * that reads fast has them too, so they are left to slow_cut(). */
 static enum excess excess_find(const struct http_server *server)
 {
     const size_t request_bytes = server->buffers.request_bytes;
@@ -378,7 +437,8 @@ static enum excess excess_find(const struct http_server *server)
     if (request_bytes > buffers_held_bytes_max(server)) {
         return EXCESS_REQUESTS;
     }
-    return is_overdrawn(server, request_bytes) ? EXCESS_ANSWERS : EXCESS_NONE;
+    return is_overdrawn(server, request_bytes + server->buffers.unsent_bytes) ? EXCESS_ANSWERS
+                                                                              : EXCESS_NONE;
 }
 
 /* Returns the connection's contribution to the excess. Its responses do not count for
@@ -446,13 +506,16 @@ static struct connection *slow_find(const struct loop *loop, bool readers)
     return found;
 }
 
-/* Cuts slow clients, largest first, once requests have waited for memory or the budget has been
- * overdrawn for PRESSED_MS. */
+/* Cuts slow clients, largest first, once memory has been short for PRESSED_MS: requests wait for it,
+ * the budget is overdrawn, or unsent bytes in sockets take over three quarters of it. */
 static void slow_cut(struct loop *loop, uint64_t now)
 {
     const struct http_server *server = loop->server;
     const bool was_refused = server->buffers.refused_ms + PRESSED_MS > now;
-    const size_t wanted = budget_wanted(server->budget) + was_refused + is_overdrawn(server, 0);
+    const size_t unsent_excess =
+        subtract_or_zero(server->buffers.unsent_bytes, buffers_held_bytes_max(server) / 4 * 3);
+    const size_t wanted =
+        budget_wanted(server->budget) + was_refused + is_overdrawn(server, 0) + unsent_excess;
     const size_t all = wanted + budget_wanted(server->rooms.bodies);
     struct connection *connection;
 
@@ -478,6 +541,7 @@ void connection_monitor_check(struct loop *loop)
     }
     connection_monitor_look(loop, now);
     largest_cut(loop);
+    stuck_cut(loop);
     for (struct connection *connection = loop->connections, *next; connection != NULL;
          connection = next) {
         n++;

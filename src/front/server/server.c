@@ -145,6 +145,7 @@ int http_server_start(const struct http_server_options *options, struct http_ser
     server->started_ms = clock_now_ms();
     pthread_mutex_init(&server->watching_mutex, NULL);
     server->buffers.look = connection_monitor_look;
+    server->buffers.socket_bytes_max = SIZE_MAX;
     http_configure(server);
     login_term_set_ttl(options->login_ttl_ms);
     server->logins = logins_start();
@@ -196,6 +197,21 @@ uint16_t http_server_port(const struct http_server *server)
 uint16_t http_server_etcd_port(const struct http_server *server)
 {
     return server->etcd_port;
+}
+
+size_t http_server_buffers_bytes(const struct http_server *server)
+{
+    return budget_used(server->budget);
+}
+
+size_t http_server_socket_bytes(const struct http_server *server)
+{
+    return server->buffers.socket_bytes;
+}
+
+void http_server_sockets_limit(struct http_server *server, size_t bytes)
+{
+    server->buffers.socket_bytes_max = bytes;
 }
 
 void http_server_tiers_measure(struct http_server *server)

@@ -13,6 +13,13 @@ int http_server_start(const struct http_server_options *options, struct http_ser
 uint16_t http_server_port(const struct http_server *server);
 /* The port of etcd_listen, or 0 if there is none. */
 uint16_t http_server_etcd_port(const struct http_server *server);
+/* The memory that is charged to the budget of buffers_bytes_max. Any thread. */
+size_t http_server_buffers_bytes(const struct http_server *server);
+/* The memory that the kernel holds for the clients' sockets, as last measured. Any thread. */
+size_t http_server_socket_bytes(const struct http_server *server);
+/* Sets how much memory the node has for those sockets. Beyond that, the server closes connections
+ * whose queues do not move. There is no limit before the first call. Any thread. */
+void http_server_sockets_limit(struct http_server *server, size_t bytes);
 /* Measures how full the tiers are. While they have much room, cached lists report fewer accesses to
  * them (core/kv/list_accesses.h). Call it several times a second, and not from an event loop. */
 void http_server_tiers_measure(struct http_server *server);

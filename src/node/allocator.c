@@ -1,0 +1,121 @@
+/* Tunes and queries the allocator (allocator.h). jemalloc's control functions are looked up when
+ * the program runs, so the same code serves a program that was built without jemalloc. */
+#include "node/allocator.h"
+
+#include <dlfcn.h>
+#include <malloc.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/types.h>
+
+#define ARENAS     4      /* Must equal narenas in malloc_conf below */
+#define ALL_ARENAS "4096" /* jemalloc's MALLCTL_ARENAS_ALL */
+/* A node with less memory than this returns freed pages to the kernel at once. A burst of large
+ * requests frees up to 100 MiB within a second, which would not fit into such a node's reserve. */
+#define SMALL_NODE_BYTES (1ull << 30)
+/* A slab is sparse if at least 1/SPARSE_DIVISOR of it is free. */
+#define SPARSE_DIVISOR 4
+
+/* The options of jemalloc, which reads them before main.
+ *
+ * - The hot tier's budget limits resident memory. So a background thread of jemalloc returns freed
+ *   pages to the kernel within a second.
+ * - There are few arenas, because each arena retains pages, and records are allocated on one thread
+ *   and freed on another.
+ * - Thread caches are enlarged. libh2o allocates 4 KiB for each request, and hundreds of requests
+ *   run at once. By default a thread would cache only 20 such blocks.
+ */
+extern const char *malloc_conf;
+const char *malloc_conf = "background_thread:true,dirty_decay_ms:1000,muzzy_decay_ms:0,narenas:4,"
+                          "tcache_nslots_small_min:512,tcache_nslots_small_max:512";
+
+/* jemalloc's query for the slab of a block, with its name looked up once. */
+static struct {
+    int (*call)(const size_t *, size_t, void *, size_t *, void *, size_t);
+    size_t name[3];
+} slab_query;
+
+/* Calls jemalloc's mallctl: reads `size` bytes into `ret_value`, or writes them from `value`. Both
+ * may be NULL. Returns false if that fails, or if the allocator is another one. */
+static bool control(const char *name, void *ret_value, void *value, size_t size)
+{
+    int (*call)(const char *, void *, size_t *, void *, size_t);
+
+    *(void **)&call = dlsym(RTLD_DEFAULT, "mallctl");
+    return call != NULL && call(name, ret_value, ret_value != NULL ? &size : NULL, value,
+                                value != NULL ? size : 0) == 0;
+}
+
+static void freed_pages_return_at_once(void)
+{
+    ssize_t decay_ms = 0;
+
+    /* The first call applies to the arenas that do not exist yet. For those, the loop's call fails. */
+    (void)control("arenas.dirty_decay_ms", NULL, &decay_ms, sizeof(decay_ms));
+    for (int i = 0; i < ARENAS; i++) {
+        char name[48];
+        snprintf(name, sizeof(name), "arena.%d.dirty_decay_ms", i);
+        (void)control(name, NULL, &decay_ms, sizeof(decay_ms));
+    }
+}
+
+void allocator_tune(uint64_t memory_bytes)
+{
+    /* glibc would create eight arenas for each core. */
+    if (getenv("MALLOC_ARENA_MAX") == NULL) {
+        (void)mallopt(M_ARENA_MAX, ARENAS);
+    }
+    if (memory_bytes < SMALL_NODE_BYTES) {
+        freed_pages_return_at_once();
+    }
+}
+
+void allocator_release(void)
+{
+    if (!control("arena." ALL_ARENAS ".purge", NULL, NULL, 0)) {
+        (void)malloc_trim(0);
+    }
+}
+
+uint64_t allocator_waste_bytes(void)
+{
+    uint64_t epoch = 1;
+    size_t active, allocated;
+
+    /* Writing the epoch makes jemalloc gather its statistics again. */
+    if (!control("epoch", NULL, &epoch, sizeof(epoch)) ||
+        !control("stats.active", &active, NULL, sizeof(active)) ||
+        !control("stats.allocated", &allocated, NULL, sizeof(allocated))) {
+        return 0;
+    }
+    return active > allocated ? active - allocated : 0;
+}
+
+bool allocator_moving_begin(void)
+{
+    int (*look_up)(const char *, size_t *, size_t *);
+    size_t n = sizeof(slab_query.name) / sizeof(slab_query.name[0]);
+    bool caches = false;
+
+    *(void **)&look_up = dlsym(RTLD_DEFAULT, "mallctlnametomib");
+    *(void **)&slab_query.call = dlsym(RTLD_DEFAULT, "mallctlbymib");
+    if (look_up == NULL || slab_query.call == NULL ||
+        look_up("experimental.utilization.batch_query", slab_query.name, &n) != 0) {
+        return false;
+    }
+    /* The thread's cache would hand each block that was just vacated to the next move. */
+    return control("thread.tcache.enabled", NULL, &caches, sizeof(caches));
+}
+
+bool allocator_is_sparse(const void *block)
+{
+    struct {
+        size_t n_free, n_blocks, bytes;
+    } slab;
+    size_t size = sizeof(slab);
+
+    /* A large block has no slab. jemalloc reports it as one block, with none free. */
+    return slab_query.call(slab_query.name, sizeof(slab_query.name) / sizeof(slab_query.name[0]),
+                           &slab, &size, &block, sizeof(block)) == 0 &&
+           slab.n_free * SPARSE_DIVISOR >= slab.n_blocks;
+}
