@@ -92,7 +92,7 @@ endif()
 # Global, since a project around this one links them with our libraries.
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED GLOBAL)
-pkg_check_modules(TIERKV_LMDB REQUIRED IMPORTED_TARGET GLOBAL lmdb)
+pkg_check_modules(TIERKV_LMDB REQUIRED IMPORTED_TARGET GLOBAL lmdb<0.9.90) # See include/tiers/lmdb_version.h
 pkg_check_modules(TIERKV_URING REQUIRED IMPORTED_TARGET GLOBAL liburing)
 pkg_check_modules(TIERKV_XXHASH REQUIRED IMPORTED_TARGET GLOBAL libxxhash)
 pkg_check_modules(TIERKV_ZSTD REQUIRED IMPORTED_TARGET GLOBAL libzstd)

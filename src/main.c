@@ -39,6 +39,7 @@
 #include "runtime/service.h"
 #include "runtime/settings/config.h"
 #include "runtime/signals.h"
+#include "tiers/lmdb_version.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -466,6 +467,17 @@ static int settings_load(struct node *node, int argc, char **argv, enum config_a
     return placement_load(node->config.placement, &node->placement, error_text, error_text_size);
 }
 
+/* Refuses an unknown LMDB. The engine would do so too, but a start may remove or replace files
+ * before it opens the engine. Returns 0 or -1. */
+static int lmdb_check(void)
+{
+    char reason[ERROR_TEXT_BYTES];
+    if (tiers_lmdb_version_check(reason, sizeof(reason)) != 0) {
+        return node_fail("unknown version of LMDB", reason);
+    }
+    return 0;
+}
+
 /* Prints the help, the version or the effective settings, as `action` asks. */
 static void print_information(struct config *config, enum config_action action)
 {
@@ -500,7 +512,10 @@ int main(int argc, char **argv)
     signals_open();
     log_start();
     program.triage.node = &node;
-    int result = addresses_look_up(&node.config);
+    int result = lmdb_check();
+    if (result == 0) {
+        result = addresses_look_up(&node.config);
+    }
     if (result == 0) {
         result = node_run(&node, argc, argv);
     } else if (result > 0) {

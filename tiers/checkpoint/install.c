@@ -13,6 +13,7 @@
 #include "cold/header.h"
 #include "cold_owner.h"
 #include "heat/heat_file.h"
+#include "tiers/lmdb_version.h"
 #include "uring/uring.h"
 #include "warm/copy.h"
 #include "warm/item.h"
@@ -521,7 +522,11 @@ static int install_run(const char *warm_dir, const char *cold_dir,
         .segment_fd = -1,
         .warm_fd = -1,
         .heat_fd = -1};
-    int error = directories_open(&install, warm_dir, cold_dir);
+    int error = tiers_lmdb_version_check(error_text, error_text_size);
+    if (error != 0) {
+        return error;
+    }
+    error = directories_open(&install, warm_dir, cold_dir);
     if (error != 0) {
         goto done;
     }

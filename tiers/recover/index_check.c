@@ -13,6 +13,7 @@
 #include "base/error_text.h"
 #include "base/file.h"
 #include "cold_owner.h"
+#include "tiers/lmdb_version.h"
 #include "warm/private.h"
 
 #include <assert.h>
@@ -171,6 +172,9 @@ enum tiers_finding tiers_index_check(const char *warm_dir, uint64_t *offset, cha
                                      size_t error_text_size)
 {
     assert(*offset % UNIT_BYTES == 0);
+    if (tiers_lmdb_version_check(error_text, error_text_size) != 0) {
+        return TIERS_FOUND_OTHER;
+    }
     struct check check = {.directory = warm_dir,
                           .chunk = aligned_alloc(UNIT_BYTES, CHUNK_BYTES),
                           .error_text = error_text,

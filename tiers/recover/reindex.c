@@ -31,6 +31,7 @@
 #include "cold/header.h"
 #include "recover/draft.h"
 #include "recover/reindex.h"
+#include "tiers/lmdb_version.h"
 #include "warm/duplicates.h"
 #include "warm/filter_file.h"
 #include "warm/find.h"
@@ -702,9 +703,13 @@ static int reindex_run(const char *warm_dir, const char *cold_dir, size_t system
     struct stat status = {0};
     struct cause cause = {0};
     int lock_fd = -1;
+    int error = tiers_lmdb_version_check(error_text, error_text_size);
+    if (error != 0) {
+        return error;
+    }
     snprintf(path, sizeof(path), "%s/data.mdb", warm_dir);
     const int fd = file_open(AT_FDCWD, path, O_RDONLY, 0);
-    int error = check_old_index(warm_dir, fd, &status);
+    error = check_old_index(warm_dir, fd, &status);
     if (error == TIERS_CORRUPT || (error == TIERS_IO && fd >= 0)) {
         error = warm_directory_lock(warm_dir, &lock_fd, NULL, 0);
         if (error == 0) {

@@ -15,6 +15,7 @@
 #include "base/number.h"
 #include "recover/draft.h"
 #include "recover/readable.h"
+#include "tiers/lmdb_version.h"
 #include "warm/item.h"
 #include "warm/private.h"
 
@@ -125,7 +126,11 @@ int tiers_salvage(const struct tiers_salvage_options *options, char *error_text,
     struct salvage salvage = {.options = options};
     bool lacks_vital = false;
     damage_site_clear();
-    int error = warm_open_damaged(options->warm_dir, &salvage.warm, error_text, error_text_size);
+    int error = tiers_lmdb_version_check(error_text, error_text_size);
+    if (error != 0) {
+        return error;
+    }
+    error = warm_open_damaged(options->warm_dir, &salvage.warm, error_text, error_text_size);
     if (error) {
         return error;
     }

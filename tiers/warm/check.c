@@ -15,6 +15,7 @@
 #include "base/error_text.h"
 #include "base/file.h"
 #include "base/key.h"
+#include "warm/lmdb_version.h"
 #include "warm/long_keys.h"
 #include "warm/pages.h"
 
@@ -319,7 +320,7 @@ done:
 /* ---- Checking the meta pages, and starting the walk ---- */
 
 /* Reads both meta pages, and chooses the current one. Returns 0 with *ret_known false if the file
- * is no LMDB file of the known version. */
+ * is no LMDB file, and TIERS_VERSION if it has another format of LMDB. */
 static int metas_read(struct walk *walk, bool *ret_known)
 {
     *ret_known = false;
@@ -336,7 +337,8 @@ static int metas_read(struct walk *walk, bool *ret_known)
                 return warm_pages_damaged(&walk->pages, 0, "is no meta page");
             }
         }
-        return 0;
+        return warm_lmdb_version_check_file(walk->pages.fd, walk->pages.name,
+                                            walk->pages.error_text, walk->pages.error_text_size);
     }
     if (n < 0) {
         return warm_pages_read(&walk->pages, page, sizeof(page), 0);

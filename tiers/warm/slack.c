@@ -59,13 +59,8 @@ static int page_change(struct warm *warm, MDB_txn *txn, unsigned char **ret_page
 
 static int buffers_clear(struct warm *warm)
 {
-    int major = 0, minor = 0;
-    (void)mdb_version(&major, &minor, NULL);
     MDB_txn *txn = NULL;
     unsigned char *page = NULL;
-    if (major != 0 || minor != 9) {
-        return TIERS_VERSION;
-    }
     int rc = mdb_txn_begin(warm->env, NULL, 0, &txn);
     if (rc != 0) {
         return warm_error(rc);

@@ -12,8 +12,7 @@
 #include "warm/warm.h"
 
 /* Clears LMDB's buffers, and cuts off the pages that failed transactions have left at the end of
- * the file. Returns TIERS_VERSION if the library is not LMDB 0.9. The other errors are those of
- * warm_write_commit. */
+ * the file. The errors are those of warm_write_commit. */
 int warm_slack_begin(struct warm *warm);
 
 struct warm_pages;

@@ -70,11 +70,9 @@ int warm_spill_if_due(struct warm_write *write)
  * nothing to free twice. */
 void warm_spill_end(struct warm_write *write)
 {
-    int major = 0;
-    int minor = 0;
     int patch = 0;
-    (void)mdb_version(&major, &minor, &patch);
-    if (major != 0 || minor != 9 || patch < PATCH_FIRST || patch > PATCH_LAST) {
+    (void)mdb_version(NULL, NULL, &patch);
+    if (patch < PATCH_FIRST || patch > PATCH_LAST) {
         return;
     }
     struct txn_head *head = (struct txn_head *)write->view.txn;

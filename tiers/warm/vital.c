@@ -21,6 +21,7 @@
 #include "base/number.h"
 #include "tiers/reindex.h"
 #include "warm/duplicates.h"
+#include "warm/lmdb_version.h"
 #include "warm/pages.h"
 #include "warm/private.h"
 
@@ -413,9 +414,13 @@ static int pages_restore(struct vital *vital, size_t *n_pages)
 
 int tiers_vital_restore(const char *warm_dir, size_t *ret_n_pages)
 {
-    struct vital *vital = calloc(1, sizeof(*vital));
-    int error = 0, lock_fd = -1;
     *ret_n_pages = 0;
+    int error = tiers_lmdb_version_check(NULL, 0);
+    if (error != 0) {
+        return error;
+    }
+    struct vital *vital = calloc(1, sizeof(*vital));
+    int lock_fd = -1;
     if (vital == NULL) {
         return TIERS_NO_MEMORY;
     }
@@ -432,7 +437,8 @@ int tiers_vital_restore(const char *warm_dir, size_t *ret_n_pages)
         goto done;
     }
     vital->pages.meta.page_bytes = (uint32_t)vital->list.page_bytes;
-    if (vital_fits(vital)) {
+    error = warm_lmdb_version_check_file(vital->pages.fd, "data.mdb", NULL, 0);
+    if (error == 0 && vital_fits(vital)) {
         error = pages_restore(vital, ret_n_pages);
     }
     (void)close(vital->pages.fd);

@@ -68,6 +68,24 @@ static void a_wrong_setting_ends_with_status_2_before_anything_is_made(void **st
     assert_int_equal(rmdir(folder), 0);
 }
 
+static void an_unknown_lmdb_ends_each_mode_before_anything_is_made(void **state)
+{
+    const char *const modes[] = {"--rejoin=false", "--restore=/dev/null", "--salvage=preview",
+                                 "--force-new-cluster"};
+    char folder[TEMP_FOLDER_PATH_BYTES], flag[TEMP_FOLDER_PATH_BYTES + 32];
+    temp_folder_make(folder);
+    snprintf(flag, sizeof(flag), "--data-dir=%s/data", folder);
+    for (size_t i = 0; i < sizeof(modes) / sizeof(modes[0]); i++) {
+        struct process_result result = process_run_list(
+            WAIT_MS_MAX, "/usr/bin/env", "BROKEN=has a later LMDB", BROKEN_PATH, flag,
+            "--http-listen=127.0.0.1:0", "--raft-listen=127.0.0.1:0", modes[i], NULL);
+        assert_int_equal(result.status, 1);
+        assert_non_null(strstr(result.errors, "runs with LMDB 1.0.0, but needs LMDB 0.9"));
+        process_result_free(&result);
+    }
+    assert_int_equal(rmdir(folder), 0);
+}
+
 static void a_wrong_list_of_figures_is_told_like_any_other_setting(void **state)
 {
     struct process_result result = run("--print-config", "--tier-prices=a,b,c");
@@ -181,6 +199,7 @@ int main(void)
         cmocka_unit_test(help_and_version_end_with_status_0),
         cmocka_unit_test(a_printed_configuration_starts_nothing),
         cmocka_unit_test(a_wrong_setting_ends_with_status_2_before_anything_is_made),
+        cmocka_unit_test(an_unknown_lmdb_ends_each_mode_before_anything_is_made),
         cmocka_unit_test(false_is_taken_for_the_choice_off),
         cmocka_unit_test_teardown(a_crash_is_logged, cluster_teardown),
         cmocka_unit_test(a_wrong_list_of_figures_is_told_like_any_other_setting),

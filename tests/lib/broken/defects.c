@@ -44,6 +44,8 @@ bool knock_really(const char *raft_address, const struct preamble *preamble,
                   int wait_ms) __asm__("__real_peer_probe_is_admitted");
 bool knock_maybe(const char *raft_address, const struct preamble *preamble,
                  int wait_ms) __asm__("__wrap_peer_probe_is_admitted");
+const char *lmdb_really(int *major, int *minor, int *patch) __asm__("__real_mdb_version");
+const char *lmdb_maybe(int *major, int *minor, int *patch) __asm__("__wrap_mdb_version");
 
 static atomic_bool is_ahead;
 
@@ -165,4 +167,16 @@ bool add_maybe(struct hub *hub, struct watcher *watcher, const struct watcher_ty
                const struct range_keys *keys, uint64_t after)
 {
     return add_really(hub, watcher, type, keys, after + is_broken("watch goes on too late"));
+}
+
+/* The library has a version that the engine does not know. */
+const char *lmdb_maybe(int *major, int *minor, int *patch)
+{
+    const char *text = lmdb_really(major, minor, patch);
+    if (is_broken("has a later LMDB")) {
+        *major = 1;
+        *minor = 0;
+        *patch = 0;
+    }
+    return text;
 }
