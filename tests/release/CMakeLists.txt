@@ -1,6 +1,6 @@
 # What a release offers keeps working. A folder for each release; `gather` makes most of it from the release's
 # own programs.
-set(releases 0.1.0 0.2.0 0.3.0 0.4.0 0.5.0 0.6.0)
+set(releases 0.1.0 0.2.0 0.3.0 0.4.0 0.5.0 0.6.0 0.7.0)
 
 foreach(test data exposure offer plugin workflow)
   add_executable(release_${test}_test ${test}_test.c)

@@ -21,13 +21,17 @@
  *   0.4.0    f65ae474  3        2 to 4    1          2 to 6  2        1 to 5      1        1        1     1, 2
  *   0.5.0    fdb1ebc3  4        2 to 5    1          2 to 8  2        1 to 6      1        1        1     1, 2
  *   0.6.0    48069144  4        2 to 5    1          2 to 8  2        1 to 6      1        1        0     1, 2
+ *   0.7.0    94e844b3  5        2 to 6    1          2 to 8  2        1 to 6      1        1        0     1, 2
  *
  * 0.4.0 adds the copy of a history. 0.5.0 adds the history's inventory, the file `vital` and the plan of a rollout.
  * Each has version 1. Format flags have the mark 0x544b in 0.3.0, 0x6b in 0.4.0, and either from 0.5.0 on.
  *
  * 0.6.0 gives the heat a version byte, whose 0 stands for the layout of 0.5.0. It adds the progress of a transfer and the
  * history's away marks, each with version 1, the receipts in log/vote, and the file node.differs. Only a special event
- * makes a node depend on these. RELEASE/events has the directories for that, and events.workflow tests most of them. */
+ * makes a node depend on these. RELEASE/events has the directories for that, and events.workflow tests most of them.
+ *
+ * 0.7.0 adds entries in LZ4 ("TKVL"), entries of the history with frames ("TKVP"), and version 2 of the history's copy:
+ * 0.7.0/packed.* has all three. It also adds issuers, trusts, teams and tokens that expire, and a host's stamp counts keys. */
 #include "lib/test.h"
 
 #include "lib/cluster.h"

@@ -279,6 +279,19 @@ static void check(struct story *story)
     load_resume(story->load);
 }
 
+/* Returns the highest cluster version that a release supports. */
+static unsigned level_of(const char *release)
+{
+    unsigned major, minor, level = 0;
+    assert_int_equal(sscanf(release, "%u.%u", &major, &minor), 2);
+#define LEVEL_TAKE(number, first_major, first_minor)                                               \
+    if (major * 100 + minor >= (first_major)*100 + (first_minor)) {                                \
+        level = (number);                                                                          \
+    }
+    CLUSTER_VERSION_TABLE(LEVEL_TAKE, CLUSTER_VERSION_SKIP)
+    return level;
+}
+
 static void an_upgrade_under_load_loses_no_acknowledged_write(void **unused)
 {
     (void)unused;
@@ -289,10 +302,7 @@ static void an_upgrade_under_load_loses_no_acknowledged_write(void **unused)
     story.cluster = cluster_start(NODES, flags);
     json_t *status = cluster_status(story.cluster, 0);
     const char *version = json_string_value(json_object_get(status, "version"));
-    former_level = version != NULL ? (unsigned)strtoul(version + strlen("0."), NULL, 10) - 1 : 0;
-    if (former_level > 4) { /* Release 0.6.0 has the cluster version of 0.5.0 */
-        former_level--;
-    }
+    former_level = version != NULL ? level_of(version) : 0;
     json_decref(status);
     story.load = load_start(&(struct load_options){.endpoints = cluster_endpoints(story.cluster),
                                                    .n_threads = 6,

@@ -114,6 +114,9 @@ users_add() {
     done >/dev/null 2>&1
 }
 
+# id_token [CLAIMS]: the keys of the workflow's identity provider, or one of its tokens
+id_token() { "$releases/id_token" issuer.key "$@"; }
+
 # allowed ARGUMENT…: the exit code of tierkv for each of these users. The commands in the file `reset` run before each.
 allowed() {
     local token
