@@ -56,6 +56,7 @@ struct kept;
 struct mover;
 struct profiler;
 struct reader_pool;
+struct refetch;
 
 /* Number of threads for *preloads*, and so the limit on their concurrent reads. A preload reads the
  * index entries of keys in advance, so that the applier need not wait for the disk. */
@@ -145,6 +146,8 @@ struct tiers {
     /* Part of the hot tier's memory budget that the program has borrowed with tiers_hot_loan_set.
      */
     _Atomic uint64_t loan_bytes;
+    /* Memory that `refetch` is using. It counts in overhead_bytes. */
+    _Atomic uint64_t refetch_bytes;
     /* The budgets have changed. tiers_resize sets this flag, and the mover clears it. */
     atomic_bool resized;
     /* True if tiers_compression_begin may also switch the index to its newer format, sorted runs.
@@ -162,6 +165,8 @@ struct tiers {
     struct fetcher *fetcher;
     /* Moves values back from the cold tier while the warm tier has free room. `fetcher` owns it. */
     struct fill *fill;
+    /* Brings the cold values in use back into memory after a start. `fetcher` owns it. */
+    struct refetch *refetch;
     struct hints *hints;
     struct keep_warm *keep_warm;
     struct sampler *sampler;

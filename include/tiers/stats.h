@@ -85,7 +85,7 @@ extern "C" {
     X(hints_sent, counter, "Keys in use whose heat was sent to other nodes")                       \
     X(hints_received, counter, "Keys in use whose heat came from another node")                    \
     X(hints_dropped, counter, "Keys whose shared heat found no room, or was invalid or unusable")  \
-    X(fetched_keys, counter, "Cold values read in the background for shared heat or keep-warm")    \
+    X(fetched_keys, counter, "Cold values read ahead for shared heat, keep-warm or a restart")     \
     X(keep_warm_keys, gauge, "Keys under the prefixes of keep-warm")                               \
     X(keep_warm_bytes, gauge, "Bytes that keys under keep-warm take in the warm tier")             \
     X(keep_warm_cold_keys, gauge, "Keys under keep-warm whose value is still cold")                \

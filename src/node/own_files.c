@@ -22,7 +22,8 @@
 #include <sys/stat.h>
 
 #define WARM_NAMES                                                                                 \
-    "(data|lock|new)\\.mdb|LOCK|probe|vital|filter\\.[0-9]+|(heat|progress)(\\.new)?|\\.store"
+    "(data|lock|new)\\.mdb|LOCK|probe|vital|filter\\.[0-9]+|(heat|in_use|progress)(\\.new)?|\\."   \
+    "store"
 #define STATE_NAMES SEGMENT_NAMES "|\\.probe|\\.store|(manifest|damaged)(\\.new)?"
 
 static int fail(const struct own_files *own, const char *action, const char *path)

@@ -109,11 +109,15 @@ static int records_write(struct tiers *tiers, const struct tiers_record *const *
         return error;
     }
     error = warm_write_commit(write);
-    if (error == 0) {
-        engine_count(&tiers->counters.promoted_warm_keys, keys);
-        engine_count(&tiers->counters.promoted_warm_bytes, bytes);
+    if (error) {
+        return error;
     }
-    return error;
+    engine_count(&tiers->counters.promoted_warm_keys, keys);
+    engine_count(&tiers->counters.promoted_warm_bytes, bytes);
+    for (size_t i = 0; i < n; i++) {
+        mover_promoted_note(tiers, records[i]);
+    }
+    return 0;
 }
 
 static void first_remove(struct fetched_queue *queue, size_t n)

@@ -5,12 +5,13 @@
  *   fetcher has its own reader, so the placement policy sees a hint like any other read. If the
  *   value is cold, the key waits in a list that is sorted by disk location.
  * - It gathers hints for other nodes, and lists the cold keys under the keep-warm prefixes.
- * - It reads a small batch from one of these two lists, and pauses. So it takes half of the cold
- *   disk's time, or a tenth while other readers use that disk. If the lists are empty, filling
- *   (fill.h) gets this time.
- * - From time to time it saves the access statistics, the "heat", to a file.
+ * - After a start, it looks up the keys that were in use before (refetch.h).
+ * - It reads a small batch for one of these three sources, and pauses. So it takes half of the cold
+ *   disk's time, or a tenth while other readers use that disk. If none has work, filling (fill.h)
+ *   gets this time.
+ * - From time to time it saves the access statistics, the "heat", and the list of keys in use.
  *
- * Failures: a failed read is not retried. A failed save of the heat is retried after the usual
+ * Failures: a failed read of a listed key is not retried. A failed save is retried after the usual
  * interval.
  */
 #include "fetcher/fetcher.h"
@@ -18,7 +19,9 @@
 #include "base/thread.h"
 #include "fetcher/fill.h"
 #include "fetcher/hints.h"
+#include "fetcher/in_use_save.h"
 #include "fetcher/keep_warm.h"
+#include "fetcher/refetch.h"
 #include "heat/heat_file.h"
 #include "mover/mover.h"
 #include "mover/passing.h"
@@ -60,9 +63,16 @@
 #define HEAT_BYTES_PER_MS 64
 #define HEAT_SAVE_MS_MIN  2000
 
+/* The pause between two steps of saving the list of keys in use. */
+#define SAVE_STEP_MS 2
+
 /* Free space on the SSD that the fetcher leaves for the writes of clients. On a small disk it
  * leaves a quarter of the disk instead. */
 #define DISK_FREE_BYTES_MIN (256ull << 20)
+
+/* The sources of cold reads, which take turns: keys in use on other nodes, keys that the setting
+ * keep_warm wants on the SSD, and keys that were in use before the start. */
+enum source { SOURCE_HINTED, SOURCE_KEPT, SOURCE_REFETCH, SOURCES_N };
 
 struct fetcher {
     struct tiers *tiers;
@@ -72,9 +82,7 @@ struct fetcher {
     uint64_t reader_used_ms;
 
     struct fetch_list hinted, kept;
-    /* Batches are taken in turn from two lists: `hinted` (keys in use on other nodes) and `kept`
-     * (keys that the setting keep_warm wants on the SSD). True if `kept` is next. */
-    bool kept_turn;
+    enum source turn;         /* The source that is asked first for the next batch */
     uint64_t fetch_ms;        /* Earliest time for the next batch */
     uint64_t shared_until_ms; /* The cold disk counts as shared until this time */
     uint64_t disk_reads_seen;
@@ -82,6 +90,7 @@ struct fetcher {
 
     uint64_t heat_saved_ms, heat_saved_bytes;
     uint64_t accesses_saved;
+    struct in_use_save in_use;
 
     struct thread thread;
 };
@@ -266,9 +275,28 @@ static bool values_fit(const struct fetcher *fetcher)
             disk_has_room(fetcher, 0, kept_bytes));
 }
 
-static bool keep_warm_batch_is_due(struct fetcher *fetcher)
+static bool source_is_due(struct fetcher *fetcher, enum source source)
 {
+    if (source == SOURCE_HINTED) {
+        return fetcher->hinted.n > 0;
+    }
+    if (source == SOURCE_REFETCH) {
+        return refetch_read_is_due(fetcher->tiers->refetch);
+    }
     return fetcher->kept.n > 0 && keep_warm_takes(fetcher->tiers->keep_warm, values_fit(fetcher));
+}
+
+/* Returns the next source in turn that has a batch to read, or SOURCES_N if none has. */
+static enum source source_next(struct fetcher *fetcher)
+{
+    for (unsigned i = 0; i < SOURCES_N; i++) {
+        const enum source source = (fetcher->turn + i) % SOURCES_N;
+        if (source_is_due(fetcher, source)) {
+            fetcher->turn = (source + 1) % SOURCES_N;
+            return source;
+        }
+    }
+    return SOURCES_N;
 }
 
 /* Reads one piece of a cold segment, whose values are to fill spare room in the warm tier (fill.h).
@@ -287,9 +315,19 @@ static bool piece_fetch(struct fetcher *fetcher)
     return true;
 }
 
-/* Reads one batch of listed keys from the cold disk. If no batch is due, it may read other cold
- * values, to fill spare room in the warm tier. Then sets a pause that is proportional to the time
- * taken. Returns the milliseconds until the next batch. */
+/* Delays the next batch by `least_ms`, and in proportion to the time for which the last batch has
+ * kept the cold disk busy. Returns that pause. */
+static uint64_t pause_begin(struct fetcher *fetcher, bool shared, uint64_t busy_ms,
+                            uint64_t least_ms)
+{
+    uint64_t pause_ms = busy_ms * (shared ? SHARED_PAUSE : IDLE_PAUSE);
+    pause_ms = (pause_ms < PAUSE_MS_MAX ? pause_ms : PAUSE_MS_MAX) + 1 + least_ms;
+    fetcher->fetch_ms = engine_now_ms(fetcher->tiers) + pause_ms;
+    return pause_ms;
+}
+
+/* Reads one batch of a source from the cold disk. If no batch is due, it may read other cold
+ * values, to fill spare room in the warm tier. Returns the milliseconds until the next batch. */
 static uint64_t fetch_step(struct fetcher *fetcher)
 {
     struct tiers *tiers = fetcher->tiers;
@@ -302,33 +340,29 @@ static uint64_t fetch_step(struct fetcher *fetcher)
     if (now_ms < fetcher->fetch_ms) {
         return fetcher->fetch_ms - now_ms;
     }
-    const bool kept =
-        (fetcher->kept_turn || fetcher->hinted.n == 0) && keep_warm_batch_is_due(fetcher);
-    const bool listed = kept || fetcher->hinted.n > 0;
     if (atomic_load(&disk->suspended)) {
         return FETCHER_IDLE_MS;
     }
-    if (listed) {
+    const bool shared = now_ms < fetcher->shared_until_ms;
+    const enum source source = source_next(fetcher);
+    if (source == SOURCE_REFETCH) {
+        const struct refetch_outcome outcome = refetch_read_step(tiers->refetch, fetcher->read);
+        engine_count(&fetcher->fetched, outcome.keys);
+        return pause_begin(fetcher, shared, outcome.disk_ms, 0);
+    }
+    uint64_t least_ms = shared ? SHARED_PIECE_PAUSE_MS : 0;
+    if (source != SOURCES_N) {
         if (reader_of(fetcher) == NULL) {
             return FETCHER_IDLE_MS;
         }
+        const unsigned seeks_max = shared ? SHARED_SEEKS : IDLE_SEEKS;
+        least_ms = batch_fetch(fetcher, source == SOURCE_KEPT, seeks_max) / KEYS_PER_MS;
+        fetcher->disk_reads_seen = atomic_load(&disk->reads);
     } else if (!piece_fetch(fetcher)) {
         return FETCHER_IDLE_MS;
     }
-    const bool shared = now_ms < fetcher->shared_until_ms;
-    uint64_t least_ms = shared ? SHARED_PIECE_PAUSE_MS : 0;
-    if (listed) {
-        fetcher->kept_turn = !kept;
-        least_ms = batch_fetch(fetcher, kept, shared ? SHARED_SEEKS : IDLE_SEEKS) / KEYS_PER_MS;
-        fetcher->disk_reads_seen = atomic_load(&disk->reads);
-    }
     mover_wake(tiers->mover);
-
-    const uint64_t end_ms = engine_now_ms(tiers);
-    uint64_t pause_ms = (end_ms - now_ms) * (shared ? SHARED_PAUSE : IDLE_PAUSE);
-    pause_ms = (pause_ms < PAUSE_MS_MAX ? pause_ms : PAUSE_MS_MAX) + 1 + least_ms;
-    fetcher->fetch_ms = end_ms + pause_ms;
-    return pause_ms;
+    return pause_begin(fetcher, shared, engine_now_ms(tiers) - now_ms, least_ms);
 }
 
 /* ---- Saving the access statistics (heat) ---- */
@@ -386,6 +420,22 @@ static void save_heat_if_changed(struct fetcher *fetcher)
     fetcher->heat_saved_ms = engine_now_ms(tiers);
 }
 
+/* ---- Saving the list of keys in use ---- */
+
+/* Continues saving the list if that is due, unless the SSD is short of space. Returns the
+ * milliseconds until the next step. */
+static uint64_t save_in_use_step(struct fetcher *fetcher)
+{
+    if (!in_use_save_is_due(&fetcher->in_use)) {
+        return FETCHER_IDLE_MS;
+    }
+    if (!disk_has_room(fetcher, 0, 0)) {
+        in_use_save_end(&fetcher->in_use);
+        return FETCHER_IDLE_MS;
+    }
+    return in_use_save_step(&fetcher->in_use, fetcher->warm_dir) ? SAVE_STEP_MS : FETCHER_IDLE_MS;
+}
+
 /* ---- The fetcher thread's loop, start and stop ---- */
 
 static uint64_t sooner(uint64_t a_ms, uint64_t b_ms)
@@ -411,7 +461,11 @@ uint64_t fetcher_step(struct fetcher *fetcher)
     uint64_t wait_ms = hints_use(fetcher) ? 0 : FETCHER_IDLE_MS;
     wait_ms = sooner(wait_ms, hints_gather_step(tiers));
     wait_ms = sooner(wait_ms, keep_warm_walk_step(tiers, fetcher->read, &fetcher->kept));
+    if (refetch_look_up_step(tiers->refetch, fetcher->read)) {
+        wait_ms = 0;
+    }
     wait_ms = sooner(wait_ms, fetch_step(fetcher));
+    wait_ms = sooner(wait_ms, save_in_use_step(fetcher));
 
     const uint64_t now_ms = engine_now_ms(tiers);
     const uint64_t unsaved_ms = now_ms - fetcher->heat_saved_ms;
@@ -447,11 +501,13 @@ int fetcher_open(struct tiers *tiers, const char *warm_dir, struct fetcher **ret
     }
     fetcher->warm_dir = strdup(warm_dir);
     struct fill *fill = fill_new(tiers);
+    struct refetch *refetch = refetch_new(tiers, warm_dir);
     int error = TIERS_NO_MEMORY;
-    if (fetcher->warm_dir != NULL && fill != NULL) {
+    if (fetcher->warm_dir != NULL && fill != NULL && refetch != NULL) {
         error = warm_read_open(tiers->warm, &fetcher->read);
     }
     if (error) {
+        refetch_free(refetch);
         fill_free(fill);
         free(fetcher->warm_dir);
         free(fetcher);
@@ -459,8 +515,10 @@ int fetcher_open(struct tiers *tiers, const char *warm_dir, struct fetcher **ret
     }
     fetcher->tiers = tiers;
     tiers->fill = fill;
+    tiers->refetch = refetch;
     set_list_limits(fetcher);
     fetcher->heat_saved_ms = engine_now_ms(tiers);
+    fetcher->in_use = (struct in_use_save){.tiers = tiers, .ended_ms = fetcher->heat_saved_ms};
     *ret_fetcher = fetcher;
     return 0;
 }
@@ -477,8 +535,13 @@ void fetcher_stop(struct fetcher *fetcher)
 {
     thread_stop(&fetcher->thread);
     reader_drop(fetcher);
-    if (atomic_load(&fetcher->tiers->stopped) == 0) {
-        save_heat_if_changed(fetcher);
+    in_use_save_end(&fetcher->in_use);
+    if (atomic_load(&fetcher->tiers->stopped) != 0) {
+        return;
+    }
+    save_heat_if_changed(fetcher);
+    if (disk_has_room(fetcher, 0, 0)) {
+        in_use_save_now(&fetcher->in_use, fetcher->warm_dir);
     }
 }
 
@@ -486,6 +549,7 @@ void fetcher_close(struct fetcher *fetcher)
 {
     fetch_list_clear(&fetcher->hinted);
     fetch_list_clear(&fetcher->kept);
+    refetch_free(fetcher->tiers->refetch);
     fill_free(fetcher->tiers->fill);
     warm_read_close(fetcher->read);
     free(fetcher->warm_dir);

@@ -1,8 +1,9 @@
 /* The fetcher is a thread that prefetches values into the faster tiers before a client asks for
- * them. It also saves the access statistics, the "heat", to a file.
+ * them. It also saves what a restart needs for that: the access statistics, the "heat", and the
+ * list of keys in use (in_use_save.h).
  *
- * It reads the keys that are in use on other nodes (hints.h), and the cold values that must stay
- * warm (keep_warm.h). While the warm tier has much room, it reads other cold values too (fill.h).
+ * It reads the keys that are in use on other nodes (hints.h) or were in use before the start
+ * (refetch.h), and the cold values that must stay warm (keep_warm.h). While the warm tier has much room, it reads other cold values too (fill.h).
  *
  * The fetcher leaves all writes to the warm and cold tiers to another thread, the mover. So the
  * fetcher's waits for the cold disk delay no flush.
@@ -21,7 +22,8 @@ struct fetcher;
  * or an error of warm_read_open. */
 int fetcher_open(struct tiers *tiers, const char *warm_dir, struct fetcher **ret_fetcher);
 int fetcher_start(struct fetcher *fetcher);
-/* Stops the thread if it runs, and saves the heat. Call it before the mover closes. */
+/* Stops the thread if it runs, and saves the heat and the list of keys in use. Call it before the
+ * mover closes. */
 void fetcher_stop(struct fetcher *fetcher);
 /* Frees the fetcher. Call fetcher_stop first. */
 void fetcher_close(struct fetcher *fetcher);

@@ -448,6 +448,8 @@ int demote_batch_point(const struct demote_batch *batch)
         if (!candidate->chosen) {
             continue;
         }
+        hot_cold_note(batch->mover->tiers->hot, candidate->key, candidate->key_len,
+                      candidate->item.digest, true);
         mover_passing_demoted(batch->mover, candidate->key, candidate->key_len, &candidate->item);
         error = candidate_point(write, candidate);
     }

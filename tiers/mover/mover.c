@@ -12,8 +12,6 @@
 #include "fetcher/fill.h"
 #include "fetcher/keep_warm.h"
 #include "profiler/profiler.h"
-#include "tiers/repair.h"
-#include "tiers/room.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -51,21 +49,10 @@ int mover_open(struct tiers *tiers, struct mover **ret_mover)
     return 0;
 }
 
-/* Whether the warm tier is healthy and has room, so that cached cold values may still be copied
- * into it at shutdown. */
-static bool warm_takes_promotions(struct tiers *tiers)
-{
-    return atomic_load(&tiers->stopped) == 0 && !tiers_no_space(tiers) &&
-           !tiers_room_is_short(tiers) && !tiers_index_is_damaged(tiers);
-}
-
 void mover_close(struct mover *mover)
 {
     mover_standby_stop(mover);
     thread_stop(&mover->thread);
-    if (warm_takes_promotions(mover->tiers)) {
-        mover_passing_finish(mover);
-    }
     mover_passing_close(mover);
     mover_promote_close(mover);
     mover_compact_abandon(mover);

@@ -1,6 +1,6 @@
 /* Delays the decision to promote a cold value to the warm tier (see passing.h). After its read, the
  * value enters the hot tier with a *mark*, but stays cold on disk: it *passes* through memory.
- * Normally it is judged when it is evicted. While cold reads are rare, and at shutdown, a *review*
+ * Normally it is judged when it is evicted. While cold reads are rare, a *review*
  * walks through the hot tier and judges the marked values early. A *window* is one interval of the
  * controller (controller.h).
  *
@@ -43,11 +43,6 @@
 /* The review takes at most this many records from one hash bucket. The others wait for the next
  * review. */
 #define BUCKET_RECORDS_MAX 32
-
-/* At shutdown the review promotes up to 1/FINISH_BUDGET_SHARE of the warm tier's budget, since no
- * demotion follows to make room. The limit on batches keeps the shutdown short. */
-#define FINISH_BUDGET_SHARE 8
-#define FINISH_BATCHES_MAX  32
 
 /* ---- Encoding marks, and queueing marked values for promotion ---- */
 
@@ -104,6 +99,18 @@ static void offer(struct mover *mover, const struct tiers_record *record, unsign
 
 /* ---- Admission, hits and eviction ---- */
 
+static bool marked_admit(struct tiers *tiers, uint64_t key_hash, uint64_t ticket,
+                         const struct tiers_record *record, unsigned mark)
+{
+    /* The mark comes first, since another thread may evict the record at once. */
+    atomic_store(&hot_entry_of(record)->passing, (uint8_t)mark);
+    if (!hot_admit(tiers->hot, key_hash, record, ticket, false)) {
+        atomic_store(&hot_entry_of(record)->passing, 0);
+        return false;
+    }
+    return true;
+}
+
 bool passing_admit(struct mover *mover, uint64_t key_hash, uint64_t ticket,
                    const struct tiers_record *record, const struct cold_location *location)
 {
@@ -125,15 +132,26 @@ bool passing_admit(struct mover *mover, uint64_t key_hash, uint64_t ticket,
         return false;
     }
 
-    /* The mark comes first, since another thread may evict the record at once. */
-    atomic_store(&hot_entry_of(record)->passing, mark_of(record, use.stored_bytes));
-    if (!hot_admit(tiers->hot, key_hash, record, ticket, false)) {
-        atomic_store(&hot_entry_of(record)->passing, 0);
+    if (!marked_admit(tiers, key_hash, ticket, record, mark_of(record, use.stored_bytes))) {
         return false;
     }
     atomic_fetch_add(&passing->entered, 1);
     atomic_fetch_add(&passing->entered_since_hit, 1);
     atomic_store(&passing->has_marks, true);
+    return true;
+}
+
+bool passing_readmit(struct mover *mover, uint64_t key_hash, uint64_t ticket,
+                     const struct tiers_record *record, const struct cold_location *location)
+{
+    struct tiers *tiers = mover->tiers;
+    const struct tiers_key_use use = placer_cold_use(tiers, key_hash, record, location);
+    /* If the tiers are of similar size, an early promotion would displace another value in use. */
+    const unsigned flags = placer_budgets_rival(tiers) ? PASSING_DEMOTED | PASSING_HIT : 0;
+    if (!marked_admit(tiers, key_hash, ticket, record, mark_of(record, use.stored_bytes) | flags)) {
+        return false;
+    }
+    atomic_store(&mover->passing.has_marks, true);
     return true;
 }
 
@@ -296,26 +314,5 @@ void mover_passing_window_end(struct mover *mover, const struct controller_windo
     review_step(mover);
     if (passing->offered != offered) {
         mover_promote_soon(mover);
-    }
-}
-
-void mover_passing_finish(struct mover *mover)
-{
-    struct mover_passing *passing = &mover->passing;
-    const uint64_t bytes_max = mover_warm_budget(mover) / FINISH_BUDGET_SHARE;
-    uint64_t bytes = 0;
-
-    passing->review = (struct hot_walk){0};
-    passing->is_reviewing = passing->entered > 0;
-    for (unsigned batch = 0; batch < FINISH_BATCHES_MAX && passing->is_reviewing; batch++) {
-        while (passing->is_reviewing && !mover_promote_is_full(mover)) {
-            review_step(mover);
-        }
-        bytes += mover_promote_waiting_bytes(mover);
-        mover_promote_allow(mover, UINT32_MAX);
-        mover_promote_batch(mover);
-        if (bytes >= bytes_max || atomic_load(&mover->tiers->stopped) != 0) {
-            return;
-        }
     }
 }

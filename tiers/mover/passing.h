@@ -9,15 +9,16 @@
  * - The value is evicted. It is promoted if its rank (its priority for the warm tier) is high
  *   enough, or if it had a hit and a scan of many keys evicts it.
  * - The value proves popular. It is promoted, so that a restart finds it on the SSD.
- * - Cold reads become rare, or the engine closes. A *review* then walks through the hot tier, and
+ * - Cold reads become rare. A *review* then walks through the hot tier, and
  *   promotes the value if it had a hit or its rank is high enough.
  * - The key is written. The flush puts the new value on the SSD.
  *
  * If the hot tier is about as large as the warm tier, demotion prefers values that are in both.
  * These get a mark as well, and return to the SSD when they are evicted.
  *
- * Only the default placement policy lets values pass. Marks are not stored. A crash loses no data,
- * since a passing value keeps its cold record, but the value's next read costs a seek.
+ * Only the default placement policy lets a client's cold read pass. Marks are not stored. After a
+ * start, the cold values that were in use return to memory with a new mark, under every policy
+ * (fetcher/refetch.h).
  */
 #ifndef TIERS_MOVER_PASSING_H
 #define TIERS_MOVER_PASSING_H
@@ -81,6 +82,11 @@ static inline bool passing_is_unproven(const struct tiers_record *record)
 bool passing_admit(struct mover *mover, uint64_t key_hash, uint64_t ticket,
                    const struct tiers_record *record, const struct cold_location *location);
 
+/* Admits a cold value that was in use before the start, with a mark. No
+ * limit on passing values applies. Returns false if hot_admit refuses it. Any thread. */
+bool passing_readmit(struct mover *mover, uint64_t key_hash, uint64_t ticket,
+                     const struct tiers_record *record, const struct cold_location *location);
+
 /* Records a hit on a passing record, and offers the value for promotion if it is popular. Called by
  * readers. */
 void passing_hit(struct mover *mover, const struct tiers_record *record);
@@ -99,9 +105,5 @@ void mover_passing_close(struct mover *mover);
 /* Sets how many values may pass in the next window, and continues the review if cold reads are
  * rare. Mover thread only. */
 void mover_passing_window_end(struct mover *mover, const struct controller_window *window);
-
-/* Reviews all passing values, and writes the promotions, up to a limit of bytes. Call it at
- * shutdown, after the mover thread has ended. */
-void mover_passing_finish(struct mover *mover);
 
 #endif

@@ -6,6 +6,7 @@
 
 #include <glob.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 
 #define PARTS       50
 #define PART_KEYS   100
@@ -122,6 +123,67 @@ static void heat_outlives_a_kill(void **state)
     cluster_stop(cluster);
 }
 
+/* The saves of the list of keys in use that a test has seen. */
+struct saves {
+    struct timespec last;
+    unsigned n, reads;
+};
+
+/* Reads one more cold key, so that the hard disk is never calm. Whether a whole save has run since
+ * the first call: the first list that it sees may be old, and the second may have been under way. */
+static bool in_use_was_saved(const struct cluster *cluster, struct saves *saves)
+{
+    char pattern[TEMP_FOLDER_PATH_BYTES + 64];
+    glob_t found;
+    struct stat status;
+    expect(NODE(cluster, 0), "GET /key/part%%20%02u/%02u", 200, "",
+           35 + saves->reads / PART_KEYS % 5, saves->reads % PART_KEYS);
+    saves->reads++;
+    snprintf(pattern, sizeof(pattern), "%s/state/*/warm/in_use", cluster_directory(cluster, 0));
+    if (glob(pattern, 0, NULL, &found) == 0 && stat(found.gl_pathv[0], &status) == 0 &&
+        memcmp(&status.st_mtim, &saves->last, sizeof(saves->last)) != 0) {
+        saves->last = status.st_mtim;
+        saves->n++;
+    }
+    globfree(&found);
+    return saves->n >= 3;
+}
+
+/* Whether no key of the part would need the hard disk. Asking does not read the values. */
+static bool part_is_at_hand(const struct cluster *cluster, unsigned part)
+{
+    char path[96];
+    snprintf(path, sizeof(path), "/key?prefix=part%%20%02u/&details&values=false", part);
+    const char *address = cluster_address(cluster, 0);
+    return http_says(address, path, 200, "\"tier\"") && !http_says(address, path, 200, "\"cold\"");
+}
+
+/* A service begins to use cold keys while memory is full, so they only pass through it. */
+static void keys_in_use_stay_off_the_hard_disk_across_a_kill_and_a_stop(void **state)
+{
+    struct cluster *cluster = cluster_filled(1);
+    struct saves saves = {0};
+    for (unsigned round = 0; round < 2 * 20; round++) {
+        (void)part_read(cluster, 0, round / 2);
+    }
+    WAIT_UNTIL(says(NODE(cluster, 0), "GET /tiers", 200, "~'hot_has_room': false"));
+    for (unsigned round = 0; round < 4; round++) {
+        (void)part_read(cluster, 0, USED_PART);
+    }
+    WAIT_UNTIL(in_use_was_saved(cluster, &saves));
+    cluster_node_kill(cluster, 0);
+    cluster_node_run(cluster, 0);
+    WAIT_UNTIL(part_is_at_hand(cluster, USED_PART));
+    assert_int_equal(part_read(cluster, 0, USED_PART), 0);
+
+    (void)part_read(cluster, 0, USED_PART + 1);
+    cluster_node_stop(cluster, 0);
+    cluster_node_run(cluster, 0);
+    WAIT_UNTIL(part_is_at_hand(cluster, USED_PART) && part_is_at_hand(cluster, USED_PART + 1));
+    assert_int_equal(part_read(cluster, 0, USED_PART) + part_read(cluster, 0, USED_PART + 1), 0);
+    cluster_stop(cluster);
+}
+
 static void kept_await(const struct cluster *cluster, size_t node, uint64_t keys)
 {
     WAIT_UNTIL(figure(cluster, node, "fetched_keys") > 0 &&
@@ -162,6 +224,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(followers_have_the_keys_in_use_even_one_that_was_down),
         TEST(heat_outlives_a_kill),
+        TEST(keys_in_use_stay_off_the_hard_disk_across_a_kill_and_a_stop),
         TEST(keep_warm_holds_after_a_restore_and_a_state_transfer),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

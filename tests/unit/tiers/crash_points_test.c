@@ -153,12 +153,13 @@ static struct tiers_stats stats_of(struct scenario *scenario, enum scenario_kind
     return stats;
 }
 
-static void no_crash_harms_the_promotions_of_a_closing_engine(void **state)
+static void no_crash_harms_the_saving_of_the_keys_in_use(void **state)
 {
     struct scenario *scenario = *state;
-    const struct tiers_stats before_closing = stats_of(scenario, SCENARIO_PASSING);
+    (void)stats_of(scenario, SCENARIO_PASSING);
     assert_int_equal(scenario_open(scenario), 0);
-    assert_true(fixture_stats(scenario->f).cold_keys < before_closing.cold_keys);
+    scenario_refetch(scenario);
+    assert_true(fixture_stats(scenario->f).fetched_keys > 0);
     fixture_close(scenario->f);
     every_point(scenario, SCENARIO_PASSING);
 }
@@ -222,7 +223,7 @@ int main(void)
         cmocka_unit_test(no_crash_harms_a_flush),
         cmocka_unit_test(no_crash_harms_a_demotion),
         cmocka_unit_test(no_crash_harms_a_promotion),
-        cmocka_unit_test(no_crash_harms_the_promotions_of_a_closing_engine),
+        cmocka_unit_test(no_crash_harms_the_saving_of_the_keys_in_use),
         cmocka_unit_test(no_crash_harms_a_compaction),
         cmocka_unit_test_setup_teardown(no_crash_harms_a_compaction_in_key_order, scenario_scatter,
                                         scenario_runs_use),

@@ -19,6 +19,7 @@
 #include "lib/folder_copy.h"
 #include "lib/random.h"
 
+#include "fetcher/fetcher.h"
 #include "fetcher/fill.h"
 #include "mover/compact.h"
 #include "mover/private.h"
@@ -52,7 +53,7 @@ enum scenario_kind {
     SCENARIO_FLUSH,     /* Puts, overwrites and deletes of keys in all tiers */
     SCENARIO_DEMOTION,  /* New values beyond the warm tier's budget */
     SCENARIO_PROMOTION, /* Cold values that are read often. At the end, filling empties a segment */
-    SCENARIO_PASSING,   /* Cold values pass through memory, and the closing engine promotes them */
+    SCENARIO_PASSING,   /* Cold values pass through memory, and the closing engine lists them */
     SCENARIO_COMPACTION, /* Overwrites until segments are mostly dead. Some kept versions are released */
     SCENARIO_SCRUB,      /* A damaged record is found, and the rest of its segment saved */
     SCENARIO_COMPRESSION, /* Text: the first frames, a dictionary, the sweep, demotion */
@@ -494,6 +495,16 @@ static inline void scenario_pass(struct scenario *scenario)
     tiers_reader_close(reader);
 }
 
+/* Lets the fetcher bring back the values that the engine has listed as in use. */
+static inline void scenario_refetch(struct scenario *scenario)
+{
+    struct fixture *f = scenario->f;
+    tiers_room_fill(f->tiers, false);
+    for (int i = 0; i < SCENARIO_KEYS; i++) {
+        f->clock_ms += fetcher_step(f->tiers->fetcher);
+    }
+}
+
 /* Reads cold values until they are offered, and lets the mover take them up. */
 static inline void scenario_promote(struct scenario *scenario)
 {
@@ -716,6 +727,9 @@ static inline void scenario_survivor(struct scenario *scenario, enum scenario_ki
                             (unsigned long long)position.index, (unsigned long long)durable);
         }
         scenario_model_set(scenario, kind, position.index);
+        if (kind == SCENARIO_PASSING) {
+            scenario_refetch(scenario);
+        }
         scenario_check(scenario);
         scenario_run(scenario, kind);
         scenario_work(scenario);

@@ -162,8 +162,9 @@ static void values_in_use_reach_the_ssd_when_the_cold_disk_is_calm(void **state)
 static void values_in_use_need_no_seek_after_a_restart(void **state)
 {
     struct fixture *f = *state;
-    used_read(f, 2);
+    used_read(f, 1);
     fixture_reopen(f, false);
+    store_turn(f);
     assert_int_equal(store_read(f, 0, USED), 0);
 }
 
