@@ -6,7 +6,7 @@
 #include "base/number.h"
 #include "engine.h"
 #include "hot/shard.h"
-#include "mover/demote.h"
+#include "mover/private.h"
 
 #include <math.h>
 

@@ -48,16 +48,6 @@
  * then demotes higher ranks. */
 #define FRUITFUL_SHARE 32
 
-uint64_t mover_warm_budget(struct mover *mover)
-{
-    struct warm_usage usage;
-    warm_usage(mover->tiers->warm, &usage);
-    /* Use at most half of the LMDB map, because even the transactions that free space need room in
-     * it. */
-    uint64_t limit = usage.map_bytes / 2;
-    return mover->tiers->budgets.warm_bytes < limit ? mover->tiers->budgets.warm_bytes : limit;
-}
-
 uint64_t mover_warm_load(struct mover *mover, const struct warm_usage *usage)
 {
     const uint64_t tolerated = mover_garbage_tolerated(usage);

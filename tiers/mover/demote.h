@@ -31,8 +31,6 @@ struct mover_demotion {
     uint64_t exhausted_bytes;
 };
 
-/* Returns the bytes that the warm tier may use: warm_bytes, but at most half of the LMDB map. */
-uint64_t mover_warm_budget(struct mover *mover);
 /* Returns the used bytes of the warm tier that count against its budget. Two things do not count,
  * and so cause no demotion: replaced or deleted entries whose space will be reclaimed anyway, and
  * the part of the key index beyond three quarters of the budget. */

@@ -68,6 +68,17 @@ struct mover {
     struct mover_scrub_warm scrub_warm;
 };
 
+/* Returns the bytes that the warm tier may use: warm_bytes, but at most half of the LMDB map. */
+static inline uint64_t mover_warm_budget(struct mover *mover)
+{
+    struct warm_usage usage;
+    warm_usage(mover->tiers->warm, &usage);
+    /* Use at most half of the LMDB map, because even the transactions that free space need room in
+     * it. */
+    uint64_t limit = usage.map_bytes / 2;
+    return mover->tiers->budgets.warm_bytes < limit ? mover->tiers->budgets.warm_bytes : limit;
+}
+
 /* Flushes if a flush is due, and flushes everything if a caller waits in tiers_flush. With
  * `yields`, skips a due flush if urgent demotion should go first. Returns whether it attempted a
  * flush. */

@@ -259,36 +259,3 @@ uint64_t tiers_reader_budget(const struct tiers_reader *reader, enum tiers_tier 
     const struct engine_budgets *budgets = &reader->tiers->budgets;
     return tier == TIERS_TIER_HOT ? budgets->hot_bytes : budgets->warm_bytes;
 }
-
-void tiers_reader_stash(struct tiers_reader *reader, enum tiers_space space,
-                        const struct tiers_access *access, uint64_t *evict_bytes)
-{
-    if (!engine_key_valid(reader->tiers, space, access->key, access->key_len)) {
-        return;
-    }
-    struct query query = {.space = space,
-                          .key = access->key,
-                          .key_len = access->key_len,
-                          .hash = record_key_hash(space, access->key, access->key_len)};
-    const struct tiers_record *found = NULL;
-    struct tiers_record *record = NULL;
-    struct warm_item item;
-    enum stage stage = STAGE_WARM;
-    const bool was_quiet = reader->quiet;
-    reader->quiet = true;
-    const int status = reader_lookup(reader, &query, false, &found, &item, &stage);
-    reader->quiet = was_quiet;
-    if (status == 0) {
-        tiers_record_release(found);
-    } else if (status == TIERS_PENDING && stage == STAGE_COLD &&
-               reader_record_make(&query, &item, access->value, access->value_len, &record) == 0) {
-        struct hot *hot = reader->tiers->hot;
-        bool is_admitted = hot_admit(hot, query.hash, record, query.ticket, true);
-        if (!is_admitted && record->charge <= *evict_bytes) {
-            *evict_bytes -= record->charge;
-            is_admitted = hot_admit(hot, query.hash, record, query.ticket, false);
-        }
-        engine_count(&reader->counters.promoted_hot_keys, is_admitted);
-        tiers_record_release(record);
-    }
-}
