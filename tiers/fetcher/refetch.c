@@ -105,7 +105,7 @@ static bool places_allocate(struct refetch *refetch)
 {
     struct tiers *tiers = refetch->tiers;
     const uint64_t wanted = number_least(in_use_reader_keys(refetch->list),
-                                         tiers->budgets.hot_bytes / HOT_BYTES_PER_PLACE);
+                                         tiers->budgets.hot_limit_bytes / HOT_BYTES_PER_PLACE);
     refetch->capacity = (size_t)number_most(PLACES_MIN, number_least(wanted, PLACES_MAX));
     /* Sorting may need as much memory again. */
     tiers->refetch_bytes = 2 * refetch->capacity * sizeof(*refetch->places);
@@ -275,7 +275,7 @@ struct refetch_outcome refetch_read_step(struct refetch *refetch, struct warm_re
     const size_t n = places_of_a_read(places, refetch->n_places - refetch->n_swept);
     const struct refetch_outcome outcome = places_read(refetch, read, places, n);
     refetch->n_swept += n;
-    if (refetch->returned_bytes >= budgets->hot_bytes + budgets->warm_bytes) {
+    if (refetch->returned_bytes >= budgets->hot_limit_bytes + budgets->warm_bytes) {
         /* The tiers have shrunk. Further values could only displace those that have returned. */
         refetch_end(refetch);
     } else if (refetch->n_swept == refetch->n_places) {

@@ -77,7 +77,8 @@ static void a_record_that_moves_within_memory_stays_listed(void **state)
     const uint64_t hash = record_key_hash(TIERS_SPACE_USER, key, key_len);
     const struct tiers_record *record = NULL;
     cold_keys_use(f, 0, 1);
-    assert_int_equal(hot_peek(f->tiers->hot, hash, TIERS_SPACE_USER, key, key_len, &record), HOT_HIT);
+    assert_int_equal(hot_peek(f->tiers->hot, hash, TIERS_SPACE_USER, key, key_len, &record),
+                     HOT_HIT);
     assert_true(hot_move(f->tiers->hot, hash, record));
     tiers_record_release(record);
     assert_int_equal(listed_after_a_save(f), 1);
