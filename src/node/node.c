@@ -251,6 +251,9 @@ struct replica_options node_replica_options(struct node *node)
         .operations_bytes_max = node->memory.operations.bytes,
         .entry_bytes_max = config->entry_bytes_max,
         .entries_in_flight_max = (uint32_t)config->entries_in_flight_max,
+        /* A follower gives up a forwarded write after eight election timeouts. */
+        .delete_wait_ms_max =
+            (uint32_t)number_least(config->request_timeout / 3, 3 * config->election_timeout),
         .log_compression = config->log_compression,
         .log_cache_bytes = number_least(node->memory.log_cache.bytes,
                                         warm_volume_log_cache_max(config, &node->volume)),

@@ -353,6 +353,7 @@ static struct replica_options options_of(struct sim_node *node, bool bootstrap)
                                     .operations_bytes_max = 16 << 20,
                                     .entry_bytes_max = 64 << 10,
                                     .entries_in_flight_max = 8,
+                                    .delete_wait_ms_max = 1000,
                                     .log_compression = true,
                                     .log_cache_bytes = LOG_CACHE_BYTES,
                                     .transfer_bytes_per_second_max = TRANSFER_BYTES,

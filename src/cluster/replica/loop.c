@@ -266,6 +266,7 @@ static int entry_apply(void *context, raft_index index, raft_term term, enum raf
         pulse_mark(replica);
     }
     history_feed_applied(replica, index, payload->len, &effects);
+    pacer_applied(replica, index, effects.tombstone_bytes);
     if (locks_are_awaited(&replica->queue)) {
         locks_changed(replica, effects.changes, effects.n_changes);
     }
@@ -572,6 +573,12 @@ static void linger_ends(uv_timer_t *timer)
     (void)timer; /* The timer only wakes the loop for another turn */
 }
 
+/* Returns the earlier of two times, of which 0 means never. */
+static uint64_t earlier_ms(uint64_t one_ms, uint64_t other_ms)
+{
+    return one_ms != 0 && (other_ms == 0 || one_ms < other_ms) ? one_ms : other_ms;
+}
+
 /* Advances the writes that wait or are forwarded, proposes the pending ones, and sets a timer for
  * those that must wait longer.
  *
@@ -591,9 +598,8 @@ static void writes_turn(struct replica *replica)
     wire_cork(replica->wire, false);
     const uint64_t writes_ms =
         batcher->lingers_until_ms != 0 ? batcher->lingers_until_ms : throttle_until_ms(replica);
-    const uint64_t quotas_ms = quotas_due_ms(&replica->quotas);
-    const uint64_t until_ms =
-        quotas_ms != 0 && (writes_ms == 0 || quotas_ms < writes_ms) ? quotas_ms : writes_ms;
+    const uint64_t stages_ms = earlier_ms(quotas_due_ms(&replica->quotas), pacer_due_ms(replica));
+    const uint64_t until_ms = earlier_ms(writes_ms, stages_ms);
     const uint64_t now = replica_now_ms(replica);
     if (until_ms != 0) {
         uv_timer_start(&replica->loop.linger, linger_ends, until_ms > now ? until_ms - now : 0, 0);

@@ -96,6 +96,7 @@ enum operation_state {
     OPERATION_RELEASED,
     OPERATION_WAITS_FOR_LOCK,
     OPERATION_WAITS_FOR_CONTENDER,
+    OPERATION_WAITS_FOR_PACE,
     OPERATION_WAITS_FOR_QUOTA,
     OPERATION_PENDING,          /* A write that waits for the next log entry */
     OPERATION_IN_LOG,           /* A write whose entry is not applied yet */
@@ -166,7 +167,8 @@ struct replica_operation {
             uint64_t contender;
             /* For the replica's use */
             uint64_t until_ms; /* Deadline for waiting in the current queue; 0: none */
-            uint64_t lock_until_ms, arrival;
+            uint64_t lock_until_ms, paced_until_ms, arrival;
+            uint32_t deleted_keys; /* How many keys the write will delete (write/deletion.h) */
             /* The stage (enum write_stage) at which the write goes on after a wait. */
             uint8_t stage;
             bool is_charged;

@@ -6,6 +6,7 @@
 
 void operation_return(struct replica *replica, struct replica_operation *operation, int status)
 {
+    pacer_settle(&replica->pacer, operation);
     /* Do not wait for a leader on a node that was removed. It finds none unless it is added again.
      */
     const bool is_lost = status == REPLICA_NO_LEADER && atomic_load(&replica->status.removed);

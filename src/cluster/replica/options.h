@@ -82,6 +82,8 @@ struct replica_options {
     /* Several writes share one log entry. An entry takes no further write beyond this size. */
     uint64_t entry_bytes_max;
     uint32_t entries_in_flight_max;
+    /* How long a large delete may wait until the earlier ones are flushed (write/pacer.h). */
+    uint32_t delete_wait_ms_max;
     /* Compress the entries that this node makes as the leader. Every node can read both compressed
      * and uncompressed entries. */
     bool log_compression;

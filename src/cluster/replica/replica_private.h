@@ -53,6 +53,7 @@
 #include "cluster/replica/truncate.h"
 #include "cluster/replica/write/batch.h"
 #include "cluster/replica/write/locks.h"
+#include "cluster/replica/write/pacer.h"
 #include "cluster/replica/write/precedence.h"
 #include "cluster/replica/write/stage.h"
 #include "cluster/replica/write/write.h"
@@ -125,6 +126,7 @@ struct replica {
     struct locks locks;           /* Writes that wait for a lock */
     /* Writes that wait because their key is reserved for another writer. */
     struct precedence precedence;
+    struct pacer pacer;             /* Paces large deletes */
     struct quotas quotas;           /* Enforces the quotas of key prefixes */
     struct session_orphans orphans; /* Keys of sessions that have ended */
     struct hint_relay hint_relay;   /* Tells followers which keys are read often */

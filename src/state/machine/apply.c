@@ -69,7 +69,8 @@ struct state {
     /* An entry is being applied. Asserts use this flag to catch callbacks in `hooks` that call a
      * function which is only allowed between entries. */
     bool is_applying;
-    bool members_changed; /* The current entry has changed members, cluster id or version */
+    uint64_t tombstone_bytes; /* For the state_effects of the current entry */
+    bool members_changed;     /* The current entry has changed members, cluster id or version */
     /* The current command was skipped: its request id was already known, or could not be accepted.
      */
     bool is_repeated;
@@ -903,6 +904,9 @@ static int apply_commands(struct state *state, struct command_entry_view view,
         /* A postponed command is proposed again, so it must not have taken a revision. */
         assert(error != 0 || result.status != STATE_POSTPONED || !state->store.taken);
         effects_order(&state->effects);
+        if (state->store.n_deleted > 1) {
+            state->tombstone_bytes += state->store.tombstone_bytes;
+        }
         if (error == 0 && results != NULL && i < n_results) {
             results[i] = result;
         } else {
@@ -936,6 +940,7 @@ int state_apply_entry(struct state *state, uint64_t index, const void *entry, si
 
     state->members_changed = state->import_changed = false;
     state->index = index;
+    state->tombstone_bytes = 0;
     store_entry(&state->store);
     names_begin(&state->names, index);
     effects_begin(&state->effects, view);
@@ -953,6 +958,7 @@ int state_apply_entry(struct state *state, uint64_t index, const void *entry, si
     group_end(state, index);
     state->effects.changes_lost |= state->store.entry_is_doubtful;
     effects_end(&state->effects, state->store.revision, ret_effects);
+    ret_effects->tombstone_bytes = state->tombstone_bytes;
     ret_effects->members_changed = state->members_changed;
     ret_effects->import_changed = state->import_changed;
     ret_effects->is_unknown = state->store.entry_is_doubtful;

@@ -257,6 +257,16 @@ int lease_keys(struct store *store, uint64_t id, state_key_visit visit, void *co
                      &(struct key_each){.visit = visit, .context = context});
 }
 
+void lease_keys_announce(struct tiers_preload *preload, uint64_t id, uint32_t keys_max)
+{
+    const struct row_key from = row_key(STORE_ROW_LEASE_KEY, id);
+    unsigned char to[STORE_ROW_KEY_BYTES + 1];
+    memset(to, 0xff, sizeof(to));
+    memcpy(to, from.bytes, sizeof(from.bytes));
+    (void)tiers_preload_range(preload, TIERS_SPACE_SYSTEM, from.bytes, sizeof(from.bytes), to,
+                              sizeof(to), keys_max);
+}
+
 /* A lease with too many keys is ended by several commands. This limits the total length of the keys
  * that each of them handles, from cluster version 2 on. These keys are scattered over the index,
  * and the engine holds a page for each key until the log entry's changes are flushed. */

@@ -14,6 +14,7 @@
 #include "state/command/codec.h"
 #include "state/machine/state.h"
 #include "state/machine/store.h"
+#include "tiers/preload.h"
 
 /* Applies COMMAND_LEASE_SET: creates a lease, unless its id is taken. */
 int lease_set(struct store *store, const struct command_op *op, struct state_lease *ret_lease,
@@ -34,6 +35,8 @@ int lease_get(struct store *store, uint64_t id, struct state_lease *ret_lease,
               unsigned char text[static COMMAND_LEASE_TEXT_MAX]);
 int lease_each(struct store *store, state_lease_visit visit, void *context);
 int lease_keys(struct store *store, uint64_t id, state_key_visit visit, void *context);
+/* Announces the first `keys_max` rows that lease_keys reads. */
+void lease_keys_announce(struct tiers_preload *preload, uint64_t id, uint32_t keys_max);
 /* Calls `visit` for at most `n_max` keys that expire by `until_ms`, the earliest first. Also
  * updates store->expires_first_ms. */
 int lease_expiring(struct store *store, uint64_t until_ms, size_t n_max, state_expiring_visit visit,

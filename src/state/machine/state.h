@@ -200,6 +200,9 @@ struct state_effects {
      * versions that were in memory can be included. */
     const struct tiers_record *const *formers;
     size_t n_formers;
+    /* Roughly the memory that deleted keys take until they are flushed. Only commands that have
+     * deleted several keys count. */
+    uint64_t tombstone_bytes;
 };
 
 /* Applies one committed entry as one atomic group of the engine, under `index`. `results` receives
@@ -246,7 +249,12 @@ uint64_t state_preload_progress(const struct state *state);
 /* state_ranges_preload preloads ranges for a module that scans the engine on the Raft loop. The
  * callback `announce` names the ranges, as in tiers/preload.h. Returns true once they are in
  * memory; otherwise call it again later. */
-enum state_reader { STATE_READER_LOCKS, STATE_READER_ORPHANS, STATE_READERS };
+enum state_reader {
+    STATE_READER_LOCKS,
+    STATE_READER_ORPHANS,
+    STATE_READER_DELETIONS,
+    STATE_READERS
+};
 bool state_ranges_preload(struct state *state, enum state_reader reader,
                           void (*announce)(void *context, struct tiers_preload *preload),
                           void *context);

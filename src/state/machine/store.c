@@ -82,6 +82,7 @@ int store_row_put(struct store *store, const void *key, size_t key_len, const vo
 int store_row_delete(struct store *store, const void *key, size_t key_len)
 {
     bool existed;
+    store->tombstone_bytes += STORE_TOMBSTONE_BYTES + key_len;
     return tiers_delete(store->tiers, TIERS_SPACE_SYSTEM, key, key_len, store->revision, &existed);
 }
 
@@ -330,6 +331,8 @@ int store_delete(struct store *store, const void *key, size_t key_len, bool *ret
             return error;
         }
     }
+    store->n_deleted++;
+    store->tombstone_bytes += STORE_TOMBSTONE_BYTES + key_len;
     return tiers_delete(store->tiers, TIERS_SPACE_USER, key, key_len, revision, ret_existed);
 }
 

@@ -25,6 +25,8 @@
 /* For the limit STORE_ENTRY_WORK, long keys cost extra: each this many bytes of deleted keys count
  * as one more key. */
 #define STORE_WORK_BYTES 128
+/* Roughly the memory of a tombstone in the engine, without its key. */
+#define STORE_TOMBSTONE_BYTES 160
 
 struct store {
     struct tiers *tiers;
@@ -52,6 +54,8 @@ struct store {
     size_t entry_work; /* Work of the current entry so far, in keys */
     /* Number and total length of the keys of the leases that the current command has ended. */
     size_t n_ended, ended_bytes;
+    /* The user keys that the current command has deleted, and the memory of all its tombstones. */
+    size_t n_deleted, tombstone_bytes;
 };
 
 /* The first byte of a key in TIERS_SPACE_SYSTEM gives the type of the row. Rows about the cluster
@@ -95,6 +99,7 @@ static inline void store_command(struct store *store)
 {
     store->taken = store->is_doubtful = false;
     store->n_ended = store->ended_bytes = 0;
+    store->n_deleted = store->tombstone_bytes = 0;
 }
 /* Returns the revision of the current command. The command's first call takes the next revision. */
 uint64_t store_revision(struct store *store);

@@ -26,6 +26,7 @@ struct census_clock {
 struct census_row {
     uint64_t raft_id;
     uint64_t told_ms;
+    uint64_t flushed_index; /* The member's engine has flushed the entries up to here */
     struct census_clock clock;
     /* The member's clock was last judged wrong. Breaks a tie between two halves of the cluster. */
     bool is_skewed;

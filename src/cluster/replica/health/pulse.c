@@ -42,7 +42,8 @@ enum {
     PULSE_POSITION,
     PULSE_MARK = PULSE_POSITION + 3,
     PULSE_VOTE = PULSE_MARK + 3,
-    PULSE_WORDS = PULSE_VOTE + 2
+    PULSE_FLUSHED = PULSE_VOTE + 2,
+    PULSE_WORDS
 };
 enum { ECHO_FLAGS, ECHO_WALL, ECHO_SKEW, ECHO_BALLOT, ECHO_WINNER, ECHO_WORDS };
 
@@ -276,7 +277,8 @@ static void member_judge(struct replica *replica, struct census_row *row,
         log_state_verdict(replica, name_of(replica, row->raft_id), row->differs);
     }
     bool is_unlike = sample_take(replica, row, sample_at(frame, PULSE_POSITION));
-    if (n_words >= PULSE_WORDS) {
+    row->flushed_index = word_at(frame, n_words > PULSE_FLUSHED ? PULSE_FLUSHED : PULSE_POSITION);
+    if (n_words >= PULSE_FLUSHED) {
         const struct agreement_sample vote = {word_at(frame, PULSE_VOTE),
                                               word_at(frame, PULSE_VOTE + 1)};
         is_unlike |= sample_take(replica, row, vote);
@@ -356,6 +358,7 @@ static void pulse_send(struct replica *replica)
     const uint64_t flags = (pulse->clock.is_known ? FLAG_HAS_CLOCK : 0) |
                            (is_skewed(pulse->clock_skew_ms) ? FLAG_SKEWED : 0) |
                            (pulse->state_differs ? FLAG_DIFFERS : 0);
+    pulse->told_flushed_index = atomic_load(&replica->truncation.durable_index);
     const uint64_t words[PULSE_WORDS] = {flags,
                                          (uint64_t)pulse->clock.ahead_ms,
                                          (uint64_t)pulse->clock.error_ms,
@@ -366,7 +369,8 @@ static void pulse_send(struct replica *replica)
                                          mark->revision,
                                          mark->state_hash,
                                          pulse->vote.index,
-                                         pulse->vote.fingerprint};
+                                         pulse->vote.fingerprint,
+                                         pulse->told_flushed_index};
     words_send(replica, FORWARD_PULSE, pulse->leader, replica->run, clock_now_ms(), words,
                PULSE_WORDS);
 }
@@ -474,6 +478,14 @@ bool pulse_is_unheard(const struct replica *replica, raft_id leader)
             atomic_load(&replica->catch_up.current_ms) != 0);
 }
 
+/* Whether this node has finished a flush for which the leader's next large delete may wait. */
+static bool has_flush_to_tell(const struct replica *replica)
+{
+    const uint64_t told_index = replica->pulse.told_flushed_index;
+    return told_index < replica->pacer.flush_index &&
+           told_index < atomic_load(&replica->truncation.durable_index) && has_pulses(replica);
+}
+
 void pulse_follow(struct replica *replica)
 {
     struct pulse *pulse = &replica->pulse;
@@ -481,7 +493,7 @@ void pulse_follow(struct replica *replica)
     const bool follows = leader != 0 && leader != replica->identity.raft_id;
     if (leader == pulse->leader) {
         const bool is_disputed = !agreement_holds(&replica->agreement);
-        if (follows && is_disputed && !pulse->has_told_dispute) {
+        if (follows && ((is_disputed && !pulse->has_told_dispute) || has_flush_to_tell(replica))) {
             pulse_send(replica);
         }
         pulse->has_told_dispute = is_disputed;

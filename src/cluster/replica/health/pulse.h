@@ -11,10 +11,12 @@
  *   position: index, revision, state hash        the member's skew_ms
  *   the position at the last mark                the ballot: index, the winning fingerprint
  *   vote in the ballot: index, fingerprint
+ *   the last flushed index
  *
  * The member measures its clock offset with the previous echo. Releases up to 0.5.0 neither write
  * nor read the fields of the ballot. News of a ballot goes to all members at once, in an echo whose
- * `run` is 0, which those releases ignore.
+ * `run` is 0, which those releases ignore. The flushed index paces large deletes (write/pacer.h).
+ * Releases up to 0.7.0 neither write nor read it, and their applied index stands in for it.
  *
  * States are compared only at the same log index. In an idle cluster all nodes have the same index.
  * For a busy cluster, each node remembers its latest positions (agreement.h), and older ones at the
@@ -55,6 +57,7 @@ struct pulse {
     struct census census;         /* The members' reports, if this node leads */
     struct agreement_sample vote; /* This node's state at the index of the leader's ballot */
     bool has_told_dispute;
+    uint64_t told_flushed_index; /* The flushed index in the last pulse */
     struct tiers_position marks[PULSE_MARKS];
     struct forward_batch batch;
 };
@@ -66,7 +69,7 @@ bool pulse_is_unheard(const struct replica *replica, raft_id leader);
  * two differing states is right. */
 uint64_t pulse_read_fingerprint(const struct replica *replica, uint64_t index);
 /* Sends a pulse at once if there is a new leader or a vote to cast, or if this node has just found
- * that its state differs from the leader's. Call it once in each iteration of the loop. */
+ * that its state differs from the leader's, or has flushed large deletes. Call it once in each iteration of the loop. */
 void pulse_follow(struct replica *replica);
 /* Sends the regular pulse or, on the leader, evaluates the reports. Call it every
  * REPLICA_HOUSEKEEPING_MS. */

@@ -10,6 +10,7 @@
 #include "cluster/replica/lease/leases.h"
 
 #include "base/array.h"
+#include "cluster/replica/operation_private.h"
 #include "cluster/replica/replica_private.h"
 
 #include "state/command/codec.h"
@@ -121,6 +122,27 @@ static void end_propose(struct replica *replica, uint64_t lease)
     command_propose(replica, COMMAND_LEASE_END, &op, 1);
 }
 
+/* Counts the replica's own commands of one type that wait for the pacer. Passes each to `visit`,
+ * unless that is NULL. */
+static size_t paced_visit(struct replica *replica, enum command_type type,
+                          void (*visit)(struct replica *, const struct replica_operation *))
+{
+    size_t n = 0;
+    for (size_t list = 0; list < PACER_LISTS; list++) {
+        for (const struct replica_operation *write = replica->pacer.lists[list].first;
+             write != NULL; write = queue_next(write)) {
+            if (!operation_is_own(write) || *(const unsigned char *)write->command != type) {
+                continue;
+            }
+            n++;
+            if (visit != NULL) {
+                visit(replica, write);
+            }
+        }
+    }
+    return n;
+}
+
 /* A COMMAND_LEASE_LEFT being built, with the remaining times of several leases. */
 struct notes {
     size_t n;
@@ -185,12 +207,13 @@ static bool load_leases(struct replica *replica)
     return true;
 }
 
-/* Proposes the end of up to ENDS_AT_ONCE expired leases, and recomputes the earliest deadline. */
+/* Proposes the end of expired leases, and recomputes the earliest deadline. Together with the ends
+ * that still wait for the pacer, these are at most ENDS_AT_ONCE. */
 static void expire_leases(struct replica *replica)
 {
     struct leases *leases = &replica->leases;
     uint64_t now = leases->clock_ms;
-    size_t n = 0;
+    size_t n = paced_visit(replica, COMMAND_LEASE_END, leases_postponed);
     leases->first_ms = UINT64_MAX;
     for (size_t i = 0; i < leases->capacity; i++) {
         struct leases_entry *entry = &leases->entries[i];
@@ -274,6 +297,7 @@ static void keys_expire(struct replica *replica)
     }
     uint64_t now_ms = timekeeper_now(replica).time_ms;
     if (replica->driver.applied < leases->expiring ||
+        paced_visit(replica, COMMAND_EXPIRE, NULL) > 0 ||
         now_ms < state_expires_first_ms(replica->state)) {
         return;
     }
@@ -542,24 +566,40 @@ void leases_changed(struct replica *replica, const struct state_lease *lease)
     }
 }
 
-void leases_postponed(struct replica *replica, const struct replica_operation *write)
+/* Returns the slot of the lease that the write ends, which is free if the lease is gone. Returns NULL
+ * for any other write, and if no timers are loaded. */
+static struct leases_entry *entry_ended_by(const struct leases *leases,
+                                           const struct replica_operation *write)
 {
-    const struct leases *leases = &replica->leases;
     struct command_view command;
     struct command_op op = {0};
     if (leases->entries == NULL ||
         command_decode(write->command, write->command_bytes, &command) != 0 ||
         command.type != COMMAND_LEASE_END) {
-        return;
+        return NULL;
     }
     for (size_t i = 0; i < command.n_ops; i++) {
         /* The last operation of the command names the lease. */
         command_view_next(&command, &op);
     }
-    struct leases_entry *entry = entry_find(leases, command_id_decode(op.key));
-    if (entry->id != 0 && entry->ending) {
-        entry->ends_ms = leases->clock_ms + END_AGAIN_MS;
+    return entry_find(leases, command_id_decode(op.key));
+}
+
+void leases_postponed(struct replica *replica, const struct replica_operation *write)
+{
+    struct leases_entry *entry = entry_ended_by(&replica->leases, write);
+    if (entry != NULL && entry->ending) {
+        entry->ends_ms = replica->leases.clock_ms + END_AGAIN_MS;
     }
+}
+
+bool leases_end_is_outdated(const struct replica *replica, const struct replica_operation *write)
+{
+    if (!operation_is_own(write) || *(const unsigned char *)write->command != COMMAND_LEASE_END) {
+        return false;
+    }
+    const struct leases_entry *entry = entry_ended_by(&replica->leases, write);
+    return entry == NULL || !entry->ending;
 }
 
 void leases_forget(struct replica *replica, int status)

@@ -70,6 +70,9 @@ void leases_changed(struct replica *replica, const struct state_lease *lease);
 /* Call this when the state machine has postponed `write` to a later log entry. If the write ends a
  * lease, its retry timer restarts, so that the end is not proposed twice. */
 void leases_postponed(struct replica *replica, const struct replica_operation *write);
+/* Whether `write` is the replica's own command to end a lease that is not ending. A client may have
+ * revoked the expired lease, and made a new one with the same id, while the write waited. */
+bool leases_end_is_outdated(const struct replica *replica, const struct replica_operation *write);
 /* Drops all timers, for example when this node loses leadership or stops. Waiting operations return
  * with `status`. */
 void leases_forget(struct replica *replica, int status);

@@ -12,6 +12,7 @@ void write_applied(struct replica *replica, struct replica_operation *write, uin
 {
     assert(write->state == OPERATION_ACTIVE && index > 0);
     quotas_settle(&replica->quotas, write, result->status != 0);
+    pacer_settle(&replica->pacer, write);
     /* The state machine has postponed the write instead of applying it. Queue it again, behind the
      * pending writes. This way, a series of expensive commands delays other writes by only one
      * entry at a time. */

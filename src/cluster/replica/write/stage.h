@@ -20,6 +20,7 @@ enum write_stage {
     WRITE_LOCK,
     WRITE_PRECEDENCE,
     WRITE_ERASURES,
+    WRITE_PACE,
     WRITE_QUOTA,
     WRITE_STAGES
 };

@@ -82,6 +82,11 @@ static int stage_run(struct replica *replica, struct replica_operation *write,
         return STAGE_PASS;
     case WRITE_ERASURES:
         return erasures_stage(replica, write);
+    case WRITE_PACE:
+        if (!write->is_dry) {
+            return pacer_take(replica, write);
+        }
+        return STAGE_PASS;
     case WRITE_QUOTA:
         if (replica->quotas.are_in_force || write->is_dry) {
             return quotas_take(replica, write);
@@ -158,6 +163,8 @@ void write_turn(struct replica *replica)
 {
     write_rules_follow(replica);
     released_run(replica);
+    pacer_turn(replica);
+    released_run(replica);
     quotas_turn(replica);
     released_run(replica);
 }
@@ -176,6 +183,9 @@ static void waiters_release(struct replica *replica)
 {
     locks_forget(replica);
     precedence_forget(replica);
+    released_run(replica);
+    /* The writes that were just released may have stopped at the pacer. */
+    pacer_forget(replica);
     released_run(replica);
 }
 

@@ -7,6 +7,7 @@
  *   lock         queues the write behind others that wait for the same lock (locks.h)
  *   precedence   holds the write while its keys are reserved for another (precedence.h)
  *   erasures     refuses an erasure if too many are unfinished (eraser.h)
+ *   pace         holds a large delete until the earlier ones are flushed (pacer.h)
  *   quota        refuses a write over a quota, and may hold it near a limit (quota/quotas.h)
  *
  * A write that has passed all stages goes into a log entry (batch.h), and result.h delivers its
@@ -28,7 +29,7 @@ void write_turn(struct replica *replica);
 /* Puts the writes that have passed all stages into log entries. Call it in each iteration of the
  * Raft loop, after write_turn(). */
 void write_pump(struct replica *replica);
-/* Call this when leadership is lost. Writes stop waiting for locks and reserved keys, and instead
+/* Call this when leadership is lost. Writes stop waiting for locks, reserved keys and the pace, and instead
  * wait briefly until the next leader is known. */
 void write_suspend(struct replica *replica);
 /* Fails all writes when the Raft loop ends: those in the log with REPLICA_UNKNOWN, and the others
