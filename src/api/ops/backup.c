@@ -149,6 +149,10 @@ static void on_wakeup(h2o_socket_t *socket, const char *error)
     (void)error;
     if (download->wanted) {
         piece_send(download);
+    } else {
+        /* The eventfd stays readable until the piece is taken. The loop would spin for as long as a
+         * slow client needs for the previous piece. */
+        h2o_socket_read_stop(socket);
     }
 }
 
@@ -158,6 +162,7 @@ static void on_proceed(h2o_generator_t *generator, h2o_req_t *req)
 
     (void)req;
     download->wanted = true;
+    h2o_socket_read_start(download->wakeup, on_wakeup);
     piece_send(download);
 }
 

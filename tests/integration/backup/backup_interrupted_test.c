@@ -4,11 +4,13 @@
 #include "lib/http.h"
 #include "lib/wait.h"
 #include "lib/whole_file.h"
+#include "lib/wire.h"
 
 #include <fcntl.h>
 #include <glob.h>
 #include <signal.h>
 #include <stdlib.h>
+#include <time.h>
 #include <unistd.h>
 
 /* The kernel kills `tierkv backup` in the middle, at a limit on the size of files. Returns what it has written. */
@@ -163,12 +165,48 @@ static void a_restore_that_is_killed_begins_again_and_is_never_half(void **state
     cluster_stop(restored);
 }
 
+/* Whether the process takes less than a twentieth of a core for a while. */
+static bool rests(pid_t pid)
+{
+    clockid_t clock;
+    struct timespec before, after;
+    assert_int_equal(clock_getcpuclockid(pid, &clock), 0);
+    assert_int_equal(clock_gettime(clock, &before), 0);
+    usleep(400000);
+    assert_int_equal(clock_gettime(clock, &after), 0);
+    return (after.tv_sec - before.tv_sec) * 1000 + (after.tv_nsec - before.tv_nsec) / 1000000 < 20;
+}
+
+static void a_node_rests_while_its_client_does_not_read_and_then_goes_on(void **state)
+{
+    static const char request[] =
+        "GET /backup HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\n\r\n";
+    static char bytes[65536];
+    struct cluster *cluster = cluster_start(1, NULL);
+    fill(cluster);
+    const int fd = wire_connect(cluster_address(cluster, 0));
+    assert_true(wire_write(fd, request, strlen(request)));
+    size_t total = 0;
+    bool has_paused = false;
+    for (ssize_t n; (n = read(fd, bytes, sizeof(bytes))) != 0; total += (size_t)n) {
+        assert_true(n > 0);
+        if (total > 1 << 20 && !has_paused) {
+            WAIT_UNTIL(rests(cluster_node_pid(cluster, 0)));
+            has_paused = true;
+        }
+    }
+    assert_in_range(total, 30 << 20, 32 << 20);
+    close(fd);
+    cluster_stop(cluster);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(an_interrupted_backup_goes_on_with_the_same_state),
         TEST(a_backup_whose_snapshot_is_gone_begins_again),
         TEST(a_client_that_vanishes_does_not_keep_others_out),
+        TEST(a_node_rests_while_its_client_does_not_read_and_then_goes_on),
         TEST(a_restore_that_is_killed_begins_again_and_is_never_half),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
