@@ -282,6 +282,8 @@ static void migration_tell(struct mover *mover, const struct warm_usage *usage)
  * succeeded.
  *
  * While a long-lived snapshot is open, every merge makes the file larger, so major merges wait.
+ * The exception is a range of tombstones that a reader has reported. It has no key to copy, and
+ * each further read would have to pass it.
  */
 static bool runs_step(struct mover *mover, const struct warm_usage *usage, bool calm)
 {
@@ -299,8 +301,8 @@ static bool runs_step(struct mover *mover, const struct warm_usage *usage, bool 
                               warm_runs_due(warm) ||
                               major_is_due(mover, usage, calm, flood_garbage, 8);
     const bool is_minor_due = warm_minor_due(warm, runs_max);
-    const bool are_tombstones_due = warm_tombstones_due(warm);
-    if ((are_tombstones_due || is_major_due) && !majors_wait(mover) &&
+    const bool are_tombstones_due = warm_tombstones_due(warm) && !mover->merges.has_met_damage;
+    if ((are_tombstones_due || (is_major_due && !majors_wait(mover))) &&
         !(is_minor_due && usage->runs > runs_busy + 1 && mover->merges.steps++ % 2 == 0)) {
         if (are_tombstones_due) {
             return step_end(mover, warm_tombstones_step(warm, step_bytes(mover, usage)));

@@ -8,11 +8,13 @@
 #include "tiers/checkpoint.h"
 #include "tiers/defragment.h"
 #include "warm/filter.h"
+#include "warm/holes.h"
 #include "warm/merge.h"
 #include "warm/private.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -257,26 +259,59 @@ static void beside_a_checkpoint_only_new_runs_are_merged(void **state)
     assert_in_range(fixture_stats(f).warm_used_bytes, 0, used_bytes + used_bytes / 6);
 }
 
-static void a_reader_that_passes_many_deleted_keys_gets_them_merged_away(void **state)
+static void expect_first_key(struct fixture *f, const char *expected)
 {
-    struct fixture *f = *state;
     struct warm_read *read = NULL;
     struct warm_item item;
     const void *key = NULL;
     size_t key_len = 0;
+    assert_int_equal(warm_read_open(f->tiers->warm, &read), 0);
+    assert_int_equal(warm_read_begin(read), 0);
+    assert_int_equal(warm_next(read, TIERS_SPACE_USER, NULL, 0, &key, &key_len, &item), 0);
+    assert_memory_equal(key, expected, key_len);
+    warm_read_close(read);
+}
+
+static void a_reader_that_passes_many_deleted_keys_gets_them_merged_away(void **state)
+{
+    struct fixture *f = *state;
     store_fill(f, 40000, VALUE_BYTES);
     keys_delete(f, 0, 2000, 0);
     rest(f);
     assert_true(fixture_stats(f).warm_garbage_bytes > 2000 * VALUE_BYTES);
-    assert_int_equal(warm_read_open(f->tiers->warm, &read), 0);
-    assert_int_equal(warm_read_begin(read), 0);
-    assert_int_equal(warm_next(read, TIERS_SPACE_USER, NULL, 0, &key, &key_len, &item), 0);
-    assert_memory_equal(key, "key/0002000", key_len);
-    warm_read_close(read);
+    expect_first_key(f, "key/0002000");
     disk.written_bytes = 0;
     fixture_settle(f);
     assert_int_equal(fixture_stats(f).warm_garbage_bytes, 0);
     assert_in_range(disk.written_bytes, 1, fixture_stats(f).warm_used_bytes / 10);
+    model_expect_all(f->model, f->tiers);
+}
+
+/* As at the head of a queue during a slow backup. The range has no key to copy, so the file hardly grows. */
+static void beside_a_checkpoint_deleted_keys_that_a_reader_passes_are_merged_away(void **state)
+{
+    struct fixture *f = *state;
+    struct tiers_checkpoint *checkpoint = NULL;
+    store_fill(f, 40000, VALUE_BYTES);
+    rest(f);
+    const uint64_t used_bytes = fixture_stats(f).warm_used_bytes;
+    assert_int_equal(tiers_checkpoint_open(f->tiers, &checkpoint), 0);
+    for (size_t first = 0; first < 20000; first += 1000) {
+        keys_delete(f, first, first + 1000, 0);
+        assert_int_equal(tiers_flush(f->tiers), 0);
+    }
+    rest(f);
+    assert_true(warm_is_pinned(f->tiers->warm));
+    expect_first_key(f, "key/0020000");
+    assert_true(warm_tombstones_due(f->tiers->warm));
+    const uint64_t taken_bytes = disk_taken_bytes();
+    fixture_settle(f);
+    expect_first_key(f, "key/0020000");
+    assert_false(warm_tombstones_due(f->tiers->warm));
+    print_message("the file has grown by %" PRIu64 " of %" PRIu64 " bytes\n",
+                  disk_taken_bytes() - taken_bytes, used_bytes);
+    assert_in_range(disk_taken_bytes() - taken_bytes, 0, used_bytes / 10);
+    tiers_checkpoint_close(checkpoint);
     model_expect_all(f->model, f->tiers);
 }
 
@@ -704,6 +739,7 @@ int main(void)
         TEST(flushes_that_a_caller_asks_for_pay_for_merges_too),
         TEST(beside_a_checkpoint_only_new_runs_are_merged),
         TEST(a_reader_that_passes_many_deleted_keys_gets_them_merged_away),
+        TEST(beside_a_checkpoint_deleted_keys_that_a_reader_passes_are_merged_away),
         TEST(filters_are_made_again_after_a_restart),
         TEST(look_ups_skip_exactly_the_keys_that_a_major_merge_has_taken),
         TEST(a_flood_leaves_more_garbage_only_in_spare_room_and_without_lists),
