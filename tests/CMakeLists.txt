@@ -224,7 +224,7 @@ foreach(source ${integration_sources})
     list(APPEND labels crash)
   elseif(name MATCHES "^(api|buffers|cluster|patch|repair|tiers|vanish)_")
     list(APPEND labels concurrent)
-  elseif(name MATCHES "^memory(_mix)?_test$") # A sanitizer needs many times the memory that they allow a node
+  elseif(name MATCHES "^memory(_.*)?_test$") # A sanitizer needs many times the memory that they allow a node
     list(APPEND labels unsanitized)
   endif()
   set(processors 1)

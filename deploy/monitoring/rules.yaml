@@ -119,6 +119,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses requests or connections."
 
+      - alert: TierKVMemoryShort
+        expr: tierkv_memory_short{job="tierkv"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is short of memory: its hot tier has given up over a third, or it is near its limit. Raise memory-bytes."
+
       - alert: TierKVWritesSlow
         expr: |
           histogram_quantile(0.99, rate(tierkv_write_latency_seconds_bucket{job="tierkv"}[5m])) > 0.25

@@ -242,6 +242,8 @@ tests:
       - {series: 'tierkv_tiers_warm_index_over_budget{job="tierkv", instance="a"}', values: '0x5 1x14'}
       - {series: 'tierkv_tiers_warm_index_over_budget{job="tierkv", instance="b"}', values: '0x20'}
       - {series: 'tierkv_tiers_keep_warm_over_budget{job="tierkv", instance="a"}', values: '0x5 1x14'}
+      - {series: 'tierkv_memory_short{job="tierkv", instance="a"}', values: '0x5 1x14'}
+      - {series: 'tierkv_memory_short{job="tierkv", instance="b"}', values: '0x17 1x2'}
       - {series: 'tierkv_tls_expiry_timestamp_seconds{job="tierkv", instance="a"}', values: '1210200x20'}
       - {series: 'tierkv_tls_expiry_timestamp_seconds{job="tierkv", instance="b"}', values: '1210200x20'}
     promql_expr_test:
@@ -261,6 +263,7 @@ tests:
           - {labels: '{alertname="TierKVAuditLinesLost", instance="a"}', value: 1}
           - {labels: '{alertname="TierKVIndexTooLarge", instance="a"}', value: 1}
           - {labels: '{alertname="TierKVKeepWarmTooLarge"}', value: 1}
+          - {labels: '{alertname="TierKVMemoryShort", instance="a"}', value: 1}
           - {labels: '{alertname="TierKVCertificateExpires"}', value: 1}
 
   - name: a quota raises one alert from 80 %, which names its rule

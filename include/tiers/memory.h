@@ -5,7 +5,7 @@
  * hot_bytes, and can *compact* it, so that the allocator can free pages.
  *
  * Any thread may call these functions, but not from a callback of the engine. Reads and writes go
- * on meanwhile. None waits for a disk.
+ * on meanwhile. The first two wait for a tiers_resize that is under way.
  */
 #ifndef TIERS_MEMORY_H
 #define TIERS_MEMORY_H

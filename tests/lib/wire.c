@@ -10,14 +10,27 @@
 #include <string.h>
 #include <sys/socket.h>
 
-int wire_connect(const char *address)
+/* Connects the socket `fd`, and returns it. */
+static int socket_connect(int fd, const char *address)
 {
     struct sockaddr_in to = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
     to.sin_port = htons((uint16_t)strtoul(strchr(address, ':') + 1, NULL, 10));
     assert_true(fd >= 0 && connect(fd, (struct sockaddr *)&to, sizeof(to)) == 0);
     return fd;
+}
+
+int wire_connect(const char *address)
+{
+    return socket_connect(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), address);
+}
+
+int wire_connect_narrow(const char *address)
+{
+    const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+    assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &(int){1}, sizeof(int)), 0);
+    return socket_connect(fd, address);
 }
 
 bool wire_write(int fd, const void *bytes, size_t length)

@@ -21,6 +21,9 @@ enum { WIRE_END_STREAM = 1, WIRE_END_HEADERS = 4 };
 /* Connects to "127.0.0.1:port". The caller closes the descriptor. Fails the test if nobody
  * listens. */
 int wire_connect(const char *address);
+/* The same with the smallest receive buffer, so that what the client does not read stays with the
+ * peer. */
+int wire_connect_narrow(const char *address);
 /* Sends as long as the peer accepts bytes. Returns false if the peer has closed the connection. */
 bool wire_write(int fd, const void *bytes, size_t length);
 /* Whether the peer closes the connection within `timeout_ms`. Discards what the peer sends in the

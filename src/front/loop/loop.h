@@ -86,8 +86,9 @@ struct connection_mark {
 /* The last measurement of a socket's memory in the kernel (socket_memory.h). */
 struct connection_socket_memory {
     uint64_t measured_ms;
-    uint64_t moved_bytes; /* Bytes received and acknowledged until then; 0 without a queue */
+    uint64_t moved_bytes, moved_ms; /* Bytes received and acknowledged, and until when */
     size_t bytes, unsent_bytes;
+    bool is_fast;  /* The socket has the higher limit of unsent bytes */
     bool is_stuck; /* The socket has a queue, and has moved no byte since the measurement before */
 };
 

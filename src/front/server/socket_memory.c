@@ -3,15 +3,20 @@
 #include "front/server/socket_memory.h"
 
 #include "base/number.h"
+#include "runtime/listeners.h"
 
 #include <linux/sock_diag.h>
 #include <linux/tcp.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
 
-/* The interval between two measurements of a socket that probably has a queue, and of any other. */
-#define QUEUED_MS 100
-#define OTHER_MS  1000
+/* The interval between two measurements of a socket that is busy, and of any other. */
+#define BUSY_MS  100
+#define OTHER_MS 1000
+/* A connection that moves this much may have more unsent bytes than runtime/listeners.h allows. It
+ * would otherwise need a wake-up for each packet, which makes large responses cost a sixth more. */
+#define FAST_BYTES_PER_MS (5u << 10)
+#define FAST_UNSENT_BYTES (256 << 10)
 /* The kernel's structures for one open socket. */
 #define SOCKET_BYTES 4096
 
@@ -29,28 +34,51 @@ static size_t queued_bytes(int fd)
            number_most(memory[SK_MEMINFO_WMEM_QUEUED], memory[SK_MEMINFO_WMEM_ALLOC]);
 }
 
+/* Gives a fast connection the higher limit of unsent bytes, and takes it from one that has slowed
+ * down. Call it with the result of a new measurement. */
+static void unsent_limit_fit(int fd, struct connection_socket_memory *memory, uint64_t moved_bytes,
+                             uint64_t now_ms)
+{
+    const bool is_fast =
+        moved_bytes - memory->moved_bytes >= FAST_BYTES_PER_MS * (now_ms - memory->moved_ms);
+    const int limit = is_fast ? FAST_UNSENT_BYTES : LISTENERS_UNSENT_BYTES;
+
+    if (is_fast != memory->is_fast) {
+        (void)setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &limit, sizeof(limit));
+        memory->is_fast = is_fast;
+    }
+}
+
 void socket_memory_measure(struct connection *connection, uint64_t now_ms)
 {
-    const struct connection_socket_memory before = connection->socket_memory;
+    struct connection_socket_memory *memory = &connection->socket_memory;
     const int fd = h2o_socket_get_fd(connection->socket);
-    const bool had_queue = before.bytes > SOCKET_BYTES;
-    const bool may_queue = had_queue || connection->answering || connection->n_bodies_waiting > 0;
+    const bool had_queue = memory->bytes > SOCKET_BYTES;
+    const bool is_busy =
+        had_queue || memory->is_fast || connection->answering || connection->n_bodies_waiting > 0;
+    struct tcp_info info = {0};
+    socklen_t size = sizeof(info);
 
-    if (now_ms - before.measured_ms < (may_queue ? QUEUED_MS : OTHER_MS)) {
+    if (now_ms - memory->measured_ms < (is_busy ? BUSY_MS : OTHER_MS)) {
         return;
     }
     const size_t queued = queued_bytes(fd);
-    struct tcp_info info = {0};
-    socklen_t size = sizeof(info);
-    const bool tells = queued > 0 && getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0;
-    const uint64_t moved = info.tcpi_bytes_acked + info.tcpi_bytes_received;
-
-    connection->socket_memory = (struct connection_socket_memory){
-        .measured_ms = now_ms,
-        .moved_bytes = moved,
-        .bytes = SOCKET_BYTES + queued,
-        .unsent_bytes = info.tcpi_notsent_bytes,
-        .is_stuck = tells && had_queue && moved == before.moved_bytes};
+    if (memory->measured_ms == 0) {
+        memory->moved_ms = now_ms - BUSY_MS; /* The connection is no older than that */
+    }
+    memory->measured_ms = now_ms;
+    memory->bytes = SOCKET_BYTES + queued;
+    memory->unsent_bytes = 0;
+    memory->is_stuck = false;
+    if ((queued == 0 && !is_busy) || getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) {
+        return;
+    }
+    const uint64_t moved_bytes = info.tcpi_bytes_acked + info.tcpi_bytes_received;
+    unsent_limit_fit(fd, memory, moved_bytes, now_ms);
+    memory->unsent_bytes = info.tcpi_notsent_bytes;
+    memory->is_stuck = had_queue && queued > 0 && moved_bytes == memory->moved_bytes;
+    memory->moved_bytes = moved_bytes;
+    memory->moved_ms = now_ms;
 }
 
 void socket_memory_drop_at_close(const struct connection *connection)

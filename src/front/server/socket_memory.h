@@ -2,7 +2,7 @@
  * process, and cannot reclaim it. Runs on the loop's thread.
  *
  * Of that memory, the *unsent* bytes wait because the client or the network is slower than the
- * node. runtime/listeners.h bounds them for each socket. The rest is output in flight, unread input,
+ * node. runtime/listeners.h bounds them for each socket; a socket gets a higher bound while it is fast. The rest is output in flight, unread input,
  * and the socket itself.
  */
 #ifndef TIERKV_FRONT_SERVER_SOCKET_MEMORY_H

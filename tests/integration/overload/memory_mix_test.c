@@ -2,18 +2,17 @@
  * requests keep within the documented limits, and come through all three APIs. */
 #include "lib/test.h"
 
-#include "base/number.h"
 #include "lib/cluster.h"
 #include "lib/grpc.h"
 #include "lib/http.h"
 #include "lib/memory_group.h"
+#include "lib/memory_peak.h"
 #include "lib/port.h"
 #include "lib/protobuf.h"
 #include "lib/random.h"
 #include "lib/wait.h"
 #include "lib/wire.h"
 
-#include <inttypes.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -33,7 +32,6 @@
 #define WAITERS       2000
 #define IDLERS        120
 #define CALLS         40
-#define SAMPLE_MS     5
 
 static struct {
     const char *address;
@@ -214,61 +212,6 @@ static int idler_open(struct random *random)
     }
 }
 
-/* ---- The node's peak of memory ---- */
-
-/* The kernel stalls a process at its limit before it kills it, so a node that takes too much often
- * survives. The peak shows it every time. */
-static struct {
-    pthread_t thread;
-    pid_t pid;
-    atomic_bool is_over;
-    uint64_t bytes;
-} peak;
-
-/* Returns the resident memory of a process without mapped files, or 0 if the process has ended. */
-static uint64_t anonymous_bytes(pid_t pid)
-{
-    char path[64], line[128];
-    uint64_t kib = 0;
-
-    snprintf(path, sizeof(path), "/proc/%d/status", (int)pid);
-    FILE *file = fopen(path, "re");
-    if (file == NULL) {
-        return 0;
-    }
-    while (fgets(line, sizeof(line), file) != NULL) {
-        (void)sscanf(line, "RssAnon: %" SCNu64, &kib);
-    }
-    fclose(file);
-    return kib << 10;
-}
-
-static void *peak_sample(void *unused)
-{
-    while (!atomic_load(&peak.is_over)) {
-        peak.bytes = number_most(peak.bytes, anonymous_bytes(peak.pid));
-        test_sleep_ms(SAMPLE_MS);
-    }
-    return NULL;
-}
-
-static void peak_begin(pid_t pid)
-{
-    peak.pid = pid;
-    peak.bytes = 0;
-    atomic_store(&peak.is_over, false);
-    assert_int_equal(pthread_create(&peak.thread, NULL, peak_sample, NULL), 0);
-}
-
-/* Returns the most memory that the node had since peak_begin. */
-static uint64_t peak_end(void)
-{
-    atomic_store(&peak.is_over, true);
-    pthread_join(peak.thread, NULL);
-    print_message("peak without mapped files: %" PRIu64 " MiB\n", peak.bytes >> 20);
-    return peak.bytes;
-}
-
 /* ---- The mix ---- */
 
 static void mix_run(void)
@@ -347,9 +290,9 @@ static void expect_survival(const char *loops, const char *warm_bytes)
     load.address = cluster_address(cluster, 0);
     data_store();
 
-    peak_begin(cluster_node_pid(cluster, 0));
+    memory_peak_begin(cluster_node_pid(cluster, 0));
     mix_run();
-    const uint64_t peak_bytes = peak_end();
+    const uint64_t peak_bytes = memory_peak_end();
 
     unsigned served = 0;
     for (size_t i = 0; i < N_KINDS; i++) {

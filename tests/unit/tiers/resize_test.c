@@ -2,6 +2,8 @@
 #include "unit/tiers/fetcher/fetcher_fixture.h"
 
 #include "profiler/profiler.h"
+#include "tiers/lists.h"
+#include "tiers/memory.h"
 #include "tiers/resize.h"
 
 #include <pthread.h>
@@ -65,6 +67,54 @@ static void unflushed_writes_beyond_the_new_limit_do_not_stop_the_applier(void *
     assert_true(fixture_stats(f).hot_bytes <= MIB);
     model_put_range(f->tiers, f->model, 0, KEYS / 4, VALUE_BYTES);
     assert_false(tiers_apply_ready(f->tiers));
+}
+
+static struct tiers_hot_memory hot_memory(struct fixture *f)
+{
+    struct tiers_hot_memory memory;
+    tiers_hot_memory(f->tiers, &memory);
+    return memory;
+}
+
+static void a_cap_holds_across_a_resize_and_gives_all_room_back(void **state)
+{
+    struct fixture *f = *state;
+    f->options.hot_bytes = 16 * MIB;
+    f->options.warm_bytes = 64 * MIB;
+    fixture_open(f, false);
+    store_fill(f);
+    assert_true(hot_memory(f).used_bytes > 2 * MIB);
+
+    tiers_hot_cap(f->tiers, MIB);
+    assert_true(hot_memory(f).used_bytes <= MIB);
+    assert_true(tiers_hot_loan_max(f->tiers) <= MIB / 2);
+    resize(f, 32 * MIB, 64 * MIB, NULL);
+    store_read(f, 0, KEYS);
+    assert_in_range(hot_memory(f).used_bytes, MIB / 2, MIB);
+    assert_int_equal(hot_memory(f).limit_bytes, MIB);
+    assert_int_equal(hot_memory(f).budget_bytes, 32 * MIB);
+
+    tiers_hot_cap(f->tiers, TIERS_HOT_UNCAPPED);
+    assert_int_equal(hot_memory(f).limit_bytes, 32 * MIB);
+    fixture_settle(f);
+    store_read(f, 0, KEYS);
+    assert_int_equal(fixture_stats(f).hot_keys, KEYS);
+    model_expect_all(f->model, f->tiers);
+}
+
+static void a_cap_limits_unflushed_writes_too(void **state)
+{
+    struct fixture *f = *state;
+    f->options.hot_bytes = 32 * MIB;
+    fixture_open(f, false);
+    tiers_hot_cap(f->tiers, MIB);
+    model_put_range(f->tiers, f->model, 0, KEYS / 4, VALUE_BYTES);
+    assert_false(tiers_apply_ready(f->tiers));
+
+    assert_int_equal(tiers_flush(f->tiers), 0);
+    tiers_hot_cap(f->tiers, TIERS_HOT_UNCAPPED);
+    model_put_range(f->tiers, f->model, 0, KEYS / 4, VALUE_BYTES);
+    assert_true(tiers_apply_ready(f->tiers));
 }
 
 static void values_leave_a_warm_tier_that_shrinks_and_stay_in_one_that_grows(void **state)
@@ -160,16 +210,43 @@ static void *resizer_run(void *argument)
     return NULL;
 }
 
-static void reads_and_writes_go_on_during_resizes(void **state)
+static bool is_sparse(void *context, const void *block)
+{
+    return true;
+}
+
+/* Does all else that changes the hot tier's memory: it caps, borrows and compacts. */
+static void *governor_run(void *argument)
+{
+    struct resizer *resizer = argument;
+    struct tiers_hot_compaction compaction = {.is_sparse = is_sparse};
+    for (unsigned i = 0; !atomic_load(&resizer->stop); i++) {
+        const uint64_t cap = i % 4 == 0 ? TIERS_HOT_UNCAPPED : i % 4 * MIB;
+        struct tiers_hot_memory memory;
+        tiers_hot_cap(resizer->tiers, cap);
+        tiers_hot_loan_set(resizer->tiers, i % 2 * tiers_hot_loan_max(resizer->tiers));
+        for (int step = 0; step < 8; step++) {
+            (void)tiers_hot_compact(resizer->tiers, &compaction);
+        }
+        tiers_hot_memory(resizer->tiers, &memory);
+        resizer->failures +=
+            memory.limit_bytes != (cap < memory.budget_bytes ? cap : memory.budget_bytes);
+        poll(NULL, 0, 1);
+    }
+    return NULL;
+}
+
+static void reads_and_writes_go_on_during_resizes_caps_and_compaction(void **state)
 {
     static struct resizer resizer;
     struct fixture *f = *state;
-    pthread_t thread;
+    pthread_t thread, governor;
     f->options.now_ms = NULL;
     f->options.policy = "s3fifo";
     fixture_open(f, true);
     resizer.tiers = f->tiers;
     assert_int_equal(pthread_create(&thread, NULL, resizer_run, &resizer), 0);
+    assert_int_equal(pthread_create(&governor, NULL, governor_run, &resizer), 0);
     for (size_t i = 0; i < 40 || atomic_load(&resizer.resizes) < 60; i++) {
         const size_t from = i * 200 % KEYS;
         fixture_apply_ready_await(f->tiers);
@@ -178,6 +255,7 @@ static void reads_and_writes_go_on_during_resizes(void **state)
     }
     atomic_store(&resizer.stop, true);
     pthread_join(thread, NULL);
+    pthread_join(governor, NULL);
     assert_int_equal(resizer.failures, 0);
     model_expect_all(f->model, f->tiers);
 }
@@ -188,10 +266,12 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, fixture_tear_down)
         TEST(the_hot_tier_grows_and_shrinks_with_its_curve),
         TEST(unflushed_writes_beyond_the_new_limit_do_not_stop_the_applier),
+        TEST(a_cap_holds_across_a_resize_and_gives_all_room_back),
+        TEST(a_cap_limits_unflushed_writes_too),
         TEST(values_leave_a_warm_tier_that_shrinks_and_stay_in_one_that_grows),
         TEST(values_return_under_a_new_prefix_and_leave_without_it),
         TEST(a_refusal_changes_nothing),
-        TEST(reads_and_writes_go_on_during_resizes),
+        TEST(reads_and_writes_go_on_during_resizes_caps_and_compaction),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -109,6 +109,9 @@
     X(INDEX, "index_over_budget", false,                                                           \
       "Set warm-bytes to twice the size of the index or more, and reload the node. Or delete "     \
       "keys.")                                                                                     \
+    X(MEMORY, "memory_short", false,                                                               \
+      "Raise memory-bytes, or the container's limit, and restart the node. Its metrics "           \
+      "tierkv_memory_* show what takes the memory.")                                               \
     X(QUOTA, "quota_nearly_used", false,                                                           \
       "Delete keys under that prefix, or raise the limit with: tierkv rule set")                   \
     X(THROTTLED, "quota_refuses_writes", false,                                                    \
@@ -546,6 +549,19 @@ static void expiry_judge(struct judge *judge, const struct survey_node *node, en
     }
 }
 
+static void memory_judge(struct judge *judge, const struct survey_node *node)
+{
+    if (metric(node, "tierkv_memory_short", "") > 0) {
+        note(judge, FINDING_MEMORY,
+             "its memory is short: it uses %.0f of %.0f MiB, its hot tier has given up %.0f MiB, "
+             "and the allocator wastes %.0f MiB",
+             metric(node, "tierkv_memory_used_bytes", "") / (1 << 20),
+             metric(node, "tierkv_memory_limit_bytes", "") / (1 << 20),
+             metric(node, "tierkv_memory_hot_yielded_bytes", "") / (1 << 20),
+             metric(node, "tierkv_memory_waste_bytes", "") / (1 << 20));
+    }
+}
+
 static void clock_judge(struct judge *judge, const json_t *status)
 {
     const double skew_ms = json_number_value(json_object_get(status, "clock_skew_ms"));
@@ -634,6 +650,7 @@ static void member_judge(struct judge *judge, const json_t *row, const struct su
     if (status != NULL) {
         replication_judge(judge, row, node);
         disks_judge(judge, node);
+        memory_judge(judge, node);
         expiry_judge(judge, node, FINDING_CERTIFICATE, "certificate");
         expiry_judge(judge, node, FINDING_AUTHORITY, "authority");
         if (metric(node, "tierkv_tls_revoked", "") > 0) {

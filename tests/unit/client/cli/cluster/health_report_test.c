@@ -71,6 +71,8 @@ static const struct story {
      .reason = "rebuilding"},
     {"b", "warning 1 b:erasures_waiting", .status = "{\"erasures_pending\":1024}"},
     {"b", "warning 1 b:index_over_budget", .status = "{\"tiers\":{\"warm_index_over_budget\":1}}"},
+    {"b", "warning 1 b:memory_short", .metrics = "tierkv_memory_short 1\n"},
+    {"b", "healthy 1", .metrics = "tierkv_memory_short 0\ntierkv_memory_waste_bytes 1e9\n"},
     {"abcd", "healthy 1", .status = "{\"quotas\":[{\"share\":0.79}]}"},
     {"abcd", "warning 1 :quota_refuses_writes", .status = "{\"quotas\":[{\"refusing\":true}]}"},
     {"abcd", "warning 1 :quota_nearly_used",
