@@ -124,7 +124,7 @@ tierkv_test(bench/report bench 1 ${checks}/report)
 tierkv_test(bench/league_traces "integration;unsanitized" 1 ${checks}/league_traces_test.py)
 
 # Short smoke tests for the parts of bench/server that have the most baselines.
-foreach(part random folder fleet steady growth reads cost hard-disk past)
+foreach(part random folder fleet steady growth reads cost hard-disk past delete)
   tierkv_test(bench/server_${part} bench 4 ${checks}/server_smoke ${PROJECT_BINARY_DIR} ${part})
 endforeach()
 # This test mostly waits, so it reserves only one processor.

@@ -1,11 +1,12 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # The variables are shared with bench/server, lib.sh and steady.sh
-# The parts hard-disk and past of bench/server. Their loads are in bench/disk/.
+# The parts hard-disk, past and delete of bench/server. Their loads are in bench/disk/.
 # docs/internals/benchmarks.md has the method.
 
 hard_disk_measures=(start overwrites most deletes expiry demotion compaction purge scrubber filling backup export transfer
     defragment)
 past_measures=(rollback catch-up puts)
+delete_measures=(prefix ranges lease ttl)
 
 # measures_choose NAME…: sets $chosen to the names that --measure selects
 measures_choose() {
@@ -124,4 +125,14 @@ part_past() {
     fi
     measures_choose puts
     if ((${#chosen[@]})); then past_puts; fi
+}
+
+part_delete() {
+    local seconds keys value_bytes values=text memory memory_mib data limited_by flags=() chosen
+    measures_choose "${delete_measures[@]}"
+    ((${#chosen[@]})) || return 0
+    store_defaults seconds=5 keys=10000000 value_bytes=130 memory=512
+    store_limit "$memory"
+    note "delete: values of $value_bytes B; $limited_by"
+    loads_run delete python3 bench/disk/deletes.py
 }
