@@ -79,7 +79,7 @@ class Ledger:
 
     def compare(self, client: Client, member: Member) -> None:
         """Reads all of the member's own keys. Nobody may write them meanwhile."""
-        revision = client.write("put", "PUT", "/key/mark", b"")["revision"]
+        revision: int = client.write("put", "PUT", "/key/mark", b"")["revision"]
         wait(lambda: int(member.node.api("GET", "/status")["revision"]) >= revision,
              lambda: f"{member.name} applies revision {revision}")
         unseen = set(self.versions)
