@@ -18,6 +18,9 @@
 
 #define ERROR_TEXT_BYTES 512
 
+/* While the history has many old files to delete, it may take memory_bytes divided by this. */
+#define HISTORY_MEMORY_SHARE 12
+
 void node_enter(struct node *node, enum node_state state)
 {
     switch (state) {
@@ -262,6 +265,7 @@ struct replica_options node_replica_options(struct node *node)
         .history_directory = node->datadir.history_path,
         .history_bytes = config->history_bytes,
         .history_age_ms = config->history_age,
+        .history_memory_bytes = memory_bytes_of(config) / HISTORY_MEMORY_SHARE,
         .tiers = node->storage.tiers,
         .audit = node->protection.audit,
         .trace = node->trace,

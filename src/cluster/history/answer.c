@@ -1,6 +1,5 @@
 /* Copies stored changes into the answer to a query (changes.h), and frees such answers. */
 #include "cluster/history/history.h"
-#include "cluster/history/page.h"
 #include "cluster/history/volume_series.h"
 
 #include <assert.h>
@@ -76,6 +75,25 @@ void history_changes_cut(struct history_changes *changes, size_t n)
         free((void *)(uintptr_t)change->key);
         history_previous_drop(change);
     }
+}
+
+void history_changes_end_before(struct history_changes *changes, uint64_t revision, uint64_t oldest)
+{
+    size_t n = changes->n;
+    while (n > 0 && changes->changes[n - 1].revision >= revision) {
+        n--;
+    }
+    changes->upto = n > 0 ? changes->changes[n - 1].revision : changes->after;
+    changes->oldest = n > 0 ? changes->oldest : oldest;
+    history_changes_cut(changes, n);
+}
+
+bool history_changes_may_hold(struct history_changes *changes, size_t bytes)
+{
+    if (changes->held_bytes_max != 0 && bytes > changes->held_bytes_max) {
+        changes->lacked_bytes = bytes;
+    }
+    return changes->lacked_bytes == 0;
 }
 
 void history_changes_free(struct history_changes *changes)

@@ -7,27 +7,26 @@
  *
  * The answer ends early before an erased version, a missing previous version, or damage. Damage is
  * an error only if no change precedes it.
+ *
+ * The search may pause after each volume, and goes on by revision. If the history has lost what the
+ * search needs meanwhile, it begins again, and then makes no pause.
  */
 #include "base/array.h"
 #include "base/damage_site.h"
 #include "base/key.h"
+#include "base/number.h"
 #include "cluster/history/delete_summary.h"
 #include "cluster/history/history.h"
 #include "cluster/history/page.h"
+#include "cluster/history/previous.h"
+#include "cluster/history/step.h"
 
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
-/* Limit on the total size of the previous versions (those that the changes have replaced) in one
- * answer. Versions beyond the limit are treated as missing. */
-#define PREVIOUS_BYTES_MAX (64u << 20)
-/* If a revision has at most this many changes, the versions that they replaced are read in the
- * order of the changes, without sorting them by revision first. */
-#define UNSORTED_MAX 8
-
-struct search {
+struct history_search {
     struct period *period;
     struct history_changes *changes;
     size_t capacity, bytes;
@@ -36,27 +35,16 @@ struct search {
     /* is_over: the answer takes no more changes. is_erased: the reason is that the value of a
      * change at revision `last` was erased from the history. */
     bool is_over, is_erased;
+    uint64_t searched; /* The answer has all changes up to this revision */
+    bool has_changes;  /* Step 2 is done */
+    struct previous previous;
+    struct page *page; /* For an answer in key order, which replaces steps 2 and 3 */
 };
-
-static size_t bytes_of(const struct history_change *change)
-{
-    return sizeof(*change) + change->key_len + change->value_len;
-}
-
-/* Whether the answer may grow to `bytes`. If not, records that size in `lacked_bytes`: the search
- * then goes on only to learn how much memory the answer needs. */
-static bool may_hold(struct history_changes *changes, size_t bytes)
-{
-    if (changes->held_bytes_max != 0 && bytes > changes->held_bytes_max) {
-        changes->lacked_bytes = bytes;
-    }
-    return changes->lacked_bytes == 0;
-}
 
 /* Appends a change to the answer. Returns 1 if the answer must end before it. */
 static int change_add(void *context, const struct stored_change *found)
 {
-    struct search *search = context;
+    struct history_search *search = context;
     struct history_changes *changes = search->changes;
     struct stored_change blank;
     search->is_over = true;
@@ -79,7 +67,7 @@ static int change_add(void *context, const struct stored_change *found)
     }
     search->is_over = false;
     search->bytes += sizeof(struct history_change) + found->key_len + found->entry.op.value_len;
-    if (!may_hold(changes, search->bytes)) {
+    if (!history_changes_may_hold(changes, search->bytes)) {
         return 0;
     }
     if (!array_reserve(&changes->changes, &search->capacity, changes->n + 1)) {
@@ -101,129 +89,6 @@ static int changes_compare(const void *a, const void *b)
         return x->number < y->number ? -1 : 1;
     }
     return key_compare(x->key, x->key_len, y->key, y->key_len);
-}
-
-/* ---- Finding the version that each change has replaced ---- */
-
-/* Copies the first version visited, which is the newest, unless it is a delete. Ends the search. */
-static int previous_take(void *context, const struct stored_change *found)
-{
-    struct history_change **ret_previous = context;
-    if (found->entry.op.type == COMMAND_OP_DELETE) {
-        return 1;
-    }
-    struct history_change *previous = malloc(sizeof(*previous));
-    if (previous == NULL || history_change_copy(found, previous) != 0) {
-        free(previous);
-        return -ENOMEM;
-    }
-    *ret_previous = previous;
-    return 1;
-}
-
-static bool has_surely_replaced(const struct history_change *change)
-{
-    return change->existed && (change->deleted || change->created != 0);
-}
-
-/* Drops the changes from `revision` on. If none is left, the answer says that the history begins at
- * `oldest`. */
-static void changes_end_before(struct history_changes *changes, uint64_t revision, uint64_t oldest)
-{
-    size_t n = changes->n;
-    while (n > 0 && changes->changes[n - 1].revision >= revision) {
-        n--;
-    }
-    changes->upto = n > 0 ? changes->changes[n - 1].revision : changes->after;
-    changes->oldest = n > 0 ? changes->oldest : oldest;
-    history_changes_cut(changes, n);
-}
-
-/* A change whose previous version must be looked up. */
-struct wanted {
-    uint64_t revision; /* The revision of the previous version; 0: not known */
-    struct history_change *change;
-};
-
-static int wanted_compare(const void *a, const void *b)
-{
-    const struct wanted *x = a, *y = b;
-    return x->revision != y->revision ? (x->revision < y->revision ? -1 : 1)
-                                      : (x->change > y->change) - (x->change < y->change);
-}
-
-/* Lists those of the n changes that may have a previous version. A long list is sorted by the
- * revisions of these versions, so that each entry is read once. */
-static size_t wanted_list(struct period *period, struct history_change *changes, size_t n,
-                          struct wanted *ret_wanted)
-{
-    size_t n_wanted = 0;
-    for (struct history_change *change = changes; change < changes + n; change++) {
-        if (change->existed && change->created != change->revision) {
-            uint64_t revision = 0;
-            if (n > UNSORTED_MAX) {
-                revision = volume_series_revision_before(&period->journal, change->key,
-                                                         change->key_len, change->revision);
-            }
-            ret_wanted[n_wanted++] = (struct wanted){revision, change};
-        }
-    }
-    qsort(ret_wanted, n_wanted, sizeof(*ret_wanted), wanted_compare);
-    return n_wanted;
-}
-
-/* Reads the previous versions for the changes of one revision, and adds their sizes to *bytes.
- * Returns 1 if a version is missing. */
-static int wanted_find(struct period *period, struct history_changes *changes,
-                       const struct wanted *wanted, size_t n, size_t held_bytes, size_t *bytes)
-{
-    for (size_t i = 0; i < n; i++) {
-        struct history_change *change = wanted[i].change;
-        if (*bytes >= PREVIOUS_BYTES_MAX) {
-            return 1;
-        }
-        const int error = period_versions(period, change->key, change->key_len, change->revision,
-                                          false, previous_take, &change->previous);
-        if (error != 0) {
-            return error;
-        }
-        if (change->previous == NULL && has_surely_replaced(change)) {
-            return 1;
-        }
-        *bytes += change->previous != NULL ? bytes_of(change->previous) : 0;
-        if (!may_hold(changes, held_bytes + *bytes)) {
-            history_previous_drop(change);
-        }
-    }
-    return 0;
-}
-
-/* Adds the previous versions, revision by revision. Ends the answer before a revision for which a
- * previous version is missing, or when the previous versions have reached `bytes_max`. */
-static int previous_find(struct period *period, struct history_changes *changes, size_t held_bytes)
-{
-    struct wanted *wanted = malloc((changes->n + 1) * sizeof(*wanted));
-    size_t bytes = 0;
-    int error = wanted != NULL ? 0 : -ENOMEM;
-    for (size_t first = 0, end = 0; first < changes->n && error == 0; first = end) {
-        struct history_change *all = changes->changes;
-        while (end < changes->n && all[end].revision == all[first].revision) {
-            end++;
-        }
-        if (first > 0 && bytes >= changes->bytes_max) {
-            error = 1;
-        } else {
-            error = wanted_find(period, changes, wanted,
-                                wanted_list(period, all + first, end - first, wanted), held_bytes,
-                                &bytes);
-        }
-        if (error > 0) {
-            changes_end_before(changes, all[first].revision, all[first].revision + 1);
-        }
-    }
-    free(wanted);
-    changes->lacked_bytes = changes->n > 0 ? changes->lacked_bytes : 0;
-    return error < 0 ? error : 0;
 }
 
 /* ---- Searching across periods ---- */
@@ -272,61 +137,181 @@ static size_t stretches_list(struct period *present, struct period *period, uint
     return 0;
 }
 
-static int periods_search(struct search *search, const struct page_stretch *stretches, size_t n)
+/* Copies the changes of one period, volume by volume. */
+static int stretch_search(struct history_search *search, const struct page_stretch *stretch,
+                          uint64_t until_ms)
 {
     const struct history_changes *changes = search->changes;
-    int error = 0;
-    for (size_t i = 0; i < n && error == 0 && !search->is_over; i++) {
-        error = volume_series_changes(&stretches[i].period->journal, changes->from,
-                                      changes->from_len, changes->to, changes->to_len,
-                                      stretches[i].after, change_add, search);
+    const struct history_span span = {changes->from, changes->to, changes->from_len,
+                                      changes->to_len};
+    struct volume_series *journal = &stretch->period->journal;
+    for (size_t i = volume_series_find(journal, stretch->after + 1); i <= journal->n_volumes; i++) {
+        const int result =
+            volume_series_changes_in(journal, i, &span, stretch->after, change_add, search);
+        if (result != 0) {
+            return result < 0 ? result : 0;
+        }
+        if (i < journal->n_volumes && step_is_over(until_ms)) {
+            search->searched = journal->volumes[i].last_revision;
+            return STEP_PAUSED;
+        }
     }
-    return error;
+    return 0;
 }
 
-int history_changes_find(struct period *period, struct history_changes *changes, uint64_t revision)
+/* Lists the periods that have the changes after `after`. Returns -ESTALE if they are gone. */
+static int stretches_find(struct period *present, uint64_t after,
+                          struct page_stretch ret_stretches[CLOSED_PERIODS_MAX + 1], size_t *ret_n)
 {
-    struct search search = {.period = period, .changes = changes, .revision = revision};
-    uint64_t begin;
-    if (changes->deletes_only && resumed_at(period, changes->after) == 0) {
-        return delete_summary_find(period, changes, revision);
-    }
-    struct period *first = period_after(period, changes->after, &begin);
-    changes->upto = changes->after;
-    changes->oldest = begin + 1;
+    uint64_t unused;
+    struct period *first = period_after(present, after, &unused);
     if (first == NULL) {
-        const uint64_t resumed = resumed_at(period, changes->after);
-        changes->oldest = resumed > period_oldest(period) ? resumed : period_oldest(period);
-        return 0;
+        return -ESTALE;
     }
+    *ret_n = stretches_list(present, first, after, ret_stretches);
+    return *ret_n > 0 ? 0 : DAMAGE_FOUND(-EBADMSG);
+}
+
+/* Runs steps 1 and 2 of this file's head. */
+static int changes_copy(struct history_search *search, uint64_t until_ms)
+{
+    struct history_changes *changes = search->changes;
     struct page_stretch stretches[CLOSED_PERIODS_MAX + 1];
-    const size_t n = stretches_list(period, first, changes->after, stretches);
-    if (n == 0) {
-        return DAMAGE_FOUND(-EBADMSG);
+    size_t n = 0;
+    int result = stretches_find(search->period, search->searched, stretches, &n);
+    for (size_t i = 0; i < n && result == 0 && !search->is_over; i++) {
+        result = stretch_search(search, &stretches[i], until_ms);
     }
-    changes->upto = revision;
-    if (changes->keys_max > 0) {
-        return page_find(stretches, n, changes, revision);
-    }
-    int error = periods_search(&search, stretches, n);
-    if (volume_is_damage(error) && changes->n > 0) {
+    if (volume_is_damage(result) && changes->n > 0) {
         /* The damage lies in a later entry, so return the changes before it. */
-        changes->upto = search.last;
-        error = 0;
+        changes->upto = search->last;
+        result = 0;
     }
-    if (search.is_erased) {
-        const uint64_t erased = period_erased(period);
-        changes_end_before(changes, search.last, (erased > search.last ? erased : search.last) + 1);
+    if (result != 0) {
+        return result;
+    }
+    if (search->is_erased) {
+        const uint64_t erased = number_most(period_erased(search->period), search->last);
+        history_changes_end_before(changes, search->last, erased + 1);
         changes->lacked_bytes = changes->n > 0 ? changes->lacked_bytes : 0;
     }
     if (changes->n > 1) {
         qsort(changes->changes, changes->n, sizeof(*changes->changes), changes_compare);
     }
-    if (error == 0 && changes->with_previous && changes->lacked_bytes == 0) {
-        error = previous_find(period, changes, search.bytes);
+    search->has_changes = true;
+    search->previous.held_bytes = search->bytes;
+    return 0;
+}
+
+/* Whether step 3 of this file's head is wanted. Once it has begun, it also sizes an answer that is
+ * too large. */
+static bool wants_previous(const struct history_search *search)
+{
+    return search->changes->with_previous &&
+           (search->changes->lacked_bytes == 0 || search->previous.wanted != NULL);
+}
+
+/* Does one step of a search that has begun. Returns -ESTALE if it must begin again. */
+static int search_continue(struct history_search *search, uint64_t until_ms)
+{
+    struct history_changes *changes = search->changes;
+    uint64_t unused;
+    if (period_after(search->period, changes->after, &unused) == NULL) {
+        return -ESTALE;
     }
-    if (changes->lacked_bytes != 0) {
+    if (search->page != NULL) {
+        return page_step(search->page, until_ms);
+    }
+    int result = 0;
+    if (!search->has_changes) {
+        result = changes_copy(search, until_ms);
+    }
+    if (result == 0 && wants_previous(search)) {
+        result = previous_find(&search->previous, search->period, changes, until_ms);
+    }
+    if (result <= 0 && result != -ESTALE && changes->lacked_bytes != 0) {
         history_changes_free(changes);
     }
-    return error;
+    return result;
+}
+
+/* Answers the query at once if it needs no search of the journals. Otherwise sets *ret_search, even
+ * after a failure. */
+static int search_begin(struct period *period, struct history_changes *changes, uint64_t revision,
+                        struct history_search **ret_search)
+{
+    if (changes->deletes_only && resumed_at(period, changes->after) == 0) {
+        return delete_summary_find(period, changes, revision);
+    }
+    uint64_t begin;
+    changes->upto = changes->after;
+    if (period_after(period, changes->after, &begin) == NULL) {
+        changes->oldest = number_most(resumed_at(period, changes->after), period_oldest(period));
+        return 0;
+    }
+    changes->oldest = begin + 1;
+    struct page_stretch stretches[CLOSED_PERIODS_MAX + 1];
+    size_t n;
+    const int error = stretches_find(period, changes->after, stretches, &n);
+    if (error != 0) {
+        return error;
+    }
+    struct history_search *search = *ret_search = malloc(sizeof(*search));
+    if (search == NULL) {
+        return -ENOMEM;
+    }
+    changes->upto = revision;
+    *search = (struct history_search){
+        .period = period, .changes = changes, .revision = revision, .searched = changes->after};
+    if (changes->keys_max > 0) {
+        return page_begin(stretches, n, changes, revision, &search->page);
+    }
+    return 0;
+}
+
+/* Like history_changes_step, but returns -ESTALE instead of beginning again. */
+static int search_step(struct period *period, struct history_changes *changes, uint64_t revision,
+                       struct history_search **search, uint64_t until_ms)
+{
+    int result = 0;
+    if (*search == NULL) {
+        result = search_begin(period, changes, revision, search);
+    }
+    if (result == 0 && *search != NULL) {
+        result = search_continue(*search, until_ms);
+    }
+    if (result != STEP_PAUSED) {
+        history_changes_abandon(*search);
+        *search = NULL;
+    }
+    return result;
+}
+
+int history_changes_find(struct period *period, struct history_changes *changes, uint64_t revision)
+{
+    struct history_search *search = NULL;
+    return search_step(period, changes, revision, &search, STEP_UNLIMITED);
+}
+
+int history_changes_step(struct period *period, struct history_changes *changes, uint64_t revision,
+                         struct history_search **search, uint64_t until_ms)
+{
+    const bool has_paused = *search != NULL;
+    const int result = search_step(period, changes, revision, search, until_ms);
+    if (result != -ESTALE || !has_paused) {
+        return result;
+    }
+    history_changes_free(changes);
+    changes->lacked_bytes = 0;
+    changes->is_by_key = changes->is_cut = false;
+    return history_changes_find(period, changes, revision);
+}
+
+void history_changes_abandon(struct history_search *search)
+{
+    if (search != NULL) {
+        page_close(search->page);
+        previous_close(&search->previous);
+        free(search);
+    }
 }

@@ -22,6 +22,7 @@
 #include "base/number.h"
 #include "cluster/history/folder.h"
 #include "cluster/history/history.h"
+#include "cluster/history/step.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -366,35 +367,72 @@ static void densest_merge(struct delete_summary *summary)
     summary->n -= best_end - best_first - 1;
 }
 
-int delete_summary_add(struct period *period, const struct volume *volume,
-                       const struct rows *deletes)
+/* Runs steps 1 and 2 of this file's head. */
+static int deletes_append(struct delete_summary *summary, const struct period *period,
+                          const struct volume *volume, const struct rows *deletes)
 {
-    const uint64_t share =
-        number_least(period->journal.options.bytes_max / SHARE, DELETE_SUMMARY_BYTES_MAX);
     const uint64_t after = volume->tree.revision;
-    struct delete_summary summary = {0};
-    int error = delete_summary_load(period, &summary);
-    if (summary.upto == 0 || summary.upto < after || summary.after > after) {
-        summary.after = summary.upto = after;
-        summary.n = 0;
+    int error = delete_summary_load(period, summary);
+    if (summary->upto == 0 || summary->upto < after || summary->after > after) {
+        summary->after = summary->upto = after;
+        summary->n = 0;
     }
-    summary.upto = volume->last_revision > summary.upto ? volume->last_revision : summary.upto;
+    summary->upto = number_most(summary->upto, volume->last_revision);
     for (size_t i = 0; i < deletes->n && error == 0; i++) {
         const struct row *row = &deletes->rows[i];
         const struct bound key = {deletes->keys + row->key, row->key_len};
         error = append_item(
-            &summary, (struct summary_item){.first = key, .last = key, .deletes = {row->revision}});
+            summary, (struct summary_item){.first = key, .last = key, .deletes = {row->revision}});
     }
     if (error == 0) {
-        overlaps_unite(&summary);
-        while (summary.n > 1 && bytes_of(&summary) > (share > BYTES_MIN ? share : BYTES_MIN)) {
-            densest_merge(&summary);
-        }
-        period->delete_summary_bytes = bytes_of(&summary);
-        error = delete_summary_store(period->journal.options.directory, &summary);
+        overlaps_unite(summary);
     }
-    delete_summary_free(&summary);
     return error;
+}
+
+/* Runs steps 3 and 4 of this file's head. */
+static int reduce_and_store(struct delete_summary *summary, struct period *period,
+                            uint64_t until_ms)
+{
+    const uint64_t share =
+        number_least(period->journal.options.bytes_max / SHARE, DELETE_SUMMARY_BYTES_MAX);
+    while (summary->n > 1 && bytes_of(summary) > number_most(share, BYTES_MIN)) {
+        densest_merge(summary);
+        if (step_is_over(until_ms)) {
+            return STEP_PAUSED;
+        }
+    }
+    period->delete_summary_bytes = bytes_of(summary);
+    return delete_summary_store(period->journal.options.directory, summary);
+}
+
+int delete_summary_add(struct period *period, const struct volume *volume,
+                       const struct rows *deletes, struct delete_summary **draft, uint64_t until_ms)
+{
+    int result = 0;
+    if (*draft == NULL) {
+        *draft = calloc(1, sizeof(**draft));
+        if (*draft == NULL) {
+            return -ENOMEM;
+        }
+        result = deletes_append(*draft, period, volume, deletes);
+    }
+    if (result == 0) {
+        result = reduce_and_store(*draft, period, until_ms);
+    }
+    if (result != STEP_PAUSED) {
+        delete_summary_abandon(*draft);
+        *draft = NULL;
+    }
+    return result;
+}
+
+void delete_summary_abandon(struct delete_summary *draft)
+{
+    if (draft != NULL) {
+        delete_summary_free(draft);
+        free(draft);
+    }
 }
 
 /* ---- Answering queries for deleted keys ---- */

@@ -32,6 +32,8 @@
 
 #define DELETE_SUMMARY_BYTES_MAX (1u << 20)
 
+struct delete_summary;
+
 /* Stores the size of the summary's file, if it exists, in period->delete_summary_bytes. */
 int delete_summary_open(struct period *period);
 /* Verifies the file. Returns -EBADMSG if it is damaged. */
@@ -39,9 +41,15 @@ int delete_summary_check(const struct period *period);
 /* Durably deletes the file. */
 int delete_summary_remove(struct period *period);
 /* Durably adds the volume's deletes to the summary. `deletes` must include a delete even if the
- * same command has then created the key again. Repeating the call does no harm. */
+ * same command has then created the key again. Repeating the call does no harm.
+ *
+ * The work is resumable (step.h). *draft is NULL at first, and again after any result but
+ * STEP_PAUSED. It refers to the keys in `deletes`. delete_summary_abandon frees a draft or NULL.
+ */
 int delete_summary_add(struct period *period, const struct volume *volume,
-                       const struct rows *deletes);
+                       const struct rows *deletes, struct delete_summary **draft,
+                       uint64_t until_ms);
+void delete_summary_abandon(struct delete_summary *draft);
 
 /* Reads the file, for a copy of the history. The result may be empty. The caller frees it, even
  * after a failure. */

@@ -139,6 +139,9 @@ static int pass_begin(struct erasing *erasing, struct period *present)
     for (struct period *period = present; period != NULL && error == 0; period = period->older) {
         const uint64_t all = erasing->waiting.all_revision, end = period_end(period);
         error = period_sync(period);
+        if (error == 0) { /* A compaction that has paused may have buffered versions */
+            error = version_store_flush(period->quiet.next);
+        }
         if (error == 0) {
             error = period_mark_incomplete(period, all < end ? all : end);
         }

@@ -72,6 +72,11 @@ bool filter_has(const void *block, uint64_t hash)
     return true;
 }
 
+bool filter_may_have(const struct filter *filter, uint64_t hash)
+{
+    return filter_has(filter->blocks + filter_block(filter->n_blocks, hash) * BLOCK_BYTES, hash);
+}
+
 int filter_write(const struct filter *filter, struct block_writer *writer)
 {
     int error = 0;

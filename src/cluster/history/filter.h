@@ -18,6 +18,8 @@ uint64_t filter_hash(const void *key, size_t key_len);
 /* Allocates an empty filter for `n_keys` keys. Returns false if out of memory. */
 bool filter_open(struct filter *filter, size_t n_keys);
 void filter_add(struct filter *filter, uint64_t hash);
+/* Whether the key with this hash may have been added. */
+bool filter_may_have(const struct filter *filter, uint64_t hash);
 /* Writes the filter's blocks. Returns 0 or a negative errno number. */
 int filter_write(const struct filter *filter, struct block_writer *writer);
 

@@ -68,6 +68,7 @@ void history_stop(struct history *history, uint64_t wait_ms)
     thread_unlock(&history->thread);
     while (query != NULL) {
         struct history_query *next = query->next;
+        history_changes_abandon(query->search);
         query->done(query, -ECANCELED);
         query = next;
     }
@@ -114,6 +115,7 @@ void history_tell(struct history *history, const struct log_place *place,
                                     .place = *place,
                                     .entries = entries,
                                     .n_entries = n_entries,
+                                    .entries_upto = upto,
                                     .upto = upto,
                                     .applied = applied,
                                     .revision = revision};
@@ -323,6 +325,7 @@ void history_submit(struct history *history, struct history_query *query)
 {
     assert(query->done != NULL);
     query->next = NULL;
+    query->search = NULL;
     query->versions = (struct history_versions){0};
     thread_lock(&history->thread);
     bool stopped = history->stop.is_done;

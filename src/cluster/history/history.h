@@ -31,6 +31,7 @@
 struct stored_change;
 struct entry_change;
 struct history;
+struct history_search;
 struct outline;
 struct period;
 
@@ -40,6 +41,7 @@ struct history_options {
     struct tiers *tiers;       /* The engine, which has the versions older than the history */
     uint64_t bytes_max;
     uint64_t age_ms_max;
+    uint64_t memory_bytes; /* The memory that a trim may take, when it has much to delete */
     /* The pace of the background check of the files for damage (scrub.h). An interval of 0 turns
      * regular checks off. */
     uint64_t scrub_interval_ms, scrub_bytes_per_second_max;
@@ -223,15 +225,33 @@ struct history_query {
     void (*done)(struct history_query *query, int error);
     struct history_versions versions; /* Result; the caller frees it */
 
-    struct history_query *next; /* Private: the link in the history's queue of queries */
+    struct history_query *next;    /* Private: the link in the history's queue of queries */
+    struct history_search *search; /* Private: the progress of a query that has paused */
 };
 void history_submit(struct history *history, struct history_query *query);
 
 /* Answers a query for changes, up to `revision` (changes.c). Returns 0 or a negative errno number.
  */
 int history_changes_find(struct period *period, struct history_changes *changes, uint64_t revision);
+/* Like history_changes_find, but is resumable (step.h), and the history may change in any way
+ * between two steps. *search is NULL at first, and again after any result but STEP_PAUSED.
+ * history_changes_abandon frees a search or NULL. */
+int history_changes_step(struct period *period, struct history_changes *changes, uint64_t revision,
+                         struct history_search **search, uint64_t until_ms);
+void history_changes_abandon(struct history_search *search);
 /* Copies a change with its key and value, for an answer. Returns 0 or -ENOMEM. */
 int history_change_copy(const struct stored_change *found, struct history_change *ret_change);
+/* history_changes_cut frees all changes of an answer but the first n. history_previous_drop frees a
+ * change's previous version. */
+void history_changes_cut(struct history_changes *changes, size_t n);
+void history_previous_drop(struct history_change *change);
+/* Drops the changes from `revision` on. If none is left, the answer says that the history begins at
+ * `oldest`. */
+void history_changes_end_before(struct history_changes *changes, uint64_t revision,
+                                uint64_t oldest);
+/* Whether the answer may grow to `bytes`. If not, records that size in `lacked_bytes`: the search
+ * then goes on only to learn how much memory the answer needs. */
+bool history_changes_may_hold(struct history_changes *changes, size_t bytes);
 /* Like history_changes_find, for a query that asks for a list of revisions in changes->back
  * (revisions.c). */
 int history_revisions_find(struct period *period, struct history_changes *changes,

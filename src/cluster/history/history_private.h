@@ -22,6 +22,7 @@
 #include "cluster/history/repair.h"
 #include "cluster/history/replaced.h"
 #include "cluster/history/scrub.h"
+#include "cluster/history/step.h"
 #include "cluster/log/reader.h"
 
 #include <stdatomic.h>
@@ -31,15 +32,19 @@
  * as clients' writes do. */
 #define RETRY_SOON_MS 1000
 #define TRIM_MS       60000
+/* The most entries that one read of the log's files returns. */
+#define INTAKE_READ_ENTRIES 512
 
 /* The log entries that the thread owning the Raft log offers to the history's thread. The fields
  * are the arguments of history_tell() or history_begin() in history.h. */
 struct log_offer {
     bool is_new;
     struct log_place place;
-    /* The n_entries log entries that end at index `upto`, borrowed from the Raft log. */
+    /* The n_entries log entries that end at the index `entries_upto`. They are borrowed from the
+     * Raft log, or were read from its files. */
     const struct log_entry *entries;
     size_t n_entries;
+    uint64_t entries_upto;
     uint64_t upto, applied, revision;
     /* The history must skip entries, which leaves a gap, and continue at the log position `from`.
      */
@@ -60,6 +65,7 @@ struct restart {
 struct history_query_job {
     struct history_query *first; /* Locked: the waiting queries, oldest first */
     struct history_query **end;  /* Locked: the link after the last waiting query */
+    size_t n_paused;             /* How many of the waiting queries have begun */
 };
 
 /* The job that adds the log's entries to the journal (intake.c). */
@@ -86,6 +92,7 @@ struct history_intake_job {
     struct replaced_list replaced;
     struct log_offer offer; /* The entries that are being added */
     struct log_reader *log_reader;
+    struct log_entry read[INTAKE_READ_ENTRIES]; /* The result of its last read */
     /* Outcomes are missing, or the journal's revision differs from the store's. No entry can be
      * added until history_begin() tells where to continue. */
     bool has_gap;
@@ -176,6 +183,8 @@ struct history_upkeep_job {
     /* The revision up to which old versions were known to be lost when that was last logged. */
     uint64_t logged_incomplete_upto;
     uint64_t warn_at_ms; /* The earliest time to warn of lost versions again */
+    /* The earliest time to warn again that new entries wait for the trim. */
+    uint64_t outrun_warn_at_ms;
     /* How many old versions the storage engine had dropped (tiers_kept_status.n_lost) when the
      * history last read that counter. */
     uint64_t n_engine_losses;
@@ -222,7 +231,8 @@ struct history {
     struct history_stopping stop;
     struct history_published_status status;
 
-    struct period period; /* The present period, which links to the closed ones */
+    struct period period;      /* The present period, which links to the closed ones */
+    uint64_t n_rearrangements; /* See volume_series_options */
     struct inventory inventory;
     /* The history keeps a list of its files on disk, to detect missing ones (inventory.h). */
     atomic_bool has_inventory;
@@ -232,8 +242,8 @@ struct history {
     struct tiers_reader *engine_reader;
 
     /* One struct for each job, in the order of the table in jobs.c. */
-    struct history_query_job queries;
     struct history_intake_job intake;
+    struct history_query_job queries;
     struct history_sync_job sync;
     struct history_erase_job erase;
     struct kept_fetch fetch;
@@ -253,27 +263,36 @@ void history_report_limit_raise(struct history *history, uint64_t revision);
 int history_report_limit_follow(struct history *history);
 bool history_pending_limit_holds(const struct history *history);
 int history_kept_record(struct history *history, bool stops);
-int history_trim(struct history *history);
+int history_trim(struct history *history, uint64_t until_ms);
 const struct history_place *history_end_of(const struct history *history);
 bool history_is_foreign(const struct history *history, uint64_t cluster_id, uint64_t id_before);
 void history_files_open(struct history *history);
 
 /* ---- Adding log entries to the journal (intake.c) ---- */
 
+/* Whether the journal has yet to take entries that it was offered. */
+bool history_intake_has_offer(const struct history *history);
 uint64_t history_intake_due_ms(struct history *history);
-void history_intake_step(struct history *history);
+void history_intake_step(struct history *history, uint64_t until_ms);
+
+/* ---- Answering queries (queries.c) ---- */
+
+uint64_t history_queries_due_ms(struct history *history);
+void history_queries_step(struct history *history, uint64_t until_ms);
 
 /* ---- The table of the jobs that the history's thread runs (jobs.c) ---- */
 
 #define JOB_NOW      0
 #define JOB_NEVER    UINT64_MAX
 #define HISTORY_JOBS 9
+/* The table begins with this many foreground jobs, for which clients may be waiting. */
+#define HISTORY_FOREGROUND_JOBS 3
 struct history_job {
     /* Returns when the job next has work, by clock_now_ms. Called with the lock, and changes
      * nothing. */
     uint64_t (*due_ms)(struct history *history);
-    /* Does a part of the job's work. Called without the lock. */
-    void (*step)(struct history *history);
+    /* Does a part of the job's work, until about `until_ms` (step.h). Called without the lock. */
+    void (*step)(struct history *history, uint64_t until_ms);
     bool runs_after_failure; /* The job also runs while a failure keeps the files closed */
 };
 extern const struct history_job history_jobs[HISTORY_JOBS];

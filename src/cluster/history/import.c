@@ -61,6 +61,7 @@ static int part_open(struct taking *taking, enum history_part part, uint64_t rev
              history_parts[part]);
     options.directory = import->path;
     options.inventory = NULL;
+    options.n_rearrangements = NULL;
     place.index = 0;
     place.revision = revision;
     import->is_open = true;

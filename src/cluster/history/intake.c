@@ -12,8 +12,10 @@
  * effects that the log entry does not show, such as its keys' new revisions.
  */
 #include "base/clock.h"
+#include "base/number.h"
 #include "cluster/history/history_private.h"
 #include "cluster/history/period_list.h"
+#include "cluster/history/retire.h"
 #include "runtime/log.h"
 #include "tiers/repair.h"
 
@@ -25,9 +27,8 @@
 /* After new entries, the history is trimmed to its limits within TRIM_BUSY_MS, or at once if the
  * files have grown by this much. */
 #define TRIM_BYTES (8u << 20)
-/* Limits for one read of the log. */
-#define PIECE_BYTES   (1u << 20)
-#define PIECE_ENTRIES 512
+/* The size of one read of the log. */
+#define PIECE_BYTES (1u << 20)
 
 /* Continues the history at the log position given to history_begin(), which leaves a gap. Deletes
  * the stored history if it contradicts the store, belongs to another cluster, or ends beyond that
@@ -104,15 +105,24 @@ static int entry_add(struct history *history, uint64_t index, const struct log_e
     return error;
 }
 
-/* Durably stores the versions that the next `n_entries` entries have replaced. This must precede
- * the entries: after a restart, no versions are stored for entries that the journal has. */
-static int replaced_keep(struct history *history, size_t n_entries)
+/* Durably stores the versions that the next entry has replaced, and perhaps those of further
+ * entries up to `last`. Sets *ret_upto to the last entry whose versions are stored.
+ *
+ * This must precede the entries: after a restart, no versions are stored for entries that the
+ * journal has. And no other job may run until these entries are added: a version that is still in
+ * the journal is left to its volume's retirement, which must see the change that has replaced it.
+ */
+static int replaced_keep(struct history *history, uint64_t last, uint64_t *ret_upto)
 {
     struct replaced_list list = {0};
     thread_lock(&history->thread);
-    replaced_move(&history->intake.replaced, &list,
-                  history->period.journal.writer.place.index + n_entries);
+    *ret_upto = replaced_batch_end(&history->intake.replaced,
+                                   history->period.journal.writer.place.index + 1, last);
+    replaced_move(&history->intake.replaced, &list, *ret_upto);
     thread_unlock(&history->thread);
+    if (replaced_is_empty(&list)) {
+        return 0;
+    }
     const int error =
         replaced_save(&list, &history->period, clock_wall_ms(), &history->intake.n_engine_reads);
     if (error != 0) {
@@ -124,15 +134,22 @@ static int replaced_keep(struct history *history, size_t n_entries)
     return error;
 }
 
-/* Runs steps 2 to 4 of this file's head for one batch. */
-static int entries_add(struct history *history, const struct log_entry *entries, size_t n)
+/* Runs steps 2 to 4 of this file's head for the next n entries, or for as many as the step has time
+ * for. */
+static int entries_add(struct history *history, const struct log_entry *entries, size_t n,
+                       uint64_t until_ms)
 {
     const struct log_offer *offer = &history->intake.offer;
     const struct history_place *place = &history->period.journal.writer.place;
-    int error = replaced_keep(history, n);
-    for (size_t i = 0; i < n && error == 0; i++) {
-        error = entry_add(history, place->index + 1, &entries[i]);
-    }
+    const uint64_t first = place->index + 1, last = place->index + n;
+    int error;
+    do {
+        uint64_t upto;
+        error = replaced_keep(history, last, &upto);
+        while (error == 0 && place->index < upto) {
+            error = entry_add(history, place->index + 1, &entries[place->index + 1 - first]);
+        }
+    } while (error == 0 && place->index < last && !step_is_over(until_ms));
     struct period *period = &history->period;
     if (error == 0) {
         error = period_mark_incomplete(period, period->journal.uncertain_upto);
@@ -174,32 +191,41 @@ static int restart_follow(struct history *history, struct restart restart)
     return history_report_limit_follow(history);
 }
 
+/* Makes the offer hold the entry `next` in memory. Reads it from the log's files if it was not lent,
+ * with some of the following entries. */
+static int entries_read(struct history *history, uint64_t next)
+{
+    struct log_offer *offer = &history->intake.offer;
+    if (offer->entries_upto >= next && offer->entries_upto - next < offer->n_entries) {
+        return 0;
+    }
+    offer->entries = history->intake.read;
+    offer->n_entries = 0;
+    const int error = log_reader_read(history->intake.log_reader, &offer->place, next, PIECE_BYTES,
+                                      number_least(offer->upto - next + 1, INTAKE_READ_ENTRIES),
+                                      history->intake.read, &offer->n_entries);
+    offer->entries_upto = next + offer->n_entries - 1;
+    return error;
+}
+
 /* Adds the next batch of log entries to the journal, and schedules the deletion of data beyond the
  * history's limits. If history_restart() has asked to empty the history at some entry, the batch
  * ends there. */
-static void piece_read(struct history *history)
+static void piece_add(struct history *history, uint64_t until_ms)
 {
-    struct log_offer *offer = &history->intake.offer;
-    uint64_t next = history->period.journal.writer.place.index + 1;
+    const struct log_offer *offer = &history->intake.offer;
+    const uint64_t next = history->period.journal.writer.place.index + 1;
     assert(history->failure.error == 0 && next <= offer->upto);
     thread_lock(&history->thread);
     const struct restart restart = history->intake.restart;
     thread_unlock(&history->thread);
-    const bool restarts = restart.index >= next && restart.index < offer->upto;
-    uint64_t left = (restarts ? restart.index : offer->upto) - next + 1;
-    struct log_entry read[PIECE_ENTRIES];
-    const struct log_entry *entries = read;
-    size_t n = (size_t)left;
-    int error = 0;
-    if (offer->upto - next < offer->n_entries) {
-        entries = offer->entries + (offer->n_entries - 1 - (offer->upto - next));
-    } else {
-        error = log_reader_read(history->intake.log_reader, &offer->place, next, PIECE_BYTES,
-                                n < PIECE_ENTRIES ? n : PIECE_ENTRIES, read, &n);
-    }
+    int error = entries_read(history, next);
     atomic_store(&history->intake.log_error, error);
     if (error == 0) {
-        error = entries_add(history, entries, n);
+        const size_t n_left = offer->entries_upto - next + 1;
+        const size_t n =
+            restart.index >= next ? number_least(restart.index - next + 1, n_left) : n_left;
+        error = entries_add(history, offer->entries + offer->n_entries - n_left, n, until_ms);
     }
     if (error == 0) {
         error = restart_follow(history, restart);
@@ -212,19 +238,25 @@ static void piece_read(struct history *history)
     history_step_end(history, error);
 }
 
-uint64_t history_intake_due_ms(struct history *history)
+bool history_intake_has_offer(const struct history *history)
 {
     return history->intake.offer.begin ||
-                   history->intake.offer.upto > history->period.journal.writer.place.index
-               ? JOB_NOW
-               : JOB_NEVER;
+           history->intake.offer.upto > history->period.journal.writer.place.index;
 }
 
-void history_intake_step(struct history *history)
+/* Entries come before the trim, but the files must stay bounded. So if entries arrive faster than
+ * old ones can be retired, they wait in the log. */
+uint64_t history_intake_due_ms(struct history *history)
+{
+    const bool waits = retire_is_outrun(&history->period) && !history->thread.stopping;
+    return history_intake_has_offer(history) && !waits ? JOB_NOW : JOB_NEVER;
+}
+
+void history_intake_step(struct history *history, uint64_t until_ms)
 {
     if (history->intake.offer.begin) {
         begin_after_gap(history);
     } else {
-        piece_read(history);
+        piece_add(history, until_ms);
     }
 }

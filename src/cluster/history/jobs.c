@@ -1,5 +1,5 @@
 /* The jobs of the history's thread: when each is due, and one step of it. The table is at the end;
- * scheduler.c runs it.
+ * scheduler.c runs it. Two jobs have files of their own, intake.c and queries.c.
  *
  * Terms:
  * - A volume is one file of the history: log entries, and an index of their keys.
@@ -17,159 +17,25 @@
 #include "cluster/history/number_file.h"
 #include "cluster/history/period_list.h"
 #include "runtime/log.h"
-#include "tiers/replaced.h"
 
 #include <assert.h>
-#include <errno.h>
 
-/* The length of one step of erasing. The job then rests as long as it has worked. */
-#define ERASE_STEP_MS 20
 /* An entry with an outcome is synced within this time, or after this many bytes of entries. The
  * engine's flushes wait for that sync. */
 #define SYNC_MS    1000
 #define SYNC_BYTES (2u << 20)
 
-/* ---- The job that answers queries ---- */
-
-/* Stores a piece of a history copy, or patches, from a member. Returns -EAGAIN if the piece may
- * hold erased values that no pending erasure would remove. */
-static int piece_import(struct history *history, const struct history_copy *copy)
-{
-    struct erasing *erasing = &history->erase.state;
-    struct period *period = &history->period;
-    uint64_t closed = 0;
-    if (copy->cursor[0] == HISTORY_CURSOR_PATCHES) {
-        /* Pending erasures are applied to patches when these are used. */
-        if (erasing->patches.state == PATCHES_WANTED && copy->erased >= erasing->done) {
-            return patches_take(&erasing->patches, &period->journal, copy->bytes, copy->n);
-        }
-        return -EAGAIN;
-    }
-    if (erasing->waiting.all_serial != 0 || copy->erased < erasing_covered(erasing, period) ||
-        period->journal.writer.place.index == 0) {
-        return -EAGAIN;
-    }
-    const int error =
-        history_import_take(&history->copy.import, &period->journal.options,
-                            &period->journal.writer.place, copy->bytes, copy->n, &closed);
-    if (error == 0 && closed != 0) {
-        int adopt_error = period_list_adopt(period, closed);
-        history->copy.has_adopted = true;
-        if (adopt_error == 0) {
-            adopt_error = history_trim(history);
-        }
-        history_step_end(history, adopt_error);
-    }
-    return error != 0 ? error : history->failure.error;
-}
-
-/* Encodes a piece of a history copy, for a member or a backup. Returns -EAGAIN during an erasure of
- * all keys, which is only this node's fallback for erasures that it has missed. Also returns
- * -EAGAIN while replaced versions that a full copy needs are still in the engine, because a copy
- * reads only the history's files. */
-static int piece_export(struct history *history, struct history_copy *copy)
-{
-    const uint64_t upto = number_least(copy->upto, period_end(&history->period));
-    if (history->erase.state.waiting.all_serial != 0 ||
-        (copy->cursor[0] != HISTORY_CURSOR_PATCHES &&
-         !kept_fetch_hurry(&history->fetch, &history->period, upto))) {
-        return -EAGAIN;
-    }
-    return history_export(&history->period, history->copy.export_id, copy);
-}
-
-/* Returns the revision of the key's present version in the engine, or 0 if it is absent or
- * unreadable. */
-static uint64_t present_find(struct history *history, const struct history_query *query)
-{
-    struct tiers_meta meta;
-    const bool is_found =
-        (history->engine_reader != NULL ||
-         tiers_reader_open(history->options.tiers, &history->engine_reader) == 0) &&
-        tiers_reader_peek_meta(history->engine_reader, TIERS_SPACE_USER, query->key, query->key_len,
-                               &meta) == 0;
-    return is_found ? meta.mod_revision : 0;
-}
-
-/* Passes a query to the code for its kind. While the history is failing, returns that error. */
-static int query_run(struct history *history, struct history_query *query)
-{
-    struct period *period = &history->period;
-    if (history->failure.error != 0) {
-        return history->failure.error;
-    }
-    assert(query->index <= period->journal.writer.place.index); /* query_find has checked this */
-    if (query->copy != NULL && query->copy->is_import) {
-        return piece_import(history, query->copy);
-    }
-    if (query->copy != NULL) {
-        return piece_export(history, query->copy);
-    }
-    if (query->changes != NULL && query->changes->back != NULL) {
-        return history_revisions_find(period, query->changes, query->before);
-    }
-    if (query->changes != NULL) {
-        return history_changes_find(period, query->changes, query->before);
-    }
-    const int error = history_versions_find(period, query);
-    if (query->asks_engine) {
-        query->versions.present = present_find(history, query);
-    }
-    return error;
-}
-
-static void answer(struct history *history, struct history_query *query)
-{
-    const int error = query_run(history, query);
-    if (error != 0) {
-        history_versions_free(&query->versions);
-    }
-    query->done(query, error);
-    if (history->failure.error == 0) { /* Report any damage that the query has met */
-        history_step_end(history, 0);
-    }
-}
-
-/* Returns the link to the first query that can be answered, because the journal has its entries or
- * the history is failing. */
-static struct history_query **query_find(struct history *history)
-{
-    struct history_query **at = &history->queries.first;
-    while (*at != NULL && history->failure.error == 0 &&
-           (*at)->index > history->period.journal.writer.place.index) {
-        at = &(*at)->next;
-    }
-    return at;
-}
-
-static uint64_t query_due_ms(struct history *history)
-{
-    return *query_find(history) != NULL ? JOB_NOW : JOB_NEVER;
-}
-
-static void query_step(struct history *history)
-{
-    thread_lock(&history->thread);
-    struct history_query **at = query_find(history), *query = *at;
-    assert(query != NULL);
-    *at = query->next;
-    history->queries.end = history->queries.end == &query->next ? at : history->queries.end;
-    thread_unlock(&history->thread);
-    answer(history, query);
-}
-
 /* ---- The jobs that sync, fill and trim the history's files ---- */
 
 /* Returns when the journal must be synced. A request for a sync stays pending until there are
- * entries to sync. A sync is also due before old volumes are deleted, so that the engine's flushes
- * need not wait for that work. */
+ * entries to sync. */
 static uint64_t sync_due_ms(struct history *history)
 {
     const struct writer *writer = &history->period.journal.writer;
     if (writer->synced >= writer->place.index && history_intake_due_ms(history) == JOB_NEVER) {
         return JOB_NEVER;
     }
-    if (history->sync.is_requested || history_pending_limit_holds(history)) {
+    if (history->sync.is_requested) {
         return JOB_NOW;
     }
     return history->sync.unsynced_index == 0            ? JOB_NEVER
@@ -177,8 +43,9 @@ static uint64_t sync_due_ms(struct history *history)
                                                         : history->sync.unsynced_since_ms + SYNC_MS;
 }
 
-static void sync_step(struct history *history)
+static void sync_step(struct history *history, uint64_t until_ms)
 {
+    (void)until_ms;
     thread_lock(&history->thread);
     history->sync.is_requested = false;
     thread_unlock(&history->thread);
@@ -190,10 +57,10 @@ static uint64_t fetch_due_ms(struct history *history)
     return history->fetch.due_ms;
 }
 
-static void fetch_step(struct history *history)
+static void fetch_step(struct history *history, uint64_t until_ms)
 {
     const uint64_t erased = history->erase.state.done;
-    history_step_end(history, kept_fetch_step(&history->fetch, &history->period, erased));
+    history_step_end(history, kept_fetch_step(&history->fetch, &history->period, erased, until_ms));
 }
 
 static uint64_t upkeep_due_ms(struct history *history)
@@ -203,10 +70,10 @@ static uint64_t upkeep_due_ms(struct history *history)
                                                   : history->upkeep.trim_at_ms;
 }
 
-static void upkeep_step(struct history *history)
+static void upkeep_step(struct history *history, uint64_t until_ms)
 {
     if (history->failure.error == 0) {
-        history_step_end(history, history_trim(history));
+        history_step_end(history, history_trim(history, until_ms));
     } else if (clock_now_ms() >= history->failure.retry_at_ms) {
         /* The time is checked again because another job may have failed since this one was found
          * due. */
@@ -218,17 +85,21 @@ static void upkeep_step(struct history *history)
 
 /* Returns when the job that removes erased values next has work. That job is put off while a copy
  * of the history is expected from another member. The end of that delay is then returned only to
- * wake the thread: history_repair_requests_take() ends the delay before the next call. */
+ * wake the thread: history_repair_requests_take() ends the delay before the next call. The job
+ * also waits for the end of a retirement, which holds positions in the volumes. */
 static uint64_t erase_due_ms(struct history *history)
 {
+    if (period_list_is_retiring(&history->period)) {
+        return JOB_NEVER;
+    }
     return erasing_is_due(&history->erase.state, &history->period) ? history->erase.due_ms
            : history->erase.state.is_held ? history->erase.copy_expected_until_ms
                                           : JOB_NEVER;
 }
 
-/* Rewrites volumes for one step, and schedules the next. A new pass through the volumes first drops
+/* Rewrites volumes for one step, and then rests as long as it has worked. A new pass through the volumes first drops
  * a partly received history copy, from which it would not remove the erased values. */
-static void erase_step(struct history *history)
+static void erase_step(struct history *history, uint64_t until_ms)
 {
     const uint64_t began_ms = clock_now_ms();
     const struct erasures *waiting = &history->erase.state.waiting;
@@ -242,7 +113,7 @@ static void erase_step(struct history *history)
         error = history_import_drop(&history->copy.import, history->options.directory);
     }
     if (error == 0) {
-        error = erasing_step(&history->erase.state, &history->period, began_ms + ERASE_STEP_MS);
+        error = erasing_step(&history->erase.state, &history->period, until_ms);
     }
     history->erase.due_ms = 2 * clock_now_ms() - began_ms;
     if (error == ERASING_UNREAD) {
@@ -274,8 +145,9 @@ static uint64_t copy_end_due_ms(struct history *history)
     return history->copy.ended_revision != 0 ? JOB_NOW : JOB_NEVER;
 }
 
-static void copy_end_step(struct history *history)
+static void copy_end_step(struct history *history, uint64_t until_ms)
 {
+    (void)until_ms;
     thread_lock(&history->thread);
     const uint64_t wanted = history->copy.ended_revision;
     history->copy.ended_revision = 0;
@@ -320,7 +192,7 @@ static int present_set_aside(struct history *history, const struct history_place
 }
 
 /* Closes the present period, begins an empty one, and asks for a copy of everything before it. */
-static void recopy_step(struct history *history)
+static void recopy_step(struct history *history, uint64_t until_ms)
 {
     const struct history_place place = history->period.journal.writer.place;
     history->check.repair.wants_copy = history->copy.has_adopted = false;
@@ -330,7 +202,7 @@ static void recopy_step(struct history *history)
     int error = present_set_aside(history, &place);
     atomic_store(&history->upkeep.report_limit, place.revision);
     if (error == 0) {
-        error = history_trim(history);
+        error = history_trim(history, until_ms);
     }
     history_step_end(history, error);
 }
@@ -360,8 +232,9 @@ static int small_files_check(struct history *history)
                                        history->erase.state.done);
 }
 
-static void check_step(struct history *history)
+static void check_step(struct history *history, uint64_t until_ms)
 {
+    (void)until_ms;
     int error = 0;
     if (clock_now_ms() >= scrub_due_ms(&history->check.scrub, history->check.repair.has_doubt) &&
         scrub_step(&history->check.scrub, &history->period, clock_now_ms())) {
@@ -393,12 +266,13 @@ void history_repair_requests_take(struct history *history)
     history->recopy.is_requested = false;
 }
 
-/* The jobs, in the order in which each iteration of the main loop (scheduler.c) runs them. */
+/* The jobs. scheduler.c runs the foreground ones in this order, and the others in turns. */
 const struct history_job history_jobs[HISTORY_JOBS] = {
-    {query_due_ms, query_step, true},                    /* Answers one query */
-    {history_intake_due_ms, history_intake_step, false}, /* Adds entries */
-    {sync_due_ms, sync_step, false},                     /* Makes entries durable */
-    {erase_due_ms, erase_step, false},                   /* Removes erased values and damage */
+    {history_intake_due_ms, history_intake_step, false},  /* Adds entries */
+    {history_queries_due_ms, history_queries_step, true}, /* Answers queries */
+    {sync_due_ms, sync_step, false},                      /* Makes entries durable */
+
+    {erase_due_ms, erase_step, false}, /* Removes erased values and damage */
     /* Moves old versions from the storage engine to the history. */
     {fetch_due_ms, fetch_step, false},
     {copy_end_due_ms, copy_end_step, false}, /* Ends a copy from another member */

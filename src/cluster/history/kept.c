@@ -22,7 +22,9 @@
 #include "base/array.h"
 #include "base/clock.h"
 #include "base/number.h"
+#include "cluster/history/filter.h"
 #include "cluster/history/replaced.h"
+#include "cluster/history/step.h"
 #include "tiers/purge.h"
 
 #include <assert.h>
@@ -30,7 +32,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define STEP_MS 20
 /* The usual minimum time between the starts of two rounds, and the pause if the engine keeps
  * nothing. */
 #define ROUND_MS_MIN 1000
@@ -50,10 +51,19 @@
 /* A key prefix counts as quiet if the engine's replaced versions below it take at most the
  * history's size limit divided by this. */
 #define QUIET_SHARE 64
+/* A stop can leave the versions of one round both stored and kept. They are sought among this many
+ * of the newest versions in each store of replaced versions. */
+#define UNRELEASED_MAX (128u << 10)
+/* The most versions in one step of reading whose replacing change has left the journal. Each costs a search of
+ * the stores of quiet keys. */
+#define EXPIRED_PER_STEP_MAX 256
 
 /* What to do with a replaced version that the engine keeps. */
 enum fate {
-    FATE_LATER,    /* The journal has yet to get the change that has replaced the version */
+    /* The journal has yet to get the change that has replaced the version, or is about to retire
+     * it. A retirement may have stored a later version of the key, and a store needs them in order.
+     */
+    FATE_LATER,
     FATE_NEEDLESS, /* The history already has the version, or has no use for it */
     FATE_REPLACED,
     /* The change that replaced the version is no longer in the journal, or the store of replaced
@@ -78,6 +88,7 @@ struct kept_round {
     bool has_missing_segment; /* The cold tier's segment file of some listed version is missing */
     size_t n_released;
     struct prefixes prefixes;
+    struct filter stored; /* In the first round: the keys of the versions that were stored last */
     unsigned char hand[TIERS_LONG_KEY_BYTES_MAX]; /* The last key listed */
     size_t hand_len;
 
@@ -103,6 +114,7 @@ static void round_free(struct kept_fetch *fetch)
         }
         free(round->choices);
         free(round->versions);
+        free(round->stored.blocks);
         free(round);
         fetch->round = NULL;
     }
@@ -133,10 +145,10 @@ static enum fate fate_of(struct period *present, const struct tiers_kept *versio
     if (period == NULL) {
         return FATE_EXPIRED;
     }
-    if (version->revision > volume_series_begin(&period->journal)) {
+    if (version->revision > period_journal_after(period)) {
         return FATE_NEEDLESS;
     }
-    return FATE_REPLACED;
+    return version->until <= period->retiring_upto ? FATE_LATER : FATE_REPLACED;
 }
 
 /* ---- Phase 1: listing the engine's versions and choosing which to read ---- */
@@ -245,7 +257,9 @@ static bool version_list(void *context, const struct tiers_kept *version)
                                                round->period->journal.options.bytes_max /
                                                    QUIET_SHARE) < PREFIX_LEVELS;
     (void)prefixes_add(&round->prefixes, version->key, version->key_len, version->bytes, 0, 0, 0);
-    if (fate == FATE_REPLACED && !fetch->has_listed && is_stored(period, version, value_note)) {
+    if (fate == FATE_REPLACED && !fetch->has_listed &&
+        filter_may_have(&round->stored, filter_hash(version->key, version->key_len)) &&
+        is_stored(period, version, value_note)) {
         fate = FATE_NEEDLESS;
     }
     const bool is_missing = fate != FATE_LATER && tiers_kept_is_away(round->period->tiers, version);
@@ -416,6 +430,16 @@ static int round_end(struct kept_round *round)
     return error;
 }
 
+/* Returns how many of the next versions one step may read. */
+static size_t read_limit(const struct kept_round *round)
+{
+    size_t end = round->n_read;
+    for (size_t n_expired = 0; end < round->n && n_expired < EXPIRED_PER_STEP_MAX; end++) {
+        n_expired += round->versions[end].until <= volume_series_begin(&round->period->journal);
+    }
+    return end - round->n_read;
+}
+
 /* Reads chosen versions for one step, or ends the round. Cached reads take almost no time, so the
  * step goes on until a few milliseconds have passed. */
 static int reading_step(struct kept_round *round, uint64_t now_ms)
@@ -427,11 +451,11 @@ static int reading_step(struct kept_round *round, uint64_t now_ms)
         period_bytes(round->period) > round->bytes_max) {
         return round_end(round);
     }
+    const size_t end = round->n_read + read_limit(round);
     do {
         round->n_read += tiers_kept_read_packed(tiers, round->versions + round->n_read,
-                                                round->n - round->n_read, version_take, round);
-    } while (round->n_read < round->n && round->error == 0 &&
-             clock_now_ms() < now_ms + STEP_MS / 4);
+                                                end - round->n_read, version_take, round);
+    } while (round->n_read < end && round->error == 0 && clock_now_ms() < now_ms + STEP_MS / 4);
     const struct tiers_kept *last = &round->versions[round->n_read - 1];
     const uint64_t end_ms = clock_now_ms();
     if (last->segment != 0) {
@@ -453,6 +477,26 @@ static uint64_t durable_revision(struct period *period)
     struct tiers_position durable;
     tiers_position_durable(period->tiers, &durable);
     return durable.revision;
+}
+
+/* Fills round->stored from the indexes of the stores, so that the first listing need not search the
+ * files for each version. An index that cannot be read only lets a version be stored twice. */
+static int stored_keys_note(struct kept_round *round)
+{
+    size_t n_periods = 0;
+    for (const struct period *period = round->period; period != NULL; period = period->older) {
+        n_periods++;
+    }
+    if (!filter_open(&round->stored, n_periods * (UNRELEASED_MAX + WRITER_ROWS_MAX))) {
+        return -ENOMEM;
+    }
+    for (struct period *period = round->period; period != NULL; period = period->older) {
+        if (period->replaced.is_open) {
+            (void)volume_series_newest_keys(&period->replaced.series, UNRELEASED_MAX,
+                                            &round->stored);
+        }
+    }
+    return 0;
 }
 
 /* Begins a round if the engine keeps versions. Waits for pending releases first, because those
@@ -479,10 +523,14 @@ static int round_begin(struct kept_fetch *fetch, struct period *period, uint64_t
     fetch->round->fetched = durable;
     fetch->round->is_crowded =
         status.bytes > period->journal.options.bytes_max / VOLUME_SERIES_PARTS;
+    if (!fetch->has_listed) {
+        return stored_keys_note(fetch->round);
+    }
     return 0;
 }
 
-int kept_fetch_step(struct kept_fetch *fetch, struct period *period, uint64_t erased)
+int kept_fetch_step(struct kept_fetch *fetch, struct period *period, uint64_t erased,
+                    uint64_t until_ms)
 {
     const uint64_t now_ms = clock_now_ms();
     /* After a crash, the engine may not know of a finished erasure until its log entry is applied
@@ -494,7 +542,7 @@ int kept_fetch_step(struct kept_fetch *fetch, struct period *period, uint64_t er
     if (fetch->round == NULL) {
         return round_begin(fetch, period, now_ms);
     }
-    fetch->round->step_end_ms = now_ms + STEP_MS;
+    fetch->round->step_end_ms = until_ms;
     if (fetch->round->end_ms == 0) {
         return listing_step(fetch->round, now_ms);
     }

@@ -40,9 +40,10 @@ struct kept_fetch {
 
 /* Forgets the round. Its versions stay in the engine. */
 void kept_fetch_close(struct kept_fetch *fetch);
-/* Does one step: at most one read of the cold disk, or about 20 ms of other work. `erased` is the
+/* Does one step: at most one read of the cold disk, or other work until `until_ms`. `erased` is the
  * serial of the last erasure that the history has finished. */
-int kept_fetch_step(struct kept_fetch *fetch, struct period *period, uint64_t erased);
+int kept_fetch_step(struct kept_fetch *fetch, struct period *period, uint64_t erased,
+                    uint64_t until_ms);
 /* Whether the files have all versions that were replaced up to `revision`. If not, makes the next
  * rounds fetch those first. */
 bool kept_fetch_hurry(struct kept_fetch *fetch, struct period *period, uint64_t revision);

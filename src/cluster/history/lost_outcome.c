@@ -1,4 +1,6 @@
-/* Reconstructs the lost outcome of an entry that has only plain puts (lost_outcome.h).
+/* Implements volume_series_add, which reconstructs the lost outcome of an entry that has only plain
+ * puts. An outcome is lost if the engine has flushed its entry, and a crash has followed before the
+ * history stored it.
  *
  * Each put looks up its key's previous version: first among the entry's earlier puts, then in the
  * journal. The new version number is one higher. If the lookup fails, the number is recorded as
@@ -7,9 +9,8 @@
  * An entry's outcome records the effects that the log entry does not show, such as its keys' new
  * revisions. The journal is the history's copy of the applied log entries.
  */
-#include "cluster/history/lost_outcome.h"
+#include "cluster/history/volume_series.h"
 
-#include "base/array.h"
 #include "base/damage_site.h"
 #include "state/command/compression.h"
 
@@ -23,11 +24,13 @@ struct known {
     struct tiers_meta meta;
 };
 
-/* The entry's puts so far. keys[i] has the metadata after the put in rows.rows[i]. */
-struct made {
-    struct rows rows;
-    struct known *keys;
-    size_t capacity;
+/* The entry's puts, in order. */
+struct entry_puts {
+    struct rows keys;
+    uint64_t *revisions; /* For each, the journal's last change of its key; 0: there is none */
+    bool has_failed;     /* The journal's indexes could not be read */
+    /* For each, the key's metadata: first as the journal has it, and then after the put. */
+    struct known *known;
 };
 
 static int newest_seen(void *context, const struct stored_change *change)
@@ -43,29 +46,72 @@ static int newest_seen(void *context, const struct stored_change *change)
     return 1;
 }
 
-static struct known known_before(struct volume_series *journal, const struct made *made,
-                                 const struct command_op *op)
+static int keys_list(struct command_entry_view view, struct rows *ret_keys)
+{
+    int error = 0;
+    for (size_t i = 0; i < view.count && error == 0; i++) {
+        struct command_view command;
+        command_entry_view_next(&view, &command);
+        for (size_t k = 0; k < command.n_ops && error == 0; k++) {
+            struct command_op op;
+            command_view_next(&command, &op);
+            error = rows_add(ret_keys, &(struct tree_row){.key = op.key, .key_len = op.key_len});
+        }
+    }
+    return error;
+}
+
+static int revisions_compare(const void *a, const void *b, void *revisions)
+{
+    const uint64_t *all = revisions, x = all[*(const size_t *)a], y = all[*(const size_t *)b];
+    return (x > y) - (x < y);
+}
+
+static struct known journal_ask(struct volume_series *journal, const struct entry_puts *all,
+                                size_t i)
 {
     struct known key = {.known = volume_series_begin(journal) == 0};
-    size_t at = rows_find(&made->rows, op->key, op->key_len, made->rows.n);
-    if (made->keys != NULL && at != SIZE_MAX) {
-        return made->keys[at];
+    struct tree_row row;
+    rows_get(&all->keys, i, &row);
+    int error = 0;
+    if (all->has_failed || all->revisions[i] != 0) {
+        const uint64_t before = all->has_failed ? UINT64_MAX : all->revisions[i] + 1;
+        error = volume_series_versions(journal, row.key, row.key_len, before, newest_seen, &key);
     }
-    int error =
-        volume_series_versions(journal, op->key, op->key_len, UINT64_MAX, newest_seen, &key);
     return error == 0 ? key : (struct known){0};
 }
 
-/* Adds one put to the outcome, and remembers it for the entry's later puts. */
-static int put_derive(struct volume_series *journal, struct made *made, const struct command_op *op,
-                      uint64_t revision, struct outcome *outcome)
+/* Looks up all keys in the journal. Their versions are read in file order, so that each entry is
+ * read once. If an index is damaged, each key is sought by itself, and only those fail that need
+ * it. */
+static int known_find(struct volume_series *journal, struct entry_puts *all)
 {
-    struct known key = known_before(journal, made, op);
-    const struct tree_row row = {.key = op->key, .key_len = op->key_len, .revision = revision};
-    if (!array_reserve(&made->keys, &made->capacity, made->rows.n + 1) ||
-        rows_add(&made->rows, &row) != 0) {
+    const size_t n = all->keys.n;
+    size_t *order = calloc(n + 1, sizeof(*order));
+    all->revisions = calloc(n + 1, sizeof(*all->revisions));
+    all->known = calloc(n + 1, sizeof(*all->known));
+    if (order == NULL || all->revisions == NULL || all->known == NULL) {
+        free(order);
         return -ENOMEM;
     }
+    all->has_failed = volume_series_last_revisions(journal, &all->keys, all->revisions) != 0;
+    for (size_t i = 0; i < n; i++) {
+        order[i] = i;
+    }
+    qsort_r(order, n, sizeof(*order), revisions_compare, all->revisions);
+    for (size_t i = 0; i < n; i++) {
+        all->known[order[i]] = journal_ask(journal, all, order[i]);
+    }
+    free(order);
+    return 0;
+}
+
+/* Adds put `i` to the outcome, and remembers it for the entry's later puts. */
+static void put_derive(struct volume_series *journal, struct entry_puts *all, size_t i,
+                       const struct command_op *op, uint64_t revision, struct outcome *outcome)
+{
+    const size_t earlier = rows_find(&all->keys, op->key, op->key_len, i);
+    struct known key = all->known[earlier != SIZE_MAX ? earlier : i];
     journal->uncertain_upto = key.known || key.is_found ? journal->uncertain_upto : revision;
     key.is_found = true;
     struct tiers_meta *meta = &key.meta;
@@ -73,19 +119,38 @@ static int put_derive(struct volume_series *journal, struct made *made, const st
     meta->mod_revision = revision;
     meta->version = key.known ? meta->version + 1 : 0;
     meta->flags = op->flags;
-    made->keys[made->rows.n - 1] = key;
+    all->known[i] = key;
     outcome_add_put(outcome, meta, NULL);
-    return 0;
 }
 
-int outcome_derive(struct volume_series *journal, const struct log_entry *entry,
-                   struct outcome *ret_outcome)
+static int outcome_make(struct volume_series *journal, struct command_entry_view view,
+                        struct entry_puts *all, struct outcome *ret_outcome)
+{
+    uint64_t revision = journal->writer.place.revision;
+    size_t n_puts = 0;
+    outcome_begin(ret_outcome);
+    for (size_t i = 0; i < view.count; i++) {
+        struct command_view command;
+        command_entry_view_next(&view, &command);
+        revision++;
+        for (size_t k = 0; k < command.n_ops; k++) {
+            struct command_op op;
+            command_view_next(&command, &op);
+            put_derive(journal, all, n_puts++, &op, revision, ret_outcome);
+        }
+    }
+    return outcome_end(ret_outcome, revision) ? 0 : -ENOMEM;
+}
+
+/* Reconstructs the outcome of the entry that follows the journal's last one. The outcome has no
+ * version numbers for keys that were last changed before the journal begins, nor for keys that were
+ * locked, since the lock may have ended. Returns -ENODATA unless the entry has only plain puts. */
+static int outcome_derive(struct volume_series *journal, const struct log_entry *entry,
+                          struct outcome *ret_outcome)
 {
     const void *plain;
     size_t bytes;
     struct command_entry_view view;
-    struct made made = {0};
-    uint64_t revision = journal->writer.place.revision;
     int error = command_entry_decompress(journal->writer.decompressor, entry->payload, entry->bytes,
                                          &plain, &bytes);
     if (error == 0) {
@@ -97,18 +162,30 @@ int outcome_derive(struct volume_series *journal, const struct log_entry *entry,
     if (outcome_is_needed(view)) {
         return -ENODATA;
     }
-    outcome_begin(ret_outcome);
-    for (size_t i = 0; i < view.count && error == 0; i++) {
-        struct command_view command;
-        command_entry_view_next(&view, &command);
-        revision++;
-        for (size_t k = 0; k < command.n_ops && error == 0; k++) {
-            struct command_op op;
-            command_view_next(&command, &op);
-            error = put_derive(journal, &made, &op, revision, ret_outcome);
-        }
+    struct entry_puts all = {0};
+    error = keys_list(view, &all.keys);
+    if (error == 0) {
+        error = known_find(journal, &all);
     }
-    rows_free(&made.rows);
-    free(made.keys);
-    return error == 0 && !outcome_end(ret_outcome, revision) ? -ENOMEM : error;
+    if (error == 0) {
+        error = outcome_make(journal, view, &all, ret_outcome);
+    }
+    rows_free(&all.keys);
+    free(all.revisions);
+    free(all.known);
+    return error;
+}
+
+int volume_series_add(struct volume_series *series, uint64_t index, const struct log_entry *entry,
+                      const void *outcome, size_t outcome_bytes)
+{
+    if (outcome == NULL && entry->type == series->options.command_type) {
+        int error = outcome_derive(series, entry, &series->derived);
+        if (error != 0) {
+            return error;
+        }
+        outcome = series->derived.bytes;
+        outcome_bytes = series->derived.n;
+    }
+    return volume_series_add_outlined(series, index, entry, NULL, outcome, outcome_bytes);
 }

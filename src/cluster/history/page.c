@@ -11,7 +11,8 @@
  * decompressed once. A key counts as absent only if its first change says that it was new, or if
  * its version is a delete.
  *
- * Damage in step 3 only leaves versions out. In the other steps it fails the query.
+ * Damage in step 3 only leaves versions out. In the other steps it fails the query. The same holds
+ * for a volume that is deleted during a pause. The work may pause after each index and each entry.
  *
  * A volume is one file of the history: log entries, and an index of their keys. A row is an item of
  * a volume's index. It locates one change of one key.
@@ -24,6 +25,7 @@
 #include "base/number.h"
 #include "cluster/history/history.h"
 #include "cluster/history/kept.h"
+#include "cluster/history/step.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -32,21 +34,50 @@
 
 struct place {
     struct volume_series *series; /* The series with the row; NULL: the row was not found yet */
-    size_t volume;
+    uint64_t volume;              /* The volume's serial: see n_removed in volume_series.h */
     struct tree_row row;
+};
+
+struct reading {
+    struct place place;
+    size_t change; /* The index of the key's change in the answer */
+};
+
+/* The stages of the work, in their order. PLACES and VERSIONS are repeated for each series that may
+ * have versions. */
+enum stage {
+    STAGE_KEYS,     /* Step 1 */
+    STAGE_PUTS,     /* Step 2 */
+    STAGE_PLACES,   /* Step 3: finding rows in the indexes of one series */
+    STAGE_VERSIONS, /* Step 3: reading their entries */
+    STAGE_DELETES,  /* Step 4 */
+    STAGE_DONE,
 };
 
 struct page {
     struct period *present;
     struct history_changes *changes;
-    uint64_t revision, began_ms;
+    uint64_t revision;
+    struct page_stretch stretches[CLOSED_PERIODS_MAX + 1]; /* Step 1 advances their revisions */
+    size_t n_stretches;
+    uint64_t n_rearrangements; /* The history's count at the beginning */
+
+    enum stage stage;
+    /* In STAGE_KEYS, the stretch being searched. In step 3, the series: 0 for the first stretch's
+     * journal, and then each stretch's store of replaced versions. */
+    size_t source;
+    uint64_t volume; /* In STAGE_PLACES, the serial after that of the next volume */
+    uint64_t until_ms;
+    uint64_t began_ms; /* The beginning of the work, if it had had no pauses */
+    uint64_t paused_ms;
+
     size_t keys_max;
     /* The first change of each key, in key order, and a second array for merging. `firsts` owns the
      * keys until answer_begin passes them to the answer. */
     struct place *firsts, *spare;
     size_t n;
     struct reading *readings; /* The rows whose entries are read next */
-    size_t n_readings, n_unplaced;
+    size_t n_readings, n_unplaced, n_read;
     size_t value_bytes;
 };
 
@@ -105,7 +136,7 @@ static int volume_walk(struct page *page, struct volume_series *series, size_t i
     struct volume *volume = volume_series_at(series, i);
     int error = volume_series_file_open(series, i);
     struct walk walk = {
-        .place = {.series = series, .volume = i},
+        .place = {.series = series, .volume = series->n_removed + i},
         .cursor = {.tree = &volume->tree, .fd = volume->fd, .volume = volume->number}};
     if (error == 0 && i == series->n_volumes) {
         walk.order = rows_sorted(&series->writer.rows, &walk.n);
@@ -217,16 +248,22 @@ static int firsts_merge(struct page *page, struct walk *walk, uint64_t after)
     return error;
 }
 
-static int firsts_collect(struct page *page, const struct page_stretch *stretch)
+/* Collects the keys from the next volume, or goes on to the next stretch. */
+static int firsts_collect(struct page *page)
 {
+    struct page_stretch *stretch = &page->stretches[page->source];
     struct volume_series *series = &stretch->period->journal;
-    int error = 0;
-    for (size_t i = 0; i <= series->n_volumes && error == 0; i++) {
-        if (volume_series_at(series, i)->last_revision > stretch->after) {
-            error = volume_walk(page, series, i, stretch->after, firsts_merge);
-        }
+    if (stretch->after < volume_series_begin(series)) {
+        return -ESTALE;
     }
-    return error;
+    const size_t i = volume_series_find(series, stretch->after + 1);
+    const uint64_t after = stretch->after, last = volume_series_at(series, i)->last_revision;
+    stretch->after = number_most(after, last);
+    page->source += i == series->n_volumes || last >= page->revision;
+    if (last <= after) {
+        return 0;
+    }
+    return volume_walk(page, series, i, after, firsts_merge);
 }
 
 static int answer_begin(struct page *page)
@@ -234,7 +271,8 @@ static int answer_begin(struct page *page)
     assert(page->n <= page->keys_max);
     struct history_changes *changes = page->changes;
     changes->changes = malloc((page->n + 1) * sizeof(*changes->changes));
-    if (changes->changes == NULL) {
+    page->readings = malloc((page->n + 1) * sizeof(*page->readings));
+    if (changes->changes == NULL || page->readings == NULL) {
         return -ENOMEM;
     }
     for (changes->n = 0; changes->n < page->n; changes->n++) {
@@ -250,11 +288,6 @@ static int answer_begin(struct page *page)
 }
 
 /* ---- Reading the log entries of the collected rows ---- */
-
-struct reading {
-    struct place place;
-    size_t change; /* The index of the key's change in the answer */
-};
 
 static int readings_compare(const void *a, const void *b)
 {
@@ -291,7 +324,8 @@ static void answer_bound(struct page *page)
 
 typedef int (*reading_take)(void *page, size_t change, const struct stored_change *found);
 
-static int reading_do(struct page *page, const struct reading *reading, reading_take take)
+/* Reads a row's entry from volume `i`, and passes its change to `take`. */
+static int reading_do(struct page *page, const struct reading *reading, size_t i, reading_take take)
 {
     const struct place *place = &reading->place;
     struct volume_series *series = place->series;
@@ -299,42 +333,57 @@ static int reading_do(struct page *page, const struct reading *reading, reading_
                                   .key_len = place->row.key_len,
                                   .revision = place->row.revision,
                                   .until = UINT64_MAX};
-    int error = volume_series_file_open(series, place->volume);
+    int error = volume_series_file_open(series, i);
     if (error != 0) {
         return error;
     }
-    error = entry_change(&series->reader, volume_series_at(series, place->volume), &place->row,
-                         &found.entry);
+    error = entry_change(&series->reader, volume_series_at(series, i), &place->row, &found.entry);
     if (error != 0) {
         return error;
     }
     return take(page, reading->change, &found);
 }
 
-/* Reads the entries of all queued rows in file order, and calls `take` for each. Skips damaged
- * entries, unless they `are_needed`. */
-static int readings_do(struct page *page, reading_take take, bool are_needed)
+/* Sorts the queued rows into file order. */
+static void readings_begin(struct page *page)
 {
     assert(page->n_readings <= page->n);
-    const struct reading *end = page->readings + page->n_readings;
-    int error = 0;
     qsort(page->readings, page->n_readings, sizeof(*page->readings), readings_compare);
-    for (const struct reading *at = page->readings; at < end && error == 0; at++) {
-        const struct place *place = &at->place;
-        struct volume_series *series = place->series;
-        struct volume *volume = volume_series_at(series, place->volume);
+    page->n_read = 0;
+}
+
+static bool share_volume(const struct place *a, const struct place *b)
+{
+    return a->series == b->series && a->volume == b->volume;
+}
+
+/* Reads the entries of the queued rows, and calls `take` for each. Skips entries that are damaged
+ * or gone, unless they `are_needed`. May return STEP_PAUSED. */
+static int readings_do(struct page *page, reading_take take, bool are_needed)
+{
+    int result = 0;
+    while (result == 0 && page->n_read < page->n_readings) {
+        const struct reading *at = &page->readings[page->n_read++];
+        struct volume_series *series = at->place.series;
+        if (at->place.volume < series->n_removed) {
+            result = are_needed ? -ESTALE : 0;
+            continue;
+        }
+        const size_t i = at->place.volume - series->n_removed;
         if (at->change < page->changes->n) {
-            error = volume_doubt(volume, reading_do(page, at, take));
-            error = volume_is_damage(error) && !are_needed ? 0 : error;
+            result = volume_doubt(volume_series_at(series, i), reading_do(page, at, i, take));
+            result = volume_is_damage(result) && !are_needed ? 0 : result;
             answer_bound(page);
         }
-        if (error != 0 || at + 1 == end || at[1].place.series != series ||
-            at[1].place.volume != place->volume) {
-            volume_series_file_release(series, place->volume);
+        if (result == 0 && step_is_over(page->until_ms)) {
+            result = STEP_PAUSED;
+        }
+        if (result != 0 || page->n_read == page->n_readings ||
+            !share_volume(&at[0].place, &at[1].place)) {
+            volume_series_file_release(series, i);
         }
     }
-    page->n_readings = 0;
-    return error;
+    return result;
 }
 
 static bool lacks_version(const struct history_change *change)
@@ -349,17 +398,19 @@ static int first_note(void *context, size_t i, const struct stored_change *found
     return 0;
 }
 
-/* Reads the keys' first changes, either the deletes or the puts, to learn whether the keys were
+/* Queues the keys' first changes, either the deletes or the puts. They tell whether the keys were
  * new. */
-static int firsts_read(struct page *page, bool deletes)
+static void firsts_queue(struct page *page, bool deletes)
 {
+    page->n_readings = 0;
     for (size_t i = 0; i < page->changes->n; i++) {
         const struct history_change *change = &page->changes->changes[i];
         if (change->deleted == deletes && lacks_version(change)) {
             page->readings[page->n_readings++] = (struct reading){page->firsts[i], i};
         }
     }
-    return readings_do(page, first_note, true);
+    readings_begin(page);
+    page->stage = deletes ? STAGE_DELETES : STAGE_PUTS;
 }
 
 /* ---- Finding each key's version at the query's revision ---- */
@@ -428,32 +479,61 @@ static int readings_place(struct page *page, struct walk *walk, uint64_t revisio
     return error;
 }
 
-/* For each key whose version is still missing from the answer, finds its newest row up to
- * `revision` in `series`, and passes that change to `take`. */
-static int versions_read(struct page *page, struct volume_series *series, uint64_t revision,
-                         reading_take take)
+/* Returns the series in which step 3 searches now, or NULL if that has no files. */
+static struct volume_series *source_series(const struct page *page)
 {
-    size_t n = 0;
-    int error = 0;
+    if (page->source == 0) {
+        return &page->stretches[0].period->journal;
+    }
+    return period_part(page->stretches[page->source - 1].period, PART_REPLACED);
+}
+
+/* Queues the keys whose versions are still missing, to be sought in the series. */
+static void places_begin(struct page *page, const struct volume_series *series)
+{
+    page->n_readings = 0;
     for (size_t i = 0; i < page->changes->n; i++) {
         if (lacks_version(&page->changes->changes[i])) {
             page->readings[page->n_readings++] = (struct reading){{.row = page->firsts[i].row}, i};
         }
     }
     page->n_unplaced = page->n_readings;
-    for (size_t i = series->n_volumes + 1; i > 0 && page->n_unplaced > 0 && error == 0; i--) {
-        if (volume_series_at(series, i - 1)->tree.revision < revision) {
-            error = volume_walk(page, series, i - 1, revision, readings_place);
-        }
-    }
+    page->volume = series->n_removed + series->n_volumes + 1;
+    page->stage = STAGE_PLACES;
+}
+
+/* Keeps the keys for which a row was found, to read their entries. */
+static void places_end(struct page *page)
+{
+    size_t n = 0;
     for (size_t i = 0; i < page->n_readings; i++) {
         if (page->readings[i].place.series != NULL) {
             page->readings[n++] = page->readings[i];
         }
     }
     page->n_readings = n;
-    if (error == 0 || volume_is_damage(error)) {
-        return readings_do(page, take, false);
+    readings_begin(page);
+    page->stage = STAGE_VERSIONS;
+}
+
+/* Seeks the queued keys in the next older volume. A key gets its newest row: in the journal, the
+ * newest up to the query's revision. */
+static int places_find(struct page *page)
+{
+    struct volume_series *series = source_series(page);
+    const uint64_t revision = page->source == 0 ? page->changes->after : UINT64_MAX;
+    if (page->n_unplaced == 0 || page->volume <= series->n_removed) {
+        places_end(page);
+        return 0;
+    }
+    const size_t i = --page->volume - series->n_removed;
+    if (volume_series_at(series, i)->tree.revision >= revision) {
+        return 0;
+    }
+    const int error = volume_walk(page, series, i, revision, readings_place);
+    if (volume_is_damage(error)) {
+        places_end(page);
+        return 0;
     }
     return error;
 }
@@ -495,77 +575,145 @@ static int kept_read(struct page *page)
     return volume_is_damage(error) ? 0 : error;
 }
 
-static int versions_find(struct page *page, const struct page_stretch *stretches, size_t n)
+/* Goes on with step 3 in the next series that has files. After the last one, asks the engine. */
+static int source_begin(struct page *page)
 {
-    int error = versions_read(page, &stretches->period->journal, stretches->after, version_take);
-    for (size_t i = 0; i < n && error == 0; i++) {
-        struct version_store *store = &stretches[i].period->replaced;
-        if (store->is_open) {
-            error = versions_read(page, &store->series, UINT64_MAX, take_stored_version);
+    for (; page->source <= page->n_stretches; page->source++) {
+        const struct volume_series *series = source_series(page);
+        if (series != NULL) {
+            places_begin(page, series);
+            return 0;
         }
     }
-    if (error != 0) {
-        return error;
-    }
-    return kept_read(page);
+    const int error = kept_read(page);
+    firsts_queue(page, true);
+    return error;
 }
 
-/* Runs steps 2 to 4 of this file's head. Puts are checked first, because the search for a new key's
- * version would pass all volumes. Deletes are checked last, because nearly every deleted key has a
- * version. */
-static int answer_complete(struct page *page, const struct page_stretch *stretches, size_t n)
+/* ---- The stages ----
+ *
+ * Puts are checked first, because the search for a new key's version would pass all volumes.
+ * Deletes are checked last, because nearly every deleted key has a version.
+ */
+
+static int keys_advance(struct page *page)
 {
-    page->readings = malloc((page->n + 1) * sizeof(*page->readings));
-    if (page->readings == NULL) {
-        return -ENOMEM;
+    if (page->source < page->n_stretches) {
+        return firsts_collect(page);
     }
-    int error = firsts_read(page, false);
-    if (error != 0) {
-        return error;
+    const int error = answer_begin(page);
+    if (error == 0) {
+        page->source = 0;
+        firsts_queue(page, false);
     }
-    if (page->changes->detail != HISTORY_EXISTENCE) {
-        error = versions_find(page, stretches, n);
-        if (error != 0) {
-            return error;
-        }
-    }
-    return firsts_read(page, true);
+    return error;
 }
 
-int page_find(const struct page_stretch *stretches, size_t n, struct history_changes *changes,
-              uint64_t revision)
+static int puts_advance(struct page *page)
 {
-    assert(n > 0 && changes->keys_max > 0);
+    const int result = readings_do(page, first_note, true);
+    if (result != 0) {
+        return result;
+    }
+    if (page->changes->detail == HISTORY_EXISTENCE) {
+        firsts_queue(page, true);
+        return 0;
+    }
+    return source_begin(page);
+}
+
+static int versions_advance(struct page *page)
+{
+    const int result =
+        readings_do(page, page->source == 0 ? version_take : take_stored_version, false);
+    if (result != 0) {
+        return result;
+    }
+    page->source++;
+    return source_begin(page);
+}
+
+/* Lets later pages grow if this one was as large as allowed, and quick. */
+static int deletes_advance(struct page *page)
+{
+    struct period *present = page->present;
+    const int result = readings_do(page, first_note, true);
+    if (result != 0) {
+        return result;
+    }
+    if (page->changes->n == present->page_keys &&
+        clock_now_ms() < page->began_ms + present->page_ms / 2) {
+        present->page_keys = number_least(2 * present->page_keys, PAGE_KEYS_MAX);
+    }
+    page->stage = STAGE_DONE;
+    return 0;
+}
+
+static int (*const stages[STAGE_DONE])(struct page *page) = {[STAGE_KEYS] = keys_advance,
+                                                             [STAGE_PUTS] = puts_advance,
+                                                             [STAGE_PLACES] = places_find,
+                                                             [STAGE_VERSIONS] = versions_advance,
+                                                             [STAGE_DELETES] = deletes_advance};
+
+static uint64_t rearrangements_of(const struct period *present)
+{
+    const uint64_t *n = present->journal.options.n_rearrangements;
+    return n != NULL ? *n : 0;
+}
+
+int page_begin(const struct page_stretch *stretches, size_t n, struct history_changes *changes,
+               uint64_t revision, struct page **ret_page)
+{
+    assert(n > 0 && n <= CLOSED_PERIODS_MAX + 1 && changes->keys_max > 0);
     struct period *present = stretches[n - 1].period;
     const size_t keys_max = number_least(
         changes->keys_max, present->page_keys != 0 ? present->page_keys : PAGE_KEYS_MAX);
-    struct page page = {.present = present,
-                        .began_ms = clock_now_ms(),
-                        .changes = changes,
-                        .revision = revision,
-                        .keys_max = keys_max,
-                        .firsts = malloc(keys_max * sizeof(*page.firsts)),
-                        .spare = malloc(keys_max * sizeof(*page.spare))};
-    int error = page.firsts != NULL && page.spare != NULL ? 0 : -ENOMEM;
+    struct page *page = *ret_page = malloc(sizeof(*page));
+    if (page == NULL) {
+        return -ENOMEM;
+    }
+    const uint64_t now_ms = clock_now_ms();
+    *page = (struct page){.present = present,
+                          .changes = changes,
+                          .revision = revision,
+                          .n_stretches = n,
+                          .n_rearrangements = rearrangements_of(present),
+                          .began_ms = now_ms,
+                          .paused_ms = now_ms,
+                          .keys_max = keys_max,
+                          .firsts = malloc(keys_max * sizeof(*page->firsts)),
+                          .spare = malloc(keys_max * sizeof(*page->spare))};
+    memcpy(page->stretches, stretches, n * sizeof(*stretches));
     changes->is_by_key = true;
     changes->is_cut = false;
-    for (size_t i = 0; i < n && error == 0; i++) {
-        error = firsts_collect(&page, &stretches[i]);
+    return page->firsts != NULL && page->spare != NULL ? 0 : -ENOMEM;
+}
+
+int page_step(struct page *page, uint64_t until_ms)
+{
+    if (page->n_rearrangements != rearrangements_of(page->present)) {
+        return -ESTALE;
     }
-    if (error == 0) {
-        error = answer_begin(&page);
+    page->until_ms = until_ms;
+    page->began_ms += clock_now_ms() - page->paused_ms;
+    int result;
+    do {
+        result = stages[page->stage](page);
+    } while (result == 0 && page->stage != STAGE_DONE && !step_is_over(until_ms));
+    page->paused_ms = clock_now_ms();
+    return result == 0 && page->stage != STAGE_DONE ? STEP_PAUSED : result;
+}
+
+void page_close(struct page *page)
+{
+    if (page == NULL) {
+        return;
     }
-    for (size_t i = changes->n; i < page.n; i++) {
-        key_free(&page.firsts[i]);
+    for (size_t i = 0; page->stage == STAGE_KEYS && i < page->n; i++) {
+        key_free(&page->firsts[i]);
     }
-    if (error == 0) {
-        error = answer_complete(&page, stretches, n);
-    }
-    if (changes->n == present->page_keys && clock_now_ms() < page.began_ms + present->page_ms / 2) {
-        present->page_keys = number_least(2 * present->page_keys, PAGE_KEYS_MAX);
-    }
-    free(page.firsts);
-    free(page.spare);
-    free(page.readings);
-    return error;
+    free(page->firsts);
+    free(page->spare);
+    free(page->readings);
+    free(page);
 }

@@ -22,19 +22,22 @@ struct page_stretch {
     uint64_t after;
 };
 
-/* Answers the query in key order, with the changes up to `revision`. The elements of `stretches`
- * must follow one another, from changes->after to the present period. The keys take at most about
- * changes->bytes_max, and so do the values. A version that is erased, damaged or hard to find is
- * left out.
- *
- * Returns 0 or a negative errno number. The caller frees the answer, even after a failure.
- */
-int page_find(const struct page_stretch *stretches, size_t n, struct history_changes *changes,
-              uint64_t revision);
+struct page;
 
-/* history_changes_cut frees all changes but the first n. history_previous_drop frees a change's
- * previous version. */
-void history_changes_cut(struct history_changes *changes, size_t n);
-void history_previous_drop(struct history_change *change);
+/* Begins to answer the query in key order, with the changes up to `revision`. The elements of
+ * `stretches` must follow one another, from changes->after to the present period. The keys take at
+ * most about changes->bytes_max, and so do the values. A version that is erased, damaged or hard to
+ * find is left out.
+ *
+ * Returns 0 or -ENOMEM. The caller frees the page and the answer, even after a failure.
+ */
+int page_begin(const struct page_stretch *stretches, size_t n, struct history_changes *changes,
+               uint64_t revision, struct page **ret_page);
+/* Works on the answer. Is resumable (step.h), and the history may change between two steps. Returns
+ * 0, STEP_PAUSED, -ESTALE if such a change has made the work useless, or another negative errno
+ * number. */
+int page_step(struct page *page, uint64_t until_ms);
+/* Frees a page or NULL. */
+void page_close(struct page *page);
 
 #endif

@@ -8,6 +8,7 @@
  */
 #include "cluster/history/period.h"
 
+#include "base/clock.h"
 #include "base/number.h"
 #include "cluster/history/delete_summary.h"
 #include "cluster/history/number_file.h"
@@ -80,6 +81,7 @@ int period_open(struct period *period, const struct volume_series_options *optio
 
 void period_close(struct period *period)
 {
+    assert(period->retirement == NULL);
     volume_series_close(&period->journal);
     version_store_close(&period->replaced);
     quiet_close(&period->quiet);
@@ -124,6 +126,7 @@ static int stores_clear(struct period *period, uint64_t revision)
 
 int period_restart(struct period *period, const struct history_place *place)
 {
+    assert(period->retirement == NULL);
     const int error = stores_clear(period, place->revision);
     period->unsynced_incomplete_upto = period->aged = period->aging = 0;
     if (error != 0) {
@@ -315,4 +318,37 @@ int period_sync(struct period *period)
         return error;
     }
     return version_store_sync(period->quiet.kept, false);
+}
+
+/* ---- Compacting the stores for quiet keys and for authorship ---- */
+
+static bool is_being_copied(const struct period *period)
+{
+    return clock_now_ms() < period->copied_until_ms;
+}
+
+int period_compaction_allow(struct period *period, uint64_t now_ms, bool hurries)
+{
+    if (is_being_copied(period)) {
+        return 0;
+    }
+    const int error = quiet_compact_allow(&period->quiet, now_ms, hurries);
+    if (error != 0) {
+        return error;
+    }
+    return quiet_compact_allow(&period->authorship, now_ms, false);
+}
+
+int period_compact(struct period *period, uint64_t now_ms, uint64_t until_ms)
+{
+    if (is_being_copied(period)) {
+        return 0;
+    }
+    period->authorship.find = period->quiet.find;
+    period->authorship.context = period->quiet.context;
+    const int result = quiet_compact(&period->quiet, now_ms, until_ms);
+    if (result != 0) {
+        return result;
+    }
+    return quiet_compact(&period->authorship, now_ms, until_ms);
 }

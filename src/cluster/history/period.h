@@ -28,9 +28,10 @@
 /* On a disk that is short of space, the history does not shrink below this size, so that it keeps
  * working as long as clients can write. */
 #define PERIOD_LEAST_BYTES (4u << 20)
-/* The time limit for answering one page of a key listing at an earlier revision. Writes and other
- * queries may be waiting for the history's thread. */
+/* The time that one page of a key listing at an earlier revision may take, without its pauses. */
 #define PERIOD_PAGE_MS 1000
+
+struct retirement;
 
 struct period {
     struct volume_series journal;
@@ -59,6 +60,12 @@ struct period {
     /* The most keys in a page of a key listing. Set after a page was too slow; 0: no limit. */
     size_t page_keys;
 
+    bool is_trimming;              /* A trim has paused (period_trim) */
+    struct retirement *retirement; /* The retirement of old volumes in progress, or NULL */
+    /* During a retirement: the revision after which the journal will begin, and the one up to which
+     * the retirement will notice no further successors (retire.c). Otherwise both are 0. */
+    uint64_t retiring_upto, handed_over;
+
     /* upkeep.c sets the next two fields, only in the period that receives new entries. */
     struct tiers *tiers;   /* The engine, which may keep replaced versions; or NULL */
     uint64_t engine_bytes; /* The size of the versions that the engine keeps */
@@ -72,6 +79,7 @@ struct period {
 };
 
 int period_open(struct period *period, const struct volume_series_options *options);
+/* period_close and period_restart need a period without a retirement (retire_abandon). */
 void period_close(struct period *period);
 /* Deletes the period's contents, and begins an empty journal at `place`. */
 int period_restart(struct period *period, const struct history_place *place);
@@ -104,6 +112,13 @@ static inline uint64_t period_reach(const struct period *period)
 {
     return period->resumes > period_end(period) ? period->resumes : period_end(period);
 }
+/* Returns the revision up to which a version that is replaced must be passed to
+ * period_keep_replaced. For later versions the journal answers. */
+static inline uint64_t period_journal_after(const struct period *period)
+{
+    const uint64_t begin = volume_series_begin(&period->journal);
+    return period->handed_over > begin ? period->handed_over : begin;
+}
 /* Returns the revision after which the period has every change, and every version that those have
  * replaced. */
 uint64_t period_complete_after(const struct period *period);
@@ -130,13 +145,23 @@ int period_flush(struct period *period);
 /* Like period_flush, and makes the versions and the counted losses durable. */
 int period_sync(struct period *period);
 
+/* Allows the compactions of the stores for quiet keys and for authorship a portion of work each, as
+ * quiet_compact_allow does. period_compact does that work, and may return STEP_PAUSED (step.h).
+ * Both do nothing while the stores are being copied to another member or a backup. */
+int period_compaction_allow(struct period *period, uint64_t now_ms, bool hurries);
+int period_compact(struct period *period, uint64_t now_ms, uint64_t until_ms);
+
 /* Deletes the oldest volume without saving its versions. The whole period then counts as
  * incomplete, because any later change may have replaced one of those versions. */
 int period_give_up_oldest(struct period *period);
 /* Deletes what exceeds the limits, but no change after the revision `report_limit` unless the disk
  * is short of space. Sets *ret_wanted to the revision up to which more should be deleted, or to 0.
- * Returns -ENOSPC if little is left and the disk still has no room for writes. */
-int period_trim(struct period *period, uint64_t now_ms, uint64_t report_limit,
+ * Returns -ENOSPC if little is left and the disk still has no room for writes.
+ *
+ * A trim is resumable (step.h). It also returns STEP_PAUSED after each retirement, so that work
+ * which has waited for that gets its turn.
+ */
+int period_trim(struct period *period, uint64_t now_ms, uint64_t report_limit, uint64_t until_ms,
                 uint64_t *ret_wanted);
 
 /* period_versions (lookup.c) visits a key's versions before the revision `before` in all periods,
@@ -158,10 +183,5 @@ static inline uint64_t period_erased(const struct period *period)
 }
 /* Whether a version that was found in any period is erased (lookup.c). */
 bool period_is_erased(struct period *period, const struct stored_change *version);
-
-/* Prepares to delete a journal volume: copies its versions that are still needed into the version
- * stores (retire.c). `begin` is the revision after which the journal will then begin. Returns
- * -EBADMSG if a volume is damaged. */
-int period_retire(struct period *period, size_t volume, uint64_t begin, uint64_t oldest_ms);
 
 #endif

@@ -8,6 +8,7 @@
  * 2. Otherwise it trims each closed period to the room that the newer ones leave, and deletes
  *    periods that hold nothing useful.
  * 3. Then it trims the present period.
+ * A trim that has paused goes on in the period where it was.
  *
  * Terms:
  * - A period is a gapless part of the history. The present one gets new entries; the others are
@@ -20,6 +21,7 @@
 
 #include "cluster/history/folder.h"
 #include "cluster/history/missing_files.h"
+#include "cluster/history/retire.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -36,13 +38,19 @@ struct closed_period {
     char directory[PATH_MAX];
 };
 
+static void one_close(struct period *period)
+{
+    retire_abandon(period);
+    period_close(period);
+}
+
 static int closed_period_remove(struct period **link)
 {
     assert(*link != NULL);
     struct closed_period *closed = (struct closed_period *)*link;
     *link = closed->period.older;
     int error = inventory_withdraw(closed->period.journal.options.inventory);
-    period_close(&closed->period);
+    one_close(&closed->period);
     if (error == 0) {
         error = history_folder_remove(closed->directory);
     }
@@ -157,14 +165,15 @@ void period_list_close(struct period *period)
 {
     for (struct period *closed; (closed = period->older) != NULL; free(closed)) {
         period->older = closed->older;
-        period_close(closed);
+        one_close(closed);
     }
-    period_close(period);
+    one_close(period);
 }
 
 int period_list_restart(struct period *period, const struct history_place *place)
 {
     const bool has_begun = period->journal.writer.place.index != 0 || period->older != NULL;
+    retire_abandon(period);
     int error = 0;
     if (has_begun) {
         error = missing_files_abandon(period->journal.options.directory);
@@ -203,6 +212,7 @@ int period_list_skip(struct period *period, const struct history_place *place)
 {
     const struct volume_series_options options = period->journal.options;
     struct tiers *tiers = period->tiers;
+    retire_abandon(period);
     int error = volumes_finish(period);
     if (error == 0 && (period->journal.n_volumes > 0 || period_kept_bytes(period) > 0)) {
         period_list_close(period);
@@ -263,72 +273,98 @@ static bool is_covered(const struct period *period, const struct period *closed)
     return false;
 }
 
-static int closed_period_trim(const struct period *period, struct period *closed, uint64_t now_ms)
+static int closed_period_trim(const struct period *period, struct period *closed, uint64_t now_ms,
+                              uint64_t until_ms)
 {
     assert(closed != period);
-    uint64_t unused;
-    int error = 0;
-    if (is_covered(period, closed)) {
-        error = volume_series_remove_oldest(&closed->journal, closed->journal.n_volumes);
+    if (closed->retirement == NULL && is_covered(period, closed)) {
+        const int error = volume_series_drop_oldest(&closed->journal, closed->journal.n_volumes);
         if (error != 0) {
             return error;
         }
     }
-    error = period_trim(closed, now_ms, UINT64_MAX, &unused);
-    if (error != 0) {
-        return error;
+    uint64_t unused;
+    int result = period_trim(closed, now_ms, UINT64_MAX, until_ms, &unused);
+    if (result == 0 && closed->journal.n_volumes == 0) {
+        result = version_store_expire_step(&closed->replaced, UINT64_MAX, until_ms);
     }
-    if (closed->journal.n_volumes == 0) {
-        return version_store_expire(&closed->replaced, UINT64_MAX);
+    return result;
+}
+
+/* Returns the period in which a trim has paused, or NULL. */
+static const struct period *paused_find(const struct period *period)
+{
+    while (period != NULL && !period->is_trimming) {
+        period = period->older;
     }
-    return 0;
+    return period;
 }
 
 /* Trims each closed period to the room that the newer ones leave, and deletes those that hold
  * nothing useful. */
-static int older_trim(struct period *period, uint64_t now_ms)
+static int older_trim(struct period *period, uint64_t now_ms, uint64_t until_ms)
 {
-    uint64_t taken = period_bytes(period) + period->other_bytes;
+    const struct period *paused = paused_find(period->older);
+    uint64_t taken = period_bytes(period) + period->other_bytes, other_bytes = 0;
     bool has_quiet = false;
-    int error = 0;
-    period->other_bytes = 0;
-    for (struct period **link = &period->older, *closed; error == 0 && (closed = *link) != NULL;) {
+    for (struct period **link = &period->older, *closed; (closed = *link) != NULL;) {
         closed->other_bytes = taken;
-        if ((error = closed_period_trim(period, closed, now_ms)) != 0) {
-            break;
+        if (paused == NULL || paused == closed) {
+            paused = NULL;
+            const int result = closed_period_trim(period, closed, now_ms, until_ms);
+            if (result != 0) {
+                return result;
+            }
         }
         const uint64_t bytes = period_bytes(closed);
         if (closed->journal.n_volumes > 0) {
             taken += bytes;
         } else if (period_kept_bytes(closed) > 0 &&
                    (!has_quiet || /* Keep the newest period with quiet keys at any size */
-                    period->other_bytes + bytes <=
-                        period->journal.options.bytes_max / QUIET_SHARE)) {
-            period->other_bytes += bytes;
+                    other_bytes + bytes <= period->journal.options.bytes_max / QUIET_SHARE)) {
+            other_bytes += bytes;
             has_quiet = has_quiet || quiet_bytes(&closed->quiet) > 0;
         } else {
-            error = closed_period_remove(link);
+            const int error = closed_period_remove(link);
+            if (error != 0) {
+                return error;
+            }
             continue;
         }
         link = &closed->older;
     }
-    return error;
+    period->other_bytes = other_bytes;
+    return 0;
 }
 
 int period_list_trim(struct period *period, uint64_t now_ms, uint64_t report_limit,
-                     uint64_t *ret_wanted)
+                     uint64_t until_ms, uint64_t *ret_wanted)
 {
     const bool is_short =
         period->older != NULL && volume_series_disk_room(&period->journal).is_short;
     *ret_wanted = 0;
-    if (is_short && period_list_bytes(period) > period->least_bytes) {
-        return space_make(period);
-    }
-    if (!is_short) {
-        const int error = older_trim(period, now_ms);
-        if (error != 0) {
-            return error;
+    if (is_short) {
+        for (struct period *closed = period->older; closed != NULL; closed = closed->older) {
+            retire_abandon(closed);
         }
     }
-    return period_trim(period, now_ms, report_limit, ret_wanted);
+    if (is_short && period_list_bytes(period) > period->least_bytes) {
+        retire_abandon(period);
+        return space_make(period);
+    }
+    if (!is_short && !period->is_trimming) {
+        const int result = older_trim(period, now_ms, until_ms);
+        if (result != 0) {
+            return result;
+        }
+    }
+    return period_trim(period, now_ms, report_limit, until_ms, ret_wanted);
+}
+
+bool period_list_is_retiring(const struct period *period)
+{
+    while (period != NULL && period->retirement == NULL) {
+        period = period->older;
+    }
+    return period != NULL;
 }

@@ -27,6 +27,8 @@ int period_list_skip(struct period *period, const struct history_place *place);
 int period_list_adopt(struct period *period, uint64_t number);
 uint64_t period_list_bytes(const struct period *period);
 int period_list_trim(struct period *period, uint64_t now_ms, uint64_t report_limit,
-                     uint64_t *ret_wanted);
+                     uint64_t until_ms, uint64_t *ret_wanted);
+/* Whether a trim has paused within a retirement (retire.h). No volume may be rewritten then. */
+bool period_list_is_retiring(const struct period *period);
 
 #endif

@@ -2,7 +2,7 @@
  * limit (quiet.h).
  *
  * Each version has a rank; lower ranks are quieter, and get room first. A new version is admitted
- * if it fits once all higher ranks are dropped. A compaction drops them later, in bounded steps:
+ * if it fits once all higher ranks are dropped. A compaction drops them later, in bounded portions:
  * 1. Count: rank every version again by its key's present state, and sum the bytes of each rank.
  * 2. Plan: if enough can be freed, give each rank a quota.
  * 3. Move: copy the versions within their quotas to a second store, delete the volumes passed, and
@@ -19,6 +19,7 @@
 #include "cluster/history/quiet.h"
 
 #include "base/number.h"
+#include "cluster/history/step.h"
 
 #include <assert.h>
 
@@ -44,11 +45,11 @@
  * ranks takes at most twice that share. */
 #define PREFIX_SHARE 8
 
-/* Limits for one call of quiet_compact. Each version may cost a read of the SSD. */
-#define STEP_VERSIONS 8192
-#define STEP_BYTES    (8u << 20)
+/* Limits for one portion of a compaction. Each version may cost a read of the SSD. */
+#define PORTION_VERSIONS 8192
+#define PORTION_BYTES    (8u << 20)
 /* The pause between two compactions is rest_factor times the duration of the last one, plus
- * REST_MS. REST_MS is left out if quiet_compact is called with `hurries`. */
+ * REST_MS. REST_MS is left out if quiet_compact_allow is called with `hurries`. */
 #define REST_MS 5000
 
 static const struct {
@@ -352,12 +353,13 @@ int quiet_keep_authorship(struct quiet *quiet, const struct stored_change *versi
 
 struct step {
     struct quiet *quiet;
-    size_t n, bytes;
+    uint64_t until_ms;
+    bool is_over; /* The deadline or the end of the portion has stopped the pass */
 };
 
-static bool is_spent(const struct step *step)
+static bool is_spent(const struct quiet_portion *portion)
 {
-    return step->n >= STEP_VERSIONS || step->bytes >= STEP_BYTES;
+    return portion->n >= PORTION_VERSIONS || portion->bytes >= PORTION_BYTES;
 }
 
 /* Copies a version to the second store. Begins a new volume if the version is much younger than the
@@ -399,12 +401,13 @@ static int item_visit(void *context, const struct version_store_item *item)
         quiet->tally.bytes[rank] -= bytes;
         quiet->tally.all_bytes -= bytes;
     }
-    step->n++;
-    step->bytes += item->version.entry.op.value_len;
+    quiet->portion.n++;
+    quiet->portion.bytes += item->version.entry.op.value_len;
     if (error != 0) {
         return error;
     }
-    return is_spent(step);
+    step->is_over = is_spent(&quiet->portion) || step_is_over(step->until_ms);
+    return step->is_over;
 }
 
 /* Whether a compaction should begin. A compaction copies all versions that stay, so even a store
@@ -466,35 +469,66 @@ static int pass_end(struct quiet *quiet, uint64_t now_ms)
     return 0;
 }
 
-int quiet_compact(struct quiet *quiet, uint64_t now_ms, bool hurries)
+int quiet_compact_allow(struct quiet *quiet, uint64_t now_ms, bool hurries)
 {
     struct version_store *kept = quiet->kept;
-    struct step step = {.quiet = quiet};
-    int error =
+    const int error =
         version_store_sync(kept, kept->is_open && volume_series_is_aged(&kept->series, now_ms));
     if (quiet->phase == QUIET_RESTS && is_due(quiet, now_ms, hurries)) {
         quiet->begun_ms = now_ms;
         quiet->begun_revision = present_of(quiet);
         pass_begin(quiet);
     }
-    while (error == 0 && quiet->phase != QUIET_RESTS && !is_spent(&step)) {
-        error = version_store_walk(kept, &quiet->place, item_visit, &step);
+    quiet->portion = (struct quiet_portion){.is_open = quiet->phase != QUIET_RESTS};
+    return error;
+}
+
+/* Deletes the volumes whose versions a move has dealt with. */
+static int moved_remove(struct quiet *quiet)
+{
+    const int error = version_store_sync(quiet->next, false);
+    if (error != 0) {
+        return error;
+    }
+    return version_store_remove_upto(quiet->kept, quiet->place);
+}
+
+/* Goes on with the present pass, until it ends or the step is over. */
+static int pass_continue(struct step *step, uint64_t now_ms)
+{
+    struct quiet *quiet = step->quiet;
+    int error = version_store_flush(quiet->kept);
+    if (error != 0) {
+        return error;
+    }
+    error = version_store_walk(quiet->kept, &quiet->place, item_visit, step);
+    if (error != 0) {
+        return error;
+    }
+    if (step->is_over && !is_spent(&quiet->portion)) {
+        return 0;
+    }
+    if (quiet->phase == QUIET_MOVES) {
+        error = moved_remove(quiet);
+    }
+    if (error != 0 || step->is_over) {
+        return error;
+    }
+    return pass_end(quiet, now_ms);
+}
+
+int quiet_compact(struct quiet *quiet, uint64_t now_ms, uint64_t until_ms)
+{
+    struct step step = {.quiet = quiet, .until_ms = until_ms};
+    while (quiet->portion.is_open && quiet->phase != QUIET_RESTS && !is_spent(&quiet->portion)) {
+        if (step.is_over) {
+            return STEP_PAUSED;
+        }
+        const int error = pass_continue(&step, now_ms);
         if (error != 0) {
             return error;
-        }
-        if (quiet->phase == QUIET_MOVES) {
-            error = version_store_sync(quiet->next, false);
-            if (error != 0) {
-                return error;
-            }
-            error = version_store_remove_upto(kept, quiet->place);
-        }
-        if (error != 0) {
-            return error;
-        }
-        if (!is_spent(&step)) {
-            error = pass_end(quiet, now_ms);
         }
     }
-    return error;
+    quiet->portion.is_open = false;
+    return 0;
 }

@@ -61,6 +61,12 @@ struct quiet {
     struct quiet_tally tally;
 
     enum { QUIET_RESTS, QUIET_COUNTS, QUIET_MOVES } phase;
+    /* The part of the compaction that quiet_compact_allow has allowed, and how many versions and
+     * bytes of values it has dealt with so far. */
+    struct quiet_portion {
+        bool is_open;
+        size_t n, bytes;
+    } portion;
     /* The position in the store `kept` that the compaction's current pass has reached. */
     uint64_t place;
     struct quiet_tally seen;
@@ -93,8 +99,11 @@ int quiet_keep(struct quiet *quiet, const struct stored_change *version,
 int quiet_keep_authorship(struct quiet *quiet, const struct stored_change *version);
 /* Deletes the volumes whose versions were all replaced by `ended_ms`. */
 int quiet_expire(struct quiet *quiet, uint64_t ended_ms);
-/* Does one bounded step of a compaction, if one is due. Set `hurries` if many versions are about to
- * come. */
-int quiet_compact(struct quiet *quiet, uint64_t now_ms, bool hurries);
+/* Begins a compaction if one is due, and allows it one more bounded portion of work. So the caller
+ * sets the pace. Set `hurries` if many versions are about to come. */
+int quiet_compact_allow(struct quiet *quiet, uint64_t now_ms, bool hurries);
+/* Works on the allowed portion, if there is one. Is resumable (step.h), and may return STEP_PAUSED.
+ */
+int quiet_compact(struct quiet *quiet, uint64_t now_ms, uint64_t until_ms);
 
 #endif

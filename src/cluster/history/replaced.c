@@ -28,6 +28,8 @@
 #define HELD_BYTES_MAX (12u << 20)
 /* Each further chunk for the same log entry is half as large again, up to about this size. */
 #define CHUNK_BYTES_MAX 4000
+/* Storing about this many bytes of versions takes one step of the history's thread. */
+#define BATCH_BYTES (8u << 20)
 
 struct replaced {
     uint64_t revision, until;
@@ -210,6 +212,22 @@ void replaced_move(struct replaced_list *from, struct replaced_list *to, uint64_
     }
 }
 
+uint64_t replaced_batch_end(const struct replaced_list *list, uint64_t first, uint64_t last)
+{
+    if (list->first == NULL || list->first->index > first) {
+        return first;
+    }
+    size_t bytes = 0;
+    for (const struct replaced_chunk *chunk = list->first; chunk != NULL && chunk->index < last;
+         chunk = chunk->next) {
+        bytes += chunk->bytes + chunk->held_bytes;
+        if (bytes >= BATCH_BYTES) {
+            return number_most(chunk->index, first);
+        }
+    }
+    return last;
+}
+
 void replaced_move_back(struct replaced_list *from, struct replaced_list *to)
 {
     replaced_move(from, to, UINT64_MAX);
@@ -340,7 +358,7 @@ int replaced_save(const struct replaced_list *list, struct period *period, uint6
         }
         cursor_prefetch(&ahead, 1, true);
         if (cursor.chunk->index <= series->writer.place.index ||
-            version->revision > volume_series_begin(series)) {
+            version->revision > period_journal_after(period)) {
             continue;
         }
         saving.version = (struct tiers_kept){.key = version->key,
@@ -359,7 +377,7 @@ int replaced_save(const struct replaced_list *list, struct period *period, uint6
             atomic_fetch_add(n_read, 1);
         }
     }
-    if (list->lost.n > 0 && list->lost.revision_min <= volume_series_begin(series) &&
+    if (list->lost.n > 0 && list->lost.revision_min <= period_journal_after(period) &&
         list->lost.until_max > series->writer.place.revision) {
         period_count_lost(period, list->lost.until_max, list->lost.n);
     }

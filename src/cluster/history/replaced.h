@@ -44,6 +44,13 @@ bool replaced_add_packed(struct replaced_list *list, struct tiers *tiers, uint64
 /* Moves the versions of the entries up to `index_max`, and the count of lost ones, to the end of
  * `to`. */
 void replaced_move(struct replaced_list *from, struct replaced_list *to, uint64_t index_max);
+/* Returns the last of the entries from `first` to `last` whose versions should be stored together
+ * with those of `first`. That is `first` itself if it has none. */
+uint64_t replaced_batch_end(const struct replaced_list *list, uint64_t first, uint64_t last);
+static inline bool replaced_is_empty(const struct replaced_list *list)
+{
+    return list->first == NULL && list->lost.n == 0;
+}
 /* Undoes replaced_move. `from` may have got more meanwhile. */
 void replaced_move_back(struct replaced_list *from, struct replaced_list *to);
 void replaced_clear(struct replaced_list *list);

@@ -1,59 +1,158 @@
-/* Saves what is still needed of a journal volume before it is deleted (period.h).
+/* Retires the oldest volumes of a journal (retire.h).
  *
- * 1. If the volume may have deletes, authors or notes, read all its entries. Its index shows
- *    neither authors, nor a delete whose command has created the key again. Add the deletes to
- *    their summary.
- * 2. Load the volume's index, and merge it with the later volumes' indexes to find each version's
- *    successors.
- * 3. Choose the versions that a remaining change has replaced, and those among their key's last
- *    ones. Of a current version, only the authorship is needed.
- * 4. Read the chosen versions in file order, and add them to the version stores.
+ * The volumes are taken in groups, as large as the memory for their indexes allows:
+ * 1. If a volume may have deletes, authors or notes, read all its entries. Its index shows neither
+ *    authors, nor a delete whose command has created the key again. Add the deletes to their
+ *    summary.
+ * 2. Load the group's indexes, and find each version's successors in the journal (successors.h).
+ * 3. Copy the versions that are still needed to the version stores (survivors.h).
+ * 4. Entries have arrived meanwhile, and may have replaced more of the group's versions. Hand the
+ *    group over: if an entry replaces one of its versions from now on, that version is stored as
+ *    the applier reports it. Then repeat steps 2 and 3 for the entries before the handover.
+ * After the last group, sync the stores, drop the volumes, and delete the replaced versions that
+ * only they needed.
  *
- * A damaged entry costs only its own versions. A damaged index ends the work. Both give -EBADMSG.
+ * The handover cannot come earlier, because a store needs each key's versions oldest first.
  *
- * Terms:
- * - A volume is one file of the history: log entries, and an index of their keys.
- * - The journal is the series of volumes that holds the applied log entries.
- * - A row is an item of a volume's index. It locates one change of one key.
- * - Quiet keys are rarely changed keys, whose last versions are kept longer than the journal.
- * - A version's authorship is the time, author, note and user of its write.
+ * A damaged entry costs its own versions, and a damaged index those of its volume and the earlier
+ * ones. The volumes go all the same, and the period is recorded as incomplete.
  */
-#include "cluster/history/period.h"
+#include "cluster/history/retire.h"
 
-#include "base/array.h"
 #include "base/damage_site.h"
-#include "base/key.h"
+#include "base/number.h"
 #include "cluster/history/delete_summary.h"
+#include "cluster/history/step.h"
+#include "cluster/history/survivors.h"
+#include "cluster/history/volume_cut.h"
 
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 
-/* Limits on authorship records without an author or a note, so that a bulk load stays cheap. About
- * NAMELESS_MAX of them are saved from one volume, and none for a folder (a key up to its last
- * slash) with more than NAMELESS_FOLDER_MAX keys. */
-#define NAMELESS_MAX        4096
-#define NAMELESS_FOLDER_MAX 1024
+#define GROUP_VOLUMES_MAX 16
+/* During a retirement the journal may grow by GROWTH_BYTES, plus 1/GROWTH_SHARE of the period's
+ * size or limit, whichever is more. */
+#define GROWTH_BYTES (16u << 20)
+#define GROWTH_SHARE 8
 
-/* What has happened to a row's key after that row. */
-struct fate {
-    uint64_t revision; /* The row's own revision */
-    uint64_t until;    /* The revision of the key's next change; 0: there is none */
-    struct quiet_successors successors;
-    uint32_t row;
-    bool is_rare; /* The version is current, and its authorship is kept even without an author */
+enum phase {
+    PHASE_CUT,    /* Copy the part of the last volume that stays. Next: SURVEY */
+    PHASE_SURVEY, /* Read a volume's entries. Next: SUMMARY */
+    /* Add that volume's deletes to their summary. Next: SURVEY, or LOAD at the group's end. */
+    PHASE_SUMMARY,
+    PHASE_LOAD,   /* Load the group's indexes. Next: FIND */
+    PHASE_FIND,   /* Find the successors up to `horizon`. Next: CHOOSE */
+    PHASE_CHOOSE, /* Choose the survivors of one volume. Next: SAVE */
+    /* Copy them. Next: CHOOSE; at the group's end FIND, or after the handover SURVEY or SYNC. */
+    PHASE_SAVE,
+    PHASE_SYNC,   /* Make the stores durable. Next: DROP */
+    PHASE_DROP,   /* Drop the volumes. Next: EXPIRE */
+    PHASE_EXPIRE, /* Delete the replaced versions that have become needless. Next: DONE */
+    PHASE_DONE,
 };
 
-struct retiring {
-    struct volume_series *journal;
-    size_t volume;
-    uint64_t begin; /* The revision after which the journal will begin */
-    uint64_t oldest_ms;
-    struct rows rows; /* The volume's index, sorted by key; the newest row of a key comes first */
-    struct fate *fates;
-    uint64_t *named; /* Positions of the entries with an author or a note, in order */
-    size_t n_named, named_capacity;
+/* Volumes are given by their positions in the journal. */
+struct retirement {
+    struct retire_plan plan;
+    enum phase phase;
+    uint64_t journal_bytes_max;
+    struct volume_cut cut;
+    bool is_damaged;
+
+    size_t group_max;
+    size_t first, end; /* The volumes of the present group */
+
+    size_t n_surveyed;
+    uint64_t position; /* The offset of the next entry to survey */
+    struct rows deletes;
+    struct delete_summary *summary;
+
+    struct successors successors;
+    uint64_t horizon; /* The journal's last revision when the search for successors began */
+    /* After the group's handover, the horizon of the first search; before it, 0. */
+    uint64_t first_horizon;
+    struct survivors survivors;
+    size_t n_saved; /* The volumes before this one have their survivors copied */
 };
+
+static void damage_note(struct retirement *retirement, struct period *period)
+{
+    retirement->is_damaged = true;
+    period->journal.loss_site = damage_site_take();
+}
+
+/* ---- Beginning and ending a group ---- */
+
+/* Begins the group at volume `first`, or goes on to the sync if no volume is left. */
+static void group_begin(struct retirement *retirement, size_t first)
+{
+    successors_close(&retirement->successors);
+    retirement->first = first;
+    retirement->end = number_least(first + retirement->group_max, retirement->plan.n_volumes);
+    retirement->first_horizon = 0;
+    if (retirement->n_surveyed == first) {
+        retirement->survivors.n_named = 0;
+    }
+    if (first == retirement->end) {
+        retirement->phase = PHASE_SYNC;
+    } else {
+        retirement->phase = retirement->n_surveyed < retirement->end ? PHASE_SURVEY : PHASE_LOAD;
+    }
+}
+
+static void search_begin(struct retirement *retirement, const struct period *period)
+{
+    retirement->horizon = period_end(period);
+    retirement->n_saved = retirement->first;
+    retirement->phase = PHASE_FIND;
+}
+
+static void group_hand_over(const struct retirement *retirement, struct period *period)
+{
+    period->handed_over = number_least(period->journal.volumes[retirement->end - 1].last_revision,
+                                       period->retiring_upto);
+}
+
+/* Handles a damaged index. The group's other volumes may be sound, so they are tried singly. */
+static void group_give_up(struct retirement *retirement, struct period *period)
+{
+    if (retirement->phase == PHASE_LOAD && retirement->end - retirement->first > 1) {
+        retirement->group_max = 1;
+        group_begin(retirement, retirement->first);
+        return;
+    }
+    damage_note(retirement, period);
+    group_hand_over(retirement, period);
+    group_begin(retirement, retirement->end);
+}
+
+/* ---- Cutting the last volume ---- */
+
+/* Finishes the draft of a cut, if there is one. That decides where the journal will begin. */
+static int cut_step(struct retirement *retirement, struct period *period, uint64_t until_ms)
+{
+    struct volume_series *journal = &period->journal;
+    struct volume_cut *cut = &retirement->cut;
+    const size_t n = retirement->plan.n_volumes;
+    if (cut->is_open) {
+        const int result = volume_cut_step(cut, journal, until_ms);
+        if (result == STEP_PAUSED) {
+            return result;
+        }
+        if (result != 0) {
+            volume_cut_close(cut); /* The whole volume goes */
+        }
+    }
+    period->retiring_upto =
+        cut->is_open ? cut->rest.tree.revision : journal->volumes[n - 1].last_revision;
+    retirement->survivors.begin = period->retiring_upto;
+    for (size_t i = 0; i < n - cut->is_open; i++) {
+        journal->volumes[i].replaced_bytes = 0;
+    }
+    group_begin(retirement, 0);
+    return 0;
+}
 
 /* ---- Step 1: scanning the entries for deletes, authors and notes ---- */
 
@@ -73,378 +172,271 @@ static bool has_names(struct command_entry_view entry)
     return false;
 }
 
-/* Collects the loaded entry's deletes, and its position if it has an author or a note. */
-static int entry_survey(struct retiring *retiring, struct rows *deletes)
+/* Collects the next entry's deletes, and notes whether it has an author or a note. */
+static int entry_survey(struct retirement *retirement, struct volume_series *journal)
 {
-    const struct entry_reader *reader = &retiring->journal->reader;
+    struct entry_reader *reader = &journal->reader;
+    int error = entry_load(reader, &journal->volumes[retirement->n_surveyed], retirement->position);
+    retirement->position = reader->end;
+    if (error != 0 || reader->is_puts) {
+        return error;
+    }
+    if (has_names(reader->entry)) {
+        error = survivors_name(&retirement->survivors, retirement->n_surveyed, reader->position);
+        if (error != 0) {
+            return error;
+        }
+    }
     struct outcome_reader outcome = reader->outcome;
     struct outcome_change change;
     int status;
-    if (has_names(reader->entry)) {
-        if (!array_reserve(&retiring->named, &retiring->named_capacity, retiring->n_named + 1)) {
-            return -ENOMEM;
-        }
-        retiring->named[retiring->n_named++] = reader->position;
-    }
     while ((status = outcome_next(&outcome, &change)) == 0) {
         const struct tree_row row = {
             .key = change.key, .key_len = change.key_len, .revision = change.revision};
-        if (change.deleted && rows_add(deletes, &row) != 0) {
+        if (change.deleted && rows_add(&retirement->deletes, &row) != 0) {
             return -ENOMEM;
         }
     }
     return status == TIERS_NOT_FOUND ? 0 : DAMAGE_FOUND(-EBADMSG);
 }
 
-/* Runs step 1 of this file's head. Damage is no error here: the deletes stay unknown, but versions
- * may still be readable. */
-static int volume_survey(struct period *period, struct retiring *retiring)
+static void survey_end(struct retirement *retirement)
 {
-    struct entry_reader *reader = &period->journal.reader;
-    const struct volume *volume = &period->journal.volumes[retiring->volume];
-    struct rows deletes = {0};
-    int error = volume_series_file_open(&period->journal, retiring->volume);
-    for (uint64_t at = VOLUME_FIRST; !volume->is_plain && at < volume->entries_end && error == 0;
-         at = reader->end) {
-        error = entry_load(reader, volume, at);
-        if (error == 0 && !reader->is_puts) {
-            error = entry_survey(retiring, &deletes);
-        }
-    }
-    if (error == 0) {
-        error = delete_summary_add(period, volume, &deletes);
-    }
-    rows_free(&deletes);
-    return error == -EBADMSG ? 0 : error;
+    rows_free(&retirement->deletes);
+    retirement->deletes = (struct rows){0};
+    retirement->position = VOLUME_FIRST;
+    retirement->n_surveyed++;
+    retirement->phase = retirement->n_surveyed < retirement->end ? PHASE_SURVEY : PHASE_LOAD;
 }
 
-static int positions_compare(const void *a, const void *b)
-{
-    const uint64_t *x = a, *y = b;
-    return (*x > *y) - (*x < *y);
-}
-
-static bool may_be_named(const struct retiring *retiring, const struct tree_row *row)
-{
-    return retiring->n_named > 0 && bsearch(&row->position, retiring->named, retiring->n_named,
-                                            sizeof(*retiring->named), positions_compare) != NULL;
-}
-
-/* ---- Step 2: finding the later changes of each key ---- */
-
-static int tree_open(struct volume_series *journal, size_t i, const struct tree_row *from,
-                     struct tree_cursor *cursor)
-{
-    const int error = volume_series_file_open(journal, i);
-    cursor->tree = &journal->volumes[i].tree;
-    cursor->fd = journal->volumes[i].fd;
-    cursor->volume = journal->volumes[i].number;
-    if (error != 0) {
-        return error;
-    }
-    return tree_seek(cursor, from->key, from->key_len, UINT64_MAX);
-}
-
-static int rows_load(struct retiring *retiring)
-{
-    struct tree_cursor cursor;
-    int error = tree_open(retiring->journal, retiring->volume,
-                          &(struct tree_row){.key = (const unsigned char *)""}, &cursor);
-    while (error == 0 && (error = rows_add(&retiring->rows, &cursor.row)) == 0) {
-        error = tree_next(&cursor);
-    }
-    if (error != -ENOENT) {
-        return error;
-    }
-    retiring->fates = calloc(retiring->rows.n + 1, sizeof(*retiring->fates));
-    return retiring->fates != NULL ? 0 : -ENOMEM;
-}
-
-/* Compares the key of row `i` with that of another row. */
-static int order_of(const struct rows *rows, size_t i, const struct tree_row *other)
-{
-    const struct row *row = &rows->rows[i];
-    return key_compare(rows->keys + row->key, row->key_len, other->key, other->key_len);
-}
-
-static bool is_delete(const struct tree_row *row)
-{
-    return row->command % 2 != 0;
-}
-
-static void summarize_change(struct quiet_successors *successors, const struct tree_row *row)
-{
-    successors->last = row->revision > successors->last ? row->revision : successors->last;
-    successors->is_deleted |= is_delete(row);
-}
-
-static void successor_note(struct fate *fate, const struct tree_row *row)
-{
-    fate->until = fate->until == 0 || row->revision < fate->until ? row->revision : fate->until;
-    summarize_change(&fate->successors, row);
-    fate->successors.n++;
-}
-
-/* Finds the successors in a later finished volume, by merging the two sorted indexes. */
-static int find_successors_in_volume(struct retiring *retiring, size_t volume)
-{
-    assert(volume > retiring->volume && volume < retiring->journal->n_volumes);
-    struct tree_cursor cursor;
-    struct tree_row first;
-    rows_get(&retiring->rows, 0, &first);
-    int error = tree_open(retiring->journal, volume, &first, &cursor);
-    for (size_t i = 0; error == 0 && i < retiring->rows.n;) {
-        const int order = order_of(&retiring->rows, i, &cursor.row);
-        if (order == 0) {
-            successor_note(&retiring->fates[i], &cursor.row);
-        }
-        i += order < 0;
-        if (order >= 0) {
-            error = tree_next(&cursor);
-        }
-    }
-    volume_series_file_release(retiring->journal, volume);
-    return error == -ENOENT ? 0 : error;
-}
-
-/* Whether row `i` is not the newest of its key: row i - 1 has the same key. */
-static bool is_older(const struct rows *rows, size_t i)
-{
-    const struct row *row = &rows->rows[i];
-    return i > 0 && rows->hashes[i - 1] == rows->hashes[i] &&
-           order_of(rows, i - 1,
-                    &(struct tree_row){.key = rows->keys + row->key, .key_len = row->key_len}) == 0;
-}
-
-/* Finds the successors in the volume being written. Its rows are not sorted by key, so they are
- * matched through a hash table. */
-static int find_successors_in_writer(struct retiring *retiring)
-{
-    const struct rows *rows = &retiring->rows, *newest = &retiring->journal->writer.rows;
-    size_t mask = 1;
-    while (mask < 2 * rows->n) {
-        mask = 2 * mask + 1;
-    }
-    uint32_t *slots = calloc(mask + 1, sizeof(*slots)); /* A row's number plus 1 */
-    if (slots == NULL) {
-        return -ENOMEM;
-    }
-    for (size_t i = 0; i < rows->n; i++) {
-        size_t at = rows->hashes[i] & mask;
-        if (!is_older(rows, i)) {
-            for (; slots[at] != 0; at = (at + 1) & mask) {
-            }
-            slots[at] = (uint32_t)i + 1;
-        }
-    }
-    for (size_t k = 0; k < newest->n; k++) {
-        struct tree_row row;
-        rows_get(newest, k, &row);
-        for (size_t at = newest->hashes[k] & mask; slots[at] != 0; at = (at + 1) & mask) {
-            const size_t i = slots[at] - 1;
-            if (rows->hashes[i] == newest->hashes[k] && order_of(rows, i, &row) == 0) {
-                successor_note(&retiring->fates[i], &row);
-                break;
-            }
-        }
-    }
-    free(slots);
-    return 0;
-}
-
-/* ---- Steps 3 and 4: choosing and saving versions ---- */
-
-/* Returns the length of the row's key up to and including its last slash. */
-static size_t folder_len(const struct rows *rows, size_t i)
-{
-    const unsigned char *key = rows->keys + rows->rows[i].key;
-    const unsigned char *slash = memrchr(key, '/', rows->rows[i].key_len);
-    return slash != NULL ? (size_t)(slash - key) + 1 : 0;
-}
-
-/* Sets `is_rare` for the current versions whose folder has few keys in the volume. */
-static void rare_mark(struct retiring *retiring)
-{
-    const struct rows *rows = &retiring->rows;
-    size_t n_marked = 0;
-    for (size_t first = 0, end = 0; first < rows->n && n_marked < NAMELESS_MAX; first = end) {
-        const unsigned char *folder = rows->keys + rows->rows[first].key;
-        const size_t len = folder_len(rows, first);
-        size_t n_keys = 0;
-        for (; end < rows->n && folder_len(rows, end) == len &&
-               memcmp(rows->keys + rows->rows[end].key, folder, len) == 0;
-             end++) {
-            n_keys += !is_older(rows, end);
-        }
-        for (size_t i = first; i < end && n_keys <= NAMELESS_FOLDER_MAX; i++) {
-            retiring->fates[i].is_rare = retiring->fates[i].until == 0 && !is_older(rows, i);
-            n_marked += retiring->fates[i].is_rare;
-        }
-    }
-}
-
-static int fates_compare(const void *a, const void *b)
-{
-    const struct fate *x = a, *y = b;
-    return (x->revision > y->revision) - (x->revision < y->revision);
-}
-
-/* Derives the successors of each key's older rows from its newest row. Then keeps only the rows
- * that may need a copy, sorted by revision, and returns their number. A put without a successor is
- * still in the storage engine, so only its authorship may need a copy. */
-static size_t fates_complete(struct retiring *retiring)
-{
-    struct fate newer = {0};
-    size_t n = 0;
-    for (size_t i = 0; i < retiring->rows.n; i++) {
-        struct fate fate = retiring->fates[i];
-        struct tree_row row;
-        rows_get(&retiring->rows, i, &row);
-        if (is_older(&retiring->rows, i)) {
-            fate = (struct fate){.until = newer.revision, .successors = newer.successors};
-            fate.successors.n++;
-        }
-        summarize_change(&fate.successors, &row);
-        fate.revision = row.revision;
-        fate.row = (uint32_t)i;
-        newer = fate;
-        const bool stays = fate.until == 0 && !is_delete(&row)
-                               ? fate.is_rare || may_be_named(retiring, &row)
-                               : fate.until > retiring->begin || fate.successors.n < QUIET_VERSIONS;
-        if (row.revision <= retiring->begin && stays) {
-            retiring->fates[n++] = fate;
-        }
-    }
-    qsort(retiring->fates, n, sizeof(*retiring->fates), fates_compare);
-    return n;
-}
-
-/* The time of the last change in the volume that has this revision. */
-static uint64_t time_of(const struct volume_series *journal, uint64_t revision)
-{
-    for (size_t i = 0; i < journal->n_volumes; i++) {
-        if (revision <= journal->volumes[i].last_revision) {
-            return journal->volumes[i].last_ms;
-        }
-    }
-    return journal->writer.volume.last_ms;
-}
-
-/* Copies a version to the store of replaced versions, to the store of quiet keys, or to both. A
- * delete goes only to the latter, where it ends the key's list of versions. */
-static int version_keep(struct period *period, const struct retiring *retiring,
-                        const struct tree_row *row, const struct fate *fate)
+/* Damage is no error here: the deletes stay unknown, but versions may still be readable. */
+static int survey_step(struct retirement *retirement, struct period *period, uint64_t until_ms)
 {
     struct volume_series *journal = &period->journal;
-    const struct volume *volume = &journal->volumes[retiring->volume];
-    const bool deleted = is_delete(row);
-    const bool is_replaced = !deleted && fate->until > retiring->begin;
-    const bool is_recent = fate->successors.n < QUIET_VERSIONS;
-    const uint64_t ended_ms = is_recent ? time_of(journal, fate->until) : 0;
-    if (!is_replaced && ended_ms <= retiring->oldest_ms) {
+    const struct volume *volume = &journal->volumes[retirement->n_surveyed];
+    int result = volume_series_file_open(journal, retirement->n_surveyed);
+    while (result == 0 && !volume->is_plain && retirement->position < volume->entries_end) {
+        result = entry_survey(retirement, journal);
+        if (result == 0 && step_is_over(until_ms)) {
+            result = STEP_PAUSED;
+        }
+    }
+    volume_series_file_release(journal, retirement->n_surveyed);
+    if (result == -EBADMSG) {
+        survey_end(retirement);
         return 0;
     }
-    struct stored_change version = {.key = row->key,
-                                    .key_len = row->key_len,
-                                    .revision = row->revision,
-                                    .until = fate->until != 0 ? fate->until
-                                                              : journal->writer.place.revision + 1};
-    int error = entry_change(&journal->reader, volume, row, &version.entry);
-    if (error != 0) {
-        return error;
-    }
-    if (is_replaced) {
-        error = period_keep_replaced(period, &version);
-        if (error != 0) {
-            return error;
-        }
-    }
-    if (ended_ms > retiring->oldest_ms) {
-        return quiet_keep(&period->quiet, &version, &fate->successors, ended_ms);
-    }
-    return 0;
-}
-
-static int authorship_keep(struct period *period, const struct retiring *retiring,
-                           const struct tree_row *row, const struct fate *fate)
-{
-    struct volume_series *journal = &period->journal;
-    struct stored_change version = {
-        .key = row->key, .key_len = row->key_len, .revision = row->revision, .until = UINT64_MAX};
-    const int error =
-        entry_change(&journal->reader, &journal->volumes[retiring->volume], row, &version.entry);
-    if (error != 0) {
-        return error;
-    }
-    if (fate->is_rare || version.entry.author_len + version.entry.note_len > 0) {
-        return quiet_keep_authorship(&period->authorship, &version);
-    }
-    return 0;
-}
-
-/* Copies the first n of `fates`. Goes on after a damaged entry, and reports it at the end. */
-static int versions_keep(struct period *period, const struct retiring *retiring, size_t n)
-{
-    int result = 0;
-    for (size_t i = 0; i < n; i++) {
-        const struct fate *fate = &retiring->fates[i];
-        struct tree_row row;
-        int error;
-        if (i + 2 < n) {
-            rows_prefetch(&retiring->rows, fate[1].row, fate[2].row);
-        }
-        rows_get(&retiring->rows, fate->row, &row);
-        if (fate->until == 0 && !is_delete(&row)) {
-            error = authorship_keep(period, retiring, &row, fate);
-        } else {
-            error = version_keep(period, retiring, &row, fate);
-        }
-        if (error == -EBADMSG) {
-            result = error;
-        } else if (error != 0) {
-            return error;
-        }
+    if (result == 0) {
+        retirement->phase = PHASE_SUMMARY;
     }
     return result;
 }
 
-static int successors_find(struct retiring *retiring)
+static int summary_step(struct retirement *retirement, struct period *period, uint64_t until_ms)
 {
-    if (retiring->rows.n == 0) {
-        return 0;
+    const int result = delete_summary_add(period, &period->journal.volumes[retirement->n_surveyed],
+                                          &retirement->deletes, &retirement->summary, until_ms);
+    if (result == 0) {
+        survey_end(retirement);
     }
-    for (size_t i = retiring->volume + 1; i < retiring->journal->n_volumes; i++) {
-        const int error = find_successors_in_volume(retiring, i);
+    return result;
+}
+
+/* ---- Steps 2 to 4: saving the versions that are still needed ---- */
+
+static int load_step(struct retirement *retirement, struct period *period, uint64_t until_ms)
+{
+    const int result = successors_load(&retirement->successors, &period->journal, retirement->first,
+                                       retirement->end - retirement->first, until_ms);
+    if (result == 0) {
+        search_begin(retirement, period);
+    }
+    return result;
+}
+
+static int find_step(struct retirement *retirement, struct period *period, uint64_t until_ms)
+{
+    const int result =
+        successors_find(&retirement->successors, &period->journal, retirement->horizon, until_ms);
+    if (result == 0) {
+        retirement->phase = PHASE_CHOOSE;
+    }
+    return result;
+}
+
+static int choose_step(struct retirement *retirement, struct period *period)
+{
+    if (retirement->first_horizon == 0) {
+        /* The stores of quiet keys need room for this volume's versions. */
+        const int error = period_compaction_allow(period, retirement->plan.now_ms, true);
         if (error != 0) {
             return error;
         }
     }
-    return find_successors_in_writer(retiring);
+    retirement->phase = PHASE_SAVE;
+    return survivors_choose(&retirement->survivors, &retirement->successors, &period->journal,
+                            retirement->n_saved, retirement->first_horizon);
 }
 
-int period_retire(struct period *period, size_t volume, uint64_t begin, uint64_t oldest_ms)
+static int save_step(struct retirement *retirement, struct period *period, uint64_t until_ms)
 {
-    assert(volume < period->journal.n_volumes);
-    struct retiring retiring = {
-        .journal = &period->journal, .volume = volume, .begin = begin, .oldest_ms = oldest_ms};
-    int error = volume_survey(period, &retiring);
-    if (error != 0) {
-        goto done;
+    const int result =
+        survivors_save(&retirement->survivors, &retirement->successors, period, until_ms);
+    if (retirement->survivors.is_damaged) {
+        retirement->survivors.is_damaged = false;
+        damage_note(retirement, period);
     }
-    error = rows_load(&retiring);
-    if (error != 0) {
-        goto done;
+    if (result != 0) {
+        return result;
     }
-    error = successors_find(&retiring);
-    if (error != 0) {
-        goto done;
+    if (++retirement->n_saved < retirement->end) {
+        retirement->phase = PHASE_CHOOSE;
+        return 0;
     }
-    rare_mark(&retiring);
-    error = versions_keep(period, &retiring, fates_complete(&retiring));
-done:
-    volume_series_file_release(&period->journal, volume);
-    rows_free(&retiring.rows);
-    free(retiring.fates);
-    free(retiring.named);
-    return error;
+    group_hand_over(retirement, period);
+    if (retirement->first_horizon == 0 && retirement->horizon < period_end(period)) {
+        retirement->first_horizon = retirement->horizon;
+        successors_narrow(&retirement->successors);
+        search_begin(retirement, period);
+    } else {
+        group_begin(retirement, retirement->end);
+    }
+    return 0;
+}
+
+/* ---- Dropping the volumes ---- */
+
+static int sync_step(struct retirement *retirement, struct period *period)
+{
+    int error = 0;
+    if (retirement->is_damaged) {
+        error = period_mark_incomplete(period, period_end(period));
+        if (error != 0) {
+            return error;
+        }
+    }
+    error = version_store_sync(&period->replaced, true);
+    if (error != 0) {
+        return error;
+    }
+    error = version_store_sync(period->authorship.kept, false);
+    if (error != 0) {
+        return error;
+    }
+    retirement->phase = PHASE_DROP;
+    return period_sync(period);
+}
+
+static int drop_step(struct retirement *retirement, struct period *period)
+{
+    period->journal.has_lost |= retirement->is_damaged;
+    retirement->phase = PHASE_EXPIRE;
+    if (retirement->cut.is_open) {
+        return volume_cut_commit(&retirement->cut, &period->journal);
+    }
+    return volume_series_drop_oldest(&period->journal, retirement->plan.n_volumes);
+}
+
+static int expire_step(struct retirement *retirement, struct period *period, uint64_t until_ms)
+{
+    const int result = version_store_expire_step(&period->replaced,
+                                                 volume_series_begin(&period->journal), until_ms);
+    if (result == 0) {
+        retirement->phase = PHASE_DONE;
+    }
+    return result;
+}
+
+/* ---- The whole retirement ---- */
+
+int retire_begin(struct period *period, const struct retire_plan *plan)
+{
+    struct volume_series *journal = &period->journal;
+    assert(period->retirement == NULL && !volume_series_has_leftovers(journal));
+    assert(plan->n_volumes > 0 && plan->n_volumes <= journal->n_volumes);
+    struct retirement *retirement = malloc(sizeof(*retirement));
+    if (retirement == NULL) {
+        return -ENOMEM;
+    }
+    const uint64_t growth_bytes =
+        GROWTH_BYTES + number_most(period_bytes(period), journal->options.bytes_max) / GROWTH_SHARE;
+    const uint64_t n_fitting = journal->options.memory_bytes / SUCCESSORS_VOLUME_BYTES;
+    *retirement =
+        (struct retirement){.plan = *plan,
+                            .phase = PHASE_CUT,
+                            .journal_bytes_max = volume_series_bytes(journal) + growth_bytes,
+                            .group_max = number_most(1, number_least(n_fitting, GROUP_VOLUMES_MAX)),
+                            .position = VOLUME_FIRST,
+                            .survivors.oldest_ms = plan->oldest_ms};
+    period->retirement = retirement;
+    if (journal->volumes[plan->n_volumes - 1].last_ms >= plan->oldest_ms) {
+        volume_cut_begin(&retirement->cut, journal, plan->n_volumes - 1, plan->other_bytes);
+    }
+    return 0;
+}
+
+static int phase_step(struct retirement *retirement, struct period *period, uint64_t until_ms)
+{
+    switch (retirement->phase) {
+    case PHASE_CUT:
+        return cut_step(retirement, period, until_ms);
+    case PHASE_SURVEY:
+        return survey_step(retirement, period, until_ms);
+    case PHASE_SUMMARY:
+        return summary_step(retirement, period, until_ms);
+    case PHASE_LOAD:
+        return load_step(retirement, period, until_ms);
+    case PHASE_FIND:
+        return find_step(retirement, period, until_ms);
+    case PHASE_CHOOSE:
+        return choose_step(retirement, period);
+    case PHASE_SAVE:
+        return save_step(retirement, period, until_ms);
+    case PHASE_SYNC:
+        return sync_step(retirement, period);
+    case PHASE_DROP:
+        return drop_step(retirement, period);
+    case PHASE_EXPIRE:
+        return expire_step(retirement, period, until_ms);
+    case PHASE_DONE:
+        break;
+    }
+    return 0;
+}
+
+int retire_step(struct period *period, uint64_t until_ms)
+{
+    struct retirement *retirement = period->retirement;
+    const bool reads_indexes = retirement->phase == PHASE_LOAD || retirement->phase == PHASE_FIND;
+    const int result = phase_step(retirement, period, until_ms);
+    if (result == -EBADMSG && reads_indexes) {
+        group_give_up(retirement, period);
+        return 0;
+    }
+    if (result < 0 || retirement->phase == PHASE_DONE) {
+        retire_abandon(period);
+    }
+    return result < 0 ? result : 0;
+}
+
+void retire_abandon(struct period *period)
+{
+    struct retirement *retirement = period->retirement;
+    if (retirement == NULL) {
+        return;
+    }
+    volume_cut_close(&retirement->cut);
+    delete_summary_abandon(retirement->summary);
+    rows_free(&retirement->deletes);
+    successors_close(&retirement->successors);
+    survivors_close(&retirement->survivors);
+    free(retirement);
+    period->retirement = NULL;
+    period->retiring_upto = period->handed_over = 0;
+}
+
+bool retire_is_outrun(const struct period *period)
+{
+    return period->retirement != NULL &&
+           volume_series_bytes(&period->journal) > period->retirement->journal_bytes_max;
 }

@@ -21,6 +21,7 @@
 #include "base/clock.h"
 #include "base/damage_site.h"
 #include "base/file.h"
+#include "cluster/history/step.h"
 #include "state/command/compression.h"
 
 #include <assert.h>
@@ -37,6 +38,10 @@ struct entry {
     bool is_version_store;
     /* A plain copy of the entry without erased values; NULL: none was needed so far. */
     unsigned char *copy;
+    /* Each erased key costs a search of the history, so the work on an entry is resumable (step.h).
+     * n_done operations were dealt with in earlier steps, and n_seen are passed in this one. */
+    uint64_t until_ms;
+    size_t n_done, n_seen;
 };
 
 /* ---- Zeroing the erased values in one entry ---- */
@@ -91,7 +96,7 @@ static int put_erase(struct entry *entry, const unsigned char *op)
     return 0;
 }
 
-/* Zeroes the command's erased values in the entry's copy. */
+/* Zeroes the command's erased values in the entry's copy. May return STEP_PAUSED. */
 static int erase_in_command(struct entry *entry, struct command_view command, struct tree_row row)
 {
     const struct erasures *erasures = entry->present->journal.options.erasures;
@@ -103,6 +108,9 @@ static int erase_in_command(struct entry *entry, struct command_view command, st
     for (size_t i = entry->is_version_store; i < command.n_ops && error == 0; i++) {
         const unsigned char *at = command.next_op;
         command_view_next(&command, &op);
+        if (++entry->n_seen <= entry->n_done) {
+            continue;
+        }
         const uint64_t erased = command_op_puts(&op) && op.expires_ms != COMMAND_ERASED
                                     ? erasures_revision(erasures, op.key, op.key_len)
                                     : 0;
@@ -120,6 +128,9 @@ static int erase_in_command(struct entry *entry, struct command_view command, st
         }
         if (is_erased > 0) {
             error = put_erase(entry, at);
+        }
+        if (error == 0 && step_is_over(entry->until_ms)) {
+            return STEP_PAUSED;
         }
     }
     return error;
@@ -155,17 +166,28 @@ static int erase_in_entry(struct entry *entry, uint64_t revision)
     return error;
 }
 
+/* Makes entry->copy, if the stored entry cannot serve. May return STEP_PAUSED. */
+static int entry_clean(struct entry *entry, uint64_t revision)
+{
+    int result = 0;
+    if (entry->reader->is_packed && entry->copy == NULL) {
+        result = copy_make(entry);
+    }
+    if (result == 0 && erasures_wait(entry->present->journal.options.erasures)) {
+        result = erase_in_entry(entry, revision);
+    }
+    return result;
+}
+
 int rewrite_entry(struct period *present, struct entry_reader *reader, const struct volume *volume,
                   bool is_version_store, uint64_t revision, unsigned char **ret_copy)
 {
-    struct entry entry = {reader, present, volume, is_version_store, NULL};
-    int error = 0;
-    if (reader->is_packed) {
-        error = copy_make(&entry);
-    }
-    if (error == 0 && erasures_wait(present->journal.options.erasures)) {
-        error = erase_in_entry(&entry, revision);
-    }
+    struct entry entry = {.reader = reader,
+                          .present = present,
+                          .volume = volume,
+                          .is_version_store = is_version_store,
+                          .until_ms = STEP_UNLIMITED};
+    const int error = entry_clean(&entry, revision);
     if (error != 0) {
         free(entry.copy);
     }
@@ -221,10 +243,7 @@ static int draft_add(struct rewrite *rewrite, uint64_t index, const unsigned cha
     assert(rewrite->has_draft && !rewrite->is_spoiled);
     const struct entry_reader *reader = &rewrite->reader;
     const struct log_entry entry = rewrite_compress(rewrite->compressor, reader, copy);
-    rewrite->draft.place.index = index - 1;
-    const struct outline *outline = outline_make(&rewrite->draft.outline, reader->entry);
-    return writer_add(&rewrite->draft, index, &entry, outline, reader->stored_outcome.payload,
-                      reader->stored_outcome.bytes);
+    return writer_add_loaded(&rewrite->draft, index, &entry, reader);
 }
 
 void rewrite_close(struct rewrite *rewrite)
@@ -234,6 +253,7 @@ void rewrite_close(struct rewrite *rewrite)
         close(rewrite->draft.folder);
         writer_close(&rewrite->draft);
     }
+    free(rewrite->copy);
     entry_reader_close(&rewrite->reader);
     command_compressor_free(rewrite->compressor);
     *rewrite = (struct rewrite){0};
@@ -249,27 +269,40 @@ struct step {
 };
 
 /* Copies the loaded entry to the draft without its erased values, or begins the draft at the first
- * such value. `volume` holds the entry: it is the one being rewritten, or that of the patches. */
-static int entry_take(const struct step *step, const struct volume *volume, uint64_t index)
+ * such value. `volume` holds the entry: it is the one being rewritten, or that of the patches. If
+ * the deadline comes first, the rewrite stays at this entry. */
+static int entry_take(const struct step *step, const struct volume *volume, uint64_t index,
+                      uint64_t until_ms)
 {
     struct rewrite *rewrite = step->rewrite;
-    unsigned char *copy = NULL;
-    int error = 0;
+    struct entry entry = {.reader = &rewrite->reader,
+                          .present = step->present,
+                          .volume = volume,
+                          .is_version_store = step->at.part != PART_JOURNAL,
+                          .copy = rewrite->copy,
+                          .until_ms = until_ms,
+                          .n_done = rewrite->n_done};
+    rewrite->copy = NULL;
+    rewrite->n_done = 0;
+    int result = 0;
     if (!rewrite->is_spoiled) {
-        error = rewrite_entry(step->present, &rewrite->reader, volume,
-                              step->at.part != PART_JOURNAL, rewrite->revision, &copy);
+        result = entry_clean(&entry, rewrite->revision);
     }
-    if (copy != NULL && !rewrite->has_draft) {
-        error = draft_begin(rewrite, step->present, step->at.series, volume);
-    } else if (error == 0) {
+    if (result >= 0 && entry.copy != NULL && !rewrite->has_draft) {
+        result = draft_begin(rewrite, step->present, step->at.series, volume);
+    } else if (result == STEP_PAUSED) {
+        rewrite->copy = entry.copy;
+        rewrite->n_done = entry.n_seen;
+        return 0;
+    } else if (result == 0) {
         if (rewrite->has_draft && !rewrite->is_spoiled) {
-            error = draft_add(rewrite, index, copy);
+            result = draft_add(rewrite, index, entry.copy);
         }
         rewrite->position = volume == step->at.volume ? rewrite->reader.end : rewrite->position;
         rewrite->revision = entry_revision(&rewrite->reader, rewrite->revision);
     }
-    free(copy);
-    return error;
+    free(entry.copy);
+    return result;
 }
 
 /* Handles a hole up to `upto` that has no patch. The first run asks for patches. The second copies
@@ -319,7 +352,7 @@ static int hole_pass(const struct step *step)
         } else if (patch->before > rewrite->revision) {
             error = hole_keep(step, patch->before);
         } else if ((error = entry_load(&rewrite->reader, patched, patch->position)) == 0) {
-            error = entry_take(step, patched, rewrite->draft.place.index + 1);
+            error = entry_take(step, patched, rewrite->draft.place.index + 1, STEP_UNLIMITED);
             rewrite->has_patched = true;
         }
     }
@@ -327,7 +360,7 @@ static int hole_pass(const struct step *step)
 }
 
 /* Processes the next entry. Returns 1 if it finds damage in a volume that was believed sound. */
-static int rewrite_next_entry(const struct step *step)
+static int rewrite_next_entry(const struct step *step, uint64_t until_ms)
 {
     struct rewrite *rewrite = step->rewrite;
     const struct volume *volume = step->at.volume;
@@ -342,7 +375,7 @@ static int rewrite_next_entry(const struct step *step)
     if (error != 0) {
         return error;
     }
-    return entry_take(step, volume, rewrite->reader.index);
+    return entry_take(step, volume, rewrite->reader.index, until_ms);
 }
 
 static int volume_begin(const struct step *step)
@@ -452,7 +485,7 @@ int rewrite_step(struct rewrite *rewrite, struct period *present, struct period_
     for (bool is_first = true; error == 0 && rewrite->position < volume->entries_end &&
                                (is_first || clock_now_ms() < until_ms);
          is_first = false) {
-        error = rewrite_next_entry(&step);
+        error = rewrite_next_entry(&step, until_ms);
     }
     volume_series_file_release(at.series, at.i);
     if (error == 0 && rewrite->position < volume->entries_end) {

@@ -24,6 +24,10 @@ struct rewrite {
     struct entry_reader reader;
     struct command_compressor *compressor;
     uint64_t position, revision; /* The next entry's position, and the revision before it */
+    /* If a step has ended within that entry: how many of its operations are done, and the copy of
+     * the entry in which their values are erased, or NULL. */
+    size_t n_done;
+    unsigned char *copy;
     bool has_draft;
     struct writer draft; /* Writes the draft, and owns its descriptor of the folder */
     bool is_repair;      /* The volume was known to be damaged at the beginning */

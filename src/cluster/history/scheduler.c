@@ -1,6 +1,13 @@
 /* The main loop of the history's thread. Each turn (one iteration of the loop) takes over other
- * threads' requests, and runs one step of every job that is due (jobs.c). If none is due, the
- * thread asks for more log entries and sleeps.
+ * threads' requests, asks for more log entries, and runs a step (step.h) of some jobs (jobs.c):
+ *
+ * - If foreground jobs are due, each of them gets a step. They add entries, answer queries, and
+ *   sync.
+ * - Otherwise one background job gets a step. These jobs take turns.
+ * - If no job is due, the thread sleeps.
+ *
+ * So a client waits for one step of background work at a time. The background still gets about a
+ * third of the time if the foreground never rests.
  *
  * After a failure the files are closed. The thread then only fails queries, and retries the
  * opening.
@@ -12,11 +19,20 @@
 #include "base/number.h"
 #include "cluster/history/history_private.h"
 
+/* Background jobs that are due wait at most this long for the foreground. */
+#define FOREGROUND_MS (2 * STEP_MS)
+
+/* Whose turn it is. */
+struct rotation {
+    size_t last;       /* The background job that ran last */
+    uint64_t ended_ms; /* When its step ended, or when no background job was last due */
+};
+
 /* Takes over the entries, erasures and requests from other threads. The caller holds the lock. */
 static void take_requests(struct history *history)
 {
     if (history->intake.next_offer.is_new &&
-        (history->failure.error != 0 || history_intake_due_ms(history) == JOB_NEVER)) {
+        (history->failure.error != 0 || !history_intake_has_offer(history))) {
         history->intake.offer = history->intake.next_offer;
         history->intake.next_offer = (struct log_offer){0};
     }
@@ -26,37 +42,6 @@ static void take_requests(struct history *history)
     if (history->failure.error == 0) {
         history_repair_requests_take(history);
     }
-}
-
-static bool may_run(const struct history *history, const struct history_job *job)
-{
-    return history->failure.error == 0 || job->runs_after_failure;
-}
-
-/* Runs one step of each job that is due, and releases the caller's lock meanwhile. Returns JOB_NOW
- * if any has run, or else the time of the next job. */
-static uint64_t turn(struct history *history)
-{
-    const uint64_t now_ms = clock_now_ms();
-    uint64_t due_ms[HISTORY_JOBS], first_ms = JOB_NEVER;
-    take_requests(history);
-    for (size_t i = 0; i < HISTORY_JOBS; i++) {
-        due_ms[i] =
-            may_run(history, &history_jobs[i]) ? history_jobs[i].due_ms(history) : JOB_NEVER;
-        first_ms = number_least(first_ms, due_ms[i]);
-    }
-    if (first_ms > now_ms) {
-        return first_ms;
-    }
-    thread_unlock(&history->thread);
-    for (size_t i = 0; i < HISTORY_JOBS; i++) {
-        if (due_ms[i] <= now_ms && may_run(history, &history_jobs[i])) {
-            damage_site_clear();
-            history_jobs[i].step(history);
-        }
-    }
-    thread_lock(&history->thread);
-    return JOB_NOW;
 }
 
 /* Asks the thread that owns the Raft log for the next entries to add to the history. */
@@ -77,12 +62,87 @@ static void ask(struct history *history)
     }
 }
 
+/* Returns when job `i` is due. The caller holds the lock. */
+static uint64_t due_ms_of(struct history *history, size_t i)
+{
+    const struct history_job *job = &history_jobs[i];
+    if (history->failure.error != 0 && !job->runs_after_failure) {
+        return JOB_NEVER;
+    }
+    return job->due_ms(history);
+}
+
+/* Runs one step of job `i`, and releases the caller's lock meanwhile. */
+static void job_step(struct history *history, size_t i)
+{
+    thread_unlock(&history->thread);
+    damage_site_clear();
+    history_jobs[i].step(history, step_begin());
+    thread_lock(&history->thread);
+}
+
+/* Runs a step of each foreground job that is due. Returns JOB_NOW if any has run, or else the time
+ * of the next. */
+static uint64_t foreground_turn(struct history *history)
+{
+    uint64_t first_ms = JOB_NEVER;
+    for (size_t i = 0; i < HISTORY_FOREGROUND_JOBS; i++) {
+        uint64_t due_ms = due_ms_of(history, i);
+        if (due_ms <= clock_now_ms()) {
+            job_step(history, i);
+            due_ms = JOB_NOW;
+        }
+        first_ms = number_least(first_ms, due_ms);
+    }
+    return first_ms;
+}
+
+/* Runs a step of the next background job that is due. Results as for foreground_turn. */
+static uint64_t background_turn(struct history *history, struct rotation *rotation)
+{
+    const size_t n = HISTORY_JOBS - HISTORY_FOREGROUND_JOBS;
+    const uint64_t now_ms = clock_now_ms();
+    uint64_t first_ms = JOB_NEVER;
+    for (size_t k = 0; k < n && first_ms != JOB_NOW; k++) {
+        rotation->last = (rotation->last + 1) % n;
+        uint64_t due_ms = due_ms_of(history, HISTORY_FOREGROUND_JOBS + rotation->last);
+        if (due_ms <= now_ms) {
+            job_step(history, HISTORY_FOREGROUND_JOBS + rotation->last);
+            due_ms = JOB_NOW;
+        }
+        first_ms = number_least(first_ms, due_ms);
+    }
+    rotation->ended_ms = clock_now_ms();
+    return first_ms;
+}
+
+/* Takes over requests, and asks for the next entries if the last ones are added. The caller holds
+ * the lock. */
+static void exchange(struct history *history)
+{
+    take_requests(history);
+    if (history->failure.error == 0 && !history_intake_has_offer(history)) {
+        ask(history);
+    }
+}
+
+/* Returns JOB_NOW if a job has run, or else the time of the next job. */
+static uint64_t turn(struct history *history, struct rotation *rotation)
+{
+    exchange(history);
+    const uint64_t foreground_ms = foreground_turn(history);
+    if (foreground_ms == JOB_NOW) {
+        if (clock_now_ms() < rotation->ended_ms + FOREGROUND_MS) {
+            return JOB_NOW;
+        }
+        exchange(history); /* So that the next entries are ready after the background's step */
+    }
+    return number_least(foreground_ms, background_turn(history, rotation));
+}
+
 static void rest(struct history *history, uint64_t wake_ms)
 {
     const uint64_t now_ms = clock_now_ms();
-    if (history->failure.error == 0) {
-        ask(history);
-    }
     wake_ms = history->thread.stopping ? number_least(wake_ms, history->stop.deadline_ms) : wake_ms;
     struct timespec until = clock_deadline(wake_ms > now_ms ? wake_ms - now_ms : 0);
     thread_wait(&history->thread, &until);
@@ -100,10 +160,11 @@ static bool goes_on(const struct history *history)
 void history_run(void *context)
 {
     struct history *history = context;
+    struct rotation rotation = {0};
     history_files_open(history);
     thread_lock(&history->thread);
     while (goes_on(history)) {
-        const uint64_t wake_ms = turn(history);
+        const uint64_t wake_ms = turn(history, &rotation);
         if (wake_ms != JOB_NOW) {
             rest(history, wake_ms);
         }

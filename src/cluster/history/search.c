@@ -290,29 +290,41 @@ static int visit_finished_volume(struct walk *walk)
     return 0;
 }
 
+int volume_series_changes_in(struct volume_series *series, size_t i,
+                             const struct history_span *span, uint64_t after, change_visitor visit,
+                             void *context)
+{
+    struct walk walk = {.series = series,
+                        .volume = volume_series_at(series, i),
+                        .span = *span,
+                        .after = after,
+                        .visit = visit,
+                        .context = context};
+    if (walk.volume->last_revision <= after) {
+        return 0;
+    }
+    int error;
+    if (i == series->n_volumes) {
+        error = rows_visit(&walk, &series->writer.rows);
+    } else {
+        error = volume_doubt(walk.volume, volume_series_file_open(series, i));
+        if (error == 0) {
+            error = visit_finished_volume(&walk);
+        }
+        volume_series_file_release(series, i);
+    }
+    row_list_free(&walk.found);
+    return error;
+}
+
 int volume_series_changes(struct volume_series *series, const void *from, size_t from_len,
                           const void *to, size_t to_len, uint64_t after, change_visitor visit,
                           void *context)
 {
-    struct walk walk = {
-        .series = series, .span = {from, to, from_len, to_len}, .visit = visit, .context = context};
+    const struct history_span span = {from, to, from_len, to_len};
     int error = 0;
     for (size_t i = 0; i <= series->n_volumes && error == 0; i++) {
-        walk.volume = volume_series_at(series, i);
-        walk.after = after;
-        if (walk.volume->last_revision <= after) {
-            continue;
-        }
-        if (i == series->n_volumes) {
-            error = rows_visit(&walk, &series->writer.rows);
-        } else {
-            error = volume_doubt(walk.volume, volume_series_file_open(series, i));
-            if (error == 0) {
-                error = visit_finished_volume(&walk);
-            }
-            volume_series_file_release(series, i);
-        }
+        error = volume_series_changes_in(series, i, &span, after, visit, context);
     }
-    row_list_free(&walk.found);
     return error > 0 ? 0 : error;
 }

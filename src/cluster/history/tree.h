@@ -28,6 +28,11 @@ struct tree_row {
     uint64_t command;  /* Twice the command's index in the entry; plus 1 if the key was deleted */
 };
 
+static inline bool tree_row_is_delete(const struct tree_row *row)
+{
+    return row->command % 2 != 0;
+}
+
 struct tree {
     uint64_t revision;           /* All rows have later revisions than this */
     uint64_t leaves, leaves_end; /* The range of the leaves' block numbers */

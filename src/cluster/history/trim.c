@@ -3,10 +3,11 @@
  * 1. Delete the versions of rarely changed keys that are too old.
  * 2. If the disk is short of space, delete something without copying, and stop.
  * 3. Finish the journal's newest volume if it is old.
- * 4. While the journal exceeds its limits, retire its oldest volumes: save the versions that are
- *    still needed (retire.c), sync them, and only then delete the volumes.
+ * 4. Go on with the compaction of the version stores, for one portion.
+ * 5. If the journal exceeds its limits, retire its oldest volumes (retire.h), and delete their
+ *    files.
  *
- * A damaged volume is deleted all the same, and the period is recorded as incomplete.
+ * A trim that has paused repeats steps 1 and 2, and then goes on where it was.
  *
  * Terms:
  * - A period is a part of the history without a gap in its revisions.
@@ -17,10 +18,10 @@
  */
 #include "cluster/history/period.h"
 
-#include "base/clock.h"
 #include "base/number.h"
+#include "cluster/history/retire.h"
+#include "cluster/history/step.h"
 
-#include <assert.h>
 #include <errno.h>
 
 /* However large the version stores are, they count for at most 1 - 1/JOURNAL_SHARE of the size
@@ -38,88 +39,10 @@ static uint64_t lasting_bytes(const struct period *period)
     return period->other_bytes + period_kept_bytes(period) + (replaced < usual ? replaced : usual);
 }
 
-/* Does one step of compacting the version stores for quiet keys and for authorship (who wrote a
- * version, and when). Does nothing while they are being copied to another member or a backup. */
-static int compact_stores(struct period *period, uint64_t now_ms, bool hurries)
-{
-    if (clock_now_ms() < period->copied_until_ms) {
-        return 0;
-    }
-    period->authorship.find = period->quiet.find;
-    period->authorship.context = period->quiet.context;
-    const int error = quiet_compact(&period->quiet, now_ms, hurries);
-    if (error != 0) {
-        return error;
-    }
-    return quiet_compact(&period->authorship, now_ms, false);
-}
-
-/* Saves the needed versions of the n oldest volumes, syncs them, and then deletes the volumes. If
- * the last of them is very large, only its older part may be deleted. A damaged volume is deleted
- * too, although versions are lost with it. */
-static int oldest_retire(struct period *period, size_t n, uint64_t now_ms, uint64_t oldest_ms)
-{
-    assert(n > 0 && n <= period->journal.n_volumes);
-    const struct volume *last = &period->journal.volumes[n - 1];
-    struct volume rest;
-    const bool cuts =
-        last->last_ms >= oldest_ms &&
-        volume_series_cut_prepare(&period->journal, n - 1, lasting_bytes(period), &rest);
-    const uint64_t begin = cuts ? rest.tree.revision : last->last_revision;
-    bool is_damaged = false;
-    int error = 0;
-    for (size_t i = 0; i < n - cuts; i++) {
-        period->journal.volumes[i].replaced_bytes = 0;
-    }
-    for (size_t i = 0; i < n && error == 0; i++) {
-        error = compact_stores(period, now_ms, true);
-        if (error != 0) {
-            break;
-        }
-        error = period_retire(period, i, begin, oldest_ms);
-        if (error == -EBADMSG) {
-            is_damaged = true;
-            period->journal.loss_site = damage_site_take();
-            error = 0;
-        }
-    }
-    period->journal.has_lost |= is_damaged;
-    if (error != 0) {
-        return error;
-    }
-    if (is_damaged) {
-        error = period_mark_incomplete(period, period_end(period));
-        if (error != 0) {
-            return error;
-        }
-    }
-    error = version_store_sync(&period->replaced, true);
-    if (error != 0) {
-        return error;
-    }
-    error = version_store_sync(period->authorship.kept, false);
-    if (error != 0) {
-        return error;
-    }
-    error = period_sync(period);
-    if (error != 0) {
-        return error;
-    }
-    rest.replaced_bytes = last->replaced_bytes;
-    if (cuts) {
-        error = volume_series_cut(&period->journal, n - 1, &rest);
-    } else {
-        error = volume_series_remove_oldest(&period->journal, n);
-    }
-    if (error != 0) {
-        return error;
-    }
-    return version_store_expire(&period->replaced, volume_series_begin(&period->journal));
-}
-
 /* Deletes the oldest volume. The loss is recorded last, because that write needs disk space. */
 int period_give_up_oldest(struct period *period)
 {
+    retire_abandon(period);
     int error = volume_series_remove_oldest(&period->journal, 1);
     if (error != 0) {
         return error;
@@ -136,6 +59,10 @@ int period_give_up_oldest(struct period *period)
 static int space_make(struct period *period)
 {
     struct volume_series *journal = &period->journal;
+    retire_abandon(period);
+    if (volume_series_has_leftovers(journal)) {
+        return volume_series_leftovers_remove(journal, STEP_UNLIMITED);
+    }
     if (quiet_bytes(&period->authorship) > 0) {
         return quiet_expire(&period->authorship, UINT64_MAX);
     }
@@ -171,45 +98,104 @@ static size_t batch(const struct period *period, uint64_t oldest_ms, uint64_t re
     return n > 1 ? n : 1;
 }
 
-int period_trim(struct period *period, uint64_t now_ms, uint64_t report_limit, uint64_t *ret_wanted)
+/* Begins to retire the volumes that exceed the limits, as far as the report limit allows. */
+static int retirement_plan(struct period *period, uint64_t now_ms, uint64_t oldest_ms,
+                           uint64_t report_limit, uint64_t *ret_wanted)
 {
-    struct volume_series *journal = &period->journal;
-    const struct volume_series_options *options = &journal->options;
-    const uint64_t oldest_ms = now_ms > options->age_ms_max ? now_ms - options->age_ms_max : 0;
+    const size_t n = surplus(period, oldest_ms);
+    if (n == 0) {
+        return 0;
+    }
+    if (period->journal.volumes[0].last_revision > report_limit) {
+        *ret_wanted = period->journal.volumes[n - 1].last_revision;
+        return 0;
+    }
+    const struct retire_plan plan = {.n_volumes = batch(period, oldest_ms, report_limit),
+                                     .other_bytes = lasting_bytes(period),
+                                     .now_ms = now_ms,
+                                     .oldest_ms = oldest_ms};
+    return retire_begin(period, &plan);
+}
+
+/* Works until the retirement has ended, or the step is over. The retirement waits whenever it has
+ * allowed a compaction to make room. */
+static int retirement_continue(struct period *period, uint64_t now_ms, uint64_t until_ms)
+{
+    int result;
+    do {
+        result = period_compact(period, now_ms, until_ms);
+        if (result == 0) {
+            result = retire_step(period, until_ms);
+        }
+    } while (result == 0 && period->retirement != NULL && !step_is_over(until_ms));
+    period->is_trimming = period->retirement != NULL;
+    return result < 0 ? result : STEP_PAUSED;
+}
+
+static int trim_begin(struct period *period, uint64_t now_ms)
+{
+    period->is_trimming = true;
+    if (volume_series_is_aged(&period->journal, now_ms)) {
+        const int error = volume_series_finish(&period->journal);
+        if (error != 0) {
+            return error;
+        }
+    }
+    return period_compaction_allow(period, now_ms, false);
+}
+
+/* Does what precedes a retirement: steps 3 and 4 of this file's head, and the deletion of the files
+ * that the last one has left. */
+static int trim_prepare(struct period *period, uint64_t now_ms, uint64_t until_ms)
+{
+    int result = 0;
+    if (!period->is_trimming) {
+        result = trim_begin(period, now_ms);
+    }
+    if (result == 0) {
+        result = volume_series_leftovers_remove(&period->journal, until_ms);
+    }
+    if (result == 0) {
+        result = period_compact(period, now_ms, until_ms);
+    }
+    return result;
+}
+
+int period_trim(struct period *period, uint64_t now_ms, uint64_t report_limit, uint64_t until_ms,
+                uint64_t *ret_wanted)
+{
+    const uint64_t age_ms_max = period->journal.options.age_ms_max;
+    const uint64_t oldest_ms = now_ms > age_ms_max ? now_ms - age_ms_max : 0;
     *ret_wanted = 0;
     if (now_ms >= period->aging_ms + RECENT_MS) {
         period->aged = period->aging;
         period->aging = period_end(period);
         period->aging_ms = now_ms;
     }
-    int error = quiet_expire(&period->quiet, oldest_ms);
-    const struct volume_series_disk_room room = volume_series_disk_room(journal);
-    if (error != 0) {
-        return error;
+    int result = quiet_expire(&period->quiet, oldest_ms);
+    if (result != 0) {
+        return result;
     }
+    const struct volume_series_disk_room room = volume_series_disk_room(&period->journal);
     if (room.is_short && period_bytes(period) > period->least_bytes) {
+        period->is_trimming = false;
         return space_make(period);
     }
     if (room.is_short && room.bytes == 0) {
         return -ENOSPC;
     }
-    error = compact_stores(period, now_ms, false);
-    if (error != 0) {
-        return error;
-    }
-    if (volume_series_is_aged(journal, now_ms)) {
-        error = volume_series_finish(journal);
-    }
-    for (size_t n; error == 0 && (n = surplus(period, oldest_ms)) > 0;) {
-        if (journal->volumes[0].last_revision > report_limit) {
-            *ret_wanted = journal->volumes[n - 1].last_revision;
-            break;
+    if (period->retirement == NULL) {
+        result = trim_prepare(period, now_ms, until_ms);
+        if (result == 0) {
+            result = retirement_plan(period, now_ms, oldest_ms, report_limit, ret_wanted);
         }
-        error = oldest_retire(period, batch(period, oldest_ms, report_limit), now_ms, oldest_ms);
-        if (error != 0) {
-            return error;
+        if (result != 0) {
+            return result;
         }
-        error = compact_stores(period, now_ms, false);
     }
-    return error;
+    if (period->retirement != NULL) {
+        return retirement_continue(period, now_ms, until_ms);
+    }
+    period->is_trimming = false;
+    return 0;
 }

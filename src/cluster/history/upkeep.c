@@ -5,7 +5,7 @@
  * reports those up to a revision, the report limit. So deleting a volume takes three steps:
  * 1. A trim raises the report limit to the volume's last revision.
  * 2. The journal gets all entries that were applied under the old limit.
- * 3. The next trim saves the volume's needed versions, and deletes it.
+ * 3. The next trim saves the volume's needed versions, and deletes it (retire.h).
  *
  * Any failure closes the files. They are reopened after a pause, and the history catches up from
  * the log.
@@ -24,6 +24,7 @@
 #include "cluster/history/history_private.h"
 #include "cluster/history/number_file.h"
 #include "cluster/history/period_list.h"
+#include "cluster/history/retire.h"
 #include "runtime/expiry_time.h"
 #include "runtime/log.h"
 #include "tiers/replaced.h"
@@ -56,8 +57,8 @@ static void values_close(struct history *history)
     }
 }
 
-/* Reads a key's present metadata, from which quiet.h judges how often the key is written. The
- * engine's flushes wait for this thread, so each trim reads only a few keys from the SSD. Returns
+/* Reads a key's present metadata, from which quiet.h judges how often the key is written. Each
+ * trim reads only a few keys from the SSD, so that it keeps up with new entries. Returns
  * false for further uncached keys; an often written key is in memory anyway. */
 static bool key_find(void *context, const void *key, size_t key_len, struct tiers_meta *ret_meta)
 {
@@ -363,9 +364,19 @@ static void shortage_note(struct history *history)
             : PERIOD_LEAST_BYTES;
 }
 
-/* Deletes what exceeds the limits, as far as the report limit allows. Raises the report limit if
- * more should be deleted. */
-int history_trim(struct history *history)
+/* Warns if new entries wait for the trim, at most once in TRIM_MS. */
+static void log_outrun(struct history *history)
+{
+    if (retire_is_outrun(&history->period) && clock_now_ms() >= history->upkeep.outrun_warn_at_ms) {
+        log_warning("the history falls behind: writes come faster than it can delete old changes",
+                    LOG_TEXT("directory", history->options.directory));
+        history->upkeep.outrun_warn_at_ms = clock_now_ms() + TRIM_MS;
+    }
+}
+
+/* Does one step of deleting what exceeds the limits, as far as the report limit allows, and
+ * schedules the next. Raises the report limit if more should be deleted. */
+int history_trim(struct history *history, uint64_t until_ms)
 {
     uint64_t wanted = 0;
     if (history_pending_limit_holds(history)) {
@@ -373,14 +384,16 @@ int history_trim(struct history *history)
         history->upkeep.pending_limit = 0;
     }
     values_close(history);
-    history->upkeep.n_uncached_keys = 0;
-    history->upkeep.trim_at_ms = clock_now_ms() + TRIM_MS;
+    if (!history->period.is_trimming) {
+        history->upkeep.n_uncached_keys = 0;
+    }
     history->period.journal.reusable_bytes =
         history->upkeep.shares_disk ? tiers_reusable_bytes(history->options.tiers, TIERS_TIER_WARM)
                                     : 0;
     history->period.quiet.find = key_find;
     history->period.quiet.context = history;
     log_losses(history);
+    log_outrun(history);
     const struct volume_series_disk_room room = volume_series_disk_room(&history->period.journal);
     if (room.is_short) {
         shortage_note(history);
@@ -397,7 +410,12 @@ int history_trim(struct history *history)
     }
     if (error == 0) {
         error = period_list_trim(&history->period, aging_ms(history),
-                                 history->upkeep.confirmed_limit, &wanted);
+                                 history->upkeep.confirmed_limit, until_ms, &wanted);
+    }
+    history->upkeep.trim_at_ms = clock_now_ms() + TRIM_MS;
+    if (error == STEP_PAUSED) {
+        history->upkeep.trim_at_ms = JOB_NOW;
+        error = 0;
     }
     history->upkeep.bytes_after_trim = period_bytes(&history->period);
     const int followed = history_report_limit_follow(history);
@@ -476,7 +494,7 @@ static int intake_prepare(struct history *history)
         history->upkeep.confirmed_limit = number_least(history->upkeep.confirmed_limit, begin);
         atomic_store(&history->upkeep.report_limit, begin);
     }
-    return history_trim(history);
+    return history_trim(history, step_begin());
 }
 
 /* Opens all files, deletes another cluster's history, and trims. Schedules a retry on failure. */
@@ -489,10 +507,12 @@ void history_files_open(struct history *history)
         .age_ms_max = options->age_ms_max,
         .free_bytes_min = options->free_bytes_min,
         .log_free_bytes_min = options->log_free_bytes_min,
+        .memory_bytes = options->memory_bytes,
         .command_type = options->command_type,
         .allows_lz4 = &history->allows_lz4,
         .erasures = &history->erase.state.waiting,
-        .inventory = &history->inventory};
+        .inventory = &history->inventory,
+        .n_rearrangements = &history->n_rearrangements};
     uint64_t wanted = 0;
     /* Drop entries that were offered while the files were closed. */
     history->intake.offer = (struct log_offer){0};

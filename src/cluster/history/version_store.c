@@ -15,6 +15,7 @@
 
 #include "base/damage_site.h"
 #include "base/entropy.h"
+#include "cluster/history/step.h"
 #include "state/command/compression.h"
 
 #include <assert.h>
@@ -267,14 +268,22 @@ static const struct volume *volume_after(const struct version_store *store, uint
     return &series->writer.volume;
 }
 
+int version_store_expire_step(struct version_store *store, uint64_t stamp_max, uint64_t until_ms)
+{
+    int result = entry_end(store);
+    while (result == 0 && version_store_bytes(store) > 0 &&
+           volume_after(store, 0)->last_ms <= stamp_max) {
+        result = oldest_remove(store);
+        if (result == 0 && step_is_over(until_ms)) {
+            result = STEP_PAUSED;
+        }
+    }
+    return result;
+}
+
 int version_store_expire(struct version_store *store, uint64_t stamp_max)
 {
-    int error = entry_end(store);
-    while (error == 0 && version_store_bytes(store) > 0 &&
-           volume_after(store, 0)->last_ms <= stamp_max) {
-        error = oldest_remove(store);
-    }
-    return error;
+    return version_store_expire_step(store, stamp_max, STEP_UNLIMITED);
 }
 
 int version_store_remove_upto(struct version_store *store, uint64_t place)

@@ -69,6 +69,8 @@ bool version_store_follows(const struct version_store *store, const struct versi
 
 /* Removes the oldest volumes while all their stamps are `stamp_max` or lower. */
 int version_store_expire(struct version_store *store, uint64_t stamp_max);
+/* Like version_store_expire, but is resumable (step.h), and may return STEP_PAUSED. */
+int version_store_expire_step(struct version_store *store, uint64_t stamp_max, uint64_t until_ms);
 /* Deletes the volumes that have no version after `place`. Call version_store_sync first. */
 int version_store_remove_upto(struct version_store *store, uint64_t place);
 /* Returns the store's size, or 0 if it has no versions. */

@@ -5,9 +5,6 @@
  * 2. Open the finished volumes from the newest back, while each ends where the next begins.
  * 3. Delete all volumes that are older than those.
  *
- * A volume that is much larger than the size limit now allows is cut: its newest entries are copied
- * to a draft file, which replaces the volume by one rename.
- *
  * A failed read deletes nothing. If damage costs a volume, `has_lost` tells the owner.
  *
  * A volume is one file of the history: log entries, and an index of their keys. A version store
@@ -19,10 +16,9 @@
 #include "base/disk.h"
 #include "base/file.h"
 #include "base/number.h"
-#include "cluster/history/filter.h"
 #include "cluster/history/folder.h"
-#include "cluster/history/lost_outcome.h"
 #include "cluster/history/missing_files.h"
+#include "cluster/history/step.h"
 #include "cluster/log/files.h"
 #include "state/command/compression.h"
 
@@ -36,10 +32,6 @@
 
 #define VOLUME_BYTES_MAX (64u << 20)
 #define VOLUME_BYTES_MIN (64u << 10)
-/* A volume is cut (replaced by a copy of its newest entries) only if it exceeds the usual size by
- * this factor. A small cut gains nothing, because the old versions that the remaining entries have
- * replaced must be saved elsewhere. */
-#define CUT_FACTOR 3
 /* The files of this many of the newest finished volumes stay open. */
 #define OPEN_MAX 64
 /* Upper bounds on how many sequence numbers one volume of a version store can use for its versions.
@@ -110,33 +102,54 @@ static int durably_unlink(const struct volume_series *series, const char *name)
                : -errno;
 }
 
-/* Deletes the files of the n oldest volumes. All n must be deleted together: a version that one of
+/* Durably gives up the files of the n oldest volumes. All n must go together: a version that one of
  * them holds and another replaces was not saved elsewhere.
  *
- * The newest of them is first renamed to the draft's name. After a crash, that file proves that the
- * volumes before the gap are to be deleted. A full disk may refuse even the rename: after a crash
- * the volume then counts as missing.
+ * So the newest of them is renamed to the draft's name, and the others become leftovers. After a
+ * crash, that file proves that the volumes before the gap are to be deleted. A full disk may refuse
+ * even the rename: after a crash the volume then counts as missing.
  */
-static int files_remove(const struct volume_series *series, size_t n)
+static int files_drop(struct volume_series *series, size_t n)
 {
-    assert(n > 0 && n <= series->n_volumes);
+    assert(n > 0 && n <= series->n_volumes && !volume_series_has_leftovers(series));
     char name[32];
     volume_name(series->volumes[n - 1].number, name);
-    if (n == 1) {
-        return durably_unlink(series, name);
+    if (n > 1) {
+        (void)file_rename(series->folder, name, VOLUME_DRAFT);
     }
-    (void)file_rename(series->folder, name, VOLUME_DRAFT);
-    for (size_t i = n; i > 0; i--) {
-        volume_name(series->volumes[i - 1].number, name);
-        if ((file_unlink(series->folder, name) != 0 && errno != ENOENT) ||
-            ((i == n || i == 1) && file_sync(series->folder) != 0)) {
+    const int error = durably_unlink(series, name);
+    if (error == 0) {
+        series->leftovers_first = series->volumes[0].number;
+        series->leftovers_end = series->volumes[n - 1].number;
+    }
+    return error;
+}
+
+int volume_series_leftovers_remove(struct volume_series *series, uint64_t until_ms)
+{
+    if (!volume_series_has_leftovers(series)) {
+        return 0;
+    }
+    for (;;) {
+        char name[32];
+        volume_name(series->leftovers_end - 1, name);
+        if (file_unlink(series->folder, name) != 0 && errno != ENOENT) {
             return -errno;
         }
+        if (--series->leftovers_end == series->leftovers_first) {
+            break;
+        }
+        if (step_is_over(until_ms)) {
+            return STEP_PAUSED;
+        }
+    }
+    if (file_sync(series->folder) != 0) {
+        return -errno;
     }
     return durably_unlink(series, VOLUME_DRAFT);
 }
 
-int volume_series_remove_oldest(struct volume_series *series, size_t n)
+int volume_series_drop_oldest(struct volume_series *series, size_t n)
 {
     assert(n <= series->n_volumes);
     if (n == 0) {
@@ -145,13 +158,48 @@ int volume_series_remove_oldest(struct volume_series *series, size_t n)
     for (size_t i = 0; i < n; i++) {
         volume_close(&series->volumes[i]);
     }
-    int error = inventory_withdraw(series->options.inventory);
+    int error = volume_series_leftovers_remove(series, STEP_UNLIMITED);
     if (error == 0) {
-        error = files_remove(series, n);
+        error = inventory_withdraw(series->options.inventory);
+    }
+    if (error == 0) {
+        error = files_drop(series, n);
     }
     series->n_volumes -= n;
+    series->n_removed += n;
     memmove(series->volumes, series->volumes + n, series->n_volumes * sizeof(*series->volumes));
     return error;
+}
+
+int volume_series_remove_oldest(struct volume_series *series, size_t n)
+{
+    const int error = volume_series_drop_oldest(series, n);
+    if (error != 0) {
+        return error;
+    }
+    return volume_series_leftovers_remove(series, STEP_UNLIMITED);
+}
+
+size_t volume_series_find(const struct volume_series *series, uint64_t revision)
+{
+    size_t low = 0;
+    for (size_t high = series->n_volumes; low < high;) {
+        const size_t middle = low + (high - low) / 2;
+        if (series->volumes[middle].last_revision < revision) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+/* Tells paused queries that positions in the volumes, or the series itself, are no longer valid. */
+static void rearrangement_count(const struct volume_series *series)
+{
+    if (series->options.n_rearrangements != NULL) {
+        ++*series->options.n_rearrangements;
+    }
 }
 
 /* ---- Opening ---- */
@@ -323,7 +371,7 @@ int volume_series_open(struct volume_series *series, const struct volume_series_
         return error;
     }
     if (n == 0 || numbers[n - 1] - numbers[0] < n) {
-        /* A leftover draft is needed only to explain a gap in the volume numbers (files_remove).
+        /* A leftover draft is needed only to explain a gap in the volume numbers (files_drop).
          * There is no gap, so delete the draft now: it may fill the disk. */
         draft_remove(series, VOLUME_DRAFT);
     }
@@ -345,6 +393,9 @@ int volume_series_open(struct volume_series *series, const struct volume_series_
 
 void volume_series_close(struct volume_series *series)
 {
+    /* If this fails, the next opening deletes the leftovers. */
+    (void)volume_series_leftovers_remove(series, STEP_UNLIMITED);
+    rearrangement_count(series);
     for (size_t i = 0; i < series->n_volumes; i++) {
         volume_close(&series->volumes[i]);
     }
@@ -376,6 +427,7 @@ int volume_series_restart(struct volume_series *series, const struct history_pla
     if (error == 0 && file_sync(series->folder) != 0) {
         error = -errno;
     }
+    series->n_removed++;
     series->reader.volume = series->uncertain_upto = 0;
     return error;
 }
@@ -431,20 +483,6 @@ int volume_series_add_puts(struct volume_series *series, const struct log_entry 
     return volume_series_add_outlined(series, series->writer.place.index + 1, entry, NULL, NULL, 0);
 }
 
-int volume_series_add(struct volume_series *series, uint64_t index, const struct log_entry *entry,
-                      const void *outcome, size_t outcome_bytes)
-{
-    if (outcome == NULL && entry->type == series->options.command_type) {
-        int error = outcome_derive(series, entry, &series->derived);
-        if (error != 0) {
-            return error;
-        }
-        outcome = series->derived.bytes;
-        outcome_bytes = series->derived.n;
-    }
-    return volume_series_add_outlined(series, index, entry, NULL, outcome, outcome_bytes);
-}
-
 int volume_series_sync(struct volume_series *series)
 {
     return writer_sync(&series->writer);
@@ -494,96 +532,12 @@ size_t volume_series_surplus(const struct volume_series *series, uint64_t oldest
 
 /* ---- Replacing a volume by a shortened or rewritten copy ---- */
 
-/* Finds the revision and position of the first change at or after `position`. Returns false if
- * there is none, or if the volume's index cannot be read. */
-static bool change_from(const struct volume *volume, uint64_t position, struct tree_row *ret_row)
-{
-    struct tree_cursor cursor = {.tree = &volume->tree, .fd = volume->fd, .volume = volume->number};
-    int error = tree_seek(&cursor, "", 0, UINT64_MAX);
-    *ret_row = (struct tree_row){.revision = UINT64_MAX};
-    for (; error == 0; error = tree_next(&cursor)) {
-        if (cursor.row.position >= position && cursor.row.revision < ret_row->revision) {
-            ret_row->revision = cursor.row.revision;
-            ret_row->position = cursor.row.position;
-        }
-    }
-    return error == -ENOENT && ret_row->revision != UINT64_MAX;
-}
-
-/* Estimates the bytes needed for one version of each key in the volume. */
-static uint64_t keys_bytes(const struct volume *volume)
-{
-    struct tree_cursor cursor = {.tree = &volume->tree, .fd = volume->fd, .volume = volume->number};
-    uint64_t n_rows = 0, n_keys = 0, last = 0;
-    for (int error = tree_seek(&cursor, "", 0, UINT64_MAX); error == 0;
-         error = tree_next(&cursor)) {
-        const uint64_t hash = filter_hash(cursor.row.key, cursor.row.key_len);
-        n_rows++;
-        n_keys += hash != last;
-        last = hash;
-    }
-    return n_rows > 0 ? volume->bytes * n_keys / n_rows : 0;
-}
-
-/* Writes a finished draft with the volume's entries from the change `first` on. */
-static int draft_write(const struct volume_series *series, const struct volume *volume,
-                       const struct tree_row *first, struct volume *ret_draft)
-{
-    struct history_place place = series->writer.place;
-    struct writer writer;
-    place.revision = first->revision - 1;
-    int error = writer_open(&writer, series->folder, series->options.command_type, UINT64_MAX);
-    if (error != 0) {
-        goto done;
-    }
-    writer.draft = VOLUME_DRAFT;
-    error = writer_copy(&writer, volume, first->position, place);
-    if (error != 0) {
-        goto done;
-    }
-    error = writer_finish(&writer, ret_draft);
-done:
-    writer_close(&writer);
-    return error;
-}
-
-/* Copies the newest entries of volume `i` to a draft file. The cut leaves room for one more volume,
- * for old versions of rarely changed keys, and for copies of the versions that the remaining
- * entries replace. A second cut would free none of those copies. */
-bool volume_series_cut_prepare(struct volume_series *series, size_t i, uint64_t other_bytes,
-                               struct volume *ret_draft)
-{
-    assert(i < series->n_volumes);
-    const struct volume *volume = &series->volumes[i];
-    const uint64_t usual = series->writer.bytes_max;
-    if (volume->entries_end <= CUT_FACTOR * usual || volume_series_file_open(series, i) != 0) {
-        return false;
-    }
-    uint64_t taken = other_bytes + 2 * usual + series->writer.volume.entries_end;
-    for (size_t k = i + 1; k < series->n_volumes; k++) {
-        taken += series->volumes[k].bytes;
-    }
-    const uint64_t room = without(series->options.bytes_max, taken), copies = keys_bytes(volume);
-    const uint64_t excess = without(volume->bytes, copies < room / 2 ? room - copies : room / 2);
-    const double share = (double)(excess > usual ? excess : usual) / (double)volume->bytes;
-    const uint64_t position = VOLUME_FIRST + (uint64_t)(share * (double)volume->entries_end);
-    struct tree_row first;
-    if (!change_from(volume, position, &first)) {
-        return false;
-    }
-    if (draft_write(series, volume, &first, ret_draft) != 0) {
-        draft_remove(series, VOLUME_DRAFT);
-        return false;
-    }
-    volume_close(ret_draft);
-    return true;
-}
-
 static int draft_publish(struct volume_series *series, const char *draft, uint64_t number)
 {
     char name[32];
     volume_name(number, name);
     series->reader.volume = 0;
+    rearrangement_count(series);
     return file_rename(series->folder, draft, name) == 0 && file_sync(series->folder) == 0 ? 0
                                                                                            : -errno;
 }
@@ -606,7 +560,7 @@ int volume_series_cut(struct volume_series *series, size_t i, const struct volum
     volume_close(&series->volumes[i]);
     series->volumes[i] = *draft;
     series->volumes[i].rewrite = is_clean ? VOLUME_CLEAN : VOLUME_QUEUED;
-    return volume_series_remove_oldest(series, i);
+    return volume_series_drop_oldest(series, i);
 }
 
 /* Replaces volume `i` by a rewritten copy. The last log index is carried over, because entries
@@ -635,10 +589,11 @@ int volume_series_replace(struct volume_series *series, size_t i, struct writer 
         *volume = finished;
         return error;
     }
-    if (error == 0) {
-        error = writer_resume(&series->writer, volume->number);
+    if (error != 0) {
+        return error;
     }
+    writer_exchange(&series->writer, draft);
     series->writer.place = place;
-    series->writer.synced = volume->last_index = place.index;
-    return error;
+    series->writer.synced = place.index;
+    return 0;
 }

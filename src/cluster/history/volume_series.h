@@ -33,6 +33,8 @@ struct volume_series_options {
     uint64_t free_bytes_min;
     /* The disk space to leave free for the Raft log. `reusable_bytes` does not count as free. */
     uint64_t log_free_bytes_min;
+    /* The memory for indexes while old volumes of a journal are retired. One index always fits. */
+    uint64_t memory_bytes;
     uint8_t command_type; /* The type of the log entries that hold commands */
     bool is_version_store;
     /* Points to whether a version store may have LZ4 and packed entries (packed_entry.h), which
@@ -43,6 +45,9 @@ struct volume_series_options {
     /* The list of files that the history must have (inventory.h), if it includes this series;
      * otherwise NULL. */
     struct inventory *inventory;
+    /* Points to a counter that grows whenever a volume is replaced or the series is closed. A query
+     * that has paused must then begin again. May be NULL. */
+    uint64_t *n_rearrangements;
 };
 
 static inline bool volume_series_allows_lz4(const struct volume_series_options *options)
@@ -55,6 +60,11 @@ struct volume_series {
     int folder;
     struct volume *volumes; /* The finished volumes, oldest first */
     size_t n_volumes, capacity;
+    /* How many volumes were removed since the opening. Added to a volume's position in `volumes`,
+     * it gives a serial that stays the same. */
+    uint64_t n_removed;
+    /* The numbers of the dropped volumes whose files are not deleted yet; the end is excluded. */
+    uint64_t leftovers_first, leftovers_end;
     struct writer writer;
     struct entry_reader reader;
     struct outcome derived; /* A reused buffer for reconstructing a lost outcome */
@@ -97,13 +107,16 @@ int volume_series_sync(struct volume_series *series);
 int volume_series_finish(struct volume_series *series);
 /* Durably removes the n oldest finished volumes. */
 int volume_series_remove_oldest(struct volume_series *series, size_t n);
-/* Copies the end of finished volume `i` to a draft file: as much as fits into the size limit beside
- * all later volumes and `other_bytes`. Only an oversized volume, written under a higher limit, is
- * cut. Returns false if no draft was made. */
-bool volume_series_cut_prepare(struct volume_series *series, size_t i, uint64_t other_bytes,
-                               struct volume *ret_draft);
-/* Durably replaces volume `i` by the draft of volume_series_cut_prepare, and deletes all older
- * volumes. */
+/* Like volume_series_remove_oldest, but leaves most of the files to
+ * volume_series_leftovers_remove. That deletion is resumable (step.h), and may return STEP_PAUSED.
+ */
+int volume_series_drop_oldest(struct volume_series *series, size_t n);
+int volume_series_leftovers_remove(struct volume_series *series, uint64_t until_ms);
+static inline bool volume_series_has_leftovers(const struct volume_series *series)
+{
+    return series->leftovers_first < series->leftovers_end;
+}
+/* Durably replaces volume `i` by its shortened draft (volume_cut.h), and drops all older volumes. */
 int volume_series_cut(struct volume_series *series, size_t i, const struct volume *draft);
 /* Durably replaces volume `i` by a draft with the same changes. The volume may be the one being
  * written. The caller closes the draft's writer. */
@@ -114,6 +127,9 @@ static inline struct volume *volume_series_at(struct volume_series *series, size
 {
     return i < series->n_volumes ? &series->volumes[i] : &series->writer.volume;
 }
+
+/* Returns the position of the first finished volume that reaches `revision`, or else n_volumes. */
+size_t volume_series_find(const struct volume_series *series, uint64_t revision);
 
 /* Whether the volume being written is old enough to be finished. With few writes it would take too
  * long to fill. */
@@ -138,7 +154,9 @@ uint64_t volume_series_begin(const struct volume_series *series);
 uint64_t volume_series_begin_ms(const struct volume_series *series);
 uint64_t volume_series_end_ms(const struct volume_series *series);
 
-/* ---- Reading: search.c ---- */
+/* ---- Reading: search.c and search_many.c ---- */
+
+struct filter;
 
 struct stored_change {
     const void *key;
@@ -167,11 +185,23 @@ int volume_series_versions(struct volume_series *series, const void *key, size_t
  * indexes. */
 uint64_t volume_series_revision_before(struct volume_series *series, const void *key,
                                        size_t key_len, uint64_t before);
+/* Like volume_series_revision_before without a limit, for the key of each row in `keys`. Reads each
+ * block of a Bloom filter once for all keys. */
+int volume_series_last_revisions(struct volume_series *series, const struct rows *keys,
+                                 uint64_t *ret_revisions);
+/* Adds the keys of the newest volumes to a filter: at least those of the last `n_revisions`
+ * revisions. Reads only indexes. */
+int volume_series_newest_keys(struct volume_series *series, uint64_t n_revisions,
+                              struct filter *filter);
 /* Visits all changes after the revision `after` of the keys in [from, to), in revision order. If
  * to_len is 0, the range has no end. */
 int volume_series_changes(struct volume_series *series, const void *from, size_t from_len,
                           const void *to, size_t to_len, uint64_t after, change_visitor visit,
                           void *context);
+/* Like volume_series_changes, for volume `i` alone. Passes on a positive result of `visit`. */
+int volume_series_changes_in(struct volume_series *series, size_t i,
+                             const struct history_span *span, uint64_t after, change_visitor visit,
+                             void *context);
 
 /* volume_series_file_open opens the file of volume `i` if it is closed. volume_series_file_release
  * closes the file again, unless the volume is among the newest. */

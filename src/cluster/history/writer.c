@@ -320,6 +320,14 @@ int writer_add(struct writer *writer, uint64_t index, const struct log_entry *en
     return 0;
 }
 
+int writer_add_loaded(struct writer *writer, uint64_t index, const struct log_entry *entry,
+                      const struct entry_reader *reader)
+{
+    writer->place.index = index - 1;
+    return writer_add(writer, index, entry, outline_make(&writer->outline, reader->entry),
+                      reader->stored_outcome.payload, reader->stored_outcome.bytes);
+}
+
 int writer_add_lost(struct writer *writer, const struct row_list *rows, uint64_t revision)
 {
     static const unsigned char zeros[LOG_HEADER_BYTES];
@@ -354,7 +362,7 @@ int writer_sync(struct writer *writer)
     return error;
 }
 
-/* ---- Beginning, resuming and copying volumes ---- */
+/* ---- Beginning and resuming volumes ---- */
 
 static int volume_attach(struct writer *writer, uint64_t number, int flags)
 {
@@ -573,54 +581,16 @@ int writer_resume(struct writer *writer, uint64_t number)
     return writer_sync(writer);
 }
 
-/* Begins a volume with `bytes`, the last entries of `volume`, and checks that all of them are
- * valid. */
-static int entries_copy(struct writer *writer, const struct volume *volume,
-                        const unsigned char *bytes, size_t n, struct history_place place)
+void writer_exchange(struct writer *writer, struct writer *other)
 {
-    struct log_group first;
-    size_t at = 0, needed;
-    if (!log_group_decode(volume->number, bytes, n, &first, &needed)) {
-        return DAMAGE_FOUND(-EBADMSG);
+    const struct writer were[2] = {*writer, *other};
+    struct writer *both[2] = {writer, other};
+    for (size_t i = 0; i < 2; i++) {
+        *both[i] = were[1 - i];
+        both[i]->folder = were[i].folder;
+        both[i]->bytes_max = were[i].bytes_max;
+        both[i]->draft = were[i].draft;
     }
-    place.index = first.index - 1;
-    int error = writer_restart(writer, volume->number, &place);
-    if (error != 0) {
-        return error;
-    }
-    error = entries_resume(writer, bytes, n, &at);
-    if (error != 0) {
-        return error;
-    }
-    error = bytes_add(writer, bytes, n);
-    if (error != 0) {
-        return error;
-    }
-    writer->volume.entries_end += n;
-    writer->volume.last_index = volume->last_index;
-    writer->volume.last_revision = volume->last_revision;
-    if (at != n) {
-        return DAMAGE_FOUND(-EBADMSG);
-    }
-    if (writer->place.revision != volume->last_revision) {
-        return DAMAGE_FOUND(-EBADMSG);
-    }
-    return 0;
-}
-
-int writer_copy(struct writer *writer, const struct volume *volume, uint64_t position,
-                struct history_place place)
-{
-    const size_t n = (size_t)(volume->entries_end - position);
-    unsigned char *bytes = malloc(n);
-    int error;
-    if (bytes == NULL || file_read(volume->fd, bytes, n, position) != (ssize_t)n) {
-        error = DAMAGE_FOUND(-EBADMSG);
-    } else {
-        error = entries_copy(writer, volume, bytes, n, place);
-    }
-    free(bytes);
-    return error;
 }
 
 /* ---- Writing the index, which finishes a volume ---- */

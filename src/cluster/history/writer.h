@@ -69,10 +69,12 @@ int writer_add(struct writer *writer, uint64_t index, const struct log_entry *en
 /* Adds rows whose entries are lost, sorted by revision, and advances to `revision`. Reading these
  * rows reports damage. The volume must be finished before it is opened again. */
 int writer_add_lost(struct writer *writer, const struct row_list *rows, uint64_t revision);
-/* Copies the entries of a finished volume, from `position` on, to a new volume with the same
- * number. `place` is the state before these entries; its index is ignored. */
-int writer_copy(struct writer *writer, const struct volume *volume, uint64_t position,
-                struct history_place place);
+/* Adds a copy of the entry that `reader` has loaded, with its outcome. `entry` is the form to store.
+ * Log indexes may be skipped before `index`. */
+int writer_add_loaded(struct writer *writer, uint64_t index, const struct log_entry *entry,
+                      const struct entry_reader *reader);
+/* Lets each of two writers go on with the other's volume. They keep their folders and limits. */
+void writer_exchange(struct writer *writer, struct writer *other);
 /* Adds the index rows of the reader's loaded entry to `rows`. `before` is the revision before the
  * entry. */
 int writer_entry_rows(const struct entry_reader *reader, uint64_t before, struct rows *rows);

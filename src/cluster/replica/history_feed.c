@@ -131,6 +131,7 @@ int history_feed_open(struct replica *replica)
         .tiers = replica->tiers,
         .bytes_max = options->history_bytes,
         .age_ms_max = options->history_age_ms,
+        .memory_bytes = options->history_memory_bytes,
         .scrub_interval_ms = options->scrub_interval_ms,
         .scrub_bytes_per_second_max = options->scrub_bytes_per_second_max,
         .free_bytes_min = room.least_bytes,

@@ -102,6 +102,7 @@ struct replica_options {
      * its limits of size and age. With NULL or 0 bytes there is no history. */
     const char *history_directory;
     uint64_t history_bytes, history_age_ms;
+    uint64_t history_memory_bytes; /* What the history may take while it has much to delete */
     /* How often the files of history and log are verified (0: never), and the rate limit for that
      * (0: none). */
     uint64_t scrub_interval_ms, scrub_bytes_per_second_max;

@@ -8,6 +8,7 @@
 #include "cluster/history/replaced.h"
 #include "lib/faults/crash_points.h"
 #include "lib/random.h"
+#include "unit/cluster/history/keeper.h"
 
 #include <ctype.h>
 #include <string.h>
@@ -16,8 +17,9 @@
 /* A letter is an entry, and a revision: a put of that key. B is busy, and its large values crowd the version store of the
  * quiet keys, which then moves. Entries before the colon are older than the history's age.
  *   .  sync    |  finish the volume    ~  trim    <  trim all volumes    !  begin anew
- *   /  cut the oldest volume    _  go on after a gap */
-static const char script[] = "ab|ac|:Bb.c|~aaB<c.BaB<~Bcb|/b._c.!";
+ *   /  cut the oldest volume    _  go on after a gap
+ *   (  trim all volumes, and pause before they are handed over    )  go on until they are handed over */
+static const char script[] = "ab|ac|:Bb.c|~aaB<c.BaB<~Bcb|/b.a|c|(a)b.~_c.!";
 
 #define AGE_MS     1000000
 #define NOW_MS     (10 * AGE_MS)
@@ -181,13 +183,12 @@ static int entry_add(uint64_t revision)
 static int oldest_cut(void)
 {
     const uint64_t usual = period.journal.writer.bytes_max;
-    uint64_t wanted;
     int error =
         version_store_sync(&period.replaced, true); /* Or that would take what the cut frees */
     period.journal.writer.bytes_max = BUSY_BYTES / 8;
     period.other_bytes = period.journal.options.bytes_max - period_bytes(&period) + 1;
     if (error == 0) {
-        error = period_trim(&period, NOW_MS, UINT64_MAX, &wanted);
+        error = keeper_trim_one(&period, NOW_MS);
     }
     period.journal.writer.bytes_max = usual;
     period.other_bytes = 0;
@@ -198,20 +199,32 @@ static int oldest_cut(void)
 /* As if other periods had taken all room. */
 static int all_trim(void)
 {
-    uint64_t wanted;
     int error = period.journal.writer.rows.n > 0 ? volume_series_finish(&period.journal) : 0;
     period.other_bytes = period.journal.options.bytes_max;
     if (error == 0) {
-        error = period_trim(&period, NOW_MS, UINT64_MAX, &wanted);
+        error = keeper_trim_one(&period, NOW_MS);
     }
     period.other_bytes = 0;
     return error;
 }
 
+/* Trims as all_trim does, in the smallest steps, until the retirement has come that far. */
+static int partly_trim(bool hands_over)
+{
+    uint64_t wanted;
+    int result;
+    period.other_bytes = period.journal.options.bytes_max;
+    do {
+        result = period_trim(&period, NOW_MS, UINT64_MAX, 0, &wanted);
+    } while (result == STEP_PAUSED &&
+             (hands_over ? period.handed_over : period.retiring_upto) == 0);
+    period.other_bytes = 0;
+    return result < 0 ? result : 0;
+}
+
 static int step_take(char step)
 {
     const struct history_place place = period.journal.writer.place;
-    uint64_t wanted;
     switch (step) {
     case ':':
         return 0;
@@ -220,9 +233,12 @@ static int step_take(char step)
     case '|':
         return period.journal.writer.rows.n > 0 ? volume_series_finish(&period.journal) : 0;
     case '~':
-        return period_trim(&period, NOW_MS, UINT64_MAX, &wanted);
+        return keeper_trim_one(&period, NOW_MS);
     case '<':
         return all_trim();
+    case '(':
+    case ')':
+        return partly_trim(step == ')');
     case '/':
         return oldest_cut();
     case '_':

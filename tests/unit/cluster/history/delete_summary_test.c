@@ -3,6 +3,7 @@
 
 #include "cluster/history/folder.h"
 #include "cluster/history/period_list.h"
+#include "cluster/history/step.h"
 #include "lib/random.h"
 #include "lib/temp_folder.h"
 #include "lib/test.h"
@@ -58,7 +59,12 @@ static void delete_at(const char *prefix, uint64_t number, uint64_t at)
 static void volume_goes(void)
 {
     const struct volume volume = {.tree.revision = begin, .last_revision = ++revision};
-    assert_int_equal(delete_summary_add(&period, &volume, &deletes), 0);
+    struct delete_summary *draft = NULL;
+    int result;
+    do {
+        result = delete_summary_add(&period, &volume, &deletes, &draft, 0);
+    } while (result == STEP_PAUSED);
+    assert_int_equal(result, 0);
     rows_clear(&deletes);
     begin = revision;
 }

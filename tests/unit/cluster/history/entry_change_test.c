@@ -1,4 +1,6 @@
 /* Large commands: the work for a change does not grow with them. */
+#include "cluster/history/retire.h"
+#include "cluster/history/step.h"
 #include "lib/temp_folder.h"
 #include "lib/test.h"
 
@@ -103,7 +105,10 @@ static void a_watcher_and_a_retirement_go_through_each_entry_a_few_times(void **
 
     period.journal.reader.n_steps = 0;
     assert_int_equal(volume_series_finish(&period.journal), 0);
-    assert_int_equal(period_retire(&period, 0, period.journal.writer.place.revision, 0), 0);
+    assert_int_equal(retire_begin(&period, &(struct retire_plan){.n_volumes = 1}), 0);
+    while (period.retirement != NULL) {
+        assert_int_equal(retire_step(&period, STEP_UNLIMITED), 0);
+    }
     assert_in_range(period.journal.reader.n_steps, 4 * KEYS, STEPS_MAX * found.n);
     history_changes_free(&found);
     end();

@@ -55,7 +55,8 @@ static void period_fill(void)
             assert_int_equal(version_store_sync(stores[i], true), 0);
         }
     }
-    assert_int_equal(delete_summary_add(&own.period, own.period.journal.volumes, &(struct rows){0}),
+    assert_int_equal(delete_summary_add(&own.period, own.period.journal.volumes, &(struct rows){0},
+                                        &(struct delete_summary *){NULL}, STEP_UNLIMITED),
                      0);
 }
 
@@ -165,7 +166,7 @@ static void neither_an_interrupted_split_nor_a_trim_costs_the_volume_before_a_ga
     assert_int_equal(history_repair_open(&repair, &own.period, &own.options), -EIO);
     file_faults_set(NULL);
     assert_int_equal(restart(), 1);
-    assert_int_equal(period_list_trim(&own.period, STORY_TIME_MS, UINT64_MAX, &(uint64_t){0}), 0);
+    assert_int_equal(keeper_trim(&own.period, STORY_TIME_MS), 0);
     move("away", "0000000000000003.history");
     assert_int_equal(restart(), 0);
     changes_expect();

@@ -4,6 +4,7 @@
 #include "lib/test.h"
 
 #include "cluster/history/history.h"
+#include "cluster/history/replaced.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -22,7 +23,8 @@ void keeper_open(struct keeper *keeper, const struct story *story, const char *n
                                           .bytes_max = bytes_max,
                                           .age_ms_max = STORY_TIME_MS,
                                           .command_type = STORY_COMMAND_TYPE,
-                                          .erasures = &keeper->erasing.waiting}};
+                                          .erasures = &keeper->erasing.waiting,
+                                          .n_rearrangements = &keeper->n_rearrangements}};
     snprintf(keeper->directory, sizeof(keeper->directory), "%s/%s", temp_folder, name);
     files_open(keeper);
 }
@@ -62,7 +64,7 @@ static void replaced_keep(struct keeper *keeper, uint64_t index)
                              ? neighbour(story, i, -1)
                              : SIZE_MAX;
         if (k == SIZE_MAX || story->changes[k].record->tombstone ||
-            story->changes[k].revision > volume_series_begin(&keeper->period.journal)) {
+            story->changes[k].revision > period_journal_after(&keeper->period)) {
             continue;
         }
         const struct tiers_record *record = story->changes[k].record;
@@ -74,24 +76,51 @@ static void replaced_keep(struct keeper *keeper, uint64_t index)
                                                            .value = tiers_record_value(record),
                                                            .value_len = record->value_len}};
         assert_int_equal(period_keep_replaced(&keeper->period, &version), 0);
+        if (keeper->offers_quiet) {
+            assert_int_equal(replaced_keep_quiet(&keeper->period, &version, STORY_TIME_MS), 0);
+        }
     }
+}
+
+void keeper_take(struct keeper *keeper)
+{
+    struct volume_series *series = &keeper->period.journal;
+    const uint64_t index = series->writer.place.index + 1;
+    const struct log_entry *outcome = &keeper->story->outcomes[index];
+    replaced_keep(keeper, index);
+    assert_int_equal(volume_series_add(series, index, &keeper->story->entries[index],
+                                       outcome->bytes > 0 ? outcome->payload : NULL,
+                                       outcome->bytes),
+                     0);
 }
 
 void keeper_follow(struct keeper *keeper)
 {
-    const struct story *story = keeper->story;
-    struct volume_series *series = &keeper->period.journal;
-    uint64_t wanted;
-    for (uint64_t index = series->writer.place.index + 1; index <= story->last; index++) {
-        const struct log_entry *outcome = &story->outcomes[index];
-        replaced_keep(keeper, index);
-        assert_int_equal(volume_series_add(series, index, &story->entries[index],
-                                           outcome->bytes > 0 ? outcome->payload : NULL,
-                                           outcome->bytes),
-                         0);
+    while (keeper->period.journal.writer.place.index < keeper->story->last) {
+        keeper_take(keeper);
     }
     assert_int_equal(period_sync(&keeper->period), 0);
-    assert_int_equal(period_list_trim(&keeper->period, STORY_TIME_MS, UINT64_MAX, &wanted), 0);
+    assert_int_equal(keeper_trim(&keeper->period, STORY_TIME_MS), 0);
+}
+
+int keeper_trim(struct period *period, uint64_t now_ms)
+{
+    uint64_t wanted;
+    int result;
+    do {
+        result = period_list_trim(period, now_ms, UINT64_MAX, STEP_UNLIMITED, &wanted);
+    } while (result == STEP_PAUSED);
+    return result;
+}
+
+int keeper_trim_one(struct period *period, uint64_t now_ms)
+{
+    uint64_t wanted;
+    int result;
+    do {
+        result = period_trim(period, now_ms, UINT64_MAX, STEP_UNLIMITED, &wanted);
+    } while (result == STEP_PAUSED);
+    return result;
 }
 
 void keeper_skip(struct keeper *keeper)

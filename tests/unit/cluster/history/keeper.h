@@ -6,6 +6,7 @@
 
 #include "cluster/history/erasing.h"
 #include "cluster/history/period_list.h"
+#include "cluster/history/step.h"
 #include "unit/cluster/history/story.h"
 
 struct keeper {
@@ -13,6 +14,8 @@ struct keeper {
     struct period period;
     struct erasing erasing;
     struct volume_series_options options;
+    bool offers_quiet; /* Replaced versions also go to the store of quiet keys */
+    uint64_t n_rearrangements;
     char directory[TEMP_FOLDER_PATH_BYTES + 16];
     /* By key: its versions that were replaced by this revision are erased */
     uint64_t erased[STORY_KEYS];
@@ -23,10 +26,16 @@ void keeper_open(struct keeper *keeper, const struct story *story, const char *n
                  uint64_t bytes_max);
 void keeper_close(struct keeper *keeper);
 void keeper_reopen(struct keeper *keeper);
+/* Takes the next entry. */
+void keeper_take(struct keeper *keeper);
 /* Takes the entries that it lacks, and trims. */
 void keeper_follow(struct keeper *keeper);
 /* Leaves them out. */
 void keeper_skip(struct keeper *keeper);
+
+/* Run a whole trim without a report limit, of all periods or of one. Return its result. */
+int keeper_trim(struct period *period, uint64_t now_ms);
+int keeper_trim_one(struct period *period, uint64_t now_ms);
 
 /* Whether a change of the story is a put that has been erased. */
 bool keeper_has_erased(const struct keeper *keeper, size_t change);

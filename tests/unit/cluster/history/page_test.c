@@ -330,12 +330,12 @@ static void a_version_is_stored_once_although_a_stop_prevents_its_release(void *
     struct kept_fetch fetch = {0};
     (void)all_keep();
     for (size_t i = 0; i < 1000 && shelved->revision == 0; i++) {
-        assert_int_equal(kept_fetch_step(&fetch, &keeper.period, 0), 0);
+        assert_int_equal(kept_fetch_step(&fetch, &keeper.period, 0, STEP_UNLIMITED), 0);
     }
     assert_false(all_are_released());
     kept_fetch_close(&fetch);
     for (size_t i = 0; i < 1000 && !all_are_released(); i++) {
-        assert_int_equal(kept_fetch_step(&fetch, &keeper.period, 0), 0);
+        assert_int_equal(kept_fetch_step(&fetch, &keeper.period, 0, STEP_UNLIMITED), 0);
     }
     kept_fetch_close(&fetch);
     assert_int_equal(shelved->revision, STORY_KEYS);
@@ -348,13 +348,13 @@ static void no_version_is_fetched_until_the_engine_knows_of_all_finished_erasure
     struct kept_fetch fetch = {0};
     (void)all_keep();
     for (size_t i = 0; i < 1000; i++) {
-        assert_int_equal(kept_fetch_step(&fetch, &keeper.period, 1), 0);
+        assert_int_equal(kept_fetch_step(&fetch, &keeper.period, 1, STEP_UNLIMITED), 0);
     }
     assert_int_equal(shelved->revision, 0);
 
     assert_int_equal(tiers_purge(story.tiers, 1, "other", 5, "others", 6), 0);
     for (size_t i = 0; i < 1000 && !all_are_released(); i++) {
-        assert_int_equal(kept_fetch_step(&fetch, &keeper.period, 1), 0);
+        assert_int_equal(kept_fetch_step(&fetch, &keeper.period, 1, STEP_UNLIMITED), 0);
     }
     kept_fetch_close(&fetch);
     assert_int_equal(shelved->revision, STORY_KEYS);

@@ -4,6 +4,7 @@
 #include "lib/random.h"
 #include "lib/temp_folder.h"
 #include "lib/test.h"
+#include "unit/cluster/history/keeper.h"
 
 #define LIMIT       ((uint64_t)2 << 20)
 #define NOW_MS      1000
@@ -53,7 +54,6 @@ static void needless_versions_leave_the_room_to_new_ones(void **state)
     const struct volume_series_options options = {
         .directory = folder, .bytes_max = LIMIT, .age_ms_max = NOW_MS, .command_type = 1};
     struct random random;
-    uint64_t wanted;
     random_init(&random, 1);
     assert_int_equal(period_open(&period, &options), 0);
     assert_int_equal(period_restart(&period, &(struct history_place){0}), 0);
@@ -62,7 +62,7 @@ static void needless_versions_leave_the_room_to_new_ones(void **state)
             put(&random);
         }
         assert_int_equal(period_sync(&period), 0);
-        assert_int_equal(period_trim(&period, NOW_MS, UINT64_MAX, &wanted), 0);
+        assert_int_equal(keeper_trim_one(&period, NOW_MS), 0);
         assert_int_equal(period.n_lost, 0);
         assert_int_equal(period_oldest(&period), volume_series_begin(&period.journal) + 1);
         assert_in_range(period_bytes(&period), 0, LIMIT / 2 * 3);

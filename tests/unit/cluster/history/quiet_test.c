@@ -1,6 +1,7 @@
 /* Which versions of quiet keys keep their place. */
 #include "cluster/history/period.h"
 
+#include "cluster/history/step.h"
 #include "lib/random.h"
 #include "lib/temp_folder.h"
 #include "lib/test.h"
@@ -106,11 +107,23 @@ static size_t add(struct tiers_meta meta)
     return n_keys++;
 }
 
+/* Pauses after each of the first versions. */
+static void portion_compact(struct quiet *quiet, bool hurries)
+{
+    int result = quiet_compact_allow(quiet, now_ms, hurries);
+    assert_int_equal(result, 0);
+    size_t n_steps = 0;
+    do {
+        result = quiet_compact(quiet, now_ms, n_steps++ < 20 ? 0 : STEP_UNLIMITED);
+    } while (result == STEP_PAUSED);
+    assert_int_equal(result, 0);
+}
+
 static void compact_stores(void)
 {
     now_ms += 6000;
     period.journal.writer.place.revision++;
-    assert_int_equal(quiet_compact(&period.quiet, now_ms, false), 0);
+    portion_compact(&period.quiet, false);
 }
 
 /* Offers twice what there is room for. Returns the first key. */
@@ -173,7 +186,7 @@ static void keys_that_have_become_busy_give_their_room_up(void **state)
         keys[key] = settled(QUIET_VERSIONS + 1);
     }
     period.journal.writer.place.revision++;
-    assert_int_equal(quiet_compact(&period.quiet, now_ms, true), 0);
+    portion_compact(&period.quiet, true);
     assert_int_equal(versions_of(first), 0);
     assert_int_equal(versions_of(flood(settled(40))), 1);
     assert_int_equal(versions_of(stays), 1);
@@ -360,7 +373,7 @@ static size_t authorship_flood(uint64_t writes, const char *author)
         }
         now_ms += 6000;
         period.journal.writer.place.revision++;
-        assert_int_equal(quiet_compact(&period.authorship, now_ms, false), 0);
+        portion_compact(&period.authorship, false);
         assert_in_range(quiet_bytes(&period.authorship), 0, LIMIT / 4 + LIMIT / 8);
     }
     return first;

@@ -7,6 +7,7 @@
 #include "cluster/history/replaced.h"
 #include "tiers/replaced.h"
 
+#include "unit/cluster/history/keeper.h"
 #include "unit/cluster/history/story.h"
 
 #include <errno.h>
@@ -71,8 +72,7 @@ static void volume_series_feed(void)
 static void trim(uint64_t now_ms)
 {
     const uint64_t volume = period.journal.writer.volume.number;
-    uint64_t wanted;
-    assert_int_equal(period_list_trim(&period, now_ms, UINT64_MAX, &wanted), 0);
+    assert_int_equal(keeper_trim(&period, now_ms), 0);
     synced_bytes = period.journal.writer.volume.number == volume ? synced_bytes : 0;
 }
 
@@ -639,21 +639,19 @@ static void a_flood_of_replaced_versions_costs_only_its_own(void **unused)
 static void it_has_room_when_writes_have(void **unused)
 {
     const uint64_t plenty = UINT64_C(1) << 56;
-    uint64_t wanted;
     (void)unused;
     begin();
     period.journal.options.free_bytes_min = plenty;
-    assert_int_equal(period_trim(&period, STORY_TIME_MS, UINT64_MAX, &wanted), -ENOSPC);
+    assert_int_equal(keeper_trim_one(&period, STORY_TIME_MS), -ENOSPC);
     period.journal.reusable_bytes = 2 * plenty;
     trim(STORY_TIME_MS);
     period.journal.options.log_free_bytes_min = plenty;
-    assert_int_equal(period_trim(&period, STORY_TIME_MS, UINT64_MAX, &wanted), -ENOSPC);
+    assert_int_equal(keeper_trim_one(&period, STORY_TIME_MS), -ENOSPC);
     end();
 }
 
 static void it_gives_way_on_a_full_disk_only_as_far_as_it_is_told(void **unused)
 {
-    uint64_t wanted;
     (void)unused;
     begin();
     while (period.journal.n_volumes < 3) {
@@ -662,7 +660,7 @@ static void it_gives_way_on_a_full_disk_only_as_far_as_it_is_told(void **unused)
     period.journal.options.free_bytes_min = UINT64_C(1) << 56;
     period.least_bytes = period_bytes(&period) - 1;
     trim(STORY_TIME_MS);
-    assert_int_equal(period_trim(&period, STORY_TIME_MS, UINT64_MAX, &wanted), -ENOSPC);
+    assert_int_equal(keeper_trim_one(&period, STORY_TIME_MS), -ENOSPC);
     assert_int_equal(period.journal.n_volumes, 2);
     assert_int_equal(period_oldest(&period),
                      period_end(&period) + 1); /* No replaced version was kept */
