@@ -179,6 +179,7 @@ target_link_options(cluster_replica_forward_client_test PRIVATE LINKER:--wrap=on
 target_link_options(cluster_replica_health_agreement_test PRIVATE
                     LINKER:--wrap=replica_loop_wake,--wrap=tiers_position_applied)
 target_link_options(cluster_replica_preload_test PRIVATE LINKER:--wrap=ZSTD_decompressDCtx)
+target_link_options(cluster_history_scheduler_test PRIVATE LINKER:--wrap=kept_fetch_step)
 target_link_options(cluster_replica_limit_test PRIVATE LINKER:--wrap=quota_counter_turn)
 target_link_options(cluster_replica_history_sharing_test PRIVATE LINKER:--wrap=forward_batch_send,--wrap=replica_loop_wake
                     LINKER:--wrap=state_cluster_version,--wrap=tiers_position_applied,--wrap=history_status,--wrap=history_submit)

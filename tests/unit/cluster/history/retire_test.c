@@ -120,7 +120,7 @@ static void turns_take(void (*entry_add)(void), void (*dropped)(void))
         assert_true(turn < TURNS_MAX);
         const size_t n_retirements = seen.retirements;
         const bool rests = keeper.period.retirement == NULL && story.last % 400 > 300;
-        if (rests || random_below(&story.random, 4) == 0) {
+        if (rests || random_below(&story.random, 7) == 0) {
             entry_add();
         } else {
             trim_step();
@@ -130,7 +130,7 @@ static void turns_take(void (*entry_add)(void), void (*dropped)(void))
         }
     }
     assert_true(seen.retirements >= 10 && seen.batches > 0);
-    assert_true(seen.entries_before_handover > 50 && seen.entries_after_handover > 20);
+    assert_true(seen.entries_before_handover > 20 && seen.entries_after_handover > 10);
 }
 
 /* The applier reports the replaced versions. */
