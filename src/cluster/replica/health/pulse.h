@@ -69,7 +69,8 @@ bool pulse_is_unheard(const struct replica *replica, raft_id leader);
  * two differing states is right. */
 uint64_t pulse_read_fingerprint(const struct replica *replica, uint64_t index);
 /* Sends a pulse at once if there is a new leader or a vote to cast, or if this node has just found
- * that its state differs from the leader's, or has flushed large deletes. Call it once in each iteration of the loop. */
+ * that its state differs from the leader's, or has flushed large deletes. Call it once in each
+ * iteration of the loop. */
 void pulse_follow(struct replica *replica);
 /* Sends the regular pulse or, on the leader, evaluates the reports. Call it every
  * REPLICA_HOUSEKEEPING_MS. */

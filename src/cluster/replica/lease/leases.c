@@ -566,8 +566,8 @@ void leases_changed(struct replica *replica, const struct state_lease *lease)
     }
 }
 
-/* Returns the slot of the lease that the write ends, which is free if the lease is gone. Returns NULL
- * for any other write, and if no timers are loaded. */
+/* Returns the slot of the lease that the write ends, which is free if the lease is gone. Returns
+ * NULL for any other write, and if no timers are loaded. */
 static struct leases_entry *entry_ended_by(const struct leases *leases,
                                            const struct replica_operation *write)
 {

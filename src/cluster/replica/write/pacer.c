@@ -1,7 +1,7 @@
 /* Paces large deletes. pacer.h explains the design.
  *
- * 1. A write that may be large (deletion.h) becomes a step at once, if nothing else waits and a step
- *    may begin. So a lone delete costs nothing extra.
+ * 1. A write that may be large (deletion.h) becomes a step at once, if nothing else waits and a
+ *    step may begin. So a lone delete costs nothing extra.
  * 2. Otherwise its keys are counted. It passes if they are few.
  * 3. Otherwise it waits for a step.
  */
@@ -15,8 +15,8 @@
 #include "state/machine/store.h"
 #include "tiers/backlog.h"
 
-/* The debt limit is this fraction of the engine's room for unflushed writes. Other writes are slowed
- * from one half on, and a step may end above the limit. */
+/* The debt limit is this fraction of the engine's room for unflushed writes. Other writes are
+ * slowed from one half on, and a step may end above the limit. */
 #define DEBT_SHARE 4
 /* A mark of the debt stands for at least this fraction of the limit. */
 #define MARK_SHARE 16
@@ -57,7 +57,9 @@ static bool debts_are_low(const struct replica *replica)
             return false;
         }
     }
-    return flush_debt_bytes(debt, flushed_index(replica)) < bytes_max;
+    /* While applying waits for the history, a step would only queue up before later writes. */
+    return flush_debt_bytes(debt, flushed_index(replica)) < bytes_max &&
+           !history_feed_is_busy(replica);
 }
 
 void pacer_applied(struct replica *replica, uint64_t index, uint64_t bytes)

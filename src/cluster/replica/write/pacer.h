@@ -2,7 +2,8 @@
  *
  * A command of a few bytes can delete tens of thousands of keys. Each key leaves a tombstone in
  * memory until a flush, and a full memory stops all writes. The rate limits of throttle.h count the
- * bytes of entries, and so do not slow such commands. Therefore the leader proposes them in "steps":
+ * bytes of entries, and so do not slow such commands. Therefore the leader proposes them in
+ * "steps":
  *
  * - A step is one large delete, or several smaller ones. One step is under way at a time.
  * - A rest follows each step, in which the writes that have waited for it are committed.
@@ -25,8 +26,8 @@
 #include <raft.h>
 #include <uv.h>
 
-/* The lists of waiting writes. Clients' deletes and the replica's own, which expire keys and leases,
- * take turns for the steps. */
+/* The lists of waiting writes. Clients' deletes and the replica's own, which expire keys and
+ * leases, take turns for the steps. */
 enum pacer_list { PACER_UNCOUNTED, PACER_CLIENTS, PACER_OWN, PACER_LISTS };
 
 /* Starts zeroed. Only the functions below write it. */
@@ -48,15 +49,16 @@ struct pacer {
     bool is_reading; /* The first uncounted write waits for the SSD */
 };
 
-/* Runs the pace stage for a write. Returns STAGE_HOLD or STAGE_PASS. If too many writes wait, or the
- * disk is full, the write passes at once. */
+/* Runs the pace stage for a write. Returns STAGE_HOLD or STAGE_PASS. If too many writes wait, or
+ * the disk is full, the write passes at once. */
 int pacer_take(struct replica *replica, struct replica_operation *write);
-/* Asks for a flush if one is due, and releases the writes whose turn has come. Call it in each iteration of the loop. */
+/* Asks for a flush if one is due, and releases the writes whose turn has come. Call it in each
+ * iteration of the loop. */
 void pacer_turn(struct replica *replica);
 /* Returns when pacer_turn has work although no event wakes the loop, or 0. */
 uint64_t pacer_due_ms(const struct replica *replica);
-/* Notes that the applied entry `index` has left `bytes` of tombstones, as state_effects counts them.
- * Call it on every node. */
+/* Notes that the applied entry `index` has left `bytes` of tombstones, as state_effects counts
+ * them. Call it on every node. */
 void pacer_applied(struct replica *replica, uint64_t index, uint64_t bytes);
 /* Releases all waiting writes. Call it when this node loses leadership or stops. */
 void pacer_forget(struct replica *replica);

@@ -29,8 +29,8 @@ void write_turn(struct replica *replica);
 /* Puts the writes that have passed all stages into log entries. Call it in each iteration of the
  * Raft loop, after write_turn(). */
 void write_pump(struct replica *replica);
-/* Call this when leadership is lost. Writes stop waiting for locks, reserved keys and the pace, and instead
- * wait briefly until the next leader is known. */
+/* Call this when leadership is lost. Writes stop waiting for locks, reserved keys and the pace, and
+ * instead wait briefly until the next leader is known. */
 void write_suspend(struct replica *replica);
 /* Fails all writes when the Raft loop ends: those in the log with REPLICA_UNKNOWN, and the others
  * with `status`. */
