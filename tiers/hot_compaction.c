@@ -1,17 +1,16 @@
-/* Compacts the hot tier (tiers/memory.h). Each step walks a few buckets, and collects their records
- * that lie in sparse memory. It then moves those records, without holding a shard's lock while it
- * allocates. Runs on the caller's thread, and cannot fail. */
+/* Compacts the hot tier (tiers/memory.h). Each step walks a few buckets, and collects their clean
+ * records. It then asks the caller about each and moves it, and holds no shard's lock for either the
+ * question or the allocation. Runs on the caller's thread, and cannot fail. */
 #include "engine.h"
 #include "hot/entry.h"
 #include "hot/walk.h"
 #include "tiers/memory.h"
 
 #define STEP_BUCKETS 16
-/* The most records that one step moves. Any further ones are left to the next pass. */
+/* The most records that one step looks at. Any further ones are left to the next pass. */
 #define STEP_RECORDS_MAX 256
 
 struct step {
-    const struct tiers_hot_compaction *compaction;
     size_t n;
     struct {
         uint64_t hash;
@@ -19,15 +18,13 @@ struct step {
     } found[STEP_RECORDS_MAX];
 };
 
-static void record_consider(void *context, uint64_t hash, const struct tiers_record *record,
-                            bool was_read)
+static void record_collect(void *context, uint64_t hash, const struct tiers_record *record,
+                           bool was_read)
 {
     struct step *step = context;
-    const struct hot_entry *entry = hot_entry_of(record);
 
     (void)was_read;
-    if (step->n < STEP_RECORDS_MAX && entry->state == HOT_CLEAN &&
-        step->compaction->is_sparse(step->compaction->context, entry)) {
+    if (step->n < STEP_RECORDS_MAX && hot_entry_of(record)->state == HOT_CLEAN) {
         record_retain(record);
         step->found[step->n].hash = hash;
         step->found[step->n++].record = record;
@@ -37,15 +34,16 @@ static void record_consider(void *context, uint64_t hash, const struct tiers_rec
 bool tiers_hot_compact(struct tiers *tiers, struct tiers_hot_compaction *compaction)
 {
     struct hot_walk walk = {.shard = compaction->shard, .bucket = compaction->bucket};
-    struct step step = {.compaction = compaction};
+    struct step step = {.n = 0};
     bool more = true;
 
     for (int i = 0; i < STEP_BUCKETS && more; i++) {
-        more = hot_walk_next(tiers->hot, &walk, record_consider, &step);
+        more = hot_walk_next(tiers->hot, &walk, record_collect, &step);
     }
     for (size_t i = 0; i < step.n; i++) {
         const struct tiers_record *record = step.found[i].record;
-        if (hot_move(tiers->hot, step.found[i].hash, record)) {
+        if (compaction->should_move(compaction->context, hot_entry_of(record)) &&
+            hot_move(tiers->hot, step.found[i].hash, record)) {
             compaction->moved_bytes += record->charge;
         }
         tiers_record_release(record);

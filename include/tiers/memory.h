@@ -35,17 +35,18 @@ void tiers_hot_memory(struct tiers *tiers, struct tiers_hot_memory *ret_memory);
  * statistics and tiers_curve are not affected. */
 void tiers_hot_cap(struct tiers *tiers, uint64_t bytes);
 
-/* One pass of compaction over the hot tier. Set `is_sparse` and `context`, and zero the rest. */
+/* One pass of compaction over the hot tier. Set `should_move` and `context`, and zero the rest. */
 struct tiers_hot_compaction {
-    /* Returns whether this block from malloc keeps memory in use that is mostly free. Runs under a
-     * lock of the hot tier, so it must be short, and must not use the engine. */
-    bool (*is_sparse)(void *context, const void *block);
+    /* Returns whether a record's block from malloc should move, because it keeps memory in use that
+     * is partly free. The engine's next malloc on this thread is for that move, so the function may
+     * tell the allocator where to put it. It must not use the engine. */
+    bool (*should_move)(void *context, const void *block);
     void *context;
     uint64_t moved_bytes;   /* The records that this pass has moved so far */
     uint64_t shard, bucket; /* The position of the pass; private */
 };
 
-/* Looks at the next few records, and moves those that `is_sparse` names to new blocks. Returns
+/* Looks at the next few records, and moves those that `should_move` names to new blocks. Returns
  * false when the pass is complete. A record stays where it is while it is unflushed or referenced,
  * or if there is no memory. For the eviction policy, a moved record is a new one. */
 bool tiers_hot_compact(struct tiers *tiers, struct tiers_hot_compaction *compaction);

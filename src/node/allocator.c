@@ -29,11 +29,16 @@ extern const char *malloc_conf;
 const char *malloc_conf = "background_thread:true,dirty_decay_ms:1000,muzzy_decay_ms:0,narenas:4,"
                           "tcache_nslots_small_min:512,tcache_nslots_small_max:512";
 
-/* jemalloc's query for the slab of a block, with its name looked up once. */
+/* One of jemalloc's controls, with its name looked up once. */
+struct quick_control {
+    size_t name[3], name_len;
+};
+
+/* What the thread that moves blocks needs for each block. */
 static struct {
     int (*call)(const size_t *, size_t, void *, size_t *, void *, size_t);
-    size_t name[3];
-} slab_query;
+    struct quick_control slab_of, arena_of, own_arena;
+} moving;
 
 /* Calls jemalloc's mallctl: reads `size` bytes into `ret_value`, or writes them from `value`. Both
  * may be NULL. Returns false if that fails, or if the allocator is another one. */
@@ -91,31 +96,52 @@ uint64_t allocator_waste_bytes(void)
     return active > allocated ? active - allocated : 0;
 }
 
-bool allocator_moving_begin(void)
+static bool quick_control_find(const char *name, struct quick_control *ret_control)
 {
     int (*look_up)(const char *, size_t *, size_t *);
-    size_t n = sizeof(slab_query.name) / sizeof(slab_query.name[0]);
-    bool caches = false;
 
     *(void **)&look_up = dlsym(RTLD_DEFAULT, "mallctlnametomib");
-    *(void **)&slab_query.call = dlsym(RTLD_DEFAULT, "mallctlbymib");
-    if (look_up == NULL || slab_query.call == NULL ||
-        look_up("experimental.utilization.batch_query", slab_query.name, &n) != 0) {
+    ret_control->name_len = sizeof(ret_control->name) / sizeof(ret_control->name[0]);
+    return look_up != NULL && look_up(name, ret_control->name, &ret_control->name_len) == 0;
+}
+
+bool allocator_moving_begin(void)
+{
+    bool caches = false;
+
+    *(void **)&moving.call = dlsym(RTLD_DEFAULT, "mallctlbymib");
+    if (moving.call == NULL ||
+        !quick_control_find("experimental.utilization.batch_query", &moving.slab_of) ||
+        !quick_control_find("arenas.lookup", &moving.arena_of) ||
+        !quick_control_find("thread.arena", &moving.own_arena)) {
         return false;
     }
     /* The thread's cache would hand each block that was just vacated to the next move. */
     return control("thread.tcache.enabled", NULL, &caches, sizeof(caches));
 }
 
-bool allocator_is_sparse(const void *block)
+/* Reads `size` bytes of facts about `block` into `ret_value`. Returns false if that fails. */
+static bool block_query(const struct quick_control *query, const void *block, void *ret_value,
+                        size_t size)
+{
+    return moving.call(query->name, query->name_len, ret_value, &size, &block, sizeof(block)) == 0;
+}
+
+bool allocator_move_prepare(const void *block)
 {
     struct {
         size_t n_free, n_blocks, bytes;
     } slab;
-    size_t size = sizeof(slab);
+    unsigned arena;
 
     /* A large block has no slab. jemalloc reports it as one block, with none free. */
-    return slab_query.call(slab_query.name, sizeof(slab_query.name) / sizeof(slab_query.name[0]),
-                           &slab, &size, &block, sizeof(block)) == 0 &&
-           slab.n_free * SPARSE_DIVISOR >= slab.n_blocks;
+    if (!block_query(&moving.slab_of, block, &slab, sizeof(slab)) ||
+        slab.n_free * SPARSE_DIVISOR < slab.n_blocks ||
+        !block_query(&moving.arena_of, block, &arena, sizeof(arena))) {
+        return false;
+    }
+    /* The gaps are in the block's own arena. In another one the moved blocks would take new slabs,
+     * long before the last block of each old slab has left. */
+    return moving.call(moving.own_arena.name, moving.own_arena.name_len, NULL, NULL, &arena,
+                       sizeof(arena)) == 0;
 }

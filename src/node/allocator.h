@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Tunes the allocator for a node with this much memory. Call it before other threads start. */
+/* Tunes the allocator for a node with this much memory. Main thread only. */
 void allocator_tune(uint64_t memory_bytes);
 
 /* Returns freed pages to the kernel now. Any thread. */
@@ -21,8 +21,9 @@ uint64_t allocator_waste_bytes(void);
 /* Prepares the calling thread for moving blocks out of sparse slabs. Returns false if the allocator
  * cannot name those. Only one thread at a time may move blocks. */
 bool allocator_moving_begin(void);
-/* Returns whether the slab of `block` is so empty that moving its blocks pays. Takes no lock. Needs
- * a successful allocator_moving_begin(). */
-bool allocator_is_sparse(const void *block);
+/* Returns whether the slab of `block` is so empty that moving its blocks pays. If so, the thread's
+ * next malloc fills a gap among that slab's neighbours, so that moving takes no further memory.
+ * Needs a successful allocator_moving_begin(). */
+bool allocator_move_prepare(const void *block);
 
 #endif

@@ -155,10 +155,10 @@ static void figures_publish(struct memory_governor *governor, const struct hot_c
 
 /* ---- Compacting the hot tier ---- */
 
-static bool block_is_sparse(void *context, const void *block)
+static bool block_should_move(void *context, const void *block)
 {
     (void)context;
-    return allocator_is_sparse(block);
+    return allocator_move_prepare(block);
 }
 
 static uint64_t waste_bytes_max(const struct hot_cap_sample *sample)
@@ -178,7 +178,7 @@ static void waste_measure(struct memory_governor *governor, const struct hot_cap
                                 : 0;
     if (governor->can_compact && !governor->is_compacting &&
         figures->waste_bytes > governor->stuck_bytes + waste_bytes_max(sample)) {
-        governor->compaction = (struct tiers_hot_compaction){.is_sparse = block_is_sparse};
+        governor->compaction = (struct tiers_hot_compaction){.should_move = block_should_move};
         governor->is_compacting = true;
     }
 }
@@ -254,6 +254,7 @@ void memory_governor_stop(struct memory_governor *governor)
 {
     if (governor != NULL) {
         thread_stop(&governor->thread);
+        metrics_memory_set(&(struct metrics_memory){0});
         free(governor);
     }
 }

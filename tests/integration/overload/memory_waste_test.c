@@ -134,17 +134,44 @@ static void expect_whole_hot_tier(void)
     assert_int_equal(metric("tierkv_memory_short"), 0);
 }
 
+static void teams_delete(const struct values *values, unsigned first_team)
+{
+    for (unsigned team = first_team; team < TEAMS; team++) {
+        char path[64];
+        snprintf(path, sizeof(path), "/key?prefix=%u/%u/", values->bytes, team);
+        expect_done("DELETE", path, NULL);
+    }
+}
+
+static void waste_comes_back_without_more_memory_or_an_eviction(void **state)
+{
+    node_start();
+    values_write(&sizes[0]);
+    flush_await();
+    if (metric("tierkv_memory_waste_bytes") == 0) {
+        node_stop();
+        skip();
+    }
+    (void)memory_peak_end();
+    memory_peak_begin(cluster_node_pid(cluster, 0));
+    const uint64_t before_bytes = metric("tierkv_memory_used_bytes");
+    const uint64_t evictions = cluster_status_number(cluster, 0, "tiers.evictions");
+
+    teams_delete(&sizes[0], 5);
+    WAIT_UNTIL(metric("tierkv_memory_used_bytes") < before_bytes - HOT_BYTES / 6);
+    assert_in_range(memory_peak_end(), 1, before_bytes + HOT_BYTES / 10);
+    assert_int_equal(cluster_status_number(cluster, 0, "tiers.evictions"), evictions);
+    cluster_stop(cluster);
+}
+
 static void deletes_and_larger_values_do_not_outgrow_the_memory(void **state)
 {
-    char path[64];
-
     node_start();
     for (size_t i = 0; i < N_SIZES; i++) {
         values_write(&sizes[i]);
         flush_await();
-        for (unsigned team = 1; team < TEAMS && i + 1 < N_SIZES; team++) {
-            snprintf(path, sizeof(path), "/key?prefix=%u/%u/", sizes[i].bytes, team);
-            expect_done("DELETE", path, NULL);
+        if (i + 1 < N_SIZES) {
+            teams_delete(&sizes[i], 1);
         }
     }
     expect_whole_hot_tier();
@@ -229,6 +256,7 @@ static void the_hot_tier_yields_to_the_catalog_until_that_is_gone(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(waste_comes_back_without_more_memory_or_an_eviction, tear_down),
         cmocka_unit_test_teardown(deletes_and_larger_values_do_not_outgrow_the_memory, tear_down),
         cmocka_unit_test_teardown(reads_that_shift_to_larger_values_do_not_outgrow_the_memory,
                                   tear_down),

@@ -16,7 +16,7 @@ static int set_up(void **state)
 }
 
 /* Names the block `context`, or every block if that is NULL. */
-static bool is_sparse(void *context, const void *block)
+static bool should_move(void *context, const void *block)
 {
     return context == NULL || block == context;
 }
@@ -24,7 +24,7 @@ static bool is_sparse(void *context, const void *block)
 /* Runs a pass, and returns the bytes that it has moved. */
 static uint64_t compact(struct fixture *f, void *block)
 {
-    struct tiers_hot_compaction compaction = {.is_sparse = is_sparse, .context = block};
+    struct tiers_hot_compaction compaction = {.should_move = should_move, .context = block};
     while (tiers_hot_compact(f->tiers, &compaction)) {
     }
     return compaction.moved_bytes;

@@ -210,7 +210,7 @@ static void *resizer_run(void *argument)
     return NULL;
 }
 
-static bool is_sparse(void *context, const void *block)
+static bool should_move(void *context, const void *block)
 {
     return true;
 }
@@ -219,7 +219,7 @@ static bool is_sparse(void *context, const void *block)
 static void *governor_run(void *argument)
 {
     struct resizer *resizer = argument;
-    struct tiers_hot_compaction compaction = {.is_sparse = is_sparse};
+    struct tiers_hot_compaction compaction = {.should_move = should_move};
     for (unsigned i = 0; !atomic_load(&resizer->stop); i++) {
         const uint64_t cap = i % 4 == 0 ? TIERS_HOT_UNCAPPED : i % 4 * MIB;
         struct tiers_hot_memory memory;
