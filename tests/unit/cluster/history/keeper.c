@@ -59,15 +59,23 @@ static size_t neighbour(const struct story *story, size_t i, int step)
 static void replaced_keep(struct keeper *keeper, uint64_t index)
 {
     const struct story *story = keeper->story;
+    struct replaced_list list = {0};
     for (size_t i = 0; i < story->n_changes; i++) {
         const size_t k = story->changes[i].time_ms == STORY_TIME_MS + 1000 * index
                              ? neighbour(story, i, -1)
                              : SIZE_MAX;
-        if (k == SIZE_MAX || story->changes[k].record->tombstone ||
-            story->changes[k].revision > period_journal_after(&keeper->period)) {
+        if (k == SIZE_MAX || story->changes[k].record->tombstone) {
             continue;
         }
         const struct tiers_record *record = story->changes[k].record;
+        if (keeper->saves_lists) {
+            assert_true(replaced_add(&list, NULL, index, story->changes[i].record,
+                                     story->changes[k].revision, record, false));
+            continue;
+        }
+        if (story->changes[k].revision > period_journal_after(&keeper->period)) {
+            continue;
+        }
         const struct stored_change version = {.key = tiers_record_key(record),
                                               .key_len = record->key_len,
                                               .revision = story->changes[k].revision,
@@ -76,9 +84,11 @@ static void replaced_keep(struct keeper *keeper, uint64_t index)
                                                            .value = tiers_record_value(record),
                                                            .value_len = record->value_len}};
         assert_int_equal(period_keep_replaced(&keeper->period, &version), 0);
-        if (keeper->offers_quiet) {
-            assert_int_equal(replaced_keep_quiet(&keeper->period, &version, STORY_TIME_MS), 0);
-        }
+    }
+    if (!replaced_is_empty(&list)) {
+        _Atomic uint64_t n_read = 0;
+        assert_int_equal(replaced_save(&list, &keeper->period, STORY_TIME_MS, &n_read), 0);
+        replaced_clear(&list);
     }
 }
 

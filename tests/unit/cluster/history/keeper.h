@@ -14,7 +14,8 @@ struct keeper {
     struct period period;
     struct erasing erasing;
     struct volume_series_options options;
-    bool offers_quiet; /* Replaced versions also go to the store of quiet keys */
+    /* Replaced versions take the server's path, with a sync, and to the store of quiet keys too. */
+    bool saves_lists;
     uint64_t n_rearrangements;
     char directory[TEMP_FOLDER_PATH_BYTES + 16];
     /* By key: its versions that were replaced by this revision are erased */

@@ -16,6 +16,7 @@
 #define LIMIT          (1u << 20)
 #define VALUE_BYTES    400
 #define BUSY_BYTES_MAX 30000
+#define BURST_ENTRIES  8
 #define TURNS_MAX      2000000
 
 static struct story story;
@@ -33,7 +34,7 @@ static int all_open(void **state)
     const int result = temp_folder_set_up(state);
     story_open(&story, false, false);
     keeper_open(&keeper, &story, "history", LIMIT);
-    keeper.offers_quiet = true;
+    keeper.saves_lists = true;
     memset(&seen, 0, sizeof(seen));
     busy_bytes = 4000;
     fetch = (struct kept_fetch){0};
@@ -112,15 +113,22 @@ static void assert_complete(void)
     keeper_check(&keeper);
 }
 
+static bool has_seen_enough(void)
+{
+    return seen.retirements >= 15 && seen.batches >= 2 && seen.entries_before_handover > 50 &&
+           seen.entries_after_handover > 20;
+}
+
 /* Calls `entry_add` and trim_step at random. Now and then the trim rests, so that it finds several
  * volumes to retire. `dropped` is called after each retirement. */
 static void turns_take(void (*entry_add)(void), void (*dropped)(void))
 {
-    for (size_t turn = 0; story.last < 1500; turn++) {
-        assert_true(turn < TURNS_MAX);
+    for (size_t turn = 0; !has_seen_enough(); turn++) {
+        assert_true(turn < TURNS_MAX && story.last + BURST_ENTRIES < STORY_ENTRIES_MAX);
         const size_t n_retirements = seen.retirements;
-        const bool rests = keeper.period.retirement == NULL && story.last % 400 > 300;
-        if (rests || random_below(&story.random, 7) == 0) {
+        const bool is_full = volume_series_bytes(&keeper.period.journal) > LIMIT / 2 * 3;
+        const bool rests = keeper.period.retirement == NULL && seen.retirements % 4 == 3;
+        if (!is_full && (rests || random_below(&story.random, 6) == 0)) {
             entry_add();
         } else {
             trim_step();
@@ -129,8 +137,6 @@ static void turns_take(void (*entry_add)(void), void (*dropped)(void))
             dropped();
         }
     }
-    assert_true(seen.retirements >= 10 && seen.batches > 0);
-    assert_true(seen.entries_before_handover > 20 && seen.entries_after_handover > 10);
 }
 
 /* The applier reports the replaced versions. */
@@ -199,34 +205,61 @@ static void round_run(void)
     } while (fetch.round != NULL);
 }
 
-/* The engine keeps the replaced versions. They are fetched late: only when a retirement has just
- * handed its volumes over, and when the journal has turned over since the last time. */
+/* The engine keeps the replaced versions. */
 static void kept_entry_add(void)
 {
-    static uint64_t fetched;
-    const struct period *period = &keeper.period;
-    if (period->handed_over > fetched) {
-        fetched = period_end(period);
-        round_run();
-    }
-    tiers_apply_observe_replaced(
-        story.tiers, number_most(period->retiring_upto, volume_series_begin(&period->journal)),
-        version_keep, NULL);
+    struct period *period = &keeper.period;
+    const uint64_t limit =
+        number_most(period->retiring_upto, volume_series_begin(&period->journal));
+    tiers_apply_observe_replaced(story.tiers, limit, version_keep, NULL);
     entry_tell();
     assert_int_equal(tiers_flush(story.tiers), 0);
     const struct log_entry *outcome = &story.outcomes[story.last];
-    assert_int_equal(volume_series_add(&keeper.period.journal, story.last,
-                                       &story.entries[story.last], outcome->payload,
-                                       outcome->bytes),
+    assert_int_equal(volume_series_add(&period->journal, story.last, &story.entries[story.last],
+                                       outcome->payload, outcome->bytes),
                      0);
 }
 
-static void no_kept_version_is_released_or_misplaced_during_a_retirement(void **state)
+static void keeping_begin(void)
 {
     keeper.period.tiers = story.tiers;
     tiers_keep_begin(story.tiers);
     tiers_keep_limit(story.tiers, 64u << 20);
-    turns_take(kept_entry_add, assert_complete_and_in_order);
+}
+
+/* After a handover, adds many entries, and fetches their versions before the volumes are dropped. */
+static void entries_add_and_fetch_at_once(void)
+{
+    const bool fetches = keeper.period.handed_over != 0;
+    for (size_t i = 0; i < (fetches ? BURST_ENTRIES : 1); i++) {
+        kept_entry_add();
+    }
+    if (fetches) {
+        round_run();
+    }
+}
+
+static void a_kept_version_is_needed_as_soon_as_its_volume_is_handed_over(void **state)
+{
+    keeping_begin();
+    turns_take(entries_add_and_fetch_at_once, assert_complete_and_in_order);
+}
+
+/* Fetches after a handover, but only once in each turnover of the journal. */
+static void entry_add_and_fetch_late(void)
+{
+    static uint64_t turnover_end;
+    if (keeper.period.handed_over > turnover_end) {
+        turnover_end = period_end(&keeper.period);
+        round_run();
+    }
+    kept_entry_add();
+}
+
+static void a_late_kept_version_is_not_stored_behind_its_successor(void **state)
+{
+    keeping_begin();
+    turns_take(entry_add_and_fetch_late, assert_complete_and_in_order);
 }
 
 /* ---- The bound on growth ---- */
@@ -259,7 +292,8 @@ int main(void)
         RETIRE_TEST(no_version_is_lost_that_is_replaced_during_a_retirement),
         RETIRE_TEST(volumes_that_share_their_search_lose_nothing_either),
         RETIRE_TEST(a_restart_during_a_retirement_loses_nothing),
-        RETIRE_TEST(no_kept_version_is_released_or_misplaced_during_a_retirement),
+        RETIRE_TEST(a_kept_version_is_needed_as_soon_as_its_volume_is_handed_over),
+        RETIRE_TEST(a_late_kept_version_is_not_stored_behind_its_successor),
         RETIRE_TEST(a_journal_that_outgrows_its_retirement_has_to_wait),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
