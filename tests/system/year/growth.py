@@ -16,11 +16,13 @@ from watchers import Watchers
 
 # A size fails if it rises in so many phases in a row, and by more than its slack in all.
 RISES = 4
-SLACKS = {"descriptors": 32, "threads": 16, "MiB outside the hot tier": MEMORY_BYTES // 3 // MIB}
+SLACKS = {"descriptors": 32, "threads": 8, "MiB outside the hot tier": MEMORY_BYTES // 3 // MIB}
 LOG_BYTES_MAX = 2 * LOG_RETAINED_BYTES
 HISTORY_BYTES_MAX = HISTORY_BYTES * 3 // 2
 # What a key takes beside its name and value: its item in the index, and the header of a cold record.
 KEY_BYTES = 160
+# The engine starts so many threads for reads and preloads, one by one as it needs them.
+READER_THREADS_MAX = 48
 
 Sizes = dict[str, int]
 
@@ -32,6 +34,16 @@ def descriptors_count(pid: int) -> int:
         with suppress(FileNotFoundError):
             targets.append(os.readlink(entry))
     return len(targets) - sum(map(os.path.isfile, set(targets)))
+
+
+def threads_count(pid: int) -> int:
+    """Leaves out the kernel's workers of io_uring, and the engine's readers up to their limit."""
+    names = []
+    for entry in os.scandir(f"/proc/{pid}/task"):
+        with suppress(FileNotFoundError, ProcessLookupError):
+            names.append(Path(entry, "comm").read_text().strip())
+    readers = min(names.count("tiers reader"), READER_THREADS_MAX)
+    return sum(not name.startswith("iou-") for name in names) - readers
 
 
 def disk_bytes(folder: Path) -> int:
@@ -73,7 +85,7 @@ class Growth:
         streams = self.watchers.connections(member) if self.watchers else 0
         return {"MiB hot": hot // MIB, "MiB outside the hot tier": (used - hot) // MIB,
                 "descriptors": descriptors_count(process.pid) - streams,
-                "threads": len(os.listdir(f"/proc/{process.pid}/task")),
+                "threads": threads_count(process.pid),
                 "MiB log": disk_bytes(member.node.data / "log") // MIB,
                 "MiB history": int(metrics["history_bytes"]) // MIB,
                 "kept versions": int(metrics["history_kept_versions"]),

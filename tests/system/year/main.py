@@ -42,15 +42,17 @@ def play(members: Members, seed: int, phases: list[str]) -> None:
     year = Year(members, seed)
     report = Report(members, year.growth)
     report.phase_print("fill")
-    year.growth.phase_end()
-    for phase in phases:
-        getattr(year, phase)()
-        report.phase_print(phase)
+    try:
         year.growth.phase_end()
-    year.finish()
-    report.phase_print("comparison")
-    members.record.pause()
-    report.figures_print()
+        for phase in phases:
+            getattr(year, phase)()
+            report.phase_print(phase)
+            year.growth.phase_end()
+        year.finish()
+        report.phase_print("comparison")
+        members.record.pause()
+    finally:
+        report.figures_print()
 
 
 def main() -> int:
