@@ -9,6 +9,7 @@
 #include "cluster/history/history.h"
 #include "cluster/history/step.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 
@@ -134,6 +135,7 @@ int previous_find(struct previous *previous, struct period *period, struct histo
                   uint64_t until_ms)
 {
     if (previous->wanted == NULL) {
+        assert(previous->end == 0 && previous->n_wanted == 0);
         previous->wanted = malloc((changes->n + 1) * sizeof(*previous->wanted));
         if (previous->wanted == NULL) {
             return -ENOMEM;
