@@ -806,8 +806,9 @@ json_t *judge_cluster(const struct survey *survey, uint64_t now_s)
     const char *status = overall_status(&judge, is_safe);
     /* Disabled authentication is reported, but not as a finding, because a cluster may be open on
      * purpose. Only a leader is sure to know the current setting. */
-    json_t *auth =
-        judge.leader != NULL ? json_object_get(survey->view->status, "auth_enabled") : NULL;
+    json_t *auth = survey->view != NULL && judge.leader != NULL
+                       ? json_object_get(survey->view->status, "auth_enabled")
+                       : NULL;
     json_t *report =
         json_pack("{s:s,s:b,s:i,s:s?,s:i,s:i,s:o,s:o,s:O*}", "status", status, "writes_safe",
                   is_safe, "failure_tolerance", is_safe ? judge.n_working - quorum : 0, "leader",
