@@ -11,8 +11,9 @@
 #include <sys/socket.h>
 
 /* The interval between two measurements of a socket that is busy, and of any other. */
-#define BUSY_MS  100
-#define OTHER_MS 1000
+#define BUSY_MS    100
+#define OTHER_MS   1000
+#define BUSY_BYTES (64u << 10) /* A socket that holds more than this is busy */
 /* A connection that moves this much may have more unsent bytes than runtime/listeners.h allows. It
  * would otherwise need a wake-up for each packet, which makes large responses cost a sixth more. */
 #define FAST_BYTES_PER_MS (5u << 10)
@@ -49,13 +50,22 @@ static void unsent_limit_fit(int fd, struct connection_socket_memory *memory, ui
     }
 }
 
+/* Returns whether the socket may have a long queue. A short response that waits for its
+ * acknowledgement does not count, or a fleet's sockets would all be measured at the high rate. */
+static bool connection_is_busy(const struct connection *connection)
+{
+    const struct connection_socket_memory *memory = &connection->socket_memory;
+
+    return connection->answering || connection->n_bodies_waiting > 0 || memory->is_fast ||
+           memory->unsent_bytes > 0 || memory->bytes > BUSY_BYTES;
+}
+
 void socket_memory_measure(struct connection *connection, uint64_t now_ms)
 {
     struct connection_socket_memory *memory = &connection->socket_memory;
     const int fd = h2o_socket_get_fd(connection->socket);
     const bool had_queue = memory->bytes > SOCKET_BYTES;
-    const bool is_busy =
-        had_queue || memory->is_fast || connection->answering || connection->n_bodies_waiting > 0;
+    const bool is_busy = connection_is_busy(connection);
     struct tcp_info info = {0};
     socklen_t size = sizeof(info);
 
