@@ -15,9 +15,12 @@
 #define OTHER_MS   1000
 #define BUSY_BYTES (64u << 10) /* A socket that holds more than this is busy */
 /* A connection that moves this much may have more unsent bytes than runtime/listeners.h allows. It
- * would otherwise need a wake-up for each packet, which makes large responses cost a sixth more. */
+ * would otherwise need a wake-up for each packet, which makes large responses cost a sixth more, and
+ * it would run dry whenever the loop is late. */
 #define FAST_BYTES_PER_MS (5u << 10)
-#define FAST_UNSENT_BYTES (256 << 10)
+/* It may have what it moves in this time, so the network's speed bounds the sum of these limits. */
+#define FAST_UNSENT_MS        50
+#define FAST_UNSENT_BYTES_MAX (2u << 20)
 /* The kernel's structures for one open socket. */
 #define SOCKET_BYTES 4096
 
@@ -35,16 +38,18 @@ static size_t queued_bytes(int fd)
            number_most(memory[SK_MEMINFO_WMEM_QUEUED], memory[SK_MEMINFO_WMEM_ALLOC]);
 }
 
-/* Gives a fast connection the higher limit of unsent bytes, and takes it from one that has slowed
- * down. Call it with the result of a new measurement. */
+/* Gives a fast connection a higher limit of unsent bytes, and takes it from one that has slowed
+ * down. `moved_bytes` is from a new measurement, at least BUSY_MS after the last one. */
 static void unsent_limit_fit(int fd, struct connection_socket_memory *memory, uint64_t moved_bytes,
                              uint64_t now_ms)
 {
-    const bool is_fast =
-        moved_bytes - memory->moved_bytes >= FAST_BYTES_PER_MS * (now_ms - memory->moved_ms);
-    const int limit = is_fast ? FAST_UNSENT_BYTES : LISTENERS_UNSENT_BYTES;
+    const uint64_t bytes_per_ms = (moved_bytes - memory->moved_bytes) / (now_ms - memory->moved_ms);
+    const bool is_fast = bytes_per_ms >= FAST_BYTES_PER_MS;
+    const int limit = is_fast
+                          ? (int)number_least(bytes_per_ms * FAST_UNSENT_MS, FAST_UNSENT_BYTES_MAX)
+                          : LISTENERS_UNSENT_BYTES;
 
-    if (is_fast != memory->is_fast) {
+    if (is_fast || memory->is_fast) {
         (void)setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &limit, sizeof(limit));
         memory->is_fast = is_fast;
     }
