@@ -252,7 +252,8 @@ uint64_t state_preload_progress(const struct state *state);
 enum state_reader {
     STATE_READER_LOCKS,
     STATE_READER_ORPHANS,
-    STATE_READER_DELETIONS,
+    STATE_READER_DELETE_COUNTS,
+    STATE_READER_DELETE_STEPS,
     STATE_READERS
 };
 bool state_ranges_preload(struct state *state, enum state_reader reader,

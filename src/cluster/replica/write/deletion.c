@@ -37,17 +37,24 @@ bool deletion_may_be_large(const struct replica_operation *write)
     return n_deletes > DELETION_FEW_KEYS;
 }
 
+/* The first keys of each range and lease of a write. */
+struct first_keys {
+    const struct replica_operation *write;
+    uint32_t n;
+};
+
 static void ranges_announce(void *context, struct tiers_preload *preload)
 {
-    struct command_view command = *(const struct command_view *)context;
+    const struct first_keys *keys = context;
+    struct command_view command = command_view_of(keys->write->command, keys->write->command_bytes);
     for (size_t i = 0; i < command.n_ops; i++) {
         struct command_op op;
         command_view_next(&command, &op);
         if (op.type == COMMAND_OP_DELETE_RANGE) {
             (void)tiers_preload_range(preload, TIERS_SPACE_USER, op.key, op.key_len, op.value,
-                                      op.value_len, DELETION_FEW_KEYS + 1);
+                                      op.value_len, keys->n);
         } else if (ends_lease(&command, &op)) {
-            lease_keys_announce(preload, command_id_decode(op.key), DELETION_FEW_KEYS + 1);
+            lease_keys_announce(preload, command_id_decode(op.key), keys->n);
         }
     }
 }
@@ -69,7 +76,8 @@ bool deletion_count(struct replica *replica, const struct replica_operation *wri
                     uint32_t *ret_keys)
 {
     struct command_view command = command_view_of(write->command, write->command_bytes);
-    if (!state_ranges_preload(replica->state, STATE_READER_DELETIONS, ranges_announce, &command)) {
+    struct first_keys keys = {write, DELETION_FEW_KEYS + 1};
+    if (!state_ranges_preload(replica->state, STATE_READER_DELETE_COUNTS, ranges_announce, &keys)) {
         return false;
     }
     uint32_t n_named = 0, n_found = 0;
@@ -89,4 +97,10 @@ bool deletion_count(struct replica *replica, const struct replica_operation *wri
     }
     *ret_keys = stopped == 0 ? n_named + n_found : DELETION_MANY_KEYS;
     return true;
+}
+
+bool deletion_preload(struct replica *replica, const struct replica_operation *write)
+{
+    struct first_keys keys = {write, COMMAND_RANGE_KEYS_MAX};
+    return state_ranges_preload(replica->state, STATE_READER_DELETE_STEPS, ranges_announce, &keys);
 }

@@ -17,5 +17,9 @@ bool deletion_may_be_large(const struct replica_operation *write);
  * that; call it again when the engine wakes the loop. */
 bool deletion_count(struct replica *replica, const struct replica_operation *write,
                     uint32_t *ret_keys);
+/* Brings the index of the write's ranges and leases into memory. Otherwise the SSD would read it
+ * once the write is committed, and all later entries would wait for that. Returns false as
+ * deletion_count does. */
+bool deletion_preload(struct replica *replica, const struct replica_operation *write);
 
 #endif

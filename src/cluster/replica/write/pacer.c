@@ -1,9 +1,9 @@
 /* Paces large deletes. pacer.h explains the design.
  *
- * 1. A write that may be large (deletion.h) becomes a step at once, if nothing else waits and a
- *    step may begin. So a lone delete costs nothing extra.
+ * 1. A write that may be large (deletion.h) becomes a step at once, if no other one waits or is
+ *    unflushed. So a lone delete costs nothing extra.
  * 2. Otherwise its keys are counted. It passes if they are few.
- * 3. Otherwise it waits for a step.
+ * 3. Otherwise it waits for a step, and then until its part of the index is in memory.
  */
 #include "cluster/replica/write/pacer.h"
 
@@ -97,6 +97,13 @@ static bool step_is_over(const struct replica *replica)
     return replica->pacer.step == NULL && replica_now_ms(replica) >= replica->pacer.rest_until_ms;
 }
 
+static bool is_idle(const struct replica *replica)
+{
+    return waiting_count(replica) == 0 && step_is_over(replica) &&
+           flush_debt_bytes(&replica->pacer.debt, flushed_index(replica)) == 0 &&
+           debts_are_low(replica);
+}
+
 static void step_begin(struct replica *replica, const struct replica_operation *last)
 {
     replica->pacer.step = last;
@@ -109,7 +116,7 @@ int pacer_take(struct replica *replica, struct replica_operation *write)
     if (!deletion_may_be_large(write) || write->contender != 0 || is_off(replica)) {
         return STAGE_PASS;
     }
-    if (waiting_count(replica) == 0 && step_is_over(replica) && debts_are_low(replica)) {
+    if (is_idle(replica)) {
         step_begin(replica, write);
         return STAGE_PASS;
     }
@@ -191,11 +198,15 @@ static bool list_is_due(const struct replica *replica, enum pacer_list list, boo
     return are_debts_low || replica_now_ms(replica) >= until_ms;
 }
 
-/* Releases the first write of the list, and the next ones that fit into the same step. */
+/* Releases the first write of the list, and the next ones that fit into the same step. Does nothing
+ * while the SSD reads for the first one, unless its time is up. */
 static void step_release(struct replica *replica, enum pacer_list list)
 {
     struct pacer *pacer = &replica->pacer;
     struct operation_queue *waiting = &pacer->lists[list];
+    if (!deletion_preload(replica, waiting->first) && !list_is_due(replica, list, false)) {
+        return;
+    }
     uint64_t keys = 0;
     do {
         struct replica_operation *write = queue_pop(&replica->queue, waiting);
