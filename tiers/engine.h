@@ -274,7 +274,7 @@ int engine_options_complete(struct tiers_options *options, char *error_text,
  * engine_options_complete. Only the hot tier's limit is left to hot_resize. Defined in open.c. */
 void engine_budgets_set(struct tiers *tiers, const struct tiers_options *options);
 /* Derives the limits of the hot tier and of unflushed bytes from hot_bytes and tiers->sizing. Leaves
- * the hot tier to hot_resize, too. Defined in resize.c. */
+ * the hot tier to hot_resize, too. Defined in open.c. */
 void engine_limits_set(struct tiers *tiers);
 
 /* Deducts the memory of the heat, of the warm tier's Bloom filters, and lent_bytes from the hot

@@ -11,32 +11,6 @@
 #include "mover/mover.h"
 #include "tiers/memory.h"
 
-/* Returns the limit of a hot tier with the option `hot_bytes`, under the present cap. */
-static uint64_t hot_limit_bytes(const struct tiers *tiers, uint64_t hot_bytes)
-{
-    return number_least(hot_bytes, tiers->sizing.hot_cap_bytes);
-}
-
-void engine_limits_set(struct tiers *tiers)
-{
-    struct engine_budgets *budgets = &tiers->budgets;
-    const uint64_t limit = hot_limit_bytes(tiers, budgets->hot_bytes);
-    uint64_t dirty_bytes_max = tiers->sizing.dirty_bytes_max;
-    uint64_t flush_bytes = tiers->sizing.flush_bytes;
-
-    if (limit < budgets->hot_bytes && limit / 2 < dirty_bytes_max) {
-        dirty_bytes_max = limit / 2;
-        /* A flush should end before the unflushed bytes reach their limit. */
-        flush_bytes = number_least(flush_bytes, dirty_bytes_max / 3);
-    }
-    budgets->hot_limit_bytes = limit;
-    budgets->flush_bytes = flush_bytes;
-    budgets->dirty_bytes_wanted = dirty_bytes_max;
-    if (budgets->dirty_bytes_max < dirty_bytes_max) {
-        budgets->dirty_bytes_max = dirty_bytes_max;
-    }
-}
-
 int tiers_resize(struct tiers *tiers, const struct tiers_options *options, char *error_text,
                  size_t error_text_size)
 {
@@ -66,7 +40,7 @@ int tiers_resize(struct tiers *tiers, const struct tiers_options *options, char 
      * So shrink them before the hot tier, and grow them after it. The opposite order would evict
      * more records. */
     pthread_mutex_lock(&tiers->sizing.mutex);
-    const uint64_t limit = hot_limit_bytes(tiers, next.hot_bytes);
+    const uint64_t limit = number_least(next.hot_bytes, tiers->sizing.hot_cap_bytes);
     if (next.hot_bytes < tiers->budgets.hot_bytes) {
         tiers_flush_soon(tiers); /* Only flushed records can be evicted */
         engine_budgets_set(tiers, &next);
@@ -87,7 +61,7 @@ void tiers_hot_cap(struct tiers *tiers, uint64_t bytes)
 {
     pthread_mutex_lock(&tiers->sizing.mutex);
     tiers->sizing.hot_cap_bytes = number_most(bytes, hot_bytes_min(tiers->hot));
-    const uint64_t limit = hot_limit_bytes(tiers, tiers->budgets.hot_bytes);
+    const uint64_t limit = number_least(tiers->budgets.hot_bytes, tiers->sizing.hot_cap_bytes);
     if (limit != tiers->budgets.hot_limit_bytes) {
         engine_limits_set(tiers);
         engine_dirty_limit_lower(tiers);
