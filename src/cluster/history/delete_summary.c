@@ -4,7 +4,7 @@
  * Adding the deletes of a volume has four steps:
  * 1. Load the file. Start empty if it is damaged, or if its revisions do not connect with the
  *    volume's.
- * 2. Append an item for each delete, sort the items by key, and join those that overlap.
+ * 2. Sort the deletes by key, insert an item for each, and join the items that overlap.
  * 3. While the summary is too large, merge neighbouring items into one key range.
  * 4. Replace the file atomically.
  *
@@ -294,12 +294,6 @@ int delete_summary_remove(struct period *period)
 
 /* ---- Adding a volume's deletes to the summary ---- */
 
-static int compare_items(const void *a, const void *b)
-{
-    return bounds_compare(((const struct summary_item *)a)->first,
-                          ((const struct summary_item *)b)->first);
-}
-
 /* Merges `other` into the first item. `other` must not begin before that item. */
 static void merge_item(struct summary_item *end, const struct summary_item *other)
 {
@@ -310,20 +304,42 @@ static void merge_item(struct summary_item *end, const struct summary_item *othe
     }
 }
 
-static void overlaps_unite(struct delete_summary *summary)
+/* Appends an item that begins no earlier than the last one, or joins the two if they overlap. */
+static int unite_item(struct delete_summary *summary, const struct summary_item *item)
 {
-    size_t n = 0;
-    if (summary->n > 1) {
-        qsort(summary->items, summary->n, sizeof(*summary->items), compare_items);
+    if (summary->n > 0 && bounds_compare(item->first, summary->items[summary->n - 1].last) <= 0) {
+        merge_item(&summary->items[summary->n - 1], item);
+        return 0;
     }
-    for (size_t i = 0; i < summary->n; i++) {
-        if (n > 0 && bounds_compare(summary->items[i].first, summary->items[n - 1].last) <= 0) {
-            merge_item(&summary->items[n - 1], &summary->items[i]);
-        } else {
-            summary->items[n++] = summary->items[i];
+    return append_item(summary, *item);
+}
+
+/* Fills an empty summary from n sorted items and from the deletes, in key order. */
+static int items_unite(struct delete_summary *summary, const struct summary_item *items, size_t n,
+                       const struct rows *deletes)
+{
+    size_t n_deletes, n_keys, i = 0;
+    uint32_t *order = rows_order(deletes, &n_deletes, &n_keys);
+    if (order == NULL) {
+        return -ENOMEM;
+    }
+    int error = 0;
+    for (size_t k = 0; k < n_deletes && error == 0; k++) {
+        const struct row *row = &deletes->rows[order[k]];
+        const struct bound key = {deletes->keys + row->key, row->key_len};
+        while (error == 0 && i < n && bounds_compare(items[i].first, key) <= 0) {
+            error = unite_item(summary, &items[i++]);
+        }
+        if (error == 0) {
+            error = unite_item(summary, &(struct summary_item){
+                                            .first = key, .last = key, .deletes = {row->revision}});
         }
     }
-    summary->n = n;
+    while (error == 0 && i < n) {
+        error = unite_item(summary, &items[i++]);
+    }
+    free(order);
+    return error;
 }
 
 static size_t weight_of(const struct delete_summary *summary, size_t i)
@@ -368,25 +384,25 @@ static void densest_merge(struct delete_summary *summary)
 }
 
 /* Runs steps 1 and 2 of this file's head. */
-static int deletes_append(struct delete_summary *summary, const struct period *period,
+static int deletes_insert(struct delete_summary *summary, const struct period *period,
                           const struct volume *volume, const struct rows *deletes)
 {
     const uint64_t after = volume->tree.revision;
     int error = delete_summary_load(period, summary);
+    if (error != 0) {
+        return error;
+    }
     if (summary->upto == 0 || summary->upto < after || summary->after > after) {
         summary->after = summary->upto = after;
         summary->n = 0;
     }
     summary->upto = number_most(summary->upto, volume->last_revision);
-    for (size_t i = 0; i < deletes->n && error == 0; i++) {
-        const struct row *row = &deletes->rows[i];
-        const struct bound key = {deletes->keys + row->key, row->key_len};
-        error = append_item(
-            summary, (struct summary_item){.first = key, .last = key, .deletes = {row->revision}});
-    }
-    if (error == 0) {
-        overlaps_unite(summary);
-    }
+    struct summary_item *loaded = summary->items;
+    const size_t n_loaded = summary->n;
+    summary->items = NULL;
+    summary->n = summary->capacity = 0;
+    error = items_unite(summary, loaded, n_loaded, deletes);
+    free(loaded);
     return error;
 }
 
@@ -415,7 +431,7 @@ int delete_summary_add(struct period *period, const struct volume *volume,
         if (*draft == NULL) {
             return -ENOMEM;
         }
-        result = deletes_append(*draft, period, volume, deletes);
+        result = deletes_insert(*draft, period, volume, deletes);
     }
     if (result == 0) {
         result = reduce_and_store(*draft, period, until_ms);
