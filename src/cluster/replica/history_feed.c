@@ -228,8 +228,8 @@ static void flush_limit(struct replica *replica)
         feed->progress = history_progress(feed->history);
         feed->limited_ms = now;
     }
-    if (feed->limit <= feed->large && limit > feed->large) {
-        replica_loop_wake(replica); /* Entries may be waiting to be applied */
+    if (feed->limit <= feed->large && limit > feed->limit) {
+        replica_loop_wake(replica); /* Entries may be waiting to be applied or proposed */
     }
     feed->limit = limit;
     if (limit > last_readable(&replica->driver)) {
@@ -260,12 +260,16 @@ void history_feed_applying(struct replica *replica, raft_index index)
     }
 }
 
-/* Makes the next entry wait until the history has stored the entry `index`. */
-static void make_next_entry_wait(struct replica *replica, raft_index index)
+/* Has the history store the entry `index` at once. With `is_awaited`, the next entry waits for that.
+ */
+static void large_note(struct replica *replica, raft_index index, bool is_awaited)
 {
     struct history_feed *feed = &replica->history_feed;
     feed->urgent = feed->large = index;
     feed->large_ms = replica_now_ms(replica);
+    if (is_awaited) {
+        feed->awaited = index;
+    }
 }
 
 /* Holds back the flush of the current entry until the history has the version that the entry has
@@ -280,8 +284,8 @@ static void replaced_await(struct replica *replica, bool is_crowded)
     struct history_feed *feed = &replica->history_feed;
     history_feed_applying(replica, feed->applying);
     feed->needed = feed->applying;
-    if (is_crowded && feed->limit > feed->large) {
-        make_next_entry_wait(replica, feed->applying);
+    if (is_crowded && feed->limit > feed->awaited) {
+        large_note(replica, feed->applying, true);
     }
 }
 
@@ -370,7 +374,9 @@ void history_feed_applied(struct replica *replica, raft_index index, size_t byte
     }
     feed->limited_bytes += bytes;
     if (effects->outcome_bytes > HISTORY_FEED_LARGE_BYTES) {
-        make_next_entry_wait(replica, index);
+        feed->pile_bytes =
+            effects->outcome_bytes + (feed->limit <= feed->large ? feed->pile_bytes : 0);
+        large_note(replica, index, feed->pile_bytes > HISTORY_FEED_PILE_BYTES);
     }
     if (effects->members_changed) {
         /* Flush soon, so that a restart finds the current members in the state. */
@@ -392,11 +398,17 @@ void history_feed_applied(struct replica *replica, raft_index index, size_t byte
     flush_limit(replica);
 }
 
-bool history_feed_is_busy(const struct replica *replica)
+bool history_feed_lags(const struct replica *replica)
 {
     const struct history_feed *feed = &replica->history_feed;
     return feed->limit <= feed->large && feed->history != NULL && !feed->gave_up &&
            replica_now_ms(replica) - feed->large_ms < PRESSED_MS_MAX;
+}
+
+bool history_feed_is_busy(const struct replica *replica)
+{
+    return replica->history_feed.limit <= replica->history_feed.awaited &&
+           history_feed_lags(replica);
 }
 
 bool history_feed_hurry(struct replica *replica, raft_index index)

@@ -15,9 +15,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* After an outcome above this size, the next entry waits for the history. So large outcomes do not
- * pile up in memory. */
+/* The history stores an outcome above LARGE_BYTES at once. While such outcomes exceed PILE_BYTES
+ * together, the next entry waits for that. So they do not pile up in memory. */
 #define HISTORY_FEED_LARGE_BYTES (1u << 20)
+#define HISTORY_FEED_PILE_BYTES  (4u << 20)
 
 struct history;
 struct history_leftover;
@@ -58,10 +59,13 @@ struct history_feed {
     /* The history should store the entries up to here at once, for example after a change of
      * members. */
     raft_index urgent;
-    /* The last entry that made later entries wait for the history: it had a large outcome, or left
-     * many replaced versions of keys queued for the history. */
+    /* The last entry that had a large outcome, or left many replaced versions of keys queued for
+     * the history. */
     raft_index large;
     uint64_t large_ms; /* When the entry `large` was applied */
+    /* The size of the large outcomes since the history last had all of them. */
+    size_t pile_bytes;
+    raft_index awaited; /* The last large entry that made later entries wait for the history */
 };
 
 /* Starts the history's thread, if the node keeps a history. Call it after the log is open, and
@@ -85,7 +89,10 @@ void history_feed_applying(struct replica *replica, raft_index index);
  * applied. */
 void history_feed_applied(struct replica *replica, raft_index index, size_t bytes,
                           const struct state_effects *effects);
-/* Whether the next entry must wait for the history. The wait has a time limit. */
+/* Whether the history has yet to store a large entry, so that another one should not be proposed.
+ * That has a time limit. */
+bool history_feed_lags(const struct replica *replica);
+/* Whether the next entry must wait for the history. The wait has the same time limit. */
 bool history_feed_is_busy(const struct replica *replica);
 /* Makes the history store the entries up to `index` at once, so that the engine can flush them
  * soon. Returns true if the engine may flush them already. */

@@ -57,9 +57,9 @@ static bool debts_are_low(const struct replica *replica)
             return false;
         }
     }
-    /* While applying waits for the history, a step would only queue up before later writes. */
+    /* Steps that pile up before the history would make later writes wait for it. */
     return flush_debt_bytes(debt, flushed_index(replica)) < bytes_max &&
-           !history_feed_is_busy(replica);
+           !history_feed_lags(replica);
 }
 
 void pacer_applied(struct replica *replica, uint64_t index, uint64_t bytes)

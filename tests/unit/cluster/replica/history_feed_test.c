@@ -186,20 +186,26 @@ static void a_log_disk_that_hangs_lets_no_flush_overtake_the_history(void **stat
     assert_false(history_feed_hurry(replica, 1));
 }
 
-static void only_a_large_outcome_makes_the_next_entry_wait(void **state)
+static void only_a_pile_of_large_outcomes_makes_the_next_entry_wait(void **state)
 {
     static const unsigned char outcome[HISTORY_FEED_LARGE_BYTES + 1];
     struct replica *replica = *state;
     struct state_effects effects = {
         .outcome = outcome, .outcome_bytes = sizeof(outcome) - 1, .outcome_needed = true};
+    raft_index index = 1;
 
-    history_feed_applied(replica, 1, 0, &effects);
-    assert_false(history_feed_is_busy(replica));
+    history_feed_applied(replica, index++, 0, &effects);
+    assert_false(history_feed_lags(replica));
     effects.outcome_bytes++;
-    history_feed_applied(replica, 2, 0, &effects);
+    for (size_t bytes = 0; bytes <= HISTORY_FEED_PILE_BYTES; bytes += sizeof(outcome)) {
+        assert_false(history_feed_is_busy(replica));
+        history_feed_applied(replica, index++, 0, &effects);
+        assert_true(history_feed_lags(replica));
+    }
     assert_true(history_feed_is_busy(replica));
     replica->history_feed.large_ms -= 60000; /* The history never gets there */
     assert_false(history_feed_is_busy(replica));
+    assert_false(history_feed_lags(replica));
 }
 
 static void *stop_run(void *context)
@@ -286,8 +292,8 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(a_log_disk_that_hangs_lets_no_flush_overtake_the_history,
                                         setup, teardown),
-        cmocka_unit_test_setup_teardown(only_a_large_outcome_makes_the_next_entry_wait, setup,
-                                        teardown),
+        cmocka_unit_test_setup_teardown(only_a_pile_of_large_outcomes_makes_the_next_entry_wait,
+                                        setup, teardown),
         cmocka_unit_test_setup_teardown(a_stop_stores_the_outcomes_that_hold_the_last_flush_back,
                                         setup, teardown),
         cmocka_unit_test_setup_teardown(many_replaced_versions_make_entries_wait_once, setup,
