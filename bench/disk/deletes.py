@@ -39,16 +39,18 @@ def fill(node: Server, keys: int, fields: Callable[[], dict[str, str]] = dict) -
     node.await_flush()
 
 
-def await_deletion(node: Server) -> None:
-    """Reads a count that costs the node nothing. It includes a few internal records."""
-    wait(lambda: node.metric("tiers_warm_keys") < 100, lambda: "the keys go", PATIENCE_S)
+def await_deletion(node: Server, keys: int) -> None:
+    """Mostly reads a count, which costs the node nothing. It includes internal records, so a list decides the end."""
+    wait(lambda: node.metric("tiers_warm_keys") < 100 + keys // 100, lambda: "most keys go", PATIENCE_S)
+    wait(lambda: not node.ask("GET", "/key?prefix=sessions/&limit=1&values=false")["keys"],
+         lambda: "all keys go", PATIENCE_S)
 
 
 def measure(node: Server, name: str, keys: int, delete: Callable[[], object]) -> None:
     """Puts one key after the other while `delete` runs, and prints the rows."""
     def timed_delete() -> float:
         delete()
-        await_deletion(node)
+        await_deletion(node, keys)
         return time.monotonic()
 
     waits_ms, began = [], time.monotonic()
