@@ -40,7 +40,7 @@ def fill(node: Server, keys: int, fields: Callable[[], dict[str, str]] = dict) -
 
 
 def await_deletion(node: Server, keys: int) -> None:
-    """Mostly reads a count, which costs the node nothing. It includes internal records, so a list decides the end."""
+    """A count costs the node nothing, but includes internal records. So a list decides the end."""
     wait(lambda: node.metric("tiers_warm_keys") < 100 + keys // 100, lambda: "most keys go", PATIENCE_S)
     wait(lambda: not node.ask("GET", "/key?prefix=sessions/&limit=1&values=false")["keys"],
          lambda: "all keys go", PATIENCE_S)
