@@ -17,7 +17,7 @@
 size_t buffers_weight_of(const struct connection *connection)
 {
     return connection->held_bytes + connection->answer_bytes + connection->pinned_bytes +
-           connection->granted_bytes + connection->socket_memory.unsent_bytes;
+           connection->granted_bytes;
 }
 
 void buffers_tell_cut(struct connection *connection, const char *reason)

@@ -44,9 +44,8 @@ struct http_server {
         _Atomic size_t held_bytes; /* Memory held by the connections of all loops */
         /* The part of held_bytes that is held for requests rather than for responses. */
         _Atomic size_t request_bytes;
-        /* The memory that the kernel holds for the sockets of all loops, the unsent bytes in it,
-         * and the most that the node has room for (http_server_sockets_limit). */
-        _Atomic size_t socket_bytes, unsent_bytes, socket_bytes_max;
+        /* The memory that the kernel holds for the sockets of all loops, and the most that the node has room for (http_server_sockets_limit). */
+        _Atomic size_t socket_bytes, socket_bytes_max;
         _Atomic uint64_t refused_ms; /* When a response was last refused memory */
         /* Measures the memory that a loop's connections hold. */
         void (*look)(struct loop *loop, uint64_t now_ms);
@@ -200,7 +199,7 @@ struct loop {
          * and answer_bytes for responses. */
         size_t standing_bytes, answer_bytes;
         /* This loop's parts of the totals of the same names in server->buffers. */
-        size_t held_bytes, request_bytes, socket_bytes, unsent_bytes;
+        size_t held_bytes, request_bytes, socket_bytes;
         /* The part of answer_bytes that consists of small reservations, each at most an eighth of
          * the memory budget. They are counted separately because a part of the budget is set aside
          * for them (room.h). server->rooms.granted has the sum for all loops. */

@@ -170,27 +170,19 @@ static size_t other_bytes(const struct loop *loop)
                : 0;
 }
 
-/* Updates the server's totals of the memory of sockets, and charges their unsent bytes to the memory
- * budget. Bytes in flight are not charged, so that a fast client far away displaces nobody. Nor is
- * unread input: an upload that waits for room would be in its own way. */
+/* Updates the server's total of the memory of sockets. That memory counts against the limit of the
+ * process, and not against the budget of requests: clients that pause must not make requests wait,
+ * or lose their connections, while the node has room. */
 static void sockets_publish(struct loop *loop)
 {
-    struct http_server *server = loop->server;
-    size_t bytes = 0, unsent = 0;
+    size_t bytes = 0;
 
     for (const struct connection *connection = loop->connections; connection != NULL;
          connection = connection->next) {
-        if (!connection->cut) {
-            bytes += connection->socket_memory.bytes;
-            unsent += connection->socket_memory.unsent_bytes;
-        }
+        bytes += connection->cut ? 0 : connection->socket_memory.bytes;
     }
-    budget_force(server->budget, subtract_or_zero(unsent, loop->buffers.unsent_bytes));
-    budget_give(server->budget, subtract_or_zero(loop->buffers.unsent_bytes, unsent));
-    server->buffers.socket_bytes += bytes - loop->buffers.socket_bytes;
-    server->buffers.unsent_bytes += unsent - loop->buffers.unsent_bytes;
+    loop->server->buffers.socket_bytes += bytes - loop->buffers.socket_bytes;
     loop->buffers.socket_bytes = bytes;
-    loop->buffers.unsent_bytes = unsent;
 }
 
 /* Replaces the loop's earlier charges to the memory budget by the amounts just measured, and
@@ -267,7 +259,6 @@ void connection_monitor_look(struct loop *loop, uint64_t now)
         /* Do not blame a client for sending slowly while its body waits for the server's memory. */
         connection->receiving &= connection->n_bodies_waiting == 0;
         socket_memory_measure(connection, now);
-        connection->answering |= connection->socket_memory.unsent_bytes > 0;
     }
     sockets_publish(loop);
     held_publish(loop);
@@ -428,8 +419,7 @@ static bool is_overdrawn(const struct http_server *server, size_t ignored_bytes)
 /* Returns which kind of memory is far over its limit: that of requests, that of responses, or
  * neither. Requests and the first bytes of bodies arrive without a reservation, even when responses
  * fill the budget, so they have a separate limit. Small responses make no reservation either, and
- * so can overdraw the budget. Unsent bytes in sockets come on top of a reservation, and a client
- * that reads fast has them too, so they are left to slow_cut(). */
+ * so can overdraw the budget. */
 static enum excess excess_find(const struct http_server *server)
 {
     const size_t request_bytes = server->buffers.request_bytes;
@@ -437,8 +427,7 @@ static enum excess excess_find(const struct http_server *server)
     if (request_bytes > buffers_held_bytes_max(server)) {
         return EXCESS_REQUESTS;
     }
-    return is_overdrawn(server, request_bytes + server->buffers.unsent_bytes) ? EXCESS_ANSWERS
-                                                                              : EXCESS_NONE;
+    return is_overdrawn(server, request_bytes) ? EXCESS_ANSWERS : EXCESS_NONE;
 }
 
 /* Returns the connection's contribution to the excess. Its responses do not count for
@@ -506,16 +495,13 @@ static struct connection *slow_find(const struct loop *loop, bool readers)
     return found;
 }
 
-/* Cuts slow clients, largest first, once memory has been short for PRESSED_MS: requests wait for it,
- * the budget is overdrawn, or unsent bytes in sockets take over three quarters of it. */
+/* Cuts slow clients, largest first, once requests have waited for memory or the budget has been
+ * overdrawn for PRESSED_MS. */
 static void slow_cut(struct loop *loop, uint64_t now)
 {
     const struct http_server *server = loop->server;
     const bool was_refused = server->buffers.refused_ms + PRESSED_MS > now;
-    const size_t unsent_excess =
-        subtract_or_zero(server->buffers.unsent_bytes, buffers_held_bytes_max(server) / 4 * 3);
-    const size_t wanted =
-        budget_wanted(server->budget) + was_refused + is_overdrawn(server, 0) + unsent_excess;
+    const size_t wanted = budget_wanted(server->budget) + was_refused + is_overdrawn(server, 0);
     const size_t all = wanted + budget_wanted(server->rooms.bodies);
     struct connection *connection;
 

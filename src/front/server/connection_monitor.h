@@ -7,8 +7,7 @@
  * loop closes:
  *
  * - a connection that has data to transfer, but transferred almost none during the idle timeout;
- * - slow clients, once requests have waited for memory for a second, or unsent bytes in sockets have
- *   taken three quarters of the budget for that long;
+ * - slow clients, once requests have waited for memory for a second;
  * - connections whose sockets are stuck, if all sockets hold more than the node has for them;
  * - the connections that hold the most, if open requests alone exceed the budget, or if all other
  *   memory exceeds it by a quarter.

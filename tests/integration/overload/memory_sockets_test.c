@@ -126,7 +126,7 @@ static void watchers_that_stop_reading_hold_little_and_miss_nothing(void **state
 }
 
 /* Each response fits into its socket, so the node itself holds nothing for these clients. */
-static void unsent_bytes_are_charged_to_the_budget_and_cost_the_connection(void **state)
+static void unsent_bytes_are_counted_but_take_no_room_from_requests(void **state)
 {
     enum { CLIENTS = 200, RESPONSE_BYTES = 15000 };
     static const char request[] = "GET /key/k?raw HTTP/1.1\r\nHost: localhost\r\n\r\n";
@@ -140,16 +140,11 @@ static void unsent_bytes_are_charged_to_the_budget_and_cost_the_connection(void 
     for (size_t i = 0; i < CLIENTS; i++) {
         fds[i] = wire_connect_narrow(address);
         assert_true(wire_write(fds[i], request, sizeof(request) - 1));
-        if (i == CLIENTS / 4) {
-            WAIT_UNTIL(queues_of(address).output_bytes > i * RESPONSE_BYTES / 2);
-            WAIT_UNTIL(metric(cluster, "tierkv_buffers_bytes") > queues_of(address).output_bytes);
-            assert_int_equal(metric(cluster, "tierkv_http_connections_cut_total"), 0);
-        }
     }
-    /* The kernel must not keep the bytes of the closed sockets either. */
-    WAIT_UNTIL(metric(cluster, "tierkv_http_connections_cut_total") > 0);
-    WAIT_UNTIL(queues_of(address).output_bytes <= 2 * MIB / 4 * 3);
-    assert_in_range(metric(cluster, "tierkv_http_connections_cut_total"), 1, CLIENTS / 4 * 3);
+    WAIT_UNTIL(queues_of(address).output_bytes > 2 * MIB);
+    WAIT_UNTIL(metric(cluster, "tierkv_memory_socket_bytes") >= queues_of(address).output_bytes);
+    WAIT_UNTIL(metric(cluster, "tierkv_buffers_bytes") < queues_of(address).output_bytes);
+    assert_int_equal(metric(cluster, "tierkv_http_connections_cut_total"), 0);
     all_close(fds, CLIENTS);
     cluster_stop(cluster);
 }
@@ -163,6 +158,7 @@ static void a_dns_client_that_stops_reading_holds_little(void **state)
     snprintf(address, sizeof(address), "127.0.0.1:%u", port_free());
     snprintf(dns_listen, sizeof(dns_listen), "--dns-listen=%s", address);
     struct cluster *cluster = cluster_start(1, (const char *const[]){dns_listen, NULL});
+    cluster_wait_logged(cluster, 0, "event=ready", 1); /* DNS begins after HTTP */
     const size_t length = sizeof(query) - 1, n = sizeof(value) / length;
     for (size_t i = 0; i < n; i++) {
         memcpy(value + i * length, query, length);
@@ -222,7 +218,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
 #define TEST(name) cmocka_unit_test_teardown(name, cluster_teardown)
         TEST(watchers_that_stop_reading_hold_little_and_miss_nothing),
-        TEST(unsent_bytes_are_charged_to_the_budget_and_cost_the_connection),
+        TEST(unsent_bytes_are_counted_but_take_no_room_from_requests),
         TEST(a_dns_client_that_stops_reading_holds_little),
         TEST(uploads_that_wait_do_not_outgrow_the_memory),
     };
