@@ -6,7 +6,7 @@
 #include "cluster/replica/operation.h"
 
 /* The keys of a write's ranges and leases are counted up to this number. */
-#define DELETION_FEW_KEYS 256
+#define DELETION_FEW_KEYS 2048
 /* The count of a write whose ranges and leases have more keys, or could not be read. */
 #define DELETION_MANY_KEYS UINT32_MAX
 

@@ -53,7 +53,8 @@ static bool debts_are_low(const struct replica *replica)
     for (size_t i = 1; i < census->n; i++) {
         const uint64_t index = census->rows[i].flushed_index;
         if (flush_debt_bytes(debt, index) >= bytes_max &&
-            !flush_debt_is_older(debt, index, old_ms)) {
+            !flush_debt_is_older(debt, index, old_ms) &&
+            driver_peer_answers(&replica->driver, census->rows[i].raft_id)) {
             return false;
         }
     }

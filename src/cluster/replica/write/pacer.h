@@ -12,7 +12,7 @@
  *   follower. A flush waits for the history, so the history sets the pace, too.
  *
  * Deletes of a few keys pass the steps, up to an allowance for each flush. The leader stops waiting
- * for a follower that is far behind. A delete that has waited for `delete_wait_ms_max` gets a step
+ * for a follower that is silent or far behind. A delete that has waited for `delete_wait_ms_max` gets a step
  * whatever the debts are, so that its client does not time out.
  *
  * The pace changes no command and no result. Runs on the Raft loop.

@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/cluster_version_table.h"
+#include "cluster/replica/write/deletion.h"
 #include "state/command/codec.h"
 #include "tiers/backlog.h"
 
@@ -12,7 +13,7 @@
 #define FOLDERS      12
 #define FOLDER_KEYS  4000
 #define DEBT_FOLDERS 2
-#define MANY_KEYS    300
+#define MANY_KEYS    (DELETION_FEW_KEYS + 50)
 #define FEW_KEYS     5
 #define KEY_BYTES    16
 #define PUTS         40
