@@ -183,6 +183,7 @@ static void expect_whole_state(struct cluster *cluster, struct load *load, uint6
     struct follower *all = follower_start(cluster, 1, 0, "load/", FOLLOWER_STREAM, begin);
     size_t n, n_all, i = 0, n_missing = 0;
 
+    follower_wait(initial, begin + 1); /* A page after `end` would skip the versions up to there */
     load_wait(load, 300, 120000);
     uint64_t end = put(cluster, "/key/load/end", "1");
     follower_wait(initial, end);
