@@ -158,16 +158,23 @@ static bool part_is_at_hand(const struct cluster *cluster, unsigned part)
     return http_says(address, path, 200, "\"tier\"") && !http_says(address, path, 200, "\"cold\"");
 }
 
+/* Reads the parts before USED_PART, each twice in a row. Whether memory is full by now. The node
+ * judges that only now and then, so a fixed number of reads may end just short of it. */
+static bool memory_fill(const struct cluster *cluster, unsigned *round)
+{
+    (void)part_read(cluster, 0, *round / 2 % USED_PART);
+    ++*round;
+    return *round >= 2 * 20 && says(NODE(cluster, 0), "GET /tiers", 200, "~'hot_has_room': false");
+}
+
 /* A service begins to use cold keys while memory is full, so they only pass through it. */
 static void keys_in_use_stay_off_the_hard_disk_across_a_kill_and_a_stop(void **state)
 {
     struct cluster *cluster = cluster_filled(1);
     struct saves saves = {0};
-    for (unsigned round = 0; round < 2 * 20; round++) {
-        (void)part_read(cluster, 0, round / 2);
-    }
-    WAIT_UNTIL(says(NODE(cluster, 0), "GET /tiers", 200, "~'hot_has_room': false"));
-    for (unsigned round = 0; round < 4; round++) {
+    unsigned round = 0;
+    REPEAT_UNTIL(memory_fill(cluster, &round));
+    for (unsigned i = 0; i < 4; i++) {
         (void)part_read(cluster, 0, USED_PART);
     }
     WAIT_UNTIL(in_use_was_saved(cluster, &saves));
