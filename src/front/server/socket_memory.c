@@ -18,7 +18,8 @@
  * would otherwise need a wake-up for each packet, which makes large responses cost a sixth more, and
  * it would run dry whenever the loop is late. */
 #define FAST_BYTES_PER_MS (5u << 10)
-/* It may have what it moves in this time, so the network's speed bounds the sum of these limits. */
+/* A fast connection may have as many unsent bytes as it moves in this time. So the network's speed
+ * bounds the sum of these limits. */
 #define FAST_UNSENT_MS        50
 #define FAST_UNSENT_BYTES_MAX (2u << 20)
 /* The kernel's structures for one open socket. */
