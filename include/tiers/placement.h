@@ -66,6 +66,7 @@ struct tiers_rule {
      *   returns when it leaves memory.
      * - From a key's third read on, reads within one tick add to `count` only once.
      * - A low `recency` falls more slowly than one a tick.
+     * - While values of the highest ranks must leave the SSD, its reads advance the ticks too.
      * - A value that was read only once may need one more rank to move to the SSD.
      * Libraries of interface version 1 lack this field, and are not assisted. */
     bool assisted;
