@@ -21,6 +21,7 @@ struct tiers_advice {
     struct tiers_cost_input input;
     struct tiers_cost_measured measured;
     double warm_budget_bytes;            /* The present option warm_bytes */
+    double warm_keys_share;              /* Of all keys, those whose values are on the SSD now */
     double loan_bytes;                   /* What the hot tier lends now (tiers_hot_loan_set) */
     struct tiers_cost_curve joint_curve; /* Share of reads that are not cold, by the joint size */
     /* What memory of each size is worth in the joint size, as a share of all values. */

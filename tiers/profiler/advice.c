@@ -20,7 +20,7 @@
 
 /* Beside a larger SSD, memory holds copies of the SSD's values: all that lists have brought there,
  * and COPIES_SHARE of the others. The rest holds at most LACKING_HELD of what the SSD lacks. */
-#define COPIES_SHARE 0.3
+#define COPIES_SHARE 0.2
 #define LACKING_HELD 0.5
 /* The engine avoids copies once memory *rivals* the SSD: it has RIVAL_VALUES of the SSD's values, and
  * RIVAL_BUDGET of its budget (mover/placer.c). */
@@ -34,7 +34,7 @@
 #define LOAN_SHARE_MAX 0.5
 
 /* The worth of memory follows its hits with this weight, and its bytes with the rest. */
-#define WORTH_BY_HITS 0.6
+#define WORTH_BY_HITS 0.4
 
 /* The index counts for at most this share of the warm tier's budget. */
 #define INDEX_SHARE_MAX 0.75
@@ -216,8 +216,8 @@ static struct memory memory_of(const struct tiers_advice *advice, double hot_byt
 {
     const struct tiers_cost_input *input = &advice->input;
     const double values = advice->measured.warm_bytes;
-    const bool rivals = unlent_bytes(advice, hot_bytes) * input->data_bytes >=
-                            RIVAL_VALUES * values * input->memory_bytes &&
+    const double hot_keys_share = unlent_bytes(advice, hot_bytes) / input->memory_bytes;
+    const bool rivals = hot_keys_share >= RIVAL_VALUES * advice->warm_keys_share &&
                         hot_bytes >= RIVAL_BUDGET * advice->warm_budget_bytes;
     struct memory memory = {0};
 

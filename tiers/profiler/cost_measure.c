@@ -77,6 +77,7 @@ int tiers_advice_measure(struct tiers *tiers, struct tiers_advice *advice)
     sizes_measure(&stats, advice);
     advice->measured.hot_bytes = (double)tiers->budgets.hot_bytes;
     advice->warm_budget_bytes = (double)stats.warm_budget_bytes;
+    advice->warm_keys_share = 1 - (double)stats.cold_keys / fmax((double)stats.warm_keys, 1);
     advice->loan_bytes = (double)tiers->loan_bytes;
     advice->listed_share =
         view.reads.cold > 0 ? fmin(view.reads.cold_listed / view.reads.cold, 1) : 0;

@@ -21,6 +21,7 @@
 #define STEP_REQUESTS 20   /* The clock advances by a millisecond for each request */
 #define SPREAD        7919 /* A prime that spreads the ranks over the keys */
 #define VALUE_BYTES   3900
+#define SIZES         3500 /* Of the values in MIXED_FOLDERS */
 #define KEY_BYTES     16
 #define LOAN_SHARE    0.45 /* Of the hot tier, for the cached lists of a node */
 #define HOT_BYTES     (2 * MIB)
@@ -33,6 +34,7 @@ enum load {
     RECENT,         /* Keys that were just read or written are used again, as in sprite and vm-io */
     FOLDERS,        /* Lists of neighbouring keys, with steady popularity */
     CACHED_FOLDERS, /* Lists of equally popular folders, whose results borrow memory */
+    MIXED_FOLDERS,  /* Like FOLDERS, with values of many sizes */
     HALF_PAGES,     /* Equally popular values that compress to just under half a page */
     LOOP,
 };
@@ -48,18 +50,24 @@ struct trial {
     unsigned numbers[REQUESTS]; /* The key of each request */
 };
 
+static size_t value_len_of(const struct trial *trial, unsigned number)
+{
+    return trial->load == MIXED_FOLDERS ? VALUE_BYTES - random_hash(number) % SIZES : VALUE_BYTES;
+}
+
 static void key_write(struct trial *trial, unsigned number)
 {
     struct tiers *tiers = trial->f->tiers;
     char key[KEY_BYTES], value[VALUE_BYTES];
     const size_t key_len = (size_t)snprintf(key, sizeof(key), "key/%06u", number);
+    const size_t value_len = value_len_of(trial, number);
 
-    random_mix_fill(random_hash(trial->index), value, sizeof(value));
+    random_mix_fill(random_hash(trial->index), value, value_len);
     if (trial->load == HALF_PAGES) {
         memset(value + VALUE_BYTES / 2, 0, VALUE_BYTES / 2);
     }
     tiers_apply_begin(tiers, ++trial->index);
-    assert_int_equal(tiers_put(tiers, TIERS_SPACE_USER, key, key_len, value, sizeof(value), 0, 0,
+    assert_int_equal(tiers_put(tiers, TIERS_SPACE_USER, key, key_len, value, value_len, 0, 0,
                                tiers_revision_next(tiers)),
                      0);
     tiers_apply_end(tiers);
@@ -107,7 +115,8 @@ static void key_read(struct trial *trial, unsigned number, bool is_listed)
     assert_int_equal(tiers_reader_get_wait(trial->reader, TIERS_SPACE_USER, key, key_len, &record),
                      0);
     trial->reader->quiet = false;
-    const struct tiers_access access = {key, key_len, tiers_record_value(record), VALUE_BYTES};
+    const struct tiers_access access = {key, key_len, tiers_record_value(record),
+                                        value_len_of(trial, number)};
     const bool looks_up = trial->requests / FOLDER_KEYS % 2 == 0;
     if (is_listed && (looks_up || trial->reader->tier == TIERS_TIER_COLD)) {
         tiers_reader_touch(trial->reader, TIERS_SPACE_USER, &access, 1);
@@ -144,6 +153,7 @@ static unsigned key_choose(struct trial *trial)
         }
         return trial->numbers[now - (unsigned)pow(now, unit)];
     case FOLDERS:
+    case MIXED_FOLDERS:
         return listed_key_choose(trial, skewed);
     case CACHED_FOLDERS:
         return listed_key_choose(trial, even * 2 / 3);
@@ -165,7 +175,8 @@ static void play(struct trial *trial, unsigned requests)
         if (load == RECENT && random_below(&trial->random, 20) == 0) {
             key_write(trial, number);
         } else {
-            key_read(trial, number, load == FOLDERS || load == CACHED_FOLDERS);
+            key_read(trial, number,
+                     load == FOLDERS || load == CACHED_FOLDERS || load == MIXED_FOLDERS);
         }
         trial->numbers[trial->requests++] = number;
         if (trial->requests % STEP_REQUESTS == 0) {
@@ -272,11 +283,21 @@ TEST(for_keys_that_were_used_recently)
 }
 
 /* The last unread values must leave the SSD, although demotion has seen high ranks before. */
-TEST(for_an_ssd_that_just_holds_what_is_read)
+TEST(an_ssd_that_just_holds_a_loop_answers_it)
 {
-    const struct tiers_advice advice = advice_after(LOOP);
+    struct trial trial;
 
-    assert_size_agrees(&advice, LOOP, HOT_BYTES, 18 * MIB);
+    trial_open(&trial, LOOP, HOT_BYTES, 18 * MIB);
+    assert_float_equal(cold_share(&trial), 0, 0.03);
+    trial_close(&trial);
+}
+
+/* Unread values must soon rank below the others, although few cold reads advance the ticks. */
+TEST(for_an_ssd_that_holds_little_more_than_what_is_read)
+{
+    const struct tiers_advice advice = advice_after(HALF_PAGES);
+
+    assert_size_agrees(&advice, HALF_PAGES, HOT_BYTES, 2.5 * WARM_BYTES);
 }
 
 TEST(for_folders)
@@ -289,6 +310,15 @@ TEST(for_folders_whose_cached_lists_borrow_memory)
     const struct tiers_advice advice = advice_after(CACHED_FOLDERS);
 
     assert_size_agrees(&advice, CACHED_FOLDERS, 4 * HOT_BYTES, WARM_BYTES);
+}
+
+/* The SSD prefers small values. So memory needs more than its bytes to hold as many, and until then
+ * it has only copies of listed values. */
+TEST(for_folders_with_values_of_many_sizes)
+{
+    const struct tiers_advice advice = advice_after(MIXED_FOLDERS);
+
+    assert_size_agrees(&advice, MIXED_FOLDERS, 1.5 * HOT_BYTES, WARM_BYTES);
 }
 
 /* Two such values must not share a page that stays half empty when one of them is demoted. */
