@@ -126,7 +126,7 @@ static int sizes_choose(struct node *node)
                                            .memory_bytes = memory_bytes_of(config),
                                            .descriptors = node_descriptors_raise()};
     char error_text[ERROR_TEXT_BYTES] = "";
-    if (capacity_plan(config, &limits, &node->capacity, error_text, sizeof(error_text)) != 0) {
+    if (capacity_compute(config, &limits, &node->capacity, error_text, sizeof(error_text)) != 0) {
         return node_fail("too few file descriptors", error_text);
     }
     memory_share(config, node->capacity.loops, &node->memory);

@@ -58,8 +58,8 @@ static uint64_t loops_default(const struct capacity_limits *limits, uint64_t des
                         number_least(by_memory, by_descriptors));
 }
 
-int capacity_plan(const struct config *config, const struct capacity_limits *limits,
-                  struct capacity *ret_capacity, char *error_text, size_t error_text_size)
+int capacity_compute(const struct config *config, const struct capacity_limits *limits,
+                     struct capacity *ret_capacity, char *error_text, size_t error_text_size)
 {
     const bool is_default = config->sources[CONFIG_SETTING_connections_max] == CONFIG_FROM_DEFAULT;
     const uint64_t wanted = DESCRIPTORS_RESERVED + config->connections_max;

@@ -23,7 +23,7 @@ struct capacity {
 uint64_t capacity_cores(const char *root);
 /* Computes the capacity from the settings and the limits, without any I/O. Returns 0, or -1 with
  * error_text if there are too few descriptors. */
-int capacity_plan(const struct config *config, const struct capacity_limits *limits,
-                  struct capacity *ret_capacity, char *error_text, size_t error_text_size);
+int capacity_compute(const struct config *config, const struct capacity_limits *limits,
+                     struct capacity *ret_capacity, char *error_text, size_t error_text_size);
 
 #endif

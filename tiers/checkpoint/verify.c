@@ -11,7 +11,7 @@
 #include <errno.h>
 #include <string.h>
 
-#define LEDGER_MEMORY_BYTES (32u << 20)
+#define SORTER_MEMORY_BYTES (32u << 20)
 
 struct verifying {
     struct row_sorter *sorter;
@@ -135,7 +135,7 @@ int tiers_checkpoint_verify(tiers_checkpoint_source source, void *source_context
 {
     static const struct checkpoint_keeper keeper = {
         .row = row_keep, .rows_end = rows_end, .find = item_find, .records_end = records_end};
-    struct verifying verifying = {.sorter = row_sorter_new(temporary_dir, LEDGER_MEMORY_BYTES),
+    struct verifying verifying = {.sorter = row_sorter_new(temporary_dir, SORTER_MEMORY_BYTES),
                                   .folder = temporary_dir};
     struct checkpoint_receiver receiver = {.keeper = &keeper,
                                            .context = &verifying,

@@ -53,7 +53,7 @@ static int difference_undo(void *context, const struct tierkv_row *before,
         permanent = permanent_of(before);
         before = &permanent;
     }
-    if (!transients_plan(cli, &change_set->changes->transients, before, stored, &operation)) {
+    if (!transients_operation(cli, &change_set->changes->transients, before, stored, &operation)) {
         return CLI_OK;
     }
     if (cli->dry_run) {
@@ -65,7 +65,7 @@ static int difference_undo(void *context, const struct tierkv_row *before,
 /* Warns, and may ask for confirmation, if the prefix also matches neighbouring folders, as "shop"
  * matches shopping/. The change set's keys count too, because they include deleted keys that the
  * rollback brings back. */
-static int plan_confirm(const struct change_set *change_set, const char *prefix)
+static int prefix_confirm(const struct change_set *change_set, const char *prefix)
 {
     struct neighbours neighbours = {.cli = change_set->changes->cli, .prefix = prefix};
     for (size_t i = 0; i < change_set->n; i++) {
@@ -90,7 +90,7 @@ static int prefix_rollback(struct cli *cli, const char *prefix, uint64_t revisio
     if (code != CLI_OK) {
         goto done;
     }
-    code = plan_confirm(&change_set, prefix);
+    code = prefix_confirm(&change_set, prefix);
     if (code != CLI_OK) {
         goto done;
     }

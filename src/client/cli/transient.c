@@ -105,9 +105,9 @@ struct tierkv_operation transients_put(const struct cli *cli, struct transients 
                                      .ttl_ms = ttl_ms};
 }
 
-bool transients_plan(const struct cli *cli, struct transients *transients,
-                     const struct tierkv_row *wanted, const struct tierkv_row *stored,
-                     struct tierkv_operation *ret_operation)
+bool transients_operation(const struct cli *cli, struct transients *transients,
+                          const struct tierkv_row *wanted, const struct tierkv_row *stored,
+                          struct tierkv_operation *ret_operation)
 {
     assert(wanted != NULL || stored != NULL);
     if (!cli->include_transient && transient_kind(stored) != NULL &&

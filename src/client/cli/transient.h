@@ -43,9 +43,9 @@ struct tierkv_operation transients_put(const struct cli *cli, struct transients 
                                        const struct tierkv_row *stored);
 /* Builds the operation for a key that the user has not named: a put as by transients_put(), or a
  * delete if `wanted` is NULL. Returns false, and tells the user, if the key must be left out. */
-bool transients_plan(const struct cli *cli, struct transients *transients,
-                     const struct tierkv_row *wanted, const struct tierkv_row *stored,
-                     struct tierkv_operation *ret_operation);
+bool transients_operation(const struct cli *cli, struct transients *transients,
+                          const struct tierkv_row *wanted, const struct tierkv_row *stored,
+                          struct tierkv_operation *ret_operation);
 /* Counts a transient key that the command skips, and tells the user its name. */
 void transients_leave(struct transients *transients, const struct tierkv_row *stored);
 /* Tells the user how many transient keys the command has skipped, if any. */

@@ -4,7 +4,7 @@
  * Each version has a rank; lower ranks are quieter, and get room first. A new version is admitted
  * if it fits once all higher ranks are dropped. A compaction drops them later, in bounded portions:
  * 1. Count: rank every version again by its key's present state, and sum the bytes of each rank.
- * 2. Plan: if enough can be freed, give each rank a quota.
+ * 2. Allot: if enough can be freed, give each rank a quota.
  * 3. Move: copy the versions within their quotas to a second store, delete the volumes passed, and
  *    finally swap the stores.
  *
@@ -424,7 +424,7 @@ static bool is_due(const struct quiet *quiet, uint64_t now_ms, bool hurries)
 /* Sets the quotas of a move, giving the room to the lowest ranks first. A small rank stays even
  * without room, since it would free almost nothing. The files' overhead is spread over the
  * versions. */
-static void move_plan(struct quiet *quiet)
+static void quotas_set(struct quiet *quiet)
 {
     assert(quiet->phase == QUIET_COUNTS);
     const struct quiet_tally *tally = &quiet->tally;
@@ -456,7 +456,7 @@ static int pass_end(struct quiet *quiet, uint64_t now_ms)
     if (quiet->phase == QUIET_MOVES) {
         stores_swap(quiet);
     } else if (is_overfull(quiet) || quiet->tally.bytes[RANK_OUTDATED] > limit_of(quiet) / WORTH) {
-        move_plan(quiet);
+        quotas_set(quiet);
         pass_begin(quiet);
         return version_store_follow(quiet->next, quiet->kept);
     }

@@ -86,7 +86,7 @@ TEST(defaults_fit_the_limits_and_give_way_to_settings)
             config.connections_max = cases[i].set_connections;
             config.sources[CONFIG_SETTING_connections_max] = CONFIG_FROM_FLAG;
         }
-        assert_int_equal(capacity_plan(&config, &cases[i].limits, &capacity, text, sizeof(text)),
+        assert_int_equal(capacity_compute(&config, &cases[i].limits, &capacity, text, sizeof(text)),
                          cases[i].loops != 0 ? 0 : -1);
         assert_int_equal(capacity.loops, cases[i].loops);
         assert_int_equal(capacity.connections_max, cases[i].connections);

@@ -49,7 +49,7 @@ struct comparison {
     char refusal[CALL_ERROR_TEXT_BYTES]; /* The server's error, if it has said so */
 };
 
-/* ---- Planning the changes ---- */
+/* ---- Collecting the changes ---- */
 
 /* Asks whether the server takes a request of `n` bytes, with a dry run of zeros. These take no
  * memory, since they are never written. */
@@ -127,8 +127,8 @@ static int change_add(struct comparison *comparison, const struct tierkv_operati
 
 /* Adds the put or delete of one differing key to the change set, and prints it in a dry run. `own`
  * is the key in the input, and `stored` the key in the cluster; either may be NULL. */
-static int difference_plan(void *context, const struct tierkv_row *own,
-                           const struct tierkv_row *stored)
+static int difference_add(void *context, const struct tierkv_row *own,
+                          const struct tierkv_row *stored)
 {
     struct comparison *comparison = context;
     const struct input *input = comparison->input;
@@ -138,7 +138,7 @@ static int difference_plan(void *context, const struct tierkv_row *own,
     assert(row != NULL);
     struct tierkv_operation operation;
     if ((own == NULL && !cli->delete) ||
-        !transients_plan(cli, &change_set->changes->transients, own, stored, &operation)) {
+        !transients_operation(cli, &change_set->changes->transients, own, stored, &operation)) {
         return CLI_OK;
     }
     if (own == NULL && input->may_be_page && !cli->force &&
@@ -236,8 +236,8 @@ static void hotfixes_warn(struct cli *cli, const struct input *input)
 }
 
 /* Fills the change set with the differences between the input and the cluster. */
-static int differences_plan(const struct input *input, struct rollout_outset *outset,
-                            struct change_set *change_set, struct schedule *schedule)
+static int differences_collect(const struct input *input, struct rollout_outset *outset,
+                               struct change_set *change_set, struct schedule *schedule)
 {
     struct comparison comparison = {
         .input = input, .change_set = change_set, .schedule = schedule, .held_bytes = HELD_BYTES};
@@ -245,7 +245,7 @@ static int differences_plan(const struct input *input, struct rollout_outset *ou
     if (change_set->changes->cli->delete) {
         input_cursor_open_keys(&comparison.intent.cursor, input);
     }
-    int code = input_cursor_compare(change_set->changes->cli, &comparison.cursor, difference_plan,
+    int code = input_cursor_compare(change_set->changes->cli, &comparison.cursor, difference_add,
                                     &comparison);
     code = input_cursor_close(&comparison.cursor, code);
     code = input_cursor_close(&comparison.intent.cursor, code);
@@ -285,7 +285,7 @@ static int compare_and_write(struct cli *cli, const char *path, const struct inp
     if (code != CLI_OK) {
         return code;
     }
-    code = differences_plan(input, outset, change_set, schedule);
+    code = differences_collect(input, outset, change_set, schedule);
     if (code != CLI_OK) {
         return code;
     }
@@ -328,14 +328,14 @@ static int differences_write(struct cli *cli, const char *path, const struct inp
 
 /* Schedules the put of the exported key at the cursor. `is_blind` means that the user has no right to see
  * whether the key exists. */
-static int row_plan(struct changes *changes, struct schedule *schedule,
-                    const struct input_cursor *cursor, const struct tierkv_row *stored,
-                    bool is_blind)
+static int row_schedule(struct changes *changes, struct schedule *schedule,
+                        const struct input_cursor *cursor, const struct tierkv_row *stored,
+                        bool is_blind)
 {
     struct cli *cli = changes->cli;
     const struct tierkv_row wanted = rulebook_unmarked(cli, cursor->row);
     struct tierkv_operation put;
-    if (!transients_plan(cli, &changes->transients, &wanted, stored, &put)) {
+    if (!transients_operation(cli, &changes->transients, &wanted, stored, &put)) {
         return CLI_OK;
     }
     if (is_blind && !cli->keep_ttl) {
@@ -348,9 +348,9 @@ static int row_plan(struct changes *changes, struct schedule *schedule,
     return schedule_add(schedule, cursor, &put, must_be_absent ? 0 : CHANGE_SET_UNGUARDED);
 }
 
-/* Plans a put for each key of an export. Lists the stored keys alongside, if the user may, to learn
+/* Schedules a put for each key of an export. Lists the stored keys alongside, if the user may, to learn
  * their leases, locks and TTLs. */
-static int all_plan(struct changes *changes, struct schedule *schedule)
+static int all_schedule(struct changes *changes, struct schedule *schedule)
 {
     struct cli *cli = changes->cli;
     const struct input *input = schedule->input;
@@ -376,9 +376,9 @@ static int all_plan(struct changes *changes, struct schedule *schedule)
             code = cli_report(cli, rows.status);
             break;
         }
-        code = row_plan(changes, schedule, &cursor,
-                        has_stored && row_compare(stored, own) == 0 ? stored : NULL,
-                        rows.status == TIERKV_REFUSED);
+        code = row_schedule(changes, schedule, &cursor,
+                            has_stored && row_compare(stored, own) == 0 ? stored : NULL,
+                            rows.status == TIERKV_REFUSED);
         if (code == CLI_OK && !has_stored && !input->dump.keys.has_special) {
             /* Nothing tells the further keys from this one. */
             schedule_add_rest(schedule);
@@ -396,7 +396,7 @@ static int all_write(const struct input *input, struct changes *changes)
 {
     struct change_set change_set = {.changes = changes};
     struct schedule schedule = {.input = input};
-    int code = all_plan(changes, &schedule);
+    int code = all_schedule(changes, &schedule);
     if (code == CLI_OK) {
         pipeline_attach(&change_set, &schedule);
         code = change_set_write(&change_set);

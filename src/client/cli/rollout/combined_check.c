@@ -1,4 +1,4 @@
-/* Checks whether planned changes break a schema that spans several keys, each of which holds one
+/* Checks whether a change set breaks a schema that spans several keys, each of which holds one
  * field of a file. A *rule* of the cluster may attach a schema to a key prefix.
  *
  * For each such rule, this reads the stored fields, applies the changes in memory, builds the file,

@@ -148,13 +148,13 @@ export async function restoreKey(then, undone) {
 /**
  * Works out the drafts for a prefix while a dialog is open, and adds them if the user agrees.
  * @param {string} title @param {string} prefix
- * @param {{plan: (signal: AbortSignal) => Promise<Draft[]>, describe: (planned: Draft[]) => Child, fields?: Child,
+ * @param {{prepare: (signal: AbortSignal) => Promise<Draft[]>, describe: (proposed: Draft[]) => Child, fields?: Child,
  *   check?: () => void}} steps
  */
-async function propose(title, prefix, {plan, describe, fields, check}) {
+async function propose(title, prefix, {prepare, describe, fields, check}) {
   const open = new AbortController();
-  const source = new Source(open.signal, plan);
-  const summary = panel(source, 'read', planned => [describe(planned), caveats(planned)]);
+  const source = new Source(open.signal, prepare);
+  const summary = panel(source, 'read', proposed => [describe(proposed), caveats(proposed)]);
   const closed = dialog(title, [summary, fields], {
     action: 'Create drafts',
     submit() {
@@ -169,7 +169,7 @@ async function propose(title, prefix, {plan, describe, fields, check}) {
 }
 
 /** @param {string} prefix @param {number} revision @param {AbortSignal} signal */
-async function planRestore(prefix, revision, signal) {
+async function prepareRestore(prefix, revision, signal) {
   const [then, now] = await Promise.all([{prefix, revision}, {prefix}].map(async range => {
     const rows = await listAll(range, RESTORE_KEYS_MAX, signal);
     if (rows.length > RESTORE_KEYS_MAX) throw new Error(`choose a prefix with at most ${count(RESTORE_KEYS_MAX)} keys`);
@@ -178,7 +178,7 @@ async function planRestore(prefix, revision, signal) {
   const changed = [...new Set([...then.keys(), ...now.keys()])].filter(key => then.get(key) !== now.get(key));
   const tooMuch = new Error(`${plural(changed.length, 'key')} have changed since, which is too much for one revision`);
   if (changed.length > DRAFTS_MAX) throw tooMuch;
-  const [planned, leftOut] = [/** @type {Draft[]} */ ([]), /** @type {string[]} */ ([])];
+  const [proposed, leftOut] = [/** @type {Draft[]} */ ([]), /** @type {string[]} */ ([])];
   let size = 0;
   for (const key of changed) {
     signal.throwIfAborted();
@@ -189,11 +189,11 @@ async function planRestore(prefix, revision, signal) {
       continue;
     }
     const draft = {...restoring(present, earlier), restores: true};
-    planned.push(draft);
+    proposed.push(draft);
     size += (draft.value?.length ?? 0) + (draft.base?.length ?? 0);
     if (size > RESTORE_BYTES_MAX) throw tooMuch;
   }
-  return {planned, leftOut};
+  return {proposed, leftOut};
 }
 
 /** @param {string} prefix @param {number} revision */
@@ -201,17 +201,17 @@ export function restorePrefix(prefix, revision) {
   /** @type {string[]} */
   let leftOut = [];
   return propose(`Restore to revision ${count(revision)}`, prefix, {
-    async plan(signal) {
-      const plan = await planRestore(prefix, revision, signal);
-      leftOut = plan.leftOut;
-      return plan.planned;
+    async prepare(signal) {
+      const restore = await prepareRestore(prefix, revision, signal);
+      leftOut = restore.leftOut;
+      return restore.proposed;
     },
-    describe(planned) {
-      if (!planned.length) return leftOutNote(leftOut) || h('p', null, 'All values are as they were then.');
-      const deleted = planned.filter(draft => draft.value === null).length;
-      const created = planned.filter(draft => !draft.revision).length;
+    describe(proposed) {
+      if (!proposed.length) return leftOutNote(leftOut) || h('p', null, 'All values are as they were then.');
+      const deleted = proposed.filter(draft => draft.value === null).length;
+      const created = proposed.filter(draft => !draft.revision).length;
       return [h('p', null, 'Restoring ', prefix ? named(prefix) : 'all keys',
-        ` changes ${plural(planned.length - deleted - created, 'key')}, brings back ${count(created)}`,
+        ` changes ${plural(proposed.length - deleted - created, 'key')}, brings back ${count(created)}`,
         ` and deletes ${count(deleted)}. ${ONLY_DRAFTS}`), leftOutNote(leftOut)];
     },
   });
@@ -221,7 +221,7 @@ export function restorePrefix(prefix, revision) {
 export function deletePrefix(prefix) {
   const input = h('input.key', {spellcheck: 'false', autocomplete: 'off'});
   return propose('Delete a folder', prefix, {
-    async plan(signal) {
+    async prepare(signal) {
       const unpublished = drafts.all.filter(({key, revision}) => !revision && key.startsWith(prefix));
       const stored = (await listAll({prefix}, DRAFTS_MAX, signal))
         .map(row => ({key: row.key, revision: row.revision, end: endOf(row)}));
