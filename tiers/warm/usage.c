@@ -1,7 +1,7 @@
 /* Measures the sizes and counts of the warm index, and reports them. The writing thread measures
  * them when it opens the index and when it commits. Any thread may ask for the last figures.
  *
- * A *run* is a sorted sequence of entries, stored in blocks; newer runs override older ones.
+ * warm.h defines a *run*.
  */
 #include "base/number.h"
 #include "warm/filter.h"

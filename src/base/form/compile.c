@@ -9,8 +9,7 @@
  * Compilation also fails on a remote or dangling $ref, an invalid pattern, or an unsupported
  * keyword of a later draft. The first error is stored in the tree's `fault`.
  *
- * A "clause" is one keyword of a compiled schema. A "spot" is a node of a parsed tree together with
- * its ancestors.
+ * schema.h defines "clause" and "spot".
  */
 #include "base/form/schema.h"
 #include "base/form/uri.h"

@@ -10,8 +10,7 @@
  *
  * It fails if memory runs out, or at the limits for steps and depth.
  *
- * A "clause" is one keyword of a compiled schema. A "walk" is the state of one validation; it
- * counts the work in steps.
+ * schema.h defines "clause" and "walk". A walk counts its work in steps.
  */
 #include "base/form/nesting.h"
 

@@ -16,8 +16,7 @@
  *    of the key, by neighbouring keys, and last by the heuristics of value_heuristics.c.
  * 4. If the key is a file, parse it, and validate it against the whole schema.
  *
- * A "clause" is one keyword of a compiled schema. A "single value" is one that is not an object
- * with members of its own.
+ * schema.h defines "clause". A "single value" is one that is not an object with members of its own.
  */
 #include "base/form/rule.h"
 

@@ -8,7 +8,7 @@
 #include "base/form/numeral.h"
 #include "base/form/pattern.h"
 
-/* One keyword of a schema. */
+/* A "clause" is one keyword of a compiled schema. */
 struct schema_clause {
     enum keyword keyword;
     const struct tree_node *value;

@@ -5,8 +5,7 @@
  * - A placeholder, such as ${PORT:8080}, stands for a value.
  * - An overlay is an incomplete document that Spring merges into another, such as for a profile.
  *
- * A "clause" is one keyword of a compiled schema. A "member" is a name with its value in an object
- * of the document.
+ * schema.h defines "clause". A "member" is a name with its value in an object of the document.
  */
 #ifndef TIERKV_BASE_FORM_SHORTHAND_H
 #define TIERKV_BASE_FORM_SHORTHAND_H

@@ -13,8 +13,7 @@
  * - An *overlay*, which is a document that Spring merges into another, may lack required
  *   properties.
  *
- * A "clause" is one keyword of a compiled schema. A "spot" is a node of a parsed tree together with
- * its ancestors. A "walk" is the state of one validation; it counts the work in steps.
+ * schema.h defines "clause", "spot" and "walk". A walk counts its work in steps.
  */
 #include "base/form/nesting.h"
 #include "base/form/shorthand.h"

@@ -1,6 +1,4 @@
-/* The registry of this node's watchers (interface in watcher_registry.h). A "spectator" describes a
- * watcher, and a "seat" is its entry. After a long poll ends, its seat stays listed as "vacant" for
- * a while.
+/* The registry of this node's watchers. watcher_registry.h defines "seat" and "vacant".
  *
  * The seats are in a hash table with one mutex for each bucket ("row"). So neither other event
  * loops nor a traversal block a watcher for long. No thread holds two of these mutexes at once.

@@ -1,12 +1,9 @@
 /* Implements `tierkv rollout status`, `promote` and `abort`.
  *
- * A rollout tries new values (the *candidate*) on some *hosts*, which are processes of `tierkv
- * sync`, `render` or `exec`. *Promotion* writes these values to the real keys.
+ * stage.h defines a rollout's plan, candidates, hosts and promotion.
  *
- * A rollout's *plan* is a JSON record in the cluster that lists the changed keys and selects the
- * hosts. The *driver* is the `tierkv import` or `tierkv put` process that runs the rollout. These
- * commands work on the stored plan, so they need no running driver. A running driver notices their
- * effect.
+ * These commands work on the stored plan, so they need no running driver (driver.h). A running
+ * driver notices their effect.
  */
 #include "base/number.h"
 #include "client/cli/identity.h"

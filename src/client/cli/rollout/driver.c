@@ -2,8 +2,8 @@
  * hosts, which must stay healthy for the *bake time*. The other hosts use the real keys' values
  * (the *base*). At the end the driver *promotes* the candidate, by writing it to the real keys.
  *
- * The rollout's *plan* is a JSON record in the cluster, which tells the hosts whether to use the
- * candidate. Each round of the driver's loop does the following:
+ * The rollout's plan (stage.h) tells the hosts whether to use the candidate. Each round of the
+ * driver's loop does the following:
  *
  * - Renew the plan's lease, and check that the plan exists and that nobody has changed the real
  *   keys.

@@ -3,9 +3,8 @@
  * healthy for the *bake time*. start.c validates and starts the rollout, step.c evaluates the
  * hosts' reports, and driver.c runs the steps and then promotes or aborts.
  *
- * The rollout's *plan* is a JSON record in the cluster that selects the hosts. A host uses the
- * candidate if its *rank* (a number derived from its name) is at most the plan's *threshold*, or if
- * the plan names it.
+ * The rollout's plan (stage.h) selects the hosts. A host uses the candidate if its *rank* (a number
+ * derived from its name) is at most the plan's *threshold*, or if the plan names it.
  *
  * Only the final *promotion* writes the real keys. The plan and the candidate are attached to a
  * lease, so the rollout is aborted if the driver dies.

@@ -1,8 +1,7 @@
-/* Finds out from the history how a rollout ended. A running rollout is described
- * by its *plan*, a JSON value in a key with a lease. Every rollout ends with the deletion of that
- * key. If the same revision changed a key under the prefix, the rollout was *promoted*: its values
- * were written. Otherwise it was aborted. A *note* is the free text that the history stores with a
- * write.
+/* Finds out from the history how a rollout ended. Every rollout ends with the deletion of the key
+ * that holds its plan (stage.h). If the same revision changed a key under the prefix, the rollout
+ * was *promoted*: its values were written. Otherwise it was aborted. A *note* is the free text that
+ * the history stores with a write.
  *
  * The console has the same logic in src/api/console/page/rollouts/ends.js.
  */

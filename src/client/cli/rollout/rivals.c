@@ -96,7 +96,7 @@ static int rival_add(struct rivals *rivals, const char *prefix)
     return stage_read(rivals->cli->client, prefix, &rival->stage);
 }
 
-/* Lists STAGE_FOLDER, and reads each running rollout's JSON description (its "plan") from there.
+/* Lists STAGE_FOLDER, and reads each running rollout's plan from there.
  * The key of such a description has a lease, and ends with a punctuation character such as a slash.
  */
 int rivals_read(struct rivals *rivals)

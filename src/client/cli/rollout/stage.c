@@ -1,10 +1,5 @@
-/* Reads and writes the keys that store a rollout below STAGE_FOLDER. One key holds the *plan*, a
- * JSON record that lists the changes and selects the hosts (see stage.h). The other keys hold the
- * new values, the *candidates*. *Promotion* writes these values to the real keys. Start, update,
- * abort and promotion each use one conditional transaction.
- *
- * The type struct change_set is unrelated to the JSON plan: it is a list of conditional puts and
- * deletes.
+/* Reads and writes the keys that store a rollout below STAGE_FOLDER. stage.h describes them. Start,
+ * update, abort and promotion each use one conditional transaction.
  */
 #include "client/cli/rollout/stage.h"
 

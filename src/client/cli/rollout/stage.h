@@ -2,8 +2,9 @@
  * are processes of `tierkv sync`, `render` or `exec`. Its "promotion" then writes the values to the
  * real keys.
  *
- * One key holds the rollout's "plan", and one key holds each candidate. All share one lease, so
- * they vanish when nobody renews it. The plan is JSON:
+ * The rollout's "plan" lists the changes and selects the hosts. One key holds the plan, and one key
+ * holds each candidate. All share one lease, so they vanish when nobody renews it. The plan is
+ * JSON:
  *
  *   {"format":1,"id":"5be0...","ttl_ms":30000,"steps":["1","100%"],"step":1,
  *    "bake_ms":60000,"threshold":"1f3a...",

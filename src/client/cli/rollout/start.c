@@ -1,6 +1,5 @@
 /* Starts a rollout, which tries new values (the "candidates") on more and more hosts before it
- * writes the real keys. Its "plan" is a JSON record in the cluster that lists the changes and
- * selects the hosts.
+ * writes the real keys. stage.h describes its plan.
  *
  * 1. Abort the "rivals": earlier rollouts that conflict with this change.
  * 2. Find the prefix that the hosts follow, check the change, and build the plan.

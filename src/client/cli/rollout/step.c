@@ -1,7 +1,7 @@
 /* Connects a running rollout (driver.h) with the *judge* (judge.c), which chooses the hosts that
  * get the new values and decides whether a step has passed. Passes the hosts' status reports to the
- * judge, and prints the hosts' faults. Writes the chosen hosts into the *plan*, the rollout's JSON
- * record, but only in memory. Sends no requests. */
+ * judge, and prints the hosts' faults. Writes the chosen hosts into the plan (stage.h), but only in
+ * memory. Sends no requests. */
 #include "base/number.h"
 #include "client/cli/rollout/driver.h"
 #include "client/library/row.h"
