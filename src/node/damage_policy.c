@@ -24,8 +24,7 @@
 #define REJOIN  DAMAGE_ACTION_REJOIN
 
 static const enum damage_action table[DAMAGE_FINDINGS_N][DAMAGE_SOURCES_N][CHOICES_MAX] = {
-    /* sources:                  some             none                       unknown          removed
-     */
+    /* sources:                         some             none                       unknown          removed */
     [DAMAGE_FINDING_NOTHING]        = {{SERVE},         {PREVIEW, SALVAGE, SERVE}, {PREVIEW, SERVE}, {SERVE}},
     [DAMAGE_FINDING_NOTE]           = {{CHECK},         {PREVIEW, CHECK},          {PREVIEW, CHECK}, {CHECK}},
     [DAMAGE_FINDING_READ_ERROR]     = {{CHECK},         {CHECK},                   {CHECK},          {CHECK}},

@@ -57,7 +57,7 @@ bool consul_answer_error(h2o_req_t *req, struct loop *loop, int status, const ch
 static const struct route rows[] = {
     {ROUTE_BELOW("/v1/kv/"), .methods = "GET",    .rights = GRANTS_RIGHT_READ,  .rest_handler = kv_endpoint, .passes_on = true},
     {ROUTE_BELOW("/v1/kv/"), .methods = "DELETE", .rights = GRANTS_RIGHT_WRITE, .rest_handler = kv_endpoint, .passes_on = true},
-    {ROUTE_BELOW("/v1/kv/"), .rights = GRANTS_RIGHT_WRITE | GRANTS_RIGHT_LOCK,         .rest_handler = kv_endpoint},
+    {ROUTE_BELOW("/v1/kv/"), .rights = GRANTS_RIGHT_WRITE | GRANTS_RIGHT_LOCK,  .rest_handler = kv_endpoint},
     /* Consul redirects /v1/kv to /v1/kv/, and clients follow with GET. So only GET is served. */
     {ROUTE_AT("/v1/kv"),     .methods = "GET",    .rights = GRANTS_RIGHT_READ,  .rest_handler = kv_endpoint, .passes_on = true},
     {ROUTE_AT("/v1/txn"),    .methods = "PUT",    .rights = GRANTS_RIGHT_READ | GRANTS_RIGHT_WRITE | GRANTS_RIGHT_LOCK, .handler = consul_txn_endpoint},
@@ -102,13 +102,13 @@ static const struct route rows[] = {
     /* The right to read services is enough for this route. Programs that discover services first
      * call it to learn the name of the data centre, even if they have no token. */
     {ROUTE_AT("/v1/agent/self"),          .methods = "GET", .rights = GRANTS_RIGHT_SELF | GRANTS_RIGHT_READ | GRANTS_RIGHT_MONITOR,
-                                          .space = GRANT_SERVICES,                   .handler = consul_agent_self_endpoint},
+                                          .space = GRANT_SERVICES,                          .handler = consul_agent_self_endpoint},
     {ROUTE_AT("/v1/agent/host"),          .methods = "GET", .rights = GRANTS_RIGHT_MONITOR, .handler = consul_agent_host_endpoint},
     {ROUTE_AT("/v1/agent/members"),       .methods = "GET", .rights = GRANTS_RIGHT_MONITOR, .handler = consul_agent_members_endpoint},
     {ROUTE_AT("/v1/acl/token/self"),                        .rights = GRANTS_RIGHT_SELF,    .handler = acl_self_endpoint},
-    {ROUTE_AT("/v1/status/leader"),       .methods = "GET", .rights = ROUTE_RIGHTS_PUBLIC, .handler = status_leader_endpoint},
-    {ROUTE_AT("/v1/status/peers"),        .methods = "GET", .rights = ROUTE_RIGHTS_PUBLIC, .handler = status_peers_endpoint},
-    {ROUTE_AT("/v1/catalog/datacenters"), .methods = "GET", .rights = ROUTE_RIGHTS_PUBLIC, .handler = consul_datacenters_endpoint},
+    {ROUTE_AT("/v1/status/leader"),       .methods = "GET", .rights = ROUTE_RIGHTS_PUBLIC,  .handler = status_leader_endpoint},
+    {ROUTE_AT("/v1/status/peers"),        .methods = "GET", .rights = ROUTE_RIGHTS_PUBLIC,  .handler = status_peers_endpoint},
+    {ROUTE_AT("/v1/catalog/datacenters"), .methods = "GET", .rights = ROUTE_RIGHTS_PUBLIC,  .handler = consul_datacenters_endpoint},
 };
 /* clang-format on */
 

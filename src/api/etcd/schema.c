@@ -165,7 +165,7 @@ static const struct etcd_message op_header = {FIELDS(FIELD("revision", 3, UINT64
         FIELD("more", 3, BOOL, more),                                                         \
         FIELD("count", 4, UINT64, count))},                                                   \
     [KV_PUT] = {FIELDS(__VA_ARGS__                                                            \
-        FIELD("prev_kv", 2, ROW, kvs.rows, .form = ETCD_FORM_OPTIONAL,                             \
+        FIELD("prev_kv", 2, ROW, kvs.rows, .form = ETCD_FORM_OPTIONAL,                        \
               .second = offsetof(STRUCT, kvs.n)))},                                           \
     [KV_DELETE] = {FIELDS(__VA_ARGS__                                                         \
         FIELD("deleted", 2, UINT64, count),                                                   \
@@ -317,7 +317,7 @@ static const struct etcd_message leader_key = {FIELDS(
 
 /* Builds the table of a lock or election request. The arguments are protobuf field numbers, and 0
  * means that protobuf lacks the field. JSON accepts all four fields in each of these requests. */
-#define CANDIDATE(name_, key_, lease_, value_) {FIELDS(              \
+#define CANDIDATE(name_, key_, lease_, value_) {FIELDS(                \
     FIELD("name", name_, BYTES, name), FIELD("key", key_, BYTES, key), \
     FIELD("lease", lease_, INT64, lease), FIELD("value", value_, BYTES, value))}
 
