@@ -24,8 +24,8 @@
 #define STEP_MS_MAX 120000
 
 /* The step function of a phase returns 0 when the phase is complete, a negative error, or one of
- * these. PHASE_GOES_ON asks for the next step at once, and PHASE_RESTS for a later step. PHASE_IS_HELD_UP means that
- * the phase is blocked. */
+ * these. PHASE_GOES_ON asks for the next step at once, and PHASE_RESTS for a later step.
+ * PHASE_IS_HELD_UP means that the phase is blocked. */
 enum { PHASE_GOES_ON = 1, PHASE_RESTS, PHASE_IS_HELD_UP };
 
 /* ---- Public functions, for any thread ---- */

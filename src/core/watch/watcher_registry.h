@@ -1,9 +1,9 @@
 /* A registry of who watches which keys on this node, and up to which revision each watcher has been
  * sent changes. The functions are thread-safe.
  *
- * A watcher gets an entry (a "seat") when it starts. Recording each delivery then
- * costs one atomic store. When a long poll ends, its seat stays listed as "vacant" for a minute.
- * The same client's next poll replaces it, on any event loop. If the vacant seats exceed
+ * A watcher gets an entry (a "seat") when it starts. Recording each delivery then costs one atomic
+ * store. When a long poll ends, its seat stays listed as "vacant" for a minute. The same client's
+ * next poll replaces it, on any event loop. If the vacant seats exceed
  * WATCHER_REGISTRY_VACANT_BYTES_MAX in total, older ones are dropped early.
  */
 #ifndef TIERKV_CORE_WATCH_WATCHER_REGISTRY_H
@@ -78,8 +78,8 @@ struct watcher_registry *watcher_registry_new(void); /* Returns NULL if out of m
 /* Frees the registry, which may be NULL. All watchers must have left. */
 void watcher_registry_free(struct watcher_registry *audience);
 
-/* Registers a watcher that has seen everything up to `revision`. Copies *description. Returns NULL if
- * out of memory; all functions that take a seat accept NULL. */
+/* Registers a watcher that has seen everything up to `revision`. Copies *description. Returns NULL
+ * if out of memory; all functions that take a seat accept NULL. */
 struct seat *watcher_registry_enter(struct watcher_registry *audience,
                                     const struct watcher_description *description,
                                     uint64_t revision);

@@ -124,7 +124,7 @@ static struct returns returns_count(struct driver *driver, bool prints)
 }
 
 /* Returns 0 if each key has changed since the start, and now has the candidate's value or is
- * deleted like the candidate. Returns TIERKV_CHANGED if not. */
+ * deleted if the plan says so. Returns TIERKV_CHANGED if not. */
 static int values_check(const struct driver *driver)
 {
     const struct change_set *changes = driver->changes;
