@@ -55,25 +55,25 @@ struct watcher_registry {
 
 struct watcher_registry *watcher_registry_new(void)
 {
-    struct watcher_registry *audience = calloc(1, sizeof(*audience));
-    for (size_t i = 0; audience != NULL && i < ROWS; i++) {
-        pthread_mutex_init(&audience->rows[i].mutex, NULL);
-        TAILQ_INIT(&audience->rows[i].taken);
-        TAILQ_INIT(&audience->rows[i].vacant);
+    struct watcher_registry *registry = calloc(1, sizeof(*registry));
+    for (size_t i = 0; registry != NULL && i < ROWS; i++) {
+        pthread_mutex_init(&registry->rows[i].mutex, NULL);
+        TAILQ_INIT(&registry->rows[i].taken);
+        TAILQ_INIT(&registry->rows[i].vacant);
     }
-    return audience;
+    return registry;
 }
 
-void watcher_registry_free(struct watcher_registry *audience)
+void watcher_registry_free(struct watcher_registry *registry)
 {
-    if (audience == NULL) {
+    if (registry == NULL) {
         return;
     }
-    watcher_registry_sweep(audience, UINT64_MAX);
+    watcher_registry_sweep(registry, UINT64_MAX);
     for (size_t i = 0; i < ROWS; i++) {
-        pthread_mutex_destroy(&audience->rows[i].mutex);
+        pthread_mutex_destroy(&registry->rows[i].mutex);
     }
-    free(audience);
+    free(registry);
 }
 
 /* Returns the length of the client's name, truncated to the limit at a UTF-8 character boundary. */
@@ -166,14 +166,14 @@ static struct seat *former_find(const struct seats *seats, const struct seat *se
     return former;
 }
 
-static void vacant_free(struct watcher_registry *audience, struct row *row, struct seat *seat)
+static void vacant_free(struct watcher_registry *registry, struct row *row, struct seat *seat)
 {
     TAILQ_REMOVE(&row->vacant, seat, link);
-    atomic_fetch_sub(&audience->vacant_bytes, seat->bytes);
+    atomic_fetch_sub(&registry->vacant_bytes, seat->bytes);
     seat_free(seat);
 }
 
-struct seat *watcher_registry_enter(struct watcher_registry *audience,
+struct seat *watcher_registry_enter(struct watcher_registry *registry,
                                     const struct watcher_description *description,
                                     uint64_t revision)
 {
@@ -182,10 +182,10 @@ struct seat *watcher_registry_enter(struct watcher_registry *audience,
         return NULL;
     }
     watcher_seat_sent(seat, revision);
-    struct row *row = &audience->rows[seat->hash % ROWS];
+    struct row *row = &registry->rows[seat->hash % ROWS];
     pthread_mutex_lock(&row->mutex);
     const bool has_run = seat->polls && seat->delivery != NULL && seat->delivery->run != 0;
-    seat->is_replaced = has_run && audience->dismissed[seat->process % ROWS] == seat->process;
+    seat->is_replaced = has_run && registry->dismissed[seat->process % ROWS] == seat->process;
     struct seat *former = has_run ? former_find(&row->vacant, seat, true) : NULL;
     struct seat *open = has_run && former == NULL ? former_find(&row->taken, seat, true) : NULL;
     const struct seat *known = open != NULL ? open : former;
@@ -200,7 +200,7 @@ struct seat *watcher_registry_enter(struct watcher_registry *audience,
         former = former_find(&row->vacant, seat, false);
     }
     if (former != NULL) {
-        vacant_free(audience, row, former);
+        vacant_free(registry, row, former);
     }
     TAILQ_INSERT_HEAD(&row->taken, seat, link);
     pthread_mutex_unlock(&row->mutex);
@@ -221,43 +221,43 @@ void watcher_seat_wake(struct seat *seat)
     }
 }
 
-static void row_sweep(struct watcher_registry *audience, struct row *row, uint64_t now_ms)
+static void row_sweep(struct watcher_registry *registry, struct row *row, uint64_t now_ms)
 {
     struct seat *oldest = TAILQ_LAST(&row->vacant, seats);
     while (oldest != NULL &&
            (now_ms >= oldest->left_ms + WATCHER_REGISTRY_VACANT_MS ||
-            atomic_load(&audience->vacant_bytes) > WATCHER_REGISTRY_VACANT_BYTES_MAX)) {
+            atomic_load(&registry->vacant_bytes) > WATCHER_REGISTRY_VACANT_BYTES_MAX)) {
         struct seat *next = TAILQ_PREV(oldest, seats, link);
-        vacant_free(audience, row, oldest);
+        vacant_free(registry, row, oldest);
         oldest = next;
     }
 }
 
-void watcher_registry_leave(struct watcher_registry *audience, struct seat *seat, uint64_t now_ms)
+void watcher_registry_leave(struct watcher_registry *registry, struct seat *seat, uint64_t now_ms)
 {
     if (seat == NULL) {
         return;
     }
-    struct row *row = &audience->rows[seat->hash % ROWS];
+    struct row *row = &registry->rows[seat->hash % ROWS];
     pthread_mutex_lock(&row->mutex);
     TAILQ_REMOVE(&row->taken, seat, link);
     if (seat->polls && now_ms != 0 && (!seat->is_replaced || is_last(seat))) {
         seat->left_ms = now_ms;
         TAILQ_INSERT_HEAD(&row->vacant, seat, link);
-        atomic_fetch_add(&audience->vacant_bytes, seat->bytes);
-        row_sweep(audience, row, now_ms);
+        atomic_fetch_add(&registry->vacant_bytes, seat->bytes);
+        row_sweep(registry, row, now_ms);
     } else {
         seat_free(seat);
     }
     pthread_mutex_unlock(&row->mutex);
 }
 
-void watcher_registry_dismiss(struct watcher_registry *audience, const char *user,
+void watcher_registry_dismiss(struct watcher_registry *registry, const char *user,
                               const struct watcher_delivery_report *delivery)
 {
     const uint64_t process = process_of(user, delivery);
-    audience->dismissed[process % ROWS] = process;
-    for (struct row *row = audience->rows; row < audience->rows + ROWS; row++) {
+    registry->dismissed[process % ROWS] = process;
+    for (struct row *row = registry->rows; row < registry->rows + ROWS; row++) {
         pthread_mutex_lock(&row->mutex);
         for (struct seat *seat = TAILQ_FIRST(&row->taken); seat != NULL;
              seat = TAILQ_NEXT(seat, link)) {
@@ -266,19 +266,19 @@ void watcher_registry_dismiss(struct watcher_registry *audience, const char *use
         for (struct seat *seat = TAILQ_FIRST(&row->vacant), *next; seat != NULL; seat = next) {
             next = TAILQ_NEXT(seat, link);
             if (seat->process == process && !is_last(seat)) {
-                vacant_free(audience, row, seat);
+                vacant_free(registry, row, seat);
             }
         }
         pthread_mutex_unlock(&row->mutex);
     }
 }
 
-void watcher_registry_sweep(struct watcher_registry *audience, uint64_t now_ms)
+void watcher_registry_sweep(struct watcher_registry *registry, uint64_t now_ms)
 {
-    for (size_t i = 0; i < ROWS && atomic_load(&audience->vacant_bytes) > 0; i++) {
-        pthread_mutex_lock(&audience->rows[i].mutex);
-        row_sweep(audience, &audience->rows[i], now_ms);
-        pthread_mutex_unlock(&audience->rows[i].mutex);
+    for (size_t i = 0; i < ROWS && atomic_load(&registry->vacant_bytes) > 0; i++) {
+        pthread_mutex_lock(&registry->rows[i].mutex);
+        row_sweep(registry, &registry->rows[i], now_ms);
+        pthread_mutex_unlock(&registry->rows[i].mutex);
     }
 }
 
@@ -309,12 +309,12 @@ static void seats_visit(const struct seats *seats, const struct range_keys *keys
     }
 }
 
-void watcher_registry_visit(struct watcher_registry *audience, const struct range_keys *keys,
+void watcher_registry_visit(struct watcher_registry *registry, const struct range_keys *keys,
                             void (*visit)(void *context, const struct watcher_description *,
                                           uint64_t revision),
                             void *context)
 {
-    for (struct row *row = audience->rows; row < audience->rows + ROWS; row++) {
+    for (struct row *row = registry->rows; row < registry->rows + ROWS; row++) {
         pthread_mutex_lock(&row->mutex);
         seats_visit(&row->taken, keys, false, visit, context);
         seats_visit(&row->vacant, keys, false, visit, context);
@@ -322,12 +322,12 @@ void watcher_registry_visit(struct watcher_registry *audience, const struct rang
     }
 }
 
-void watcher_registry_visit_left(struct watcher_registry *audience, const struct range_keys *keys,
+void watcher_registry_visit_left(struct watcher_registry *registry, const struct range_keys *keys,
                                  void (*visit)(void *context, const struct watcher_description *,
                                                uint64_t revision),
                                  void *context)
 {
-    for (struct row *row = audience->rows; row < audience->rows + ROWS; row++) {
+    for (struct row *row = registry->rows; row < registry->rows + ROWS; row++) {
         pthread_mutex_lock(&row->mutex);
         seats_visit(&row->vacant, keys, true, visit, context);
         pthread_mutex_unlock(&row->mutex);

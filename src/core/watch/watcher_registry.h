@@ -76,11 +76,11 @@ struct watcher_description {
 
 struct watcher_registry *watcher_registry_new(void); /* Returns NULL if out of memory */
 /* Frees the registry, which may be NULL. All watchers must have left. */
-void watcher_registry_free(struct watcher_registry *audience);
+void watcher_registry_free(struct watcher_registry *registry);
 
 /* Registers a watcher that has seen everything up to `revision`. Copies *description. Returns NULL
  * if out of memory; all functions that take a seat accept NULL. */
-struct seat *watcher_registry_enter(struct watcher_registry *audience,
+struct seat *watcher_registry_enter(struct watcher_registry *registry,
                                     const struct watcher_description *description,
                                     uint64_t revision);
 /* Records that the watcher has been sent all changes of its keys up to `revision`. */
@@ -88,23 +88,23 @@ void watcher_seat_sent(struct seat *seat, uint64_t revision);
 /* Records that the watcher's poll is ending because a key has changed. */
 void watcher_seat_wake(struct seat *seat);
 /* Unregisters a watcher. A long poll stays listed as vacant, unless `now_ms` is 0. */
-void watcher_registry_leave(struct watcher_registry *audience, struct seat *seat, uint64_t now_ms);
+void watcher_registry_leave(struct watcher_registry *registry, struct seat *seat, uint64_t now_ms);
 /* Records that the process identified by `user` and `delivery` has exited. Its polls are no longer
  * listed, including any that arrive late. */
-void watcher_registry_dismiss(struct watcher_registry *audience, const char *user,
+void watcher_registry_dismiss(struct watcher_registry *registry, const char *user,
                               const struct watcher_delivery_report *delivery);
 /* Frees the seats that have been vacant for too long. Call it about once a second. */
-void watcher_registry_sweep(struct watcher_registry *audience, uint64_t now_ms);
+void watcher_registry_sweep(struct watcher_registry *registry, uint64_t now_ms);
 
 /* Calls `visit` for each watcher whose range overlaps `keys`. A mutex is held during the callback.
  */
-void watcher_registry_visit(struct watcher_registry *audience, const struct range_keys *keys,
+void watcher_registry_visit(struct watcher_registry *registry, const struct range_keys *keys,
                             void (*visit)(void *context, const struct watcher_description *,
                                           uint64_t revision),
                             void *context);
 /* Like watcher_registry_visit(), for the final reports of processes that have exited cleanly. Such
  * a report is kept for the same time as a vacant seat. */
-void watcher_registry_visit_left(struct watcher_registry *audience, const struct range_keys *keys,
+void watcher_registry_visit_left(struct watcher_registry *registry, const struct range_keys *keys,
                                  void (*visit)(void *context, const struct watcher_description *,
                                                uint64_t revision),
                                  void *context);

@@ -348,8 +348,8 @@ static int row_schedule(struct changes *changes, struct schedule *schedule,
     return schedule_add(schedule, cursor, &put, must_be_absent ? 0 : CHANGE_SET_UNGUARDED);
 }
 
-/* Schedules a put for each key of an export. Lists the stored keys alongside, if the user may, to learn
- * their leases, locks and TTLs. */
+/* Schedules a put for each key of an export. Lists the stored keys alongside, if the user may, to
+ * learn their leases, locks and TTLs. */
 static int all_schedule(struct changes *changes, struct schedule *schedule)
 {
     struct cli *cli = changes->cli;
