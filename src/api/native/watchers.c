@@ -174,14 +174,15 @@ static void list_send(struct report *report, const struct range_keys *keys,
     json_object_begin(&list.text, NULL);
     json_put_u64(&list.text, "revision", subscriber_applied(report->loop));
     json_array_begin(&list.text, "watchers");
-    watcher_registry_visit(report->loop->server->audience, keys, watcher_write, &list);
+    watcher_registry_visit(report->loop->server->watcher_registry, keys, watcher_write, &list);
     json_array_end(&list.text);
     json_put_u64(&list.text, "total", list.total);
     members_write(&list.text, report->loop->server->options.replica);
     if (list.is_parted) {
         list.total = 0;
         json_array_begin(&list.text, "left");
-        watcher_registry_visit_left(report->loop->server->audience, keys, watcher_write, &list);
+        watcher_registry_visit_left(report->loop->server->watcher_registry, keys, watcher_write,
+                                    &list);
         json_array_end(&list.text);
         json_put_u64(&list.text, "left_total", list.total);
     }
@@ -264,7 +265,8 @@ void watchers_sign_off(h2o_req_t *req, struct loop *loop,
 {
     unsigned char run[RUN_BYTES];
 
-    watcher_registry_dismiss(loop->server->audience, caller_of(req)->identity.name, delivery);
+    watcher_registry_dismiss(loop->server->watcher_registry, caller_of(req)->identity.name,
+                             delivery);
     bytes_little_endian_put(run, delivery->run, RUN_BYTES);
     report_spread(req, loop, "/watch",
                   h2o_concat(&req->pool, h2o_iovec_init(run, RUN_BYTES),
@@ -282,7 +284,7 @@ void watchers_sign_off_report(struct report *report)
     struct watcher_delivery_report delivery = {
         .run = bytes_little_endian_get((const unsigned char *)query.base, RUN_BYTES)};
     memcpy(delivery.host, query.base + RUN_BYTES, query.len - RUN_BYTES);
-    watcher_registry_dismiss(report->loop->server->audience, report->caller->identity.name,
+    watcher_registry_dismiss(report->loop->server->watcher_registry, report->caller->identity.name,
                              &delivery);
     report_object(report, json_object(), 0);
 }

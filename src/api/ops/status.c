@@ -378,14 +378,14 @@ static void render_members(struct text *text, const struct replica_status *statu
     }
 }
 
-static void render_hosts(struct text *text, struct watcher_registry *audience)
+static void render_hosts(struct text *text, struct watcher_registry *registry)
 {
     static const char *const names[] = {[HOST_COUNTS_FAILING] = "tierkv_hosts{state=\"failing\"}",
                                         [HOST_COUNTS_BEHIND] = "tierkv_hosts{state=\"behind\"}",
                                         [HOST_COUNTS_SILENT] = "tierkv_hosts{state=\"silent\"}",
                                         [HOST_COUNTS_OK] = "tierkv_hosts{state=\"ok\"}"};
     size_t counts[HOST_COUNTS_STATES];
-    const bool is_known = host_counts_take(audience, clock_now_ms(), counts);
+    const bool is_known = host_counts_take(registry, clock_now_ms(), counts);
 
     for (size_t i = 0; is_known && i < HOST_COUNTS_STATES; i++) {
         metrics_render_one(text, names[i], "gauge",
@@ -414,7 +414,7 @@ static void render_all(struct text *text, struct front_server *server)
     tls_metrics_render(server->options.tls, text);
     metrics_render_one(text, "tierkv_watch_waiting", "gauge", "Requests that wait for changes",
                        (double)atomic_load(&server->waiters));
-    render_hosts(text, server->audience);
+    render_hosts(text, server->watcher_registry);
     render_budget(text, server);
     metrics_system_render(text);
     metrics_render_one(text, "tierkv_log_lines_dropped_total", "counter",

@@ -81,12 +81,12 @@ static int reports_compare(const void *a, const void *b)
     return (first->serial < second->serial) - (first->serial > second->serial);
 }
 
-bool host_counts_take(struct watcher_registry *audience, uint64_t now_ms,
+bool host_counts_take(struct watcher_registry *registry, uint64_t now_ms,
                       size_t ret_counts[static HOST_COUNTS_STATES])
 {
     static const unsigned char none[1];
     struct headcount headcount = {.now_ms = now_ms};
-    watcher_registry_visit(audience, &(struct range_keys){none, none, 0, 0}, report_add,
+    watcher_registry_visit(registry, &(struct range_keys){none, none, 0, 0}, report_add,
                            &headcount);
     if (headcount.n > 0) {
         qsort(headcount.reports, headcount.n, sizeof(*headcount.reports), reports_compare);

@@ -24,7 +24,7 @@ enum host_counts_state {
 };
 
 /* Writes the number of hosts in each state to `ret_counts`. Returns false if out of memory. */
-bool host_counts_take(struct watcher_registry *audience, uint64_t now_ms,
+bool host_counts_take(struct watcher_registry *registry, uint64_t now_ms,
                       size_t ret_counts[static HOST_COUNTS_STATES]);
 
 #endif

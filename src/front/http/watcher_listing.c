@@ -1,4 +1,4 @@
-/* Registers HTTP long polls in the node's list of watchers, the audience, whose entries are called
+/* Registers HTTP long polls in the node's list of watchers, the registry, whose entries are called
  * seats. Also parses the headers in which a watcher describes itself: tierkv-client and
  * tierkv-delivery. */
 #include "front/http/watcher_listing.h"
@@ -17,7 +17,7 @@
 /* A long poll's entry in the list of watchers, and its original `done` callback. Allocated in the
  * request's pool. */
 struct listed {
-    struct watcher_registry *audience;
+    struct watcher_registry *registry;
     struct seat *seat;
     runner_done *done;
 };
@@ -122,7 +122,7 @@ static void listed_disposed(void *pointer)
 {
     const struct listed *listed = pointer;
 
-    watcher_registry_leave(listed->audience, listed->seat, 0);
+    watcher_registry_leave(listed->registry, listed->seat, 0);
 }
 
 /* Marks the poll's entry in the list of watchers as ended, and then runs the original `done`
@@ -133,7 +133,7 @@ static void wait_done(struct runner *runner)
     struct listed *listed = runner->request->own;
 
     watcher_seat_sent(listed->seat, runner->call.revision);
-    watcher_registry_leave(listed->audience, listed->seat,
+    watcher_registry_leave(listed->registry, listed->seat,
                            runner->call.error == KV_OK ? clock_now_ms() : 0);
     listed->seat = NULL;
     listed->done(runner);
@@ -162,11 +162,11 @@ void watcher_listing_wait(struct runner *runner, enum watcher_registry_api api, 
         .api = api,
         .polls = true,
         .keys = {(const unsigned char *)key.at, end, key.n, end_len}};
-    struct watcher_registry *audience = runner->loop->server->audience;
+    struct watcher_registry *registry = runner->loop->server->watcher_registry;
     struct listed *listed =
         h2o_mem_alloc_shared(&request->req->pool, sizeof(*listed), listed_disposed);
 
-    *listed = (struct listed){audience, watcher_registry_enter(audience, &description, wait->after),
+    *listed = (struct listed){registry, watcher_registry_enter(registry, &description, wait->after),
                               runner->done};
     request->own = listed;
     runner->done = wait_done;

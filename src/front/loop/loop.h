@@ -63,9 +63,9 @@ struct front_server {
     pthread_mutex_t watching_mutex;
     /* The number of loops that need to be sent the changes of keys, for their watches. */
     int watching_loops;
-    struct watcher_registry *audience; /* Records which clients watch which keys */
-    struct logins *logins;             /* The thread that hashes and verifies passwords */
-    struct sign_ins *sign_ins;         /* The thread that verifies ID tokens */
+    struct watcher_registry *watcher_registry; /* Records which clients watch which keys */
+    struct logins *logins;                     /* The thread that hashes and verifies passwords */
+    struct sign_ins *sign_ins;                 /* The thread that verifies ID tokens */
     /* The threads that check values against formats and schemas. */
     struct form_checker *form_checker;
     struct rule_rate *rule_rate; /* Limits how often a team changes its rules */

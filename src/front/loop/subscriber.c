@@ -234,15 +234,15 @@ void subscriber_list(struct subscriber *subscriber, const char *client,
                                                     .delivery = delivery,
                                                     .keys = *watcher_keys(&subscriber->watcher)};
 
-    subscriber->seat = watcher_registry_enter(subscriber->loop->server->audience, &description,
-                                              subscriber_revision(subscriber));
+    subscriber->seat = watcher_registry_enter(subscriber->loop->server->watcher_registry,
+                                              &description, subscriber_revision(subscriber));
 }
 
 void subscriber_remove(struct subscriber *subscriber)
 {
     const uint64_t now_ms = clock_now_ms();
 
-    watcher_registry_leave(subscriber->loop->server->audience, subscriber->seat, now_ms);
+    watcher_registry_leave(subscriber->loop->server->watcher_registry, subscriber->seat, now_ms);
     subscriber->seat = NULL;
     if (h2o_linklist_is_linked(&subscriber->former)) {
         h2o_linklist_unlink(&subscriber->former);

@@ -160,7 +160,7 @@ static void sweep(struct watching *watching, uint64_t now)
     watching->swept[1] = watching->swept[0];
     watching->swept[0] = subscriber_applied(loop);
     if (loop == loop->server->loops) {
-        watcher_registry_sweep(loop->server->audience, now);
+        watcher_registry_sweep(loop->server->watcher_registry, now);
     }
 }
 

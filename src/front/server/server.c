@@ -151,11 +151,11 @@ int front_server_start(const struct front_server_options *options, struct front_
     login_term_set_ttl(options->login_ttl_ms);
     server->logins = logins_start();
     server->sign_ins = sign_ins_start();
-    server->audience = watcher_registry_new();
+    server->watcher_registry = watcher_registry_new();
     server->cold_turns = cold_turns_new(options->buffers_bytes_max, runner_cold_came);
     server->list_sizes = list_sizes_new();
     if (server->cold_turns == NULL || server->list_sizes == NULL || server->loops == NULL ||
-        server->logins == NULL || server->sign_ins == NULL || server->audience == NULL ||
+        server->logins == NULL || server->sign_ins == NULL || server->watcher_registry == NULL ||
         server->options.listen == NULL || server->options.etcd_listen == NULL ||
         server->options.name == NULL || server->options.allowed_origins == NULL ||
         handshakes_open(server) != 0) {
@@ -247,7 +247,7 @@ void front_server_free(struct front_server *server)
         server_loop_free(&server->loops[i]);
     }
     pthread_mutex_destroy(&server->watching_mutex);
-    watcher_registry_free(server->audience);
+    watcher_registry_free(server->watcher_registry);
     cold_turns_free(server->cold_turns);
     list_sizes_free(server->list_sizes);
     rule_rate_free(server->rule_rate);
