@@ -88,7 +88,8 @@ bool cost_query_parse(const char *text, size_t n, struct cost_query *query, cons
             *ret_error =
                 figure == &query->hot_bytes || figure == &query->warm_bytes
                     ? "hot_bytes and warm_bytes are plain numbers of bytes, such as 2097152"
-                    : "a parameter must be a decimal number such as 0.08";
+                    : "prices, latencies and quantile are decimal numbers without a unit, such as "
+                      "0.08";
             return false;
         }
         text = stop + 1;
@@ -98,8 +99,12 @@ bool cost_query_parse(const char *text, size_t n, struct cost_query *query, cons
         return false;
     }
     if (input->latencies.memory > input->latencies.ssd ||
-        input->latencies.ssd > input->latencies.hdd || input->quantile >= 1) {
-        *ret_error = "latencies must rise from memory to SSD to HDD, and quantile be below 1";
+        input->latencies.ssd > input->latencies.hdd) {
+        *ret_error = "latencies must rise from memory to SSD to HDD";
+        return false;
+    }
+    if (input->quantile >= 1) {
+        *ret_error = "quantile must be below 1, such as 0.99";
         return false;
     }
     return true;
