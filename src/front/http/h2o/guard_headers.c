@@ -1,6 +1,8 @@
 /* Overrides h2o_hpack_parse_headers(), which libh2o calls for the headers of each HTTP/2 request.
- * The override does four things:
+ * The override does five things:
  *
+ * - It keeps libh2o from decoding Cache-Digest. That header serves only server push, and its
+ *   decoded form takes 48 bytes for each character, outside every budget.
  * - It admits streams beyond libh2o's built-in limit.
  * - It skips the decoding of a repeated Authorization header (auth_header_cache.h).
  * - It makes malformed headers fail only their stream, where possible.
@@ -116,6 +118,7 @@ int h2o_hpack_parse_headers(h2o_req_t *req, h2o_hpack_header_table_t *header_tab
     h2o_http2_stream_t *stream = H2O_STRUCT_FROM_MEMBER(h2o_http2_stream_t, req, req);
     struct loop_connection *connection = http2->sock->on_close.data;
     const bool is_trailer = pseudo_header_exists_map == NULL;
+    (void)digests;
 
     if (http_of(connection)->guard.takes_no_more) {
         /* The connection accepts no new requests, and its HPACK table is no longer maintained. So
@@ -127,7 +130,7 @@ int h2o_hpack_parse_headers(h2o_req_t *req, h2o_hpack_header_table_t *header_tab
     }
     const size_t parsed = auth_header_cache_find(connection, src, len);
     const int error = library_parse(req, header_table, src, parsed, pseudo_header_exists_map,
-                                    content_length, digests, err_desc);
+                                    content_length, NULL, err_desc);
     if (error != 0) {
         return error_confine(stream, error, src, len, pseudo_header_exists_map);
     }
