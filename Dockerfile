@@ -1,4 +1,4 @@
-# The image of deploy/package, built from this checkout: docker build -t localhost/tierkv:0.8.0 .
+# The image of deploy/package, built from this checkout: docker build -t localhost/tierkv:0.9.0 .
 FROM docker.io/library/debian:12 AS build
 WORKDIR /src
 COPY deploy/install deploy/packages deploy/
@@ -16,7 +16,7 @@ COPY --from=build --chown=999:999 /out/empty /data
 COPY --from=build --chown=999:999 /out/empty /cold
 LABEL org.opencontainers.image.title="TierKV"
 LABEL org.opencontainers.image.description="A replicated key-value server with tiered storage"
-LABEL org.opencontainers.image.version="0.8.0"
+LABEL org.opencontainers.image.version="0.9.0"
 ENV PATH=/usr/bin
 ENV STATE_DIRECTORY=/data
 EXPOSE 8089/tcp
