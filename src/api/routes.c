@@ -32,6 +32,7 @@
 #include "api/ops/top.h"
 #include "core/kv/lease_rule.h"
 #include "front/http/api.h"
+#include "front/http/query.h"
 #include "front/http/respond.h"
 #include "front/http/write.h"
 
@@ -47,13 +48,7 @@
     }
 
 /* clang-format off */
-/* The query parameters that release 0.1 accepted with every write. They are still accepted,
- * although level, max_stale and raw have no effect on a write. */
-#define USUAL                                                                                     \
-    {"level",     PARAMETER_LEVEL,    MEMBER(idle.level),        0, 0, NULL},                     \
-    {"max_stale", PARAMETER_DURATION, MEMBER(idle.stale_ms_max), 0, UINT64_MAX, NULL},            \
-    {"raw",       PARAMETER_FLAG,     MEMBER(idle.raw),          0, 0, NULL},                     \
-    {"force",     PARAMETER_FLAG,     MEMBER(force),             0, 0, NULL}
+#define FORCE   {"force",   PARAMETER_FLAG,   MEMBER(force),   0, 0, NULL}
 #define DRY_RUN {"dry_run", PARAMETER_FLAG,   MEMBER(dry_run), 0, 0, NULL}
 #define LEASE   {"lease",   PARAMETER_NUMBER, MEMBER(lease),   1, INT64_MAX, "the id of a lease"}
 #define FENCE                                                                                     \
@@ -67,26 +62,24 @@ static const struct parameter
         {"ttl",   PARAMETER_DURATION, MEMBER(ttl_ms), 1, UINT64_C(1) << 42, "a duration from 1ms on, such as 30s or 1h"},
         {"keep",  PARAMETER_FLAG,     MEMBER(keep),   0, 0, NULL},
         {"from",  PARAMETER_NUMBER,   MEMBER(from),   1, UINT64_MAX - 1, "a revision"},
-        LEASE, DRY_RUN, FENCE, USUAL},
-    key_list[] = {DRY_RUN, FENCE, USUAL},
-    post_list[] = {{"rows", PARAMETER_FLAG, MEMBER(rows), 0, 0, NULL}, USUAL},
+        LEASE, DRY_RUN, FENCE, FORCE},
+    key_list[] = {DRY_RUN, FENCE},
+    post_list[] = {{"rows", PARAMETER_FLAG, MEMBER(rows), 0, 0, NULL}},
     prefix_list[] = {
         {"prefix", PARAMETER_TEXT, MEMBER(prefix), 0, TIERS_LONG_KEY_BYTES_MAX, NULL},
         {"all",    PARAMETER_FLAG, MEMBER(all),    0, 0, NULL}},
-    txn_list[] = {DRY_RUN, USUAL},
-    rule_list[] = {DRY_RUN},
+    dry_run_list[] = {DRY_RUN},
     unlock_list[] = {LEASE},
-    member_list[] = {USUAL};
+    member_list[] = {FORCE};
 
 static const struct parameter_list
-    of_put = LIST("ttl, lease, flags, keep, from, locked, token and dry_run", put_list),
+    of_put = LIST("ttl, lease, flags, keep, from, force, locked, token and dry_run", put_list),
     of_key = LIST("locked, token and dry_run; keep, ttl, lease, flags and from belong to a PUT", key_list),
     of_post = LIST("rows", post_list),
     of_prefix = LIST("prefix and all", prefix_list),
-    of_txn = LIST("dry_run", txn_list),
-    of_rule = LIST("dry_run", rule_list),
+    of_dry_run = LIST("dry_run", dry_run_list),
     of_unlock = LIST("lease", unlock_list),
-    of_member = LIST("level, raw, max_stale and force", member_list);
+    of_member = LIST("force", member_list);
 
 /* ---- The native API's routes: paths, methods, required rights and handlers ---- */
 
@@ -96,56 +89,57 @@ static const struct parameter_list
 
 /* The table is searched in order, so the most frequent requests come first. */
 static const struct route rows[] = {
-    {ROUTE_BELOW("/key/"),                 .methods = READS,    .rights = GRANTS_RIGHT_READ,    .rest_handler = key_get_endpoint, .headers = ROUTE_HEADER_ETAGS},
+    {ROUTE_BELOW("/key/"),                 .methods = READS,    .rights = GRANTS_RIGHT_READ,    .rest_handler = key_get_endpoint, .reads_query = true, .headers = ROUTE_HEADER_ETAGS},
     {ROUTE_BELOW("/key/"),                 .methods = "PUT",    .rights = GRANTS_RIGHT_WRITE,   .write = key_put_endpoint, .parameters = &of_put, .headers = OF_KEY},
     {ROUTE_BELOW("/key/"),                 .methods = "PATCH",  .rights = GRANTS_RIGHT_WRITE,   .write = key_patch_endpoint, .parameters = &of_key, .headers = OF_KEY},
     {ROUTE_BELOW("/key/"),                 .methods = "DELETE", .rights = GRANTS_RIGHT_WRITE,   .write = key_delete_endpoint, .parameters = &of_key, .headers = OF_KEY},
-    {ROUTE_AT("/key"),                     .methods = READS,    .rights = GRANTS_RIGHT_READ,    .handler = list_endpoint},
+    {ROUTE_AT("/key"),                     .methods = READS,    .rights = GRANTS_RIGHT_READ,    .handler = list_endpoint, .reads_query = true},
     {ROUTE_LIKE("/key", ""),               .methods = "POST",   .rights = GRANTS_RIGHT_WRITE,   .write = keys_post_endpoint, .parameters = &of_post, .headers = ROUTE_HEADER_ORIGIN},
     {ROUTE_AT("/key"),                     .methods = "DELETE", .rights = GRANTS_RIGHT_WRITE,   .write = list_delete_endpoint, .parameters = &of_prefix, .headers = ROUTE_HEADER_ORIGIN},
-    {ROUTE_AT("/txn"),                     .methods = "POST",   .rights = TXN_RIGHTS,           .write = txn_endpoint, .parameters = &of_txn, .headers = ROUTE_HEADER_ORIGIN},
-    {ROUTE_AT("/watch"),                   .methods = READS,    .rights = GRANTS_RIGHT_WATCH,   .handler = watch_endpoint, .report = watchers_sign_off_report},
-    {ROUTE_AT("/history"),                 .methods = READS,    .rights = GRANTS_RIGHT_READ,    .handler = history_prefix_endpoint},
-    {ROUTE_BELOW("/history/"),             .methods = READS,    .rights = GRANTS_RIGHT_READ,    .rest_handler = history_endpoint},
+    {ROUTE_AT("/txn"),                     .methods = "POST",   .rights = TXN_RIGHTS,           .write = txn_endpoint, .parameters = &of_dry_run, .headers = ROUTE_HEADER_ORIGIN},
+    {ROUTE_AT("/watch"),                   .methods = READS,    .rights = GRANTS_RIGHT_WATCH,   .handler = watch_endpoint, .reads_query = true, .report = watchers_sign_off_report},
+    {ROUTE_AT("/history"),                 .methods = READS,    .rights = GRANTS_RIGHT_READ,    .handler = history_prefix_endpoint, .reads_query = true},
+    {ROUTE_BELOW("/history/"),             .methods = READS,    .rights = GRANTS_RIGHT_READ,    .rest_handler = history_endpoint, .reads_query = true},
     {ROUTE_AT("/history"),                 .methods = "DELETE", .rights = GRANTS_RIGHT_ADMIN,   .write = erase_prefix_endpoint, .parameters = &of_prefix, .headers = ROUTE_HEADER_ORIGIN},
     {ROUTE_BELOW("/history/"),             .methods = "DELETE", .rights = GRANTS_RIGHT_ADMIN,   .write = erase_key_endpoint, .headers = ROUTE_HEADER_ORIGIN},
     {ROUTE_BELOW("/lock/"),                .methods = "POST",   .rights = GRANTS_RIGHT_LOCK,    .write = lock_endpoint},
     {ROUTE_BELOW("/lock/"),                .methods = "DELETE", .rights = GRANTS_RIGHT_LOCK,    .write = lock_release_endpoint, .parameters = &of_unlock},
-    {ROUTE_AT("/lock"),                    .methods = READS,    .rights = GRANTS_RIGHT_READ | GRANTS_RIGHT_LOCK, .handler = list_locks_endpoint},
-    {ROUTE_LIKE("/lease", ""),             .methods = READS,    .rights = GRANTS_RIGHT_ADMIN,   .handler = list_leases_endpoint},
+    {ROUTE_AT("/lock"),                    .methods = READS,    .rights = GRANTS_RIGHT_READ | GRANTS_RIGHT_LOCK, .handler = list_locks_endpoint, .reads_query = true},
+    {ROUTE_LIKE("/lease", ""),             .methods = READS,    .rights = GRANTS_RIGHT_ADMIN,   .handler = list_leases_endpoint, .reads_query = true},
     {ROUTE_LIKE("/lease", ""),             .methods = "POST",   .rights = LEASE_RIGHTS,         .write = lease_grant_endpoint},
     {ROUTE_LIKE("/lease/", "*"),           .methods = READS,    .rights = LEASE_RIGHTS,         .rest_handler = lease_look_endpoint},
     {ROUTE_LIKE("/lease/", "*"),           .methods = "POST",   .rights = LEASE_RIGHTS,         .write = lease_renew_endpoint},
     {ROUTE_LIKE("/lease/", "*"),           .methods = "DELETE", .rights = LEASE_RIGHTS,         .write = lease_revoke_endpoint},
 
-    {ROUTE_AT("/livez"),                   .methods = READS,    .rights = ROUTE_RIGHTS_PUBLIC,  .handler = probe_livez_endpoint},
-    {ROUTE_AT("/readyz"),                  .methods = READS,    .rights = ROUTE_RIGHTS_PUBLIC,  .handler = probe_readyz_endpoint},
+    /* /livez refuses no query, because an orchestrator would restart the node. */
+    {ROUTE_AT("/livez"),                   .methods = READS,    .rights = ROUTE_RIGHTS_PUBLIC,  .handler = probe_livez_endpoint, .reads_query = true},
+    {ROUTE_AT("/readyz"),                  .methods = READS,    .rights = ROUTE_RIGHTS_PUBLIC,  .handler = probe_readyz_endpoint, .reads_query = true},
     {ROUTE_AT("/leader"),                  .methods = READS,    .rights = ROUTE_RIGHTS_PUBLIC,  .handler = probe_leader_endpoint},
-    {ROUTE_AT("/status"),                  .methods = READS,    .rights = GRANTS_RIGHT_MONITOR, .report = status_report},
-    {ROUTE_AT("/status/series"),           .methods = READS,    .rights = GRANTS_RIGHT_MONITOR, .report = timeline_series_report},
+    {ROUTE_AT("/status"),                  .methods = READS,    .rights = GRANTS_RIGHT_MONITOR, .report = status_report, .reads_query = true},
+    {ROUTE_AT("/status/series"),           .methods = READS,    .rights = GRANTS_RIGHT_MONITOR, .report = timeline_series_report, .reads_query = true},
     {ROUTE_AT("/status/events"),           .methods = READS,    .rights = GRANTS_RIGHT_MONITOR, .report = timeline_events_report},
     {ROUTE_AT("/metrics"),                 .methods = READS,    .rights = GRANTS_RIGHT_MONITOR, .handler = status_metrics_endpoint},
     {ROUTE_AT("/members"),                 .methods = READS,    .rights = GRANTS_RIGHT_MONITOR, .report = members_report},
     {ROUTE_AT("/tiers"),                   .methods = READS,    .rights = GRANTS_RIGHT_MONITOR, .report = tiers_report},
     {ROUTE_AT("/tiers/curve"),             .methods = READS,    .rights = GRANTS_RIGHT_MONITOR, .report = tiers_curve_report},
-    {ROUTE_AT("/tiers/cost"),              .methods = READS,    .rights = GRANTS_RIGHT_MONITOR, .report = tiers_cost_report},
-    {ROUTE_AT("/tiers/top"),               .methods = READS,    .rights = GRANTS_RIGHT_MONITOR, .report = top_report},
-    {ROUTE_AT("/tiers/usage"),             .methods = READS,    .rights = GRANTS_RIGHT_READ,    .report = list_usage_report},
-    {ROUTE_AT("/watchers"),                .methods = READS,    .rights = GRANTS_RIGHT_READ | GRANTS_RIGHT_WRITE, .report = watchers_report},
-    {ROUTE_AT("/join"),                    .methods = "POST",   .rights = GRANTS_RIGHT_JOIN,    .write = members_join_endpoint, .parameters = &of_member},
-    {ROUTE_AT("/observers"),               .methods = "POST",   .rights = GRANTS_RIGHT_JOIN,    .write = members_observers_endpoint, .parameters = &of_member},
-    {ROUTE_AT("/leave"),                   .methods = "POST",   .rights = GRANTS_RIGHT_JOIN,    .write = members_leave_endpoint, .parameters = &of_member},
+    {ROUTE_AT("/tiers/cost"),              .methods = READS,    .rights = GRANTS_RIGHT_MONITOR, .report = tiers_cost_report, .reads_query = true},
+    {ROUTE_AT("/tiers/top"),               .methods = READS,    .rights = GRANTS_RIGHT_MONITOR, .report = top_report, .reads_query = true},
+    {ROUTE_AT("/tiers/usage"),             .methods = READS,    .rights = GRANTS_RIGHT_READ,    .report = list_usage_report, .reads_query = true},
+    {ROUTE_AT("/watchers"),                .methods = READS,    .rights = GRANTS_RIGHT_READ | GRANTS_RIGHT_WRITE, .report = watchers_report, .reads_query = true},
+    {ROUTE_AT("/join"),                    .methods = "POST",   .rights = GRANTS_RIGHT_JOIN,    .write = members_join_endpoint},
+    {ROUTE_AT("/observers"),               .methods = "POST",   .rights = GRANTS_RIGHT_JOIN,    .write = members_observers_endpoint},
+    {ROUTE_AT("/leave"),                   .methods = "POST",   .rights = GRANTS_RIGHT_JOIN,    .write = members_leave_endpoint},
     {ROUTE_LIKE("/members/", "*"),         .methods = "DELETE", .rights = GRANTS_RIGHT_ADMIN,   .write = member_remove_endpoint, .parameters = &of_member},
     {ROUTE_LIKE("/members/", "*/replace"), .methods = "POST",   .rights = GRANTS_RIGHT_ADMIN,   .write = member_replace_endpoint, .parameters = &of_member},
-    {ROUTE_LIKE("/members/", "*/promote"), .methods = "POST",   .rights = GRANTS_RIGHT_ADMIN,   .write = member_promote_endpoint, .parameters = &of_member},
+    {ROUTE_LIKE("/members/", "*/promote"), .methods = "POST",   .rights = GRANTS_RIGHT_ADMIN,   .write = member_promote_endpoint},
     {ROUTE_LIKE("/members/", "*/demote"),  .methods = "POST",   .rights = GRANTS_RIGHT_ADMIN,   .write = member_demote_endpoint, .parameters = &of_member},
-    {ROUTE_AT("/transfer"),                .methods = "POST",   .rights = GRANTS_RIGHT_ADMIN,   .write = members_transfer_endpoint, .parameters = &of_member},
-    {ROUTE_AT("/backup"),                  .methods = "GET",    .rights = GRANTS_RIGHT_ADMIN,   .handler = backup_endpoint},
-    {ROUTE_AT("/backup/history"),          .methods = "GET",    .rights = GRANTS_RIGHT_ADMIN,   .handler = backup_history_endpoint},
-    {ROUTE_AT("/defragment"),              .methods = "POST",   .rights = GRANTS_RIGHT_ADMIN,   .write = defragment_endpoint, .report = defragment_report},
+    {ROUTE_AT("/transfer"),                .methods = "POST",   .rights = GRANTS_RIGHT_ADMIN,   .write = members_transfer_endpoint},
+    {ROUTE_AT("/backup"),                  .methods = "GET",    .rights = GRANTS_RIGHT_ADMIN,   .handler = backup_endpoint, .reads_query = true},
+    {ROUTE_AT("/backup/history"),          .methods = "GET",    .rights = GRANTS_RIGHT_ADMIN,   .handler = backup_history_endpoint, .reads_query = true},
+    {ROUTE_AT("/defragment"),              .methods = "POST",   .rights = GRANTS_RIGHT_ADMIN,   .write = defragment_endpoint, .report = defragment_report, .reads_query = true},
     {ROUTE_AT("/import"),                  .methods = "POST",   .rights = GRANTS_RIGHT_ADMIN,   .write = import_endpoint},
 
-    {ROUTE_AT("/login"),                   .methods = READS,    .rights = ROUTE_RIGHTS_PUBLIC,  .handler = access_login_get_endpoint},
+    {ROUTE_AT("/login"),                   .methods = READS,    .rights = ROUTE_RIGHTS_PUBLIC,  .handler = access_login_get_endpoint, .reads_query = true},
     {ROUTE_AT("/login"),                   .methods = "POST",   .rights = ROUTE_RIGHTS_PUBLIC,  .write = access_login_endpoint},
     {ROUTE_AT("/logout"),                  .methods = "POST",   .rights = ROUTE_RIGHTS_PUBLIC,  .write = access_logout_endpoint},
     {ROUTE_AT("/whoami"),                  .methods = READS,    .rights = GRANTS_RIGHT_SELF,    .handler = access_whoami_endpoint},
@@ -172,15 +166,16 @@ static const struct route rows[] = {
     {ROUTE_LIKE("/issuers/", "*"),         .methods = READS,    .rights = GRANTS_RIGHT_ADMIN,   .rest_handler = access_issuer_get_endpoint},
     {ROUTE_LIKE("/issuers/", "*"),         .methods = "PUT",    .rights = GRANTS_RIGHT_ADMIN,   .write = access_issuer_put_endpoint},
     {ROUTE_LIKE("/issuers/", "*"),         .methods = "DELETE", .rights = GRANTS_RIGHT_ADMIN,   .write = access_issuer_remove_endpoint},
-    {ROUTE_LIKE("/rules", ""),             .methods = READS,    .rights = GRANTS_RIGHT_READ | GRANTS_RIGHT_WRITE, .handler = rules_endpoint},
+    {ROUTE_LIKE("/rules", ""),             .methods = READS,    .rights = GRANTS_RIGHT_READ | GRANTS_RIGHT_WRITE, .handler = rules_endpoint, .reads_query = true},
     {ROUTE_BELOW("/rules/"),               .methods = READS,    .rights = GRANTS_RIGHT_READ | GRANTS_RIGHT_WRITE, .rest_handler = rule_get_endpoint, .headers = ROUTE_HEADER_ETAGS},
-    {ROUTE_BELOW("/rules/"),               .methods = "PUT",    .rights = GRANTS_RIGHT_ADMIN | GRANTS_RIGHT_SCHEMA, .write = rule_put_endpoint, .parameters = &of_rule, .headers = ROUTE_HEADER_ETAGS},
-    {ROUTE_BELOW("/rules/"),               .methods = "DELETE", .rights = GRANTS_RIGHT_ADMIN | GRANTS_RIGHT_SCHEMA, .write = rule_remove_endpoint, .parameters = &of_rule, .headers = ROUTE_HEADER_ETAGS},
+    {ROUTE_BELOW("/rules/"),               .methods = "PUT",    .rights = GRANTS_RIGHT_ADMIN | GRANTS_RIGHT_SCHEMA, .write = rule_put_endpoint, .parameters = &of_dry_run, .headers = ROUTE_HEADER_ETAGS},
+    {ROUTE_BELOW("/rules/"),               .methods = "DELETE", .rights = GRANTS_RIGHT_ADMIN | GRANTS_RIGHT_SCHEMA, .write = rule_remove_endpoint, .parameters = &of_dry_run, .headers = ROUTE_HEADER_ETAGS},
 
     {ROUTE_AT("/openapi.json"),            .methods = READS,    .rights = ROUTE_RIGHTS_PUBLIC,  .handler = openapi_endpoint},
-    {ROUTE_AT("/"),                        .methods = READS,    .rights = ROUTE_RIGHTS_PUBLIC,  .handler = console_entry_endpoint, .passes_on = true},
-    {ROUTE_AT("/ui"),                      .methods = READS,    .rights = ROUTE_RIGHTS_PUBLIC,  .handler = console_entry_endpoint, .passes_on = true},
-    {ROUTE_BELOW("/ui/"),                  .methods = READS,    .rights = ROUTE_RIGHTS_PUBLIC,  .rest_handler = console_endpoint, .passes_on = true},
+    /* The console's query is for its script: an identity provider returns a sign-in there. */
+    {ROUTE_AT("/"),                        .methods = READS,    .rights = ROUTE_RIGHTS_PUBLIC,  .handler = console_entry_endpoint, .reads_query = true, .passes_on = true},
+    {ROUTE_AT("/ui"),                      .methods = READS,    .rights = ROUTE_RIGHTS_PUBLIC,  .handler = console_entry_endpoint, .reads_query = true, .passes_on = true},
+    {ROUTE_BELOW("/ui/"),                  .methods = READS,    .rights = ROUTE_RIGHTS_PUBLIC,  .rest_handler = console_endpoint, .reads_query = true, .passes_on = true},
 };
 /* clang-format on */
 
@@ -228,7 +223,7 @@ static void dispatch(h2o_req_t *req, struct loop *loop, const struct route *rout
         /* Clients reach route->report only if the route has no plain `handler`. A route with both
          * (/watch) uses `report` only for requests from other members. */
         report_begin(req, loop, route);
-    } else {
+    } else if (route->reads_query || query_read_none(req, loop)) {
         route_call(req, loop, route, path);
     }
 }

@@ -48,16 +48,6 @@ bool form_path_read(h2o_req_t *req, struct loop *loop, const char *path, size_t 
     return true;
 }
 
-bool form_lacks_query(h2o_req_t *req, struct loop *loop)
-{
-    if (req->query_at != SIZE_MAX && req->query_at + 1 < req->path.len) {
-        respond_error(req, loop, 400, "invalid_query", "this path takes no parameters",
-                      RESPOND_OUTCOME_NOT_APPLIED);
-        return false;
-    }
-    return true;
-}
-
 bool form_members_check(h2o_req_t *req, struct loop *loop, const json_t *object, const char *place,
                         const char *members)
 {

@@ -17,9 +17,6 @@ struct form_path {
 bool form_path_read(h2o_req_t *req, struct loop *loop, const char *path, size_t length,
                     struct form_path *ret_path);
 
-/* Checks that the request has no query parameters, for the reads that accept none. */
-bool form_lacks_query(h2o_req_t *req, struct loop *loop);
-
 /* Parses the body as a JSON object. `members` lists the allowed fields, such as "user, password".
  * An empty body counts as an empty object. */
 json_t *form_body(h2o_req_t *req, struct loop *loop, const char *members);

@@ -32,9 +32,6 @@ static json_t *issuer_write(const struct grants_issuer *issuer)
 
 void access_issuers_endpoint(h2o_req_t *req, struct loop *loop)
 {
-    if (!form_lacks_query(req, loop)) {
-        return;
-    }
     const struct grants *grants = loop_grants(loop);
     json_t *issuers = json_array();
     for (size_t i = 0; i < grants->issuers.n; i++) {
@@ -46,7 +43,7 @@ void access_issuers_endpoint(h2o_req_t *req, struct loop *loop)
 void access_issuer_get_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
 {
     struct form_path form;
-    if (!form_path_read(req, loop, path, length, &form) || !form_lacks_query(req, loop)) {
+    if (!form_path_read(req, loop, path, length, &form)) {
         return;
     }
     const struct grants_issuer *issuer = grants_issuer(loop_grants(loop), form.parts[0]);

@@ -15,9 +15,6 @@ static json_t *root_write(void)
 
 void access_roles_endpoint(h2o_req_t *req, struct loop *loop)
 {
-    if (!form_lacks_query(req, loop)) {
-        return;
-    }
     const struct grants *grants = loop_grants(loop);
     json_t *roles = json_pack("[o]", issuers_add_trusts(grants, root_write()));
     for (size_t i = 0; i < grants->roles.n; i++) {
@@ -32,7 +29,7 @@ void access_roles_endpoint(h2o_req_t *req, struct loop *loop)
 void access_role_get_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
 {
     struct form_path form;
-    if (!form_path_read(req, loop, path, length, &form) || !form_lacks_query(req, loop)) {
+    if (!form_path_read(req, loop, path, length, &form)) {
         return;
     }
     const char *name = form.parts[0];
@@ -85,13 +82,11 @@ void access_role_revoke_endpoint(const struct write_request *write)
 
 void access_auth_get_endpoint(h2o_req_t *req, struct loop *loop)
 {
-    if (form_lacks_query(req, loop)) {
-        const struct grants *grants = loop_grants(loop);
-        respond_object(req, loop,
-                       json_pack("{sI sb}", "version", (json_int_t)grants->version, "enabled",
-                                 grants->enabled),
-                       JSON_COMPACT);
-    }
+    const struct grants *grants = loop_grants(loop);
+    respond_object(
+        req, loop,
+        json_pack("{sI sb}", "version", (json_int_t)grants->version, "enabled", grants->enabled),
+        JSON_COMPACT);
 }
 
 void access_auth_put_endpoint(const struct write_request *write)

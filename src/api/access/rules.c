@@ -211,7 +211,7 @@ void rules_endpoint(h2o_req_t *req, struct loop *loop)
 void rule_get_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
 {
     char name[RULE_NAME_BYTES_MAX + 1];
-    if (!name_read(req, loop, h2o_iovec_init(path, length), name) || !form_lacks_query(req, loop)) {
+    if (!name_read(req, loop, h2o_iovec_init(path, length), name)) {
         return;
     }
     const struct rule *rule = rules_find(loop_rules(loop), name);

@@ -157,9 +157,6 @@ void access_whoami_endpoint(h2o_req_t *req, struct loop *loop)
                                         [GRANTS_IDENTITY_TOKEN] = "token",
                                         [GRANTS_IDENTITY_PASSWORD] = "password",
                                         [GRANTS_IDENTITY_NODE] = "node"};
-    if (!form_lacks_query(req, loop)) {
-        return;
-    }
     const struct grants_identity *identity = &caller_of(req)->identity;
     const struct grants *grants = loop_grants(loop);
     const struct grants_user *user = grants_identity_user(grants, identity);

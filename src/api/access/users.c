@@ -44,9 +44,6 @@ static json_t *user_write(const struct grants_user *user)
 
 void access_users_endpoint(h2o_req_t *req, struct loop *loop)
 {
-    if (!form_lacks_query(req, loop)) {
-        return;
-    }
     const struct grants *grants = loop_grants(loop);
     json_t *users = json_array();
     for (size_t i = 0; i < grants->users.n; i++) {
@@ -58,7 +55,7 @@ void access_users_endpoint(h2o_req_t *req, struct loop *loop)
 void access_user_get_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
 {
     struct form_path form;
-    if (!form_path_read(req, loop, path, length, &form) || !form_lacks_query(req, loop)) {
+    if (!form_path_read(req, loop, path, length, &form)) {
         return;
     }
     const char *name = form.parts[0];

@@ -69,6 +69,11 @@ bool change_read(const struct write_request *write, struct change *ret_change)
                       "locked and token need each other", RESPOND_OUTCOME_NOT_APPLIED);
         return false;
     }
+    if (query->force && query->from == 0) {
+        respond_error(write->req, write->loop, 400, "invalid_query", "force needs from",
+                      RESPOND_OUTCOME_NOT_APPLIED);
+        return false;
+    }
     ret_change->query = *query;
     ret_change->write.origin = write->origin;
     ret_change->write.n_guards = 0;

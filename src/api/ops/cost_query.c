@@ -2,6 +2,8 @@
  * percent-encoding. */
 #include "api/ops/cost_query.h"
 
+#include "base/number.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -79,9 +81,12 @@ bool cost_query_parse(const char *text, size_t n, struct cost_query *query, cons
         double *figure = equals != NULL ? figure_of(text, (size_t)(equals - text), query) : NULL;
 
         if (figure == NULL && !policy_parse(text, (size_t)(stop - text), query)) {
-            *ret_error = "parameters are memory, ssd, hdd (prices per GB and month), memory_us, "
-                         "ssd_us, hdd_us (latencies), latency_us (the target), quantile, "
-                         "hot_bytes, warm_bytes and policy";
+            snprintf(query->refusal, sizeof(query->refusal),
+                     "unknown parameter \"%.*s\": known are memory, ssd, hdd (prices per GB and "
+                     "month), memory_us, ssd_us, hdd_us (latencies), latency_us (the target), "
+                     "quantile, hot_bytes, warm_bytes, policy and node",
+                     (int)number_least((size_t)(stop - text), 48), text);
+            *ret_error = query->refusal;
             return false;
         }
         if (figure != NULL && !number_parse(equals + 1, (size_t)(stop - equals - 1), figure)) {

@@ -14,11 +14,12 @@ struct cost_query {
      * negative size or an empty policy means the current setting */
     double hot_bytes, warm_bytes;
     char policy[32];
+    char refusal[256]; /* Room for a message that names an unknown parameter */
 };
 
 /* Parses the text after the question mark into `query`. Fields that the text does not name stay
- * unchanged. Returns false for an unknown name or an invalid number. *ret_error is then a constant
- * string that tells what is allowed. */
+ * unchanged. Returns false for an unknown name or an invalid number. *ret_error is then a message
+ * that tells what is allowed. It lasts as long as `query`. */
 bool cost_query_parse(const char *text, size_t n, struct cost_query *query, const char **ret_error);
 
 #endif

@@ -2,6 +2,7 @@
  * not ready. */
 #include "api/ops/probes.h"
 
+#include "base/number.h"
 #include "base/text.h"
 #include "front/http/respond.h"
 
@@ -44,8 +45,8 @@ static h2o_iovec_t query_of(const h2o_req_t *req)
 /* The query of /livez and /readyz. */
 struct probe {
     bool is_verbose;
-    bool has_unknown;  /* The query has an unknown parameter, or excludes an unknown reason */
-    unsigned excluded; /* The obstacles to ignore, one bit for each enum replica_obstacle */
+    h2o_iovec_t unknown; /* A parameter that is unknown or excludes an unknown reason, or empty */
+    unsigned excluded;   /* The obstacles to ignore, one bit for each enum replica_obstacle */
 };
 
 /* Reads "exclude=NAME" and returns that obstacle. Returns REPLICA_OBSTACLES_N if there is no such
@@ -82,8 +83,8 @@ static struct probe probe_parse(h2o_iovec_t query)
         } else if (h2o_memis(parameter, n, H2O_STRLIT("verbose")) ||
                    text_begins(parameter, n, "verbose=")) {
             probe.is_verbose = true;
-        } else {
-            probe.has_unknown = true;
+        } else if (n > 0) {
+            probe.unknown = h2o_iovec_init(parameter, n);
         }
         at += n + 1;
     }
@@ -126,9 +127,11 @@ static int readiness(struct front_server *server, h2o_iovec_t query,
     const struct probe probe = probe_parse(query);
     struct replica_status status;
 
-    if (probe.has_unknown) {
+    if (probe.unknown.len > 0) {
         snprintf(ret_verdict, VERDICT_BYTES,
-                 "/readyz takes verbose, and exclude=REASON with the reasons that verbose lists");
+                 "unknown parameter \"%.*s\": /readyz takes verbose, and exclude=REASON with the "
+                 "reasons that verbose lists",
+                 (int)number_least(probe.unknown.len, 64), probe.unknown.base);
         return 400;
     }
     replica_status(server->options.replica, &status);

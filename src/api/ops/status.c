@@ -428,9 +428,7 @@ void status_report(struct report *report)
     static const struct parameter_list parameters = {"metrics and node", known, 1};
     bool wants_metrics = false;
 
-    /* Parse the query only if it begins with "metrics". Any other query is ignored. */
-    if (h2o_strstr(report->query.base, report->query.len, H2O_STRLIT("metrics")) == 0 &&
-        !report_query_read(report, &parameters, &wants_metrics, sizeof(wants_metrics), NULL)) {
+    if (!report_query_read(report, &parameters, &wants_metrics, sizeof(wants_metrics), NULL)) {
         return;
     }
     json_t *object = status_json(report);
@@ -466,6 +464,12 @@ int status_open_page(struct front_server *server, const char *path, const char *
                      struct text *body)
 {
     if (strcmp(path, "/metrics") == 0) {
+        char error_text[URI_ERROR_BYTES];
+        if (!parameters_parse_none("none", query, strlen(query), error_text)) {
+            text_add_string(body, error_text);
+            text_add_string(body, "\n");
+            return 400;
+        }
         render_all(body, server);
         return 200;
     }

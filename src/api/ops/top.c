@@ -10,6 +10,7 @@
 #include "front/loop/caller.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #define ROWS_MAX 50
 
@@ -65,12 +66,16 @@ static json_t *top_json(struct loop *loop, const struct caller *caller, enum top
 
 void top_report(struct report *report)
 {
-    const h2o_iovec_t query = report->query;
-    const bool by_prefix = h2o_memis(query.base, query.len, H2O_STRLIT("by=prefix"));
+    static const struct parameter known[] = {{"by", PARAMETER_TEXT, 0, 1, 64, NULL}};
+    static const struct parameter_list parameters = {"by and node", known, 1};
+    struct parameter_text by = {strlen("key"), "key"};
 
-    if (!by_prefix && query.len > 0 && !h2o_memis(query.base, query.len, H2O_STRLIT("by=key"))) {
-        report_error(report, 400, "invalid_query",
-                     "/tiers/top takes the parameter by, which is key or prefix");
+    if (!report_query_read(report, &parameters, &by, sizeof(by), NULL)) {
+        return;
+    }
+    const bool by_prefix = h2o_memis(by.bytes, by.n, H2O_STRLIT("prefix"));
+    if (!by_prefix && !h2o_memis(by.bytes, by.n, H2O_STRLIT("key"))) {
+        report_error(report, 400, "invalid_query", "by must be key or prefix");
         return;
     }
     report_object(report,

@@ -288,6 +288,15 @@ bool parameters_parse_texts(const struct parameter_list *list, const char *text,
     return true;
 }
 
+bool parameters_parse_none(const char *known, const char *text, size_t n,
+                           char error_text[URI_ERROR_BYTES])
+{
+    const struct parameter_list none = {known, NULL, 0};
+    char nothing = 0;
+
+    return parameters_parse(&none, text, n, &nothing, sizeof(nothing), NULL, error_text);
+}
+
 /* ---- Detecting a parameter that is repeated with a different value ---- */
 
 struct pair {

@@ -56,6 +56,9 @@ bool parameters_parse(const struct parameter_list *list, const char *text, size_
 bool parameters_parse_texts(const struct parameter_list *list, const char *text, size_t n,
                             char *room, void *ret_struct, size_t struct_bytes, uint64_t *ret_given,
                             char error_text[URI_ERROR_BYTES]);
+/* Like parameters_parse(), for an empty list. `known` is as in struct parameter_list. */
+bool parameters_parse_none(const char *known, const char *text, size_t n,
+                           char error_text[URI_ERROR_BYTES]);
 
 /* Checks that the query does not repeat a parameter with a different value, compared as raw text.
  * If it does, returns false with a message in `error_text`. The parsers above detect all other

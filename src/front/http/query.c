@@ -1,6 +1,7 @@
 /* Parses the query of a libh2o request, and responds with 400 if it is invalid. */
 #include "front/http/query.h"
 
+#include "front/http/parameters.h"
 #include "front/http/respond.h"
 
 #include <string.h>
@@ -37,6 +38,19 @@ bool query_read_key(h2o_req_t *req, struct loop *loop, struct uri_query *ret_que
         return true;
     }
     return read_by(uri_key_query_parse, req, loop, ret_query);
+}
+
+bool query_read_none(h2o_req_t *req, struct loop *loop)
+{
+    char error_text[URI_ERROR_BYTES];
+
+    if (req->query_at == SIZE_MAX ||
+        parameters_parse_none("none", req->path.base + req->query_at + 1,
+                              req->path.len - req->query_at - 1, error_text)) {
+        return true;
+    }
+    respond_error(req, loop, 400, "invalid_query", error_text, RESPOND_OUTCOME_NOT_APPLIED);
+    return false;
 }
 
 bool query_lacks_dry_run(h2o_req_t *req, struct loop *loop)

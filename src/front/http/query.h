@@ -10,6 +10,8 @@
 bool query_read_key(h2o_req_t *req, struct loop *loop, struct uri_query *ret_query);
 /* Like query_read_key(), for a request to /history. */
 bool query_read_history(h2o_req_t *req, struct loop *loop, struct uri_query *ret_query);
+/* Checks that the request has no parameter. Otherwise responds with 400 and returns false. */
+bool query_read_none(h2o_req_t *req, struct loop *loop);
 /* Checks that the query does not ask for a dry run. If it does, responds with 400 and returns
  * false. APIs that ignore unknown parameters call this before a write, because a client that asks
  * for a dry run relies on nothing being written. */

@@ -303,6 +303,7 @@ void report_begin(h2o_req_t *req, struct loop *loop, const struct route *route)
     struct report *report = h2o_mem_alloc_pool(&req->pool, sizeof(*report));
     h2o_iovec_t node = {0};
     char name[256] = "";
+    char error_text[URI_ERROR_BYTES];
 
     *report =
         (struct report){.loop = loop, .caller = caller_of(req), .pool = &req->pool, .req = req};
@@ -313,6 +314,9 @@ void report_begin(h2o_req_t *req, struct loop *loop, const struct route *route)
     }
     if (n_nodes > 0 && (n < 1 || strlen(name) != (size_t)n)) {
         report_error(report, 400, "invalid_query", "node takes the id of one member");
+    } else if (!route->reads_query &&
+               !parameters_parse_none("node", report->query.base, report->query.len, error_text)) {
+        report_error(report, 400, "invalid_query", error_text);
     } else if (n_nodes == 0 || strcmp(name, loop->server->options.name) == 0) {
         route->report(report);
     } else if (report->query.len > QUERY_BYTES_MAX) {

@@ -39,6 +39,9 @@ struct route {
     /* The query parameters of a `write` handler, which are parsed into a struct write_query. Any
      * other parameter gets 400. NULL means that none is accepted. */
     const struct parameter_list *parameters;
+    /* In the native API: a handler or report of this row parses the query itself. Otherwise every
+     * parameter gets 400, except `node` for a report. */
+    bool reads_query;
     /* The accepted headers, as flags of enum route_header. A request with a conditional header,
      * such as If-Match, that these flags do not allow gets 501. */
     unsigned headers;

@@ -35,25 +35,22 @@ static const struct parameter usual[] = {
      .kind = PARAMETER_DURATION,
      .at = MEMBER(stale_ms_max),
      .max = UINT64_MAX},
-    {.name = "raw", .kind = PARAMETER_FLAG, .at = MEMBER(raw)},
-    {.name = "force", .kind = PARAMETER_FLAG, .at = MEMBER(force)},
 };
 
-#define USUAL     (sizeof(usual) / sizeof(usual[0]))
-#define FRESHNESS 2 /* Selects only the first two of `usual`: level and max_stale */
+#define USUAL (sizeof(usual) / sizeof(usual[0]))
 
-/* Parses a query that may have the first `n_usual` parameters of `usual`, and the parameters of
- * `own`. `own` has at most OWN_MAX entries. */
-static bool query_parse(size_t n_usual, const struct parameter_list *own, const char *text,
-                        size_t n, struct uri_query *ret_query, char error_text[URI_ERROR_BYTES])
+/* Parses a query that may have the parameters of `usual` and of `own`. `own` has at most OWN_MAX
+ * entries. */
+static bool query_parse(const struct parameter_list *own, const char *text, size_t n,
+                        struct uri_query *ret_query, char error_text[URI_ERROR_BYTES])
 {
     struct parameter list[USUAL + OWN_MAX];
-    const struct parameter_list parameters = {own->known, list, n_usual + own->n};
+    const struct parameter_list parameters = {own->known, list, USUAL + own->n};
     struct uri_query query = {.level = URI_LEVEL_DEFAULT, .values = true};
     uint64_t given;
 
     for (size_t i = 0; i < parameters.n; i++) {
-        list[i] = i < n_usual ? usual[i] : own->list[i - n_usual];
+        list[i] = i < USUAL ? usual[i] : own->list[i - USUAL];
     }
     if (!parameters_parse(&parameters, text, n, &query, sizeof(query), &given, error_text)) {
         return false;
@@ -75,7 +72,7 @@ bool uri_history_query_parse(const char *text, size_t n, struct uri_query *ret_q
     static const struct parameter_list own = {"level, max_stale, values, peek, limit and before",
                                               list, 4};
 
-    return query_parse(FRESHNESS, &own, text, n, ret_query, error_text);
+    return query_parse(&own, text, n, ret_query, error_text);
 }
 
 bool uri_key_query_parse(const char *text, size_t n, struct uri_query *ret_query,
@@ -83,11 +80,12 @@ bool uri_key_query_parse(const char *text, size_t n, struct uri_query *ret_query
 {
     static const struct parameter list[] = {
         {"revision", PARAMETER_NUMBER, MEMBER(revision), 1, UINT64_MAX - 1, "a revision"},
+        {.name = "raw", .kind = PARAMETER_FLAG, .at = MEMBER(raw)},
         {.name = "meta", .kind = PARAMETER_FLAG, .at = MEMBER(meta)},
         {.name = "peek", .kind = PARAMETER_FLAG, .at = MEMBER(peek)},
     };
     static const struct parameter_list own = {
-        "level, raw, max_stale, revision, pointer, meta and peek", list, 3};
+        "level, raw, max_stale, revision, pointer, meta and peek", list, 4};
 
-    return query_parse(USUAL, &own, text, n, ret_query, error_text);
+    return query_parse(&own, text, n, ret_query, error_text);
 }

@@ -12,7 +12,6 @@ enum uri_level { URI_LEVEL_DEFAULT, URI_LEVEL_CONSISTENT, URI_LEVEL_STALE };
 struct uri_query {
     enum uri_level level;
     bool raw;
-    bool force;
     bool stale_bounded;
     /* For a read with level=stale: how far out of date this node's data may be. Valid only if
      * `stale_bounded` is set. */

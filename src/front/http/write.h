@@ -15,11 +15,6 @@ struct write_query {
     struct parameter_text locked, prefix;
     bool dry_run, keep, force, rows, all;
     uint64_t given; /* Bit i is set if the route's i-th parameter was given */
-    struct {        /* Parameters of reads, which a write accepts but ignores */
-        bool raw;
-        enum uri_level level;
-        uint64_t stale_ms_max;
-    } idle;
 };
 
 struct write_condition {

@@ -1,4 +1,4 @@
-/* What holds for all routes: no write ignores a parameter that its client relies on. */
+/* What holds for all routes: none ignores a parameter that its client relies on. */
 #include "unit/front/server_fixture.h"
 
 #include "api/consul/consul.h"
@@ -14,17 +14,75 @@ static long status_with(struct fixture *f, const char *method, const char *path,
     struct http_answer answer;
     char target[160];
 
-    snprintf(target, sizeof(target), "%s%s?_=1&%s", path, rest, parameter);
+    snprintf(target, sizeof(target), "%s%s?%s&_=1", path, rest, parameter);
     http_run(&(struct http_request){.method = method,
                                     .address = f->address,
                                     .path = target,
-                                    .body = "{}",
+                                    .body = strcmp(method, "GET") != 0 ? "{}" : NULL,
                                     .version = HTTP_2},
              &answer);
     const long status =
         answer.status != 400 || strstr(answer.body, parameter) != NULL ? answer.status : 0;
     http_free(&answer);
     return status;
+}
+
+#define REST_BYTES 32
+
+/* Writes what must follow the row's `path` in a request. */
+static void rest_make(const struct route *row, char rest[REST_BYTES])
+{
+    snprintf(rest, REST_BYTES, "%s",
+             row->pattern != NULL ? row->pattern
+             : row->has_rest      ? "*"
+                                  : "");
+    for (char *star; (star = strchr(rest, '*')) != NULL;) {
+        *star = '7';
+    }
+}
+
+SERVER_TEST(no_native_read_ignores_a_parameter_but_livez_and_the_console)
+{
+    struct fixture *f = start(test_state);
+    size_t n_refused = 0;
+
+    for (const struct route *row = api_native_routes.rows;
+         row < api_native_routes.rows + api_native_routes.n; row++) {
+        if (strstr(row->methods, "GET") == NULL || row->passes_on) {
+            continue;
+        }
+        char rest[REST_BYTES];
+        rest_make(row, rest);
+        const long status = status_with(f, "GET", row->path, rest, "rehearsal");
+        if (status != (strcmp(row->path, "/livez") == 0 ? 200 : 400)) {
+            fail_msg("GET %s%s: %ld", row->path, rest, status);
+        }
+        n_refused += status == 400;
+    }
+    assert_true(n_refused >= 35);
+}
+
+SERVER_TEST(the_parameters_of_other_routes_are_refused)
+{
+    static const char *const requests[][3] = {
+        {"PUT", "/key/a", "level"},      {"PUT", "/key/a", "max_stale"},
+        {"PUT", "/key/a", "raw"},        {"PUT", "/key/a", "force"},
+        {"GET", "/key/a", "force"},      {"PATCH", "/key/a", "force"},
+        {"DELETE", "/key/a", "force"},   {"POST", "/key", "raw"},
+        {"POST", "/txn", "force"},       {"POST", "/join", "force"},
+        {"POST", "/observers", "force"}, {"POST", "/leave", "force"},
+        {"POST", "/transfer", "force"},  {"POST", "/members/a/promote", "force"},
+        {"DELETE", "/members/a", "raw"}, {"GET", "/metrics", "node"},
+        {"GET", "/lease/7", "level"},
+    };
+    struct fixture *f = start(test_state);
+
+    for (size_t i = 0; i < sizeof(requests) / sizeof(requests[0]); i++) {
+        const char *const *request = requests[i];
+        if (status_with(f, request[0], request[1], "", request[2]) != 400) {
+            fail_msg("%s %s?%s", request[0], request[1], request[2]);
+        }
+    }
 }
 
 SERVER_TEST(no_native_write_ignores_a_parameter)
@@ -34,14 +92,8 @@ SERVER_TEST(no_native_write_ignores_a_parameter)
 
     for (const struct route *row = api_native_routes.rows;
          row < api_native_routes.rows + api_native_routes.n; row++) {
-        char rest[32];
-        snprintf(rest, sizeof(rest), "%s",
-                 row->pattern != NULL ? row->pattern
-                 : row->has_rest      ? "*"
-                                      : "");
-        for (char *star; (star = strchr(rest, '*')) != NULL;) {
-            *star = '7';
-        }
+        char rest[REST_BYTES];
+        rest_make(row, rest);
         for (size_t k = 0; k < sizeof(methods) / sizeof(methods[0]) && !row->passes_on; k++) {
             const long status = status_with(f, methods[k], row->path, rest, "rehearsal");
             const bool is_own = strcmp(row->methods, methods[k]) == 0;

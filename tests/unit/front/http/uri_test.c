@@ -135,8 +135,7 @@ TEST(an_unknown_level_is_refused_and_nothing_is_returned)
 
 TEST(a_flag_is_true_or_false_and_nothing_else)
 {
-    static const char *const wrong[] = {"force=maybe", "force=nein", "force=truee", "raw=2",
-                                        "raw=-1"};
+    static const char *const wrong[] = {"peek=maybe", "peek=nein", "peek=truee", "raw=2", "raw=-1"};
     struct uri_query query = {.level = URI_LEVEL_DEFAULT};
     char error[URI_ERROR_BYTES] = "";
 
@@ -145,10 +144,10 @@ TEST(a_flag_is_true_or_false_and_nothing_else)
         assert_false(uri_key_query_parse(wrong[i], strlen(wrong[i]), &query, error));
         assert_string_not_equal(error, "");
     }
-    assert_true(uri_key_query_parse("force", 5, &query, error));
-    assert_true(query.force);
-    assert_true(uri_key_query_parse("force=false", 11, &query, error));
-    assert_false(query.force);
+    assert_true(uri_key_query_parse("peek", 4, &query, error));
+    assert_true(query.peek);
+    assert_true(uri_key_query_parse("peek=false", 10, &query, error));
+    assert_false(query.peek);
 }
 
 TEST(a_bound_for_stale_reads_is_a_duration)
