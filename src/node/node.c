@@ -340,9 +340,6 @@ static int directory_open(struct node *node)
             options.identity_path);
         return node_fail("data directory not opened", error_text);
     }
-    if (protection_store(&node->protection, config, error_text, sizeof(error_text)) != 0) {
-        return node_fail("data directory not opened", error_text);
-    }
     return 0;
 }
 

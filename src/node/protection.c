@@ -1,23 +1,16 @@
 /* Sets up TLS and the audit log. Refuses to start a node that other machines could reach without
- * TLS, unless `insecure` is set, or the data directory is from an earlier release that allowed
- * this. */
+ * TLS, unless `insecure` is set. */
 #include "node/protection.h"
 
-#include "base/file.h"
 #include "runtime/log.h"
 #include "runtime/resolver.h"
 #include "runtime/source.h"
 #include "security/audit.h"
 #include "security/tls/tls.h"
 
-#include <errno.h>
 #include <netdb.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
-
-#define PATH_BYTES 4200
-#define CLOSED     "closed\n"
 
 #define ADVICE                                                                                     \
     "Make certificates with `tierkv certificates init`, `tierkv certificates node NAME` and "      \
@@ -91,44 +84,17 @@ static bool open_port_find(const struct config *config, struct port *ret_port)
     return false;
 }
 
-static const char *path_in(const struct config *config, const char *name, char path[PATH_BYTES])
-{
-    snprintf(path, PATH_BYTES, "%s/%s", config->data_dir, name);
-    return path;
-}
-
-/* Returns 1 if the data directory comes from an earlier release that did not require TLS, 0 if not,
- * or -1 on error. Such a directory has the identity file `node`, but no file `exposure`. */
-static int predates_tls_rule(const struct config *config, char *error_text, size_t error_text_size)
-{
-    char path[PATH_BYTES];
-    int found = file_exists(path_in(config, "node", path), error_text, error_text_size);
-    if (found <= 0) {
-        return found;
-    }
-    found = file_exists(path_in(config, "exposure", path), error_text, error_text_size);
-    return found < 0 ? -1 : !found;
-}
-
-/* Fails if other machines could use a port without TLS. Only warns if `insecure` is set, or if the
- * data directory comes from a release that allowed this. */
-static int exposure_check(struct protection *protection, const struct config *config,
-                          char *error_text, size_t error_text_size)
+/* Fails if other machines could use a port without TLS. Only warns if `insecure` is set. */
+static int exposure_check(const struct config *config, char *error_text, size_t error_text_size)
 {
     struct port port;
-    protection->trusts_all = config->insecure;
     if (!open_port_find(config, &port)) {
         return 0;
     }
-    const int was_open = predates_tls_rule(config, error_text, error_text_size);
-    if (was_open < 0) {
-        return -1;
-    }
-    protection->was_open = was_open;
     const char *advice = *config->tls_certificate == '\0' ? ADVICE
                          : port.side == TLS_PEERS         ? "Set tls-peers to required"
                                                           : "Set tls-clients to required";
-    if (!config->insecure && !protection->was_open) {
+    if (!config->insecure) {
         snprintf(error_text, error_text_size,
                  "%s %s is open to other machines, and TLS is not required there. %s"
                  ". In a network where everybody may read and change everything, --insecure "
@@ -136,25 +102,11 @@ static int exposure_check(struct protection *protection, const struct config *co
                  port.setting, port.listen, advice);
         return -1;
     }
-    protection->trusts_all = true;
     log_warning("this node is open to other machines without TLS",
                 LOG_TEXT("setting", port.setting), LOG_TEXT("address", port.listen),
-                LOG_TEXT("allowed_by", config->insecure ? "insecure" : "an earlier release"),
                 LOG_TEXT("advice", advice),
                 LOG_TEXT("without_a_pause", "docs/operating/security.md"));
     return 0;
-}
-
-int protection_store(const struct protection *protection, const struct config *config,
-                     char *error_text, size_t error_text_size)
-{
-    char path[PATH_BYTES];
-    if (protection->was_open || access(path_in(config, "exposure", path), F_OK) == 0 ||
-        file_replace(path, CLOSED, strlen(CLOSED)) == 0) {
-        return 0;
-    }
-    snprintf(error_text, error_text_size, "%s: %s", path, strerror(errno));
-    return -1;
 }
 
 /* ---- Setting up and releasing TLS and the audit log ---- */
@@ -164,12 +116,13 @@ int protection_open(struct protection *protection, const struct config *config, 
 {
     struct tls_side_options sides[TLS_SIDES];
     sides_read(config, sides);
+    protection->trusts_all = config->insecure;
     struct address told;
     if (address_parse(*config->http_address != '\0' ? config->http_address : config->http_listen,
                       &told)) {
         sides[TLS_CLIENTS].host = told.host;
     }
-    if (exposure_check(protection, config, error_text, error_text_size) != 0 ||
+    if (exposure_check(config, error_text, error_text_size) != 0 ||
         tls_open(sides, &protection->tls, error_text, error_text_size) != 0) {
         return -1;
     }

@@ -2,9 +2,7 @@
  * an HTTP, etcd, Consul or Raft port must require TLS if it listens beyond loopback. Main thread
  * only.
  *
- * The setting `insecure` disables the rule. A data directory from an earlier release is also
- * exempt, until the node has once started with settings that satisfy the rule. The file
- * DIR/exposure marks a directory that is not exempt.
+ * The setting `insecure` disables the rule.
  */
 #ifndef TIERKV_NODE_PROTECTION_H
 #define TIERKV_NODE_PROTECTION_H
@@ -19,22 +17,13 @@ struct tls;
 struct protection {
     struct tls *tls;     /* NULL if TLS is off */
     struct audit *audit; /* NULL if there is no audit log */
-    /* The data directory comes from an earlier release, and the node is still reachable without
-     * TLS. */
-    bool was_open;
     /* While no users exist, remote clients have full access, as local clients do. */
     bool trusts_all;
 };
 
-/* Checks the TLS rule, loads the certificates, and opens the audit log. Call it before the data
- * directory is opened. Returns 0, or -1 with error_text. */
+/* Checks the TLS rule, loads the certificates, and opens the audit log. Returns 0, or -1 with error_text. */
 int protection_open(struct protection *protection, const struct config *config, char *error_text,
                     size_t error_text_size);
-/* Writes the file DIR/exposure, unless the directory is still exempt from the TLS rule. Call it
- * after the data directory is opened, but before the node's identity file is created. Returns 0, or
- * -1 with error_text. */
-int protection_store(const struct protection *protection, const struct config *config,
-                     char *error_text, size_t error_text_size);
 void protection_close(struct protection *protection);
 
 #endif
