@@ -37,9 +37,6 @@
 #include <stdio.h>
 
 #define EVENT_DETAIL_BYTES 512
-/* Limit on the keys of a generation while the on-disk index has its old format, which is updated in
- * place. In that format, each flushed key may cost a page write. */
-#define ROW_KEYS_MAX 16384
 /* A generation with at least this many keys may wait longer for its flush, as long as writes keep
  * coming (generation_is_old). */
 #define BUSY_KEYS 2048
@@ -331,16 +328,6 @@ static bool generation_is_old(const struct tiers *tiers, uint64_t now_ms)
            (is_busy ? tiers->flush_interval_busy_ms : interval_ms);
 }
 
-static bool generation_has_max_rows(struct tiers *tiers)
-{
-    struct warm_usage usage;
-    if (dirty_active_keys(tiers->dirty) < ROW_KEYS_MAX) {
-        return false;
-    }
-    warm_usage(tiers->warm, &usage);
-    return usage.runs == 0;
-}
-
 static int generation_close(struct tiers *tiers)
 {
     const int error = dirty_freeze(tiers->dirty, &tiers->applying);
@@ -364,7 +351,7 @@ static bool generation_close_if_due(struct tiers *tiers)
     const uint64_t bytes = dirty_active_bytes(tiers->dirty);
     tiers->written_ms = engine_now_ms(tiers);
     if (bytes < tiers->budgets.flush_bytes && !tiers->covers_damage &&
-        !generation_has_max_rows(tiers) && !generation_is_old(tiers, tiers->written_ms)) {
+        !generation_is_old(tiers, tiers->written_ms)) {
         return false;
     }
     return generation_close(tiers) == 0;
@@ -433,7 +420,7 @@ static int record_put(struct tiers *tiers, enum tiers_space space, const void *k
     if (error) {
         return error;
     }
-    if (!engine_key_valid(tiers, space, key, key_len) || value_len > TIERS_VALUE_BYTES_MAX ||
+    if (!engine_key_valid(space, key, key_len) || value_len > TIERS_VALUE_BYTES_MAX ||
         (value == NULL && value_len > 0) || meta.mod_revision > tiers->applying.revision) {
         return TIERS_INVALID;
     }
@@ -501,7 +488,7 @@ int tiers_delete(struct tiers *tiers, enum tiers_space space, const void *key, s
     if (error) {
         return error;
     }
-    if (!engine_key_valid(tiers, space, key, key_len) || revision > tiers->applying.revision) {
+    if (!engine_key_valid(space, key, key_len) || revision > tiers->applying.revision) {
         return TIERS_INVALID;
     }
     uint64_t hash = record_key_hash(space, key, key_len);
@@ -608,7 +595,7 @@ void tiers_observe_keys(struct tiers *tiers,
 int tiers_lookup_size(struct tiers *tiers, const void *key, size_t key_len, size_t *ret_value_len)
 {
     const enum tiers_space space = TIERS_SPACE_USER;
-    if (!engine_key_valid(tiers, space, key, key_len)) {
+    if (!engine_key_valid(space, key, key_len)) {
         return TIERS_INVALID;
     }
     struct engine_current now;
@@ -630,7 +617,7 @@ int tiers_lookup_meta(struct tiers *tiers, enum tiers_space space, const void *k
 int tiers_lookup(struct tiers *tiers, enum tiers_space space, const void *key, size_t key_len,
                  struct tiers_meta *ret_meta, struct tiers_claims *ret_claims)
 {
-    if (!engine_key_valid(tiers, space, key, key_len)) {
+    if (!engine_key_valid(space, key, key_len)) {
         return TIERS_INVALID;
     }
     struct engine_current now;
@@ -652,7 +639,7 @@ static void writes_prefetch(struct tiers *tiers, const uint64_t *hashes,
 {
     struct tiers_key missing[TIERS_PREFETCH_MAX];
     for (size_t i = 0; i < n; i++) {
-        if (!engine_key_valid(tiers, TIERS_SPACE_USER, keys[i].bytes, keys[i].len)) {
+        if (!engine_key_valid(TIERS_SPACE_USER, keys[i].bytes, keys[i].len)) {
             return;
         }
         dirty_prefetch(tiers->dirty, hashes[i]);

@@ -151,9 +151,6 @@ struct tiers {
     _Atomic uint64_t refetch_bytes;
     /* The budgets have changed. tiers_resize sets this flag, and the mover clears it. */
     atomic_bool resized;
-    /* True if tiers_compression_begin may also switch the index to its newer format, sorted runs.
-     */
-    atomic_bool may_have_runs;
     struct hot *hot;
     struct dirty *dirty;
     struct warm *warm;
@@ -339,17 +336,15 @@ static inline bool engine_seldom(const struct tiers *tiers, unsigned heat)
 
 /* Returns true if `key_len` is within the length limit for keys and range bounds. Any thread may
  * call this. */
-static inline bool engine_key_fits(const struct tiers *tiers, size_t key_len)
+static inline bool engine_key_fits(size_t key_len)
 {
-    return key_len <= TIERS_KEY_BYTES_MAX ||
-           (tiers->options.long_keys && key_len <= TIERS_LONG_KEY_BYTES_MAX);
+    return key_len <= TIERS_LONG_KEY_BYTES_MAX;
 }
 
-static inline bool engine_key_valid(const struct tiers *tiers, enum tiers_space space,
-                                    const void *key, size_t key_len)
+static inline bool engine_key_valid(enum tiers_space space, const void *key, size_t key_len)
 {
     return (space == TIERS_SPACE_USER || space == TIERS_SPACE_SYSTEM) && key != NULL &&
-           key_len >= 1 && engine_key_fits(tiers, key_len);
+           key_len >= 1 && engine_key_fits(key_len);
 }
 
 /* The present version of a key. If it does not exist, the other fields are zero. */

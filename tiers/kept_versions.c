@@ -58,10 +58,7 @@ void kept_free(struct kept *kept)
 
 void tiers_keep_begin(struct tiers *tiers)
 {
-    if (!atomic_load(&tiers->kept->has_begun)) {
-        tiers_runs_begin(tiers);
-        atomic_store(&tiers->kept->has_begun, true);
-    }
+    atomic_store(&tiers->kept->has_begun, true);
 }
 
 void tiers_keep_limit(struct tiers *tiers, uint64_t bytes_max)

@@ -12,33 +12,12 @@
 #include <errno.h>
 #include <limits.h>
 #include <link.h>
-#include <pthread.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #define NAME_BYTES_MAX 31
-
-/* struct tiers_rule in version 1 of the interface. What follows `exact` is padding, and may hold
- * anything: a library that copies a built-in policy copies its later fields too. */
-struct first_rule {
-    const char *name;
-    unsigned (*rank)(const struct tiers_key_use *use);
-    bool eager, exact;
-};
-
-/* A policy of version 1 in the present layout. */
-struct converted_rule {
-    struct tiers_rule rule;
-    struct converted_rule *next;
-};
-
-/* Each distinct policy is converted once. It stays until the process ends, because this file does
- * not learn when a library is unloaded. */
-static struct converted_rule *converted_rules;
-static pthread_mutex_t converted_mutex = PTHREAD_MUTEX_INITIALIZER;
 
 static const char no_library[] =
     "not a shared library; build one with: cc -shared -fPIC -o mine.so mine.c";
@@ -134,45 +113,11 @@ bool tiers_library_name_is_fit(const char *kind, const char *name, char *error_t
     return true;
 }
 
-/* Finds or adds the entry of `first` in converted_rules. The caller holds converted_mutex. Returns
- * NULL if out of memory. */
-static const struct tiers_rule *converted_find_or_add(const struct first_rule *first)
-{
-    for (const struct converted_rule *at = converted_rules; at != NULL; at = at->next) {
-        if (at->rule.name == first->name && at->rule.rank == first->rank &&
-            at->rule.eager == first->eager && at->rule.exact == first->exact) {
-            return &at->rule;
-        }
-    }
-    struct converted_rule *added = malloc(sizeof(*added));
-    if (added == NULL) {
-        return NULL;
-    }
-    added->rule = (struct tiers_rule){
-        .name = first->name, .rank = first->rank, .eager = first->eager, .exact = first->exact};
-    added->next = converted_rules;
-    converted_rules = added;
-    return &added->rule;
-}
-
-/* Returns the exported policy in the present layout, or NULL if out of memory. */
-static const struct tiers_rule *rule_convert(const struct tiers_rule_export *exported)
-{
-    if (exported->interface_version == TIERS_RULE_INTERFACE_VERSION) {
-        return exported->rule;
-    }
-    pthread_mutex_lock(&converted_mutex);
-    const struct tiers_rule *rule = converted_find_or_add((const void *)exported->rule);
-    pthread_mutex_unlock(&converted_mutex);
-    return rule;
-}
-
 const struct tiers_rule *tiers_library_rule(void *handle, char *error_text, size_t error_text_size)
 {
     const struct tiers_rule_export *exported = dlsym(handle, TIERS_LIBRARY_RULE_SYMBOL);
 
-    if (exported != NULL && (exported->interface_version == 0 ||
-                             exported->interface_version > TIERS_RULE_INTERFACE_VERSION)) {
+    if (exported != NULL && exported->interface_version != TIERS_RULE_INTERFACE_VERSION) {
         error_text_print(error_text, error_text_size,
                          "built for version %u of the rule interface, but this program has version "
                          "%d; build it again with the tiers/placement.h of this release",
@@ -191,11 +136,7 @@ const struct tiers_rule *tiers_library_rule(void *handle, char *error_text, size
                          "line `TIERS_RULE_EXPORT(mine);`");
         return NULL;
     }
-    const struct tiers_rule *rule = rule_convert(exported);
-    if (rule == NULL) {
-        error_text_print(error_text, error_text_size, "out of memory");
-        return NULL;
-    }
+    const struct tiers_rule *rule = exported->rule;
     if (!tiers_library_name_is_fit("rule", rule->name, error_text, error_text_size)) {
         return NULL;
     }

@@ -445,7 +445,7 @@ bool tiers_preload_key(struct tiers_preload *preload, enum tiers_space space, co
 {
     const bool is_needed = tiers_preload_is_needed(preload);
     if ((!is_needed && ++preload->sample_turn % SAMPLE_KEYS != 0) ||
-        !engine_key_valid(preload->tiers, space, key, key_len)) {
+        !engine_key_valid(space, key, key_len)) {
         return false;
     }
     const uint64_t hash = record_key_hash(space, key, key_len);
@@ -474,9 +474,8 @@ bool tiers_preload_key(struct tiers_preload *preload, enum tiers_space space, co
 bool tiers_preload_range(struct tiers_preload *preload, enum tiers_space space, const void *from,
                          size_t from_len, const void *to, size_t to_len, uint32_t keys_max)
 {
-    if ((space != TIERS_SPACE_USER && space != TIERS_SPACE_SYSTEM) ||
-        !engine_key_fits(preload->tiers, from_len) || !engine_key_fits(preload->tiers, to_len) ||
-        keys_max == 0) {
+    if ((space != TIERS_SPACE_USER && space != TIERS_SPACE_SYSTEM) || !engine_key_fits(from_len) ||
+        !engine_key_fits(to_len) || keys_max == 0) {
         return false;
     }
     if (!tiers_preload_is_needed(preload)) {

@@ -56,8 +56,8 @@ static int keys_scan(struct tiers *tiers, enum tiers_space space, const void *fr
     struct warm_read *snapshot = NULL;
     struct vacancy_start start;
     const struct tiers_key first = {from, from_len};
-    if ((space != TIERS_SPACE_USER && space != TIERS_SPACE_SYSTEM) ||
-        !engine_key_fits(tiers, from_len) || !engine_key_fits(tiers, to_len)) {
+    if ((space != TIERS_SPACE_USER && space != TIERS_SPACE_SYSTEM) || !engine_key_fits(from_len) ||
+        !engine_key_fits(to_len)) {
         return TIERS_INVALID;
     }
     /* Hold apply_mutex while opening the view, because the background thread may otherwise take the

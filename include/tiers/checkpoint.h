@@ -110,36 +110,10 @@ int tiers_checkpoint_write_again(struct tiers_checkpoint *checkpoint, uint64_t s
  * the reading. May block. */
 typedef int (*tiers_checkpoint_source)(void *context, void *bytes, size_t n);
 
-/* Reads a stream into two directories and makes them durable. Then tiers_open can use them as
- * warm_dir and cold_dir. They must be empty or absent. Reads no byte beyond the end of the stream.
- *
- *   0               *ret_position is the position of the new state
- *   TIERS_CORRUPT   a hash or a value is wrong, or the state is not what the stream announced
- *   TIERS_VERSION   the stream has a format that this library does not know
- *   other           the code of the source, or another TIERS_ code
- *
- * On failure `error_text` gets the reason, and the directories hold nothing of use: delete them. */
-int tiers_checkpoint_install(const char *warm_dir, const char *cold_dir,
-                             tiers_checkpoint_source source, void *context,
-                             struct tiers_position *ret_position, char *error_text,
-                             size_t error_text_size);
-/* Like tiers_checkpoint_install, but calls `lost` (may be NULL) for each marker of a lost value. If
- * `lost` returns an error, the installation fails with that code. */
-int tiers_checkpoint_install_with(const char *warm_dir, const char *cold_dir,
-                                  tiers_checkpoint_source source, void *context,
-                                  tiers_checkpoint_report lost, void *lost_context,
-                                  struct tiers_position *ret_position, char *error_text,
-                                  size_t error_text_size);
 /* Callback that lets the caller check for disk space. It gets the total size of the cold segments,
  * after the index is stored and before the first segment is. Returns 0, or a negative code that
  * aborts the installation. */
 typedef int (*tiers_checkpoint_room)(void *context, uint64_t cold_bytes);
-/* Like tiers_checkpoint_install_with, but also calls `room`. All three callbacks get `context`. */
-int tiers_checkpoint_install_within(const char *warm_dir, const char *cold_dir,
-                                    tiers_checkpoint_source source, tiers_checkpoint_report lost,
-                                    tiers_checkpoint_room room, void *context,
-                                    struct tiers_position *ret_position, char *error_text,
-                                    size_t error_text_size);
 
 /* A byte offset in the stream of a particular checkpoint. */
 struct tiers_checkpoint_place {
@@ -147,48 +121,48 @@ struct tiers_checkpoint_place {
     uint64_t sender, ticket;
     uint64_t offset;
 };
-/* Like tiers_checkpoint_install_within, but can resume: it saves its progress durably, unless
- * from->ticket is 0. A failure or a crash loses the bytes since the last save. Saves are about 3 %
- * of the received bytes apart, but at least 512 KiB and at most 256 MiB.
- *
- * `source` must begin at `from`: offset 0, or the place that tiers_checkpoint_installed returns. On
- * resuming, `lost` is called for the earlier markers again, and `room` gets only the remaining
- * size.
- *
- * Returns TIERS_STALE if the directories do not hold the stream up to `from`. Then delete them.
- */
-int tiers_checkpoint_install_from(const char *warm_dir, const char *cold_dir,
-                                  const struct tiers_checkpoint_place *from,
-                                  tiers_checkpoint_source source, tiers_checkpoint_report lost,
-                                  tiers_checkpoint_room room, void *context,
-                                  struct tiers_position *ret_position, char *error_text,
-                                  size_t error_text_size);
-/* Gets the place at which an unfinished installation can resume; all zeros if it cannot. */
-void tiers_checkpoint_installed(const char *warm_dir, struct tiers_checkpoint_place *ret_place);
 
-/* Like tiers_checkpoint_install, but stores damaged values as they are, so reads of their keys will
- * fail. Use it if the stream is the last copy of its state. */
-int tiers_checkpoint_salvage(const char *warm_dir, const char *cold_dir,
-                             tiers_checkpoint_source source, void *context,
-                             struct tiers_position *ret_position, char *error_text,
-                             size_t error_text_size);
-
-/* All choices of an installation. A field that is 0 or NULL chooses nothing. */
+/* The choices of an installation. A field that is 0 or NULL chooses nothing. */
 struct tiers_checkpoint_choices {
-    struct tiers_checkpoint_place from; /* These three as in tiers_checkpoint_install_from */
+    /* Where the source begins: offset 0, or the place that tiers_checkpoint_installed returns.
+     *
+     * Unless the ticket is 0, the installation saves its progress durably, and can resume. A
+     * failure or a crash loses the bytes since the last save. Saves are about 3 % of the received
+     * bytes apart, but at least 512 KiB and at most 256 MiB. On resuming, `lost` is called for the
+     * earlier markers again, and `room` gets only the remaining size. */
+    struct tiers_checkpoint_place from;
+    /* Called for each marker of a lost value. If it returns an error, the installation fails with
+     * that code. */
     tiers_checkpoint_report lost;
     tiers_checkpoint_room room;
-    bool takes_damage;       /* As tiers_checkpoint_salvage does */
+    /* Stores damaged values as they are, so reads of their keys will fail. Use it if the stream is
+     * the last copy of its state. */
+    bool takes_damage;
     uint64_t warm_map_bytes; /* As in struct tiers_options */
     /* Set to true if the result is TIERS_NO_SPACE because the index exceeds warm_map_bytes. */
     bool *ret_map_is_full;
 };
-/* The general form of the installations above. All callbacks get `context`. */
-int tiers_checkpoint_install_as(const char *warm_dir, const char *cold_dir,
-                                tiers_checkpoint_source source, void *context,
-                                const struct tiers_checkpoint_choices *choices,
-                                struct tiers_position *ret_position, char *error_text,
-                                size_t error_text_size);
+
+/* Reads a stream into two directories and makes them durable. Then tiers_open can use them as
+ * warm_dir and cold_dir. They must be empty or absent, unless the installation resumes. Reads no
+ * byte beyond the end of the stream. `choices` may be NULL. All callbacks get `context`.
+ *
+ *   0               *ret_position is the position of the new state
+ *   TIERS_CORRUPT   a hash or a value is wrong, or the state is not what the stream announced
+ *   TIERS_VERSION   the stream has a format that this library does not know
+ *   TIERS_STALE     the directories do not hold the stream up to choices->from
+ *   other           the code of a callback, or another TIERS_ code
+ *
+ * On failure `error_text` gets the reason. Then delete the directories, or resume at the place that
+ * tiers_checkpoint_installed returns. After TIERS_STALE, always delete them. */
+int tiers_checkpoint_install(const char *warm_dir, const char *cold_dir,
+                             tiers_checkpoint_source source, void *context,
+                             const struct tiers_checkpoint_choices *choices,
+                             struct tiers_position *ret_position, char *error_text,
+                             size_t error_text_size);
+#define tiers_checkpoint_install_as tiers_checkpoint_install
+/* Gets the place at which an unfinished installation can resume; all zeros if it cannot. */
+void tiers_checkpoint_installed(const char *warm_dir, struct tiers_checkpoint_place *ret_place);
 
 /* Callbacks through which tiers_checkpoint_verify reports bad values. Each may be NULL. */
 struct tiers_checkpoint_findings {
@@ -204,7 +178,7 @@ struct tiers_checkpoint_findings {
  * If findings->damaged is set, it continues after a damaged value.
  *
  * Needs about 64 MiB of memory. Keys of cold values that do not fit there spill to an unnamed file
- * in `temporary_dir`. So do the compressed warm values of streams from releases up to 0.4.
+ * in `temporary_dir`. So do compressed warm values that arrive before their dictionaries.
  */
 int tiers_checkpoint_verify(tiers_checkpoint_source source, void *source_context,
                             const char *temporary_dir,

@@ -27,8 +27,7 @@ extern "C" {
 
 /* Enables kept versions; until then none is kept or found. Call it after each tiers_open, on the
  * thread that changes keys. Before this call, repeat all unfinished requests to erase old versions
- * (tiers_purge in tiers/purge.h). Releases up to 0.4 cannot open an index that has ever kept a
- * version. */
+ * (tiers_purge in tiers/purge.h). */
 void tiers_keep_begin(struct tiers *tiers);
 /* Keeps the version that is being replaced. Call it only inside a tiers_replaced callback. Returns
  * false if tiers_keep_begin was not called. */

@@ -67,8 +67,7 @@ struct tiers_rule {
      * - From a key's third read on, reads within one tick add to `count` only once.
      * - A low `recency` falls more slowly than one a tick.
      * - While values of the highest ranks must leave the SSD, its reads advance the ticks too.
-     * - A value that was read only once may need one more rank to move to the SSD.
-     * Libraries of interface version 1 lack this field, and are not assisted. */
+     * - A value that was read only once may need one more rank to move to the SSD. */
     bool assisted;
 };
 
@@ -76,7 +75,7 @@ struct tiers_rule {
 const struct tiers_rule *tiers_rule_find(const char *name);
 
 /* Version of the binary interface for policies in shared libraries. It is incremented whenever
- * struct tiers_rule changes. A program loads libraries of its own version and of earlier ones. */
+ * struct tiers_rule changes. A program loads only libraries of its own version. */
 #define TIERS_RULE_INTERFACE_VERSION 2
 
 /* The type of the symbol `tiers_rule_exported`, which a shared library defines. */

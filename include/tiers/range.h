@@ -64,8 +64,8 @@ struct tiers_range_options {
 };
 
 /* The request and the result for one page: the first keys of a range, in order, from one consistent
- * state of the store. The caller fills in the fields up to `owner`, and keeps the struct until
- * `done` has run or the read was cancelled. */
+ * state of the store. The caller fills in `options` and the fields up to `owner`, and keeps the
+ * struct until `done` has run or the read was cancelled. */
 struct tiers_range {
     enum tiers_space space;
     const void *from; /* Inclusive lower bound; this key need not exist */
@@ -89,18 +89,16 @@ struct tiers_range {
 
     void *operation_; /* Private to the engine */
 
-    struct tiers_range_options options; /* Set by the caller; tiers_reader_range ignores them */
+    struct tiers_range_options options; /* Set by the caller */
 };
 
 /* Starts reading a page, without blocking. range->done always runs later, on the reader's thread.
  * The read does not count as an access, and moves no value between tiers: see tiers_reader_touch.
  * Returns 0, TIERS_BUSY if too many reads are in progress, TIERS_INVALID or TIERS_NO_MEMORY. */
 int tiers_reader_range(struct tiers_reader *reader, struct tiers_range *range);
-/* Like tiers_reader_range, but applies range->options. */
-int tiers_reader_range_with_options(struct tiers_reader *reader, struct tiers_range *range);
-/* Like tiers_reader_range_with_options, but never waits for the cold disk, and is not queued behind
- * other reads that wait for it. If the page needs a cold value, `done` gets TIERS_PENDING and no
- * rows. Then retry with tiers_reader_range_with_options. */
+/* Like tiers_reader_range, but never waits for the cold disk, and is not queued behind other reads
+ * that wait for it. If the page needs a cold value, `done` gets TIERS_PENDING and no rows. Then
+ * retry with tiers_reader_range. */
 int tiers_reader_range_warm(struct tiers_reader *reader, struct tiers_range *range);
 /* Cancels the read of a page. `done` will not run, and `range` may be freed after the call. */
 void tiers_reader_range_cancel(struct tiers_reader *reader, struct tiers_range *range);

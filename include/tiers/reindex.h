@@ -14,8 +14,8 @@
  *   block (tiers/repair.h). The old file stays as data.mdb.damaged, until a salvage
  *   (tiers/salvage.h).
  *
- * With tiers_index_allow_overwrites and wide blocks (tiers_wide_begin), no block is written into a
- * leaf page. Otherwise a damaged leaf page may also destroy the small blocks that it contains.
+ * With tiers_index_allow_overwrites, no block is written into a leaf page. Otherwise a damaged
+ * leaf page may also destroy the small blocks that it contains.
  */
 #ifndef TIERS_REINDEX_H
 #define TIERS_REINDEX_H

@@ -217,8 +217,6 @@ struct tiers_placement_control {
     uint64_t promote_us_max;  /* Disk time that moves from cold to warm may take in a second */
 };
 
-#define TIERS_PLACEMENT_RULES_MAX 8
-
 /* Returns the name of placement policy number `i` as a constant string, or NULL if `i` is past the
  * end. Any thread may call this. */
 const char *tiers_placement_rule_at(size_t i);
@@ -229,11 +227,6 @@ struct tiers_placement_rule {
     const char *name;
     bool automatic;
     const char *reason; /* Why this policy is in use */
-    uint64_t switches;
-    /* For each policy, the predicted share of cold reads among the recent reads that the hot tier
-     * did not answer. `n_predicted` is 0 without a prediction. */
-    size_t n_predicted;
-    double cold_shares[TIERS_PLACEMENT_RULES_MAX];
 };
 
 struct tiers_placement {

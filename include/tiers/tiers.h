@@ -37,8 +37,8 @@
 extern "C" {
 #endif
 
-/* An engine takes and returns keys of up to TIERS_KEY_BYTES_MAX bytes. With tiers_options.long_keys
- * the limit is TIERS_LONG_KEY_BYTES_MAX, for keys, prefixes and the bounds of ranges. */
+/* Keys, prefixes and the bounds of ranges have up to TIERS_LONG_KEY_BYTES_MAX bytes. A key above
+ * TIERS_KEY_BYTES_MAX, the limit of LMDB, is called a *long* key. */
 #define TIERS_KEY_BYTES_MAX      511
 #define TIERS_LONG_KEY_BYTES_MAX 2048
 #define TIERS_VALUE_BYTES_MAX    (16u << 20)
@@ -264,11 +264,6 @@ struct tiers_options {
      * callbacks, it may be called on any thread. */
     uint64_t (*now_ms)(void *context);
 
-    /* If true, the warm tier compresses no value before tiers_compression_begin. Until then,
-     * releases 0.1 and 0.2 can read its file and its checkpoints. No effect on a state whose
-     * compression has begun. */
-    bool compression_deferred;
-
     /* Prefixes of user keys whose values never go to the cold tier, even if the warm tier then
      * exceeds warm_bytes. Matching values that are already cold return in the background. A prefix
      * has the same maximum length as a key. The prefixes may be freed after tiers_open. */
@@ -279,18 +274,6 @@ struct tiers_options {
      * tiers_placement_rule_at lists the names. NULL: the engine adapts its placement to the load.
      */
     const char *placement;
-
-    /* Allows keys of up to TIERS_LONG_KEY_BYTES_MAX bytes. Once the state has had a key above
-     * TIERS_KEY_BYTES_MAX, releases 0.1 and 0.2 refuse it and its checkpoints. Without this option,
-     * tiers_open refuses a state that has such a key, with TIERS_VERSION. */
-    bool long_keys;
-
-    /* Keeps the warm tier in the layout of release 0.3 until tiers_runs_begin, so that release 0.3
-     * can read its file and its checkpoints. The newer layout stores keys in sorted runs, like an
-     * LSM tree, and takes less space and far fewer writes. compression_deferred also keeps the old
-     * layout, until compression begins. Has no effect on a state that already has the newer layout.
-     */
-    bool runs_deferred;
 
     /* Set this if the program will repair damaged values from other copies, which it announces with
      * tiers_repair_attend (tiers/repair.h). Damaged values then wait for that call instead of
@@ -319,18 +302,6 @@ int tiers_open(const struct tiers_options *options, struct tiers **ret_tiers, ch
  * flush returned. Returns the result of the flush. Close all readers and checkpoints first. Records
  * that are still referenced stay valid. */
 int tiers_close(struct tiers *tiers);
-
-/* Permanently turns on the compression of the warm tier, which tiers_options.compression_deferred
- * has held back. Values that are stored already are compressed in the background. Any thread may
- * call this. */
-void tiers_compression_begin(struct tiers *tiers);
-/* Ends both compression_deferred and runs_deferred permanently. Stored keys are converted to the
- * new layout in the background. Any thread may call this. */
-void tiers_runs_begin(struct tiers *tiers);
-/* Lets values of 2 to 8 KiB share pages of the warm tier, instead of taking whole pages each. The
- * call is needed only if tiers_options.runs_deferred was set. Once values share pages, releases up
- * to 0.4 refuse the tier and its checkpoints. Any thread may call this. */
-void tiers_wide_begin(struct tiers *tiers);
 
 /* ---- The applier functions: changing keys, in log order ---- */
 

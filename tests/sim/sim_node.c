@@ -315,7 +315,6 @@ static int tiers_start(struct sim_node *node, char *error, size_t error_size)
     struct tiers_options options;
 
     tiers_options_init(&options);
-    options.long_keys = true;
     options.warm_dir = node->datadir.warm_path;
     options.cold_dir = node->datadir.cold_path;
     options.hot_bytes = 1 << 20;

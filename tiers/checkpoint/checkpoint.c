@@ -139,9 +139,7 @@ static int begin_write(struct tiers_checkpoint *checkpoint)
 {
     unsigned char payload[CHECKPOINT_BEGIN_BYTES] = CHECKPOINT_MAGIC;
     const struct tiers_position position = checkpoint->position;
-    /* Announce the lowest version that fits the content, so that earlier releases can read the
-     * stream if possible. */
-    bytes_little_endian_put(payload + 8, CHECKPOINT_VERSION + warm_copy_needs(checkpoint->copy), 8);
+    bytes_little_endian_put(payload + 8, CHECKPOINT_VERSION, 8);
     bytes_little_endian_put(payload + 16, position.index, 8);
     bytes_little_endian_put(payload + 24, position.revision, 8);
     bytes_little_endian_put(payload + 32, position.state_hash, 8);
@@ -300,15 +298,13 @@ static int table_write(struct tiers_checkpoint *checkpoint, enum warm_copy_table
 }
 
 /* Writes all tables of the index. Checks that the hashes of all keys (their digests) add up to the
- * store's state hash. The compression dictionaries go first if the format version allows it, so
- * that the receiver can check each value as it arrives. */
+ * store's state hash. The compression dictionaries go first, so that the receiver can check
+ * each value as it arrives. */
 static int tables_write(struct tiers_checkpoint *checkpoint)
 {
-    const unsigned first =
-        warm_copy_needs(checkpoint->copy) >= WARM_COPY_RUNS ? WARM_COPY_DICTIONARIES : 0;
-    int error = 0;
-    for (unsigned i = 0; i < WARM_COPY_TABLES && error == 0; i++) {
-        error = table_write(checkpoint, (enum warm_copy_table)((first + i) % WARM_COPY_TABLES));
+    int error = table_write(checkpoint, WARM_COPY_DICTIONARIES);
+    for (unsigned table = 0; table < WARM_COPY_DICTIONARIES && error == 0; table++) {
+        error = table_write(checkpoint, (enum warm_copy_table)table);
     }
     if (error == 0 && checkpoint->digests != checkpoint->position.state_hash) {
         return checkpoint_index_result(checkpoint, TIERS_CORRUPT);

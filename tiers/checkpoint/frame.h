@@ -29,9 +29,13 @@ enum checkpoint_frame_type {
 };
 
 #define CHECKPOINT_MAGIC "TKVSTAT" /* 8 bytes, with the terminating zero */
-/* The lowest format version. A stream's version is this plus a value of enum warm_copy_needs, which
- * says which newer features the index uses. */
-#define CHECKPOINT_VERSION              1
+/* Streams are written in CHECKPOINT_VERSION, and read from CHECKPOINT_VERSION_OLDEST on. All
+ * versions have the same frames and rows. Below CHECKPOINT_VERSION_DICTIONARIES_FIRST, the
+ * compression dictionaries follow the values that need them. */
+#define CHECKPOINT_VERSION                    6
+#define CHECKPOINT_VERSION_DICTIONARIES_FIRST 5
+#define CHECKPOINT_VERSION_OLDEST             1
+
 #define CHECKPOINT_BEGIN_BYTES          40 /* Magic, u64 version, index, revision, state hash */
 #define CHECKPOINT_ROWS_PREFIX_BYTES    4
 #define CHECKPOINT_SEGMENT_PREFIX_BYTES 16

@@ -40,7 +40,7 @@ struct install {
     struct checkpoint_receiver receiver;
     const char *warm_dir, *cold_dir;
     struct tiers_checkpoint_place noted;
-    enum warm_copy_needs needs;
+    bool is_resumable; /* It records its progress */
     const struct tiers_checkpoint_choices *choices;
     int create_flags;
     struct warm_fill *fill;
@@ -80,31 +80,27 @@ static int index_result(const struct checkpoint_receiver *receiver, int error)
                            tiers_strerror(error));
 }
 
-/* Whether the installation records its progress, so that it can resume. That needs a ticket, and a
- * stream format from WARM_COPY_RUNS on. Older formats send the compression dictionaries after the
- * rows, so the values of a partial stream cannot be checked. */
-static bool is_resumable(const struct install *install)
-{
-    return install->noted.ticket != 0 && install->needs >= WARM_COPY_RUNS;
-}
-
 static int index_open(struct install *install, struct warm_dictionaries *dictionaries)
 {
     const struct checkpoint_receiver *receiver = &install->receiver;
     const int error =
-        warm_fill_open(install->warm_dir, install->choices->warm_map_bytes, install->needs,
-                       &install->fill, receiver->error_text, receiver->error_text_size);
-    if (error != 0 || !is_resumable(install)) {
+        warm_fill_open(install->warm_dir, install->choices->warm_map_bytes, &install->fill,
+                       receiver->error_text, receiver->error_text_size);
+    if (error != 0 || !install->is_resumable) {
         return error;
     }
     return index_result(receiver,
                         warm_fill_resume(install->fill, receiver->sums.keys, dictionaries));
 }
 
-static int index_begin(struct checkpoint_receiver *receiver, enum warm_copy_needs needs)
+/* Opens the new index. To resume later, the installation needs a ticket. It also needs the
+ * compression dictionaries before the rows, or it could not check the values of a partial stream.
+ */
+static int index_begin(struct checkpoint_receiver *receiver, uint64_t version)
 {
     struct install *install = receiver->context;
-    install->needs = needs;
+    install->is_resumable =
+        install->noted.ticket != 0 && version >= CHECKPOINT_VERSION_DICTIONARIES_FIRST;
     return index_open(install, NULL);
 }
 
@@ -314,14 +310,14 @@ static int progress_note(struct install *install)
     const struct checkpoint_receiver *receiver = &install->receiver;
     const uint64_t step = number_most(
         STEP_BYTES_MIN, number_least(install->noted.offset / STEP_PARTS, STEP_BYTES_MAX));
-    if (!is_resumable(install) || receiver->n_open_inline > 0 ||
+    if (!install->is_resumable || receiver->n_open_inline > 0 ||
         receiver->reader.offset < install->noted.offset + step) {
         return 0;
     }
     install->noted.offset = receiver->reader.offset;
     const struct checkpoint_progress progress = {.place = install->noted,
                                                  .frames = receiver->reader.number,
-                                                 .needs = install->needs,
+                                                 .version = CHECKPOINT_VERSION,
                                                  .position = receiver->position,
                                                  .sums = receiver->sums,
                                                  .n_dictionaries = receiver->dictionaries.n,
@@ -443,7 +439,7 @@ static int install_resume(struct checkpoint_receiver *receiver)
     receiver->reader.number = (uint32_t)progress.frames;
     receiver->position = progress.position;
     receiver->sums = progress.sums;
-    install->needs = (enum warm_copy_needs)progress.needs;
+    install->is_resumable = true;
     install->segment = progress.segment;
     install->segment_end = progress.segment_end;
     const int error = reopen_files(install, progress.n_dictionaries > 0);
@@ -531,11 +527,11 @@ static int directories_open(struct install *install, const char *warm_dir, const
     return 0;
 }
 
-/* Implements all variants of tiers_checkpoint_install. */
-static int install_run(const char *warm_dir, const char *cold_dir, tiers_checkpoint_source source,
-                       void *context, const struct tiers_checkpoint_choices *choices,
-                       void *lost_context, struct tiers_position *ret_position, char *error_text,
-                       size_t error_text_size)
+int tiers_checkpoint_install(const char *warm_dir, const char *cold_dir,
+                             tiers_checkpoint_source source, void *context,
+                             const struct tiers_checkpoint_choices *choices,
+                             struct tiers_position *ret_position, char *error_text,
+                             size_t error_text_size)
 {
     static const struct checkpoint_keeper keeper = {.resume = install_resume,
                                                     .begin = index_begin,
@@ -543,12 +539,16 @@ static int install_run(const char *warm_dir, const char *cold_dir, tiers_checkpo
                                                     .rows_end = rows_end,
                                                     .find = item_find,
                                                     .frame = frame_store};
+    static const struct tiers_checkpoint_choices no_choices;
+    if (choices == NULL) {
+        choices = &no_choices;
+    }
     const struct tiers_checkpoint_place *from = &choices->from;
     struct install install = {
         .receiver = {.keeper = &keeper,
                      .context = &install,
                      .reader = {.source = source, .context = context, .offset = from->offset},
-                     .findings = {.lost = choices->lost, .context = lost_context},
+                     .findings = {.lost = choices->lost, .context = context},
                      .room = choices->room,
                      .places = &install.places,
                      .takes_damage = choices->takes_damage,
@@ -602,67 +602,4 @@ done:
         *ret_position = install.receiver.position;
     }
     return error;
-}
-
-int tiers_checkpoint_install_as(const char *warm_dir, const char *cold_dir,
-                                tiers_checkpoint_source source, void *context,
-                                const struct tiers_checkpoint_choices *choices,
-                                struct tiers_position *ret_position, char *error_text,
-                                size_t error_text_size)
-{
-    return install_run(warm_dir, cold_dir, source, context, choices, context, ret_position,
-                       error_text, error_text_size);
-}
-
-int tiers_checkpoint_install_with(const char *warm_dir, const char *cold_dir,
-                                  tiers_checkpoint_source source, void *context,
-                                  tiers_checkpoint_report lost, void *lost_context,
-                                  struct tiers_position *ret_position, char *error_text,
-                                  size_t error_text_size)
-{
-    const struct tiers_checkpoint_choices choices = {.lost = lost};
-    return install_run(warm_dir, cold_dir, source, context, &choices, lost_context, ret_position,
-                       error_text, error_text_size);
-}
-
-int tiers_checkpoint_install_within(const char *warm_dir, const char *cold_dir,
-                                    tiers_checkpoint_source source, tiers_checkpoint_report lost,
-                                    tiers_checkpoint_room room, void *context,
-                                    struct tiers_position *ret_position, char *error_text,
-                                    size_t error_text_size)
-{
-    const struct tiers_checkpoint_choices choices = {.lost = lost, .room = room};
-    return install_run(warm_dir, cold_dir, source, context, &choices, context, ret_position,
-                       error_text, error_text_size);
-}
-
-int tiers_checkpoint_install_from(const char *warm_dir, const char *cold_dir,
-                                  const struct tiers_checkpoint_place *from,
-                                  tiers_checkpoint_source source, tiers_checkpoint_report lost,
-                                  tiers_checkpoint_room room, void *context,
-                                  struct tiers_position *ret_position, char *error_text,
-                                  size_t error_text_size)
-{
-    const struct tiers_checkpoint_choices choices = {.from = *from, .lost = lost, .room = room};
-    return install_run(warm_dir, cold_dir, source, context, &choices, context, ret_position,
-                       error_text, error_text_size);
-}
-
-int tiers_checkpoint_salvage(const char *warm_dir, const char *cold_dir,
-                             tiers_checkpoint_source source, void *context,
-                             struct tiers_position *ret_position, char *error_text,
-                             size_t error_text_size)
-{
-    const struct tiers_checkpoint_choices choices = {.takes_damage = true};
-    return install_run(warm_dir, cold_dir, source, context, &choices, context, ret_position,
-                       error_text, error_text_size);
-}
-
-int tiers_checkpoint_install(const char *warm_dir, const char *cold_dir,
-                             tiers_checkpoint_source source, void *context,
-                             struct tiers_position *ret_position, char *error_text,
-                             size_t error_text_size)
-{
-    return tiers_checkpoint_install_with(warm_dir, cold_dir, source, context, NULL, NULL,
-                                         ret_position, error_text, error_text_size);
 }

@@ -5,8 +5,8 @@
  * 3. Read the cold segments, and check each live record against its row.
  * 4. At the end frame, check that no row and no cold value is missing.
  *
- * A failed check is TIERS_CORRUPT. Earlier releases send their segments unchecked, so damage in a
- * segment counts only if it destroys a *live* record: one that a row points to.
+ * A failed check is TIERS_CORRUPT. An old backup may hold segments that its writer did not check.
+ * So damage in a segment counts only if it destroys a *live* record: one that a row points to.
  */
 #include "checkpoint/receive.h"
 
@@ -52,7 +52,7 @@ static int begin_read(struct checkpoint_receiver *receiver)
         return checkpoint_fail(receiver, TIERS_CORRUPT, "the received data is not a checkpoint");
     }
     const uint64_t version = bytes_little_endian_get(in + 8, 8);
-    if (version < CHECKPOINT_VERSION || version > CHECKPOINT_VERSION + WARM_COPY_WIDE) {
+    if (version < CHECKPOINT_VERSION_OLDEST || version > CHECKPOINT_VERSION) {
         return checkpoint_fail(receiver, TIERS_VERSION,
                                "the checkpoint has the unknown version %llu",
                                (unsigned long long)version);
@@ -60,11 +60,10 @@ static int begin_read(struct checkpoint_receiver *receiver)
     receiver->position = (struct tiers_position){.index = bytes_little_endian_get(in + 16, 8),
                                                  .revision = bytes_little_endian_get(in + 24, 8),
                                                  .state_hash = bytes_little_endian_get(in + 32, 8)};
-    const enum warm_copy_needs needs = (enum warm_copy_needs)(version - CHECKPOINT_VERSION);
     if (receiver->keeper->begin == NULL) {
         return 0;
     }
-    return receiver->keeper->begin(receiver, needs);
+    return receiver->keeper->begin(receiver, version);
 }
 
 /* ---- Checking values, and reporting damaged ones ---- */

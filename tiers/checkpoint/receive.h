@@ -21,8 +21,8 @@ struct checkpoint_keeper {
     /* Called instead of `begin` if the reader starts at an offset. Restores the receiver's state as
      * of that offset. */
     int (*resume)(struct checkpoint_receiver *receiver);
-    /* Called after the first frame. May be NULL. */
-    int (*begin)(struct checkpoint_receiver *receiver, enum warm_copy_needs needs);
+    /* Called after the first frame, with the version of the stream. May be NULL. */
+    int (*begin)(struct checkpoint_receiver *receiver, uint64_t version);
     int (*row)(struct checkpoint_receiver *receiver, enum warm_copy_table table,
                const struct warm_copy_row *row, bool is_open);
     /* Called after the last row. Must call checkpoint_inline_check for the open inline rows. */

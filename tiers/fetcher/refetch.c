@@ -146,7 +146,7 @@ static void sweep_end(struct refetch *refetch)
 static void key_look_up(struct refetch *refetch, struct warm_read *read, struct tiers_key key)
 {
     struct warm_item item;
-    if (!engine_key_fits(refetch->tiers, key.len) || refetch_is_in_memory(refetch->tiers, key)) {
+    if (!engine_key_fits(key.len) || refetch_is_in_memory(refetch->tiers, key)) {
         return;
     }
     if (warm_get(read, TIERS_SPACE_USER, key.bytes, key.len, &item) == 0 && item.cold) {

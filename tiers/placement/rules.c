@@ -56,8 +56,6 @@ static const struct tiers_rule rules[] = {
 };
 #define N_RULES (sizeof(rules) / sizeof(*rules))
 
-_Static_assert(N_RULES <= TIERS_PLACEMENT_RULES_MAX, "callers have room for all rules");
-
 const struct tiers_rule *const placement_rule_default = &rules[N_RULES - 1];
 
 const struct tiers_rule *tiers_rule_find(const char *name)

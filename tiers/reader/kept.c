@@ -52,7 +52,7 @@ int tiers_kept_find(struct tiers *tiers, const void *key, size_t key_len, uint64
     uint64_t revision = 0, until = 0;
     const bool is_pending = kept_pending_find(tiers->kept, key, key_len, before, &revision, &until);
     if (!atomic_load(&tiers->kept->has_begun) ||
-        !engine_key_valid(tiers, TIERS_SPACE_USER, key, key_len) ||
+        !engine_key_valid(TIERS_SPACE_USER, key, key_len) ||
         (!is_pending && warm_kept_totals(tiers->warm).n == 0)) {
         return TIERS_NOT_FOUND;
     }

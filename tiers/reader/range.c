@@ -363,9 +363,8 @@ static struct range_read *range_new(struct tiers_reader *reader, struct tiers_ra
 static int range_begin(struct tiers_reader *reader, struct tiers_range *range, bool reads_cold)
 {
     if ((range->space != TIERS_SPACE_USER && range->space != TIERS_SPACE_SYSTEM) ||
-        !engine_key_fits(reader->tiers, range->from_len) ||
-        !engine_key_fits(reader->tiers, range->to_len) || range->keys_max < 1 ||
-        range->keys_max > KEYS_MAX || range->done == NULL ||
+        !engine_key_fits(range->from_len) || !engine_key_fits(range->to_len) ||
+        range->keys_max < 1 || range->keys_max > KEYS_MAX || range->done == NULL ||
         range->options.contains.len > TIERS_CONTAINS_BYTES_MAX ||
         range->options.separator.len > TIERS_LONG_KEY_BYTES_MAX) {
         return TIERS_INVALID;
@@ -393,13 +392,6 @@ static int range_begin(struct tiers_reader *reader, struct tiers_range *range, b
 }
 
 int tiers_reader_range(struct tiers_reader *reader, struct tiers_range *range)
-{
-    /* Clear the options, because programs written for release 0.2 do not initialise them. */
-    range->options = (struct tiers_range_options){0};
-    return tiers_reader_range_with_options(reader, range);
-}
-
-int tiers_reader_range_with_options(struct tiers_reader *reader, struct tiers_range *range)
 {
     return range_begin(reader, range, range->values && !range->options.skips_cold);
 }

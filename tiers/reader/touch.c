@@ -18,7 +18,7 @@ int tiers_reader_peek(struct tiers_reader *reader, enum tiers_space space, const
                       size_t key_len, struct tiers_read *read,
                       const struct tiers_record **ret_record)
 {
-    if (key == NULL || key_len < 1 || !engine_key_fits(reader->tiers, key_len)) {
+    if (key == NULL || key_len < 1 || !engine_key_fits(key_len)) {
         return TIERS_INVALID;
     }
     /* Try hot_peek first, because the normal look-up would tell the eviction policy of a hit. */
@@ -46,7 +46,7 @@ int tiers_reader_peek_durable(struct tiers_reader *reader, enum tiers_space spac
                               size_t key_len, struct tiers_read *read,
                               const struct tiers_record **ret_record)
 {
-    if (!engine_key_valid(reader->tiers, space, key, key_len)) {
+    if (!engine_key_valid(space, key, key_len)) {
         return TIERS_INVALID;
     }
     struct reader_query query = {.space = space,
@@ -69,7 +69,7 @@ int tiers_reader_peek_durable(struct tiers_reader *reader, enum tiers_space spac
 int tiers_reader_peek_warm(struct tiers_reader *reader, enum tiers_space space, const void *key,
                            size_t key_len, const struct tiers_record **ret_record)
 {
-    if (!engine_key_valid(reader->tiers, space, key, key_len)) {
+    if (!engine_key_valid(space, key, key_len)) {
         return TIERS_INVALID;
     }
     struct reader_query query = {.space = space,
@@ -101,7 +101,7 @@ int tiers_reader_peek_warm(struct tiers_reader *reader, enum tiers_space space, 
 static int meta_peek(struct tiers_reader *reader, enum tiers_space space, const void *key,
                      size_t key_len, bool may_wait, struct tiers_meta *ret_meta)
 {
-    if (!engine_key_valid(reader->tiers, space, key, key_len)) {
+    if (!engine_key_valid(space, key, key_len)) {
         return TIERS_INVALID;
     }
     const struct tiers_record *record = NULL;
@@ -210,7 +210,7 @@ void tiers_reader_touch(struct tiers_reader *reader, enum tiers_space space,
 
     reader->touch.done = touch_done;
     for (size_t i = 0; i < n; i++) {
-        if (accesses[i].key_len >= 1 && engine_key_fits(reader->tiers, accesses[i].key_len)) {
+        if (accesses[i].key_len >= 1 && engine_key_fits(accesses[i].key_len)) {
             key_touch(reader, space, &accesses[i]);
         }
     }

@@ -141,23 +141,14 @@ static int on_damaged_meta_page(void *context, const MDB_val *low, const MDB_val
     return 0;
 }
 
-/* Replaces the tree "meta" of the new index by that of the old one. A first, empty commit creates
- * the trees for the runs. The copy uses a plain LMDB transaction, because warm_write_commit would
+/* Replaces the tree "meta" of the new index by that of the old one. The copy uses a plain LMDB
+ * transaction, because warm_write_commit would
  * write its own rows to "meta". */
 static int meta_copy(struct reindex *reindex)
 {
     struct meta_copy copy = {.tree = reindex->warm->meta};
     const struct raw_reader_visitor visitor = {copy_meta_row, on_damaged_meta_page, &copy};
-    warm_runs_begin(reindex->warm);
-    int error = reindex_begin(reindex);
-    if (error != 0) {
-        return error;
-    }
-    error = reindex_commit(reindex);
-    if (error != 0) {
-        return error;
-    }
-    error = warm_error(mdb_txn_begin(reindex->warm->env, NULL, 0, &copy.txn));
+    int error = warm_error(mdb_txn_begin(reindex->warm->env, NULL, 0, &copy.txn));
     if (error != 0) {
         return error;
     }
@@ -233,7 +224,6 @@ static int open_new_index(struct attempt *attempt)
         mdb_txn_abort(txn);
     }
     warm_sync_skip(reindex->warm);
-    warm_runs_begin(reindex->warm);
     prepare_totals(reindex);
     return reindex_begin(reindex);
 }

@@ -43,8 +43,8 @@ static int write_item(void *context, enum tiers_space space, const MDB_val *key,
     return warm_put(write, space, key->mv_data, key->mv_size, item);
 }
 
-/* Copies what the index has besides items and dictionaries: the sizes of the cold segments, the
- * format, and the revisions up to which replaced versions are kept or lost. */
+/* Copies what the index has besides items and dictionaries: the sizes of the cold segments, and the
+ * revisions up to which replaced versions are kept or lost. */
 static int copy_bookkeeping(struct salvage *salvage)
 {
     struct warm *warm = salvage->warm;
@@ -67,7 +67,6 @@ static int copy_bookkeeping(struct salvage *salvage)
     warm_kept_lose(write, warm->kept.lost_until);
     warm_kept_lose(write, has_lost_kept ? warm->kept.until_max : 0);
     write->kept.until_max = warm->kept.until_max;
-    write->format = number_most(write->format, warm->format);
     return 0;
 }
 
@@ -108,8 +107,7 @@ static int replace_index(struct salvage *salvage, char *error_text, size_t error
         goto done;
     }
     recover_draft_remove_damaged(&draft);
-    error = warm_fill_open(draft.path, 0, warm_copy_needs(salvage->copy), &salvage->fill,
-                           error_text, error_text_size);
+    error = warm_fill_open(draft.path, 0, &salvage->fill, error_text, error_text_size);
     if (error != 0) {
         goto done;
     }

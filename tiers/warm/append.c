@@ -54,7 +54,6 @@ int warm_append_end(struct warm_write *write, struct warm_appender *appender)
         return warm_write_error(write, rc);
     }
     write->changed_bytes += number_most(data.mv_size, WARM_BLOCK_BYTES_MAX);
-    write->format = builder->has_large ? WARM_FORMAT_WIDE : write->format;
     warm_sum_add(write, WARM_TREE_BLOCKS, &name, warm_builder_end(builder, &data));
     if (!warm_duplicate_is_possible(&name)) {
         return 0;

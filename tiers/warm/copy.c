@@ -152,14 +152,6 @@ void warm_copy_position(const struct warm_copy *copy, struct tiers_position *ret
     *ret_position = copy->position;
 }
 
-enum warm_copy_needs warm_copy_needs(const struct warm_copy *copy)
-{
-    _Static_assert(WARM_FORMAT + WARM_COPY_RUNS == WARM_FORMAT_RUNS, "a step for each format");
-    return (enum warm_copy_needs)(copy->format < WARM_FORMAT_RUNS   ? copy->format - WARM_FORMAT
-                                  : copy->format < WARM_FORMAT_WIDE ? WARM_COPY_RUNS
-                                                                    : WARM_COPY_WIDE);
-}
-
 /* Returns the index of the first element of `shares` whose segment id is at least `id`. */
 static size_t share_find(const struct warm_copy *copy, uint64_t id)
 {
@@ -275,7 +267,7 @@ int warm_copy_next(struct warm_copy *copy, struct warm_copy_row *ret_row)
     int rc;
     while ((rc = warm_cursor_get(copy->cursor, &key, &data, MDB_NEXT)) == 0 &&
            copy->table == WARM_COPY_DICTIONARIES && !names_dictionaries(&key) &&
-           !(copy->format >= WARM_FORMAT_RUNS && warm_purge_has_row(key.mv_data, key.mv_size))) {
+           !warm_purge_has_row(key.mv_data, key.mv_size)) {
         if (warm_long_is_row(&key)) {
             return TIERS_NOT_FOUND;
         }
@@ -325,8 +317,8 @@ struct warm_fill {
     struct warm_finger finger;
 };
 
-int warm_fill_open(const char *directory, uint64_t map_bytes, enum warm_copy_needs needs,
-                   struct warm_fill **ret_fill, char *error_text, size_t error_text_size)
+int warm_fill_open(const char *directory, uint64_t map_bytes, struct warm_fill **ret_fill,
+                   char *error_text, size_t error_text_size)
 {
     struct warm_fill *fill = calloc(1, sizeof(*fill));
     if (fill == NULL) {
@@ -338,12 +330,6 @@ int warm_fill_open(const char *directory, uint64_t map_bytes, enum warm_copy_nee
         return error;
     }
     warm_sync_skip(fill->warm);
-    if (needs >= WARM_COPY_RUNS) {
-        warm_runs_begin(fill->warm);
-    }
-    if (needs >= WARM_COPY_WIDE) {
-        warm_wide_begin(fill->warm);
-    }
     warm_name_set(&fill->last, TIERS_SPACE_USER, NULL, 0);
     *ret_fill = fill;
     return 0;
@@ -554,6 +540,8 @@ int warm_fill_end(struct warm_fill *fill, const struct tiers_position *position)
     if (error) {
         return error;
     }
+    /* The values were stored as they came, so some may still gain by compression. */
+    warm_sweep_state_pass_add(&fill->write->sweep_state);
     error = warm_set_position(fill->write, position);
     if (error) {
         return error;

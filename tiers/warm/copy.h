@@ -9,8 +9,7 @@ enum warm_copy_table {
     WARM_COPY_USER,
     WARM_COPY_SYSTEM,
     WARM_COPY_SEGMENTS,
-    /* The row of the zstd dictionaries, if the index may have compressed values. From
-     * WARM_COPY_RUNS on, also the rows that hold the state of purges (warm/purge.h). */
+    /* The row of the zstd dictionaries, and the rows of the state of purges (warm/purge.h). */
     WARM_COPY_DICTIONARIES,
     WARM_COPY_TABLES
 };
@@ -37,18 +36,6 @@ struct warm_copy; /* Reads the rows of one snapshot, which stays open until warm
 int warm_copy_open(struct warm *warm, struct warm_copy **ret_copy);
 void warm_copy_close(struct warm_copy *copy);
 void warm_copy_position(const struct warm_copy *copy, struct tiers_position *ret_position);
-/* The features that the receiver of a copy must support. Each value includes the previous ones. */
-enum warm_copy_needs {
-    WARM_COPY_PLAIN,
-    WARM_COPY_CLAIMS,
-    WARM_COPY_FRAMES,
-    WARM_COPY_LONG_KEYS,
-    /* WARM_COPY_RUNS and WARM_COPY_WIDE do not change the copied rows. They select a newer storage
-     * format for the new index, which earlier releases cannot open. */
-    WARM_COPY_RUNS,
-    WARM_COPY_WIDE
-};
-enum warm_copy_needs warm_copy_needs(const struct warm_copy *copy);
 /* Moves to the first row of a table. */
 int warm_copy_table(struct warm_copy *copy, enum warm_copy_table table);
 /* Reads the next row, in key order. The row is valid until the next call. Returns TIERS_NOT_FOUND
@@ -65,10 +52,10 @@ struct warm_fill;
 
 /* Creates the index in `directory`, which must exist. The directory is empty, or holds an
  * interrupted fill that warm_fill_resume has made durable. `map_bytes` is as for warm_open. */
-int warm_fill_open(const char *directory, uint64_t map_bytes, enum warm_copy_needs needs,
-                   struct warm_fill **ret_fill, char *error_text, size_t error_text_size);
+int warm_fill_open(const char *directory, uint64_t map_bytes, struct warm_fill **ret_fill,
+                   char *error_text, size_t error_text_size);
 /* Makes each later commit durable, so that an interrupted fill can be resumed with the same rows.
- * Call it before the first row. Needs WARM_COPY_RUNS.
+ * Call it before the first row.
  *
  * The caller continues after the first `n_keys` keys. Returns TIERS_CORRUPT if the index has fewer.
  * `dictionaries` is NULL, or an empty set that receives the stored dictionaries.

@@ -152,7 +152,6 @@ static int duplicate_put(struct warm_write *write, enum warm_tree tree, const MD
     if (rc == 0) {
         memcpy(row.mv_data, copy->mv_data, copy->mv_size);
         write->changed_bytes += number_most(row.mv_size, WARM_BLOCK_BYTES_MAX);
-        write->format = number_most(write->format, WARM_FORMAT_KEPT);
         warm_sum_add(write, tree, key, part);
     }
     return warm_write_error(write, rc);

@@ -23,10 +23,7 @@ const struct warm_kept *warm_kept_changed(const struct warm_write *write)
 
 void warm_kept_lose(struct warm_write *write, uint64_t until)
 {
-    if (until > write->kept.lost_until && write->view.runs->n > 0) {
-        write->kept.lost_until = until;
-        write->format = number_most(write->format, WARM_FORMAT_KEPT);
-    }
+    write->kept.lost_until = number_most(write->kept.lost_until, until);
 }
 
 void warm_kept_count(struct warm_write *write, size_t key_len, const struct warm_item *item,
@@ -38,17 +35,16 @@ void warm_kept_count(struct warm_write *write, size_t key_len, const struct warm
     kept->bytes += (uint64_t)sign * (item->cold ? item->location.bytes : warm_stored_len(item));
     kept->index_bytes += (uint64_t)sign * (key_len + warm_item_size(item));
     kept->until_max = number_most(kept->until_max, item->until);
-    write->format = number_most(write->format, WARM_FORMAT_KEPT);
 }
 
-int warm_kept_put(const struct warm_write *write)
+int warm_kept_put(const struct warm_kept *kept, MDB_txn *txn, MDB_dbi meta)
 {
     uint64_t numbers[NUMBERS];
     unsigned char bytes[sizeof(numbers) + sizeof(uint64_t)];
     MDB_val key = warm_val(META_KEPT, strlen(META_KEPT)), row = warm_val(bytes, sizeof(bytes));
-    memcpy(numbers, &write->kept, sizeof(numbers));
+    memcpy(numbers, kept, sizeof(numbers));
     warm_numbers_encode(&key, numbers, NUMBERS, bytes);
-    return mdb_put(write->view.txn, write->view.warm->meta, &key, &row, 0);
+    return mdb_put(txn, meta, &key, &row, 0);
 }
 
 int warm_kept_load(struct warm *warm, MDB_txn *txn)

@@ -20,23 +20,26 @@
 #define WARM_FILE_MODE  0600
 #define WARM_PATH_BYTES 4096
 
-/* The formats of the index. Each includes the lower ones. The index moves to a higher format when
- * it first needs it, so that an older program refuses the index instead of reporting damage:
+/* The formats of the index. Each includes the lower ones, and adds:
  *
- *   CLAIMS     an item with a lease or a lock
- *   FRAMES     a compressed value, or a dictionary
- *   LONG_KEYS  a long key (warm/long_keys.h)
- *   RUNS       permission to write runs (warm_runs_begin)
- *   KEPT       a kept version (tiers/kept.h), or a duplicate row (warm/duplicates.h)
- *   WIDE       a wide block (warm/block.h)
+ *   CLAIMS     items with a lease or a lock
+ *   FRAMES     compressed values, and the row of the dictionaries
+ *   LONG_KEYS  long keys (warm/long_keys.h)
+ *   RUNS       runs, in place of one row for each key
+ *   KEPT       kept versions (tiers/kept.h), and duplicate rows (warm/duplicates.h)
+ *   WIDE       wide blocks (warm/block.h)
+ *
+ * All are read, but only WARM_FORMAT is written. An index of a lower format gets it with its first
+ * commit.
  */
-#define WARM_FORMAT           2
+#define WARM_FORMAT_PLAIN     2
 #define WARM_FORMAT_CLAIMS    3
 #define WARM_FORMAT_FRAMES    4
 #define WARM_FORMAT_LONG_KEYS 5
 #define WARM_FORMAT_RUNS      6
 #define WARM_FORMAT_KEPT      7
 #define WARM_FORMAT_WIDE      8
+#define WARM_FORMAT           WARM_FORMAT_WIDE
 
 #define WARM_NOT_OPENED (-2)
 /* With this many runs, a transaction that may add a run must merge first. */
@@ -71,9 +74,6 @@ struct warm {
     /* Number of commits since the index was opened. Readers use it to tell whether their snapshot
      * is still current. */
     _Atomic uint64_t commits;
-    atomic_bool compresses;    /* Values may be stored compressed; set by warm_compression_begin */
-    atomic_bool may_have_runs; /* The index may use the format with runs; set by warm_runs_begin */
-    atomic_bool may_be_wide;   /* Blocks may take several pages; set by warm_wide_begin */
     atomic_bool may_overwrite; /* Unreadable keys may be overwritten: see warm_overwrite_allow */
     /* Other nodes are assumed to have a copy of the data. Set by warm_overwrite_allow(warm, false).
      */
@@ -153,7 +153,6 @@ struct warm_write {
     struct warm_usage usage;
     struct warm_kept kept;
     uint64_t next_segment;
-    uint64_t format;
     struct warm_sweep_state sweep_state;
     /* The background check (warm/scrub.h) recomputes the checksum over all rows, warm_totals.sum.
      * This is how much the transaction has changed that checksum in rows which the check has
@@ -172,11 +171,10 @@ struct warm_write {
 };
 
 /* Whether the index keeps duplicates of important rows (warm/duplicates.h). It does if no other
- * node has a copy of the data. The format WARM_FORMAT_WIDE must be allowed too, because releases
- * from before that format would not update the duplicates. */
+ * node has a copy of the data. */
 static inline bool warm_is_alone(const struct warm *warm)
 {
-    return warm->may_overwrite && warm->may_be_wide;
+    return warm->may_overwrite;
 }
 
 /* Opens an index like warm_open, but read-only. Checks the structure of the whole file, but no
@@ -204,17 +202,11 @@ int warm_directory_lock(const char *directory, int *ret_fd, char *error_text,
 #define warm_error(lmdb_error) warm_error_at(lmdb_error, __FILE__, __LINE__)
 int warm_error_at(int lmdb_error, const char *file, int line);
 
-/* Returns the lowest format, at least `format`, that can store this item under a key of this
- * length. */
-uint64_t warm_format_with(uint64_t format, size_t key_len, const struct warm_item *item);
-/* Writes the row that names the format. Returns an error of LMDB. */
-int warm_format_put(const struct warm *warm, MDB_txn *txn, uint64_t format);
+/* Writes the row that names the format, as WARM_FORMAT. Returns an error of LMDB. */
+int warm_format_put(const struct warm *warm, MDB_txn *txn);
 /* Reads the format. Returns TIERS_CORRUPT if its row is missing or damaged, and TIERS_VERSION if
  * the format is unknown. */
 int warm_format_get(const struct warm *warm, MDB_txn *txn, uint64_t *ret_format);
-
-/* Writes the row with the number of long keys. Returns an error of LMDB. */
-int warm_long_count_put(const struct warm *warm, MDB_txn *txn, uint64_t n);
 
 /* Opens the trees "blocks" and "values". Returns an error of LMDB. */
 int warm_run_trees_open(struct warm *warm, MDB_txn *txn, unsigned flags);
@@ -248,7 +240,7 @@ void warm_live_count(struct warm_write *write, const struct warm_entry *entry,
 void warm_kept_count(struct warm_write *write, size_t key_len, const struct warm_item *item,
                      int sign);
 /* Writes the row with the totals of kept versions. Returns an error of LMDB. */
-int warm_kept_put(const struct warm_write *write);
+int warm_kept_put(const struct warm_kept *kept, MDB_txn *txn, MDB_dbi meta);
 /* Loads the totals of kept versions. Returns TIERS_CORRUPT if their row is damaged, or is missing
  * in a format that has it. */
 int warm_kept_load(struct warm *warm, MDB_txn *txn);

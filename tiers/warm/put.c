@@ -6,7 +6,7 @@
  * 3. Subtract the old item from the key counts, the sums and the live bytes of segments, and add
  *    the new item. So these figures are exact at once.
  * 4. Append an entry to the transaction's new run. The old entry stays in its run; only its row in
- *    the tree "values" is deleted at once. An index without runs changes its rows in place.
+ *    the tree "values" is deleted at once.
  *
  * A flushed record may carry a summary of the old item (struct record_former), so that the index is
  * read at most once for each write. The summary is valid unless other work, such as a move to the
@@ -55,8 +55,7 @@ static bool row_is_compact(const struct warm *warm, size_t key_len, size_t size)
 static bool goes_elsewhere(const struct warm *warm, size_t key_len, size_t size)
 {
     return size > WARM_BLOCK_ITEM_BYTES_MAX &&
-           (size > WARM_WIDE_ITEM_BYTES_MAX || !atomic_load(&warm->may_be_wide) ||
-            row_is_compact(warm, key_len, size));
+           (size > WARM_WIDE_ITEM_BYTES_MAX || row_is_compact(warm, key_len, size));
 }
 
 /* Estimates the bytes that an entry takes in the file, including its share of the unused rest of
@@ -186,36 +185,6 @@ static int item_count(struct warm_write *write, const MDB_val *key, const struct
         return warm_segment_live_add(write, &item->location);
     }
     return warm_segment_live_remove(write, &item->location);
-}
-
-/* Replaces or deletes the key's row in an index without runs. The old row is always deleted, not
- * overwritten, because LMDB merges pages only on a delete. */
-static int row_change(struct warm_write *write, const MDB_val *key, const struct old *old,
-                      const struct warm_item *item)
-{
-    assert(write->view.runs->n == 0);
-    const enum warm_tree tree = (enum warm_tree)warm_key_space(key);
-    const MDB_val plain = warm_key_plain(key);
-    write->view.runs->totals.rows = write->view.runs->totals.keys;
-    write->changed_bytes += write->view.warm->page_bytes;
-    if (old->has_item) {
-        const int error = warm_row_delete(write, tree, &plain, old->item.digest);
-        if (error) {
-            return error;
-        }
-    }
-    if (item == NULL) {
-        return 0;
-    }
-    MDB_val data = {.mv_size = warm_item_size(item)};
-    const int rc = warm_table_reserve(&write->view, tree, &plain, &data);
-    if (rc == 0) {
-        warm_item_encode(item, &plain, data.mv_data);
-        warm_sum_add(write, tree, &plain, item->digest);
-        write->changed_bytes += data.mv_size;
-        write->format = warm_format_with(write->format, plain.mv_size, item);
-    }
-    return warm_write_error(write, rc);
 }
 
 /* Saves the key's hash for the new run's Bloom filter, whose size is known only at the end of the
@@ -351,12 +320,8 @@ static int key_change(struct warm_write *write, enum tiers_space space, const vo
             return error;
         }
     }
-    if (write->view.runs->n > 0) {
-        struct record_note *note = flushed != NULL ? record_note(flushed) : NULL;
-        error = entry_change(write, &key, &old, item, hides, note);
-    } else {
-        error = row_change(write, &key, &old, item);
-    }
+    struct record_note *note = flushed != NULL ? record_note(flushed) : NULL;
+    error = entry_change(write, &key, &old, item, hides, note);
     if (error) {
         return error;
     }
@@ -385,7 +350,7 @@ static int record_change(struct warm_write *write, const struct tiers_record *re
     if (record->has_claims) {
         item.claims = *tiers_record_claims(record);
     }
-    if (write->sweep_state.compresses && record->space == TIERS_SPACE_USER) {
+    if (record->space == TIERS_SPACE_USER) {
         const MDB_val key = warm_val(tiers_record_key(record), record->key_len);
         (void)warm_encode(&warm->encoder, &warm->dictionaries, &key, item.value, &item);
     }

@@ -23,11 +23,6 @@
 
 #define STEP_BYTES (2u << 20)
 
-void warm_compression_begin(struct warm *warm)
-{
-    atomic_store(&warm->compresses, true);
-}
-
 bool warm_dictionary_due(const struct warm *warm)
 {
     return warm_encoder_ready(&warm->encoder);
@@ -101,10 +96,7 @@ int warm_dictionaries_drop(struct warm *warm)
 
 bool warm_sweep_due(const struct warm *warm)
 {
-    const struct warm_sweep_state *sweep_state = &warm->sweep_state;
-    return sweep_state->passes > 0 || warm->dictionaries_due ||
-           (atomic_load(&warm->compresses) && !sweep_state->compresses &&
-            sweep_state->sums.value_bytes > 0);
+    return warm->sweep_state.passes > 0 || warm->dictionaries_due;
 }
 
 struct sweep {
@@ -115,8 +107,7 @@ struct sweep {
 
 static bool may_shrink(const struct warm_write *write, const struct warm_item *item)
 {
-    if (!write->sweep_state.compresses || item->cold ||
-        write->view.warm->dictionaries.are_retiring) {
+    if (item->cold || write->view.warm->dictionaries.are_retiring) {
         return false;
     }
     return item->frame == NULL || (item->value_len <= COLD_DICTIONARY_VALUE_MAX &&

@@ -3,8 +3,8 @@
  * write transactions, unless a comment says otherwise.
  *
  * A pass of the sweep goes through the user keys, and compresses the values that were written
- * without compression or without the newest dictionary. One pass is due when compression begins,
- * and one after each new dictionary. A pass also adds up the sizes of the values, if the index
+ * without compression or without the newest dictionary. One pass is due after the index was filled
+ * from a copy or had an earlier format, and one after each new dictionary. A pass also adds up the sizes of the values, if the index
  * lacks these totals (warm/sweep_state.h). A pass continues after a restart.
  */
 #ifndef TIERS_WARM_SWEEP_H
@@ -12,10 +12,6 @@
 
 #include "cold/dictionary.h"
 #include "warm/warm.h"
-
-/* Turns compression on for all later transactions. The next commit stores the setting, which then
- * survives a restart. Any thread may call it. */
-void warm_compression_begin(struct warm *warm);
 
 /* Whether there are enough samples to train a dictionary. */
 bool warm_dictionary_due(const struct warm *warm);

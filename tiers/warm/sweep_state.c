@@ -60,10 +60,12 @@ static bool row_decode(const MDB_val *row, uint64_t transaction,
                                                      .stored_bytes = numbers[STORED],
                                                      .cold_value_bytes = numbers[COLD_VALUE]},
                                             .counted = numbers[COUNTED] != 0,
-                                            .compresses = numbers[COMPRESSES] != 0,
                                             .passes = (unsigned)numbers[PASSES],
                                             .last_key_len = n - LAST_KEY_AT};
     memcpy(ret_census->last_key, in + LAST_KEY_AT, n - LAST_KEY_AT);
+    if (numbers[COMPRESSES] == 0) {
+        warm_sweep_state_pass_add(ret_census);
+    }
     return true;
 }
 
@@ -88,7 +90,7 @@ int warm_sweep_state_put(const struct warm_sweep_state *sweep_state, MDB_txn *tx
                                        [COLD_VALUE] = sweep_state->sums.cold_value_bytes,
                                        [PASSES] = sweep_state->passes,
                                        [COUNTED] = sweep_state->counted,
-                                       [COMPRESSES] = sweep_state->compresses};
+                                       [COMPRESSES] = 1};
     unsigned char bytes[LAST_KEY_AT + TIERS_LONG_KEY_BYTES_MAX + CHECK_BYTES];
     for (size_t i = 0; i < NUMBERS; i++) {
         bytes_little_endian_put(bytes + 8 * i, numbers[i], 8);

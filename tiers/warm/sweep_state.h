@@ -3,8 +3,9 @@
  * "meta".
  *
  * The row has little-endian u64: the id of its LMDB transaction, the three sums, `passes`,
- * `counted` and `compresses`. Then come the sweep's last key, and the XXH3-64 of all bytes before.
- * Releases 0.1 and 0.2 ignore the row; an old transaction id reveals that they have written since.
+ * `counted`, and 1. Then come the sweep's last key, and the XXH3-64 of all bytes before. An old
+ * index may have 0 in place of the 1: its values were stored without compression. An old
+ * transaction id reveals that a program has written since that does not know the row.
  * A missing, damaged or outdated row is no error: the sweep then counts again.
  */
 #ifndef TIERS_WARM_SWEEP_STATE_H
@@ -19,7 +20,6 @@
 struct warm_sweep_state {
     struct warm_sums sums;
     bool counted;        /* False: the sums cover only the keys that the sweep has seen */
-    bool compresses;     /* Values are compressed: see warm_compression_begin */
     unsigned passes;     /* Passes over all keys that are due, including the current one */
     size_t last_key_len; /* 0: the sweep is before the first key */
     unsigned char last_key[TIERS_LONG_KEY_BYTES_MAX]; /* The last key that the sweep has seen */

@@ -55,7 +55,6 @@ int warm_usage_measure(const struct warm_view *view, struct warm_usage *usage)
     const uint64_t movable = totals->rows > 0 ? usage->sums.stored_bytes : totals->movable_bytes;
     usage->index_bytes = live > movable ? live - movable : 0;
     usage->keys = totals->keys;
-    usage->long_keys = totals->long_keys;
     usage->system_keys = totals->system_keys;
     usage->rows = totals->rows;
     usage->runs = runs->n;

@@ -307,13 +307,27 @@ int warm_run_trees_open(struct warm *warm, MDB_txn *txn, unsigned flags)
     return mdb_dbi_open(txn, WARM_VALUES_TREE, flags, &warm->trees[WARM_TREE_VALUES]);
 }
 
-int warm_long_count_put(const struct warm *warm, MDB_txn *txn, uint64_t n)
+/* Gives a new index the trees and the rows of "meta" that WARM_FORMAT requires. Its only run is the
+ * empty base. Returns an error of LMDB. */
+static int format_create(struct warm *warm, MDB_txn *txn)
 {
-    unsigned char row[WARM_NUMBER_ROW_BYTES];
-    MDB_val key = warm_val(WARM_META_LONG_KEYS, strlen(WARM_META_LONG_KEYS));
-    MDB_val value = warm_val(row, sizeof(row));
-    warm_number_encode(&key, n, row);
-    return mdb_put(txn, warm->meta, &key, &value, 0);
+    int rc = warm_run_trees_open(warm, txn, MDB_CREATE);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = warm_runs_put(&(struct warm_runs){.n = 1}, txn, warm->meta);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = warm_dictionaries_put(&warm->dictionaries, false, txn, warm->meta);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = warm_kept_put(&warm->kept, txn, warm->meta);
+    if (rc != 0) {
+        return rc;
+    }
+    return warm_format_put(warm, txn);
 }
 
 static uint64_t rows_count(MDB_txn *txn, MDB_dbi tree)
@@ -467,7 +481,6 @@ static int usage_load(struct warm *warm, MDB_txn *txn)
     warm_sweep_state_load(&warm->sweep_state, txn, warm->meta,
                           warm->runs->totals.keys > warm->runs->totals.system_keys);
     warm->usage.sums = warm->sweep_state.sums;
-    atomic_store(&warm->compresses, warm->sweep_state.compresses);
     return warm_usage_measure(&view, &warm->usage);
 }
 
@@ -480,7 +493,7 @@ static int trees_load(struct warm *warm, MDB_txn *txn, bool *ret_made)
         return error;
     }
     if (*ret_made) {
-        error = warm_error(warm_format_put(warm, txn, WARM_FORMAT));
+        error = warm_error(format_create(warm, txn));
         if (error) {
             return error;
         }
@@ -847,21 +860,10 @@ uint64_t warm_segment_next_id(struct warm *warm)
     return next;
 }
 
-void warm_runs_begin(struct warm *warm)
-{
-    atomic_store(&warm->may_have_runs, true);
-}
-
-void warm_wide_begin(struct warm *warm)
-{
-    atomic_store(&warm->may_be_wide, true);
-}
-
 bool warm_runs_due(struct warm *warm)
 {
     pthread_mutex_lock(&warm->mutex);
-    const bool is_due = warm->runs->n == 0 &&
-                        (warm->format >= WARM_FORMAT_RUNS || atomic_load(&warm->may_have_runs));
+    const bool is_due = warm->runs->n == 0;
     pthread_mutex_unlock(&warm->mutex);
     return is_due;
 }

@@ -3,8 +3,8 @@
  * Each key has an *item*: its metadata, with its value or the value's location. The items lie in
  * sorted runs (warm/runs.h), in the trees "blocks" and "values". "segments" has the byte counts of
  * cold segments, and "meta" the format, position, next segment id, dictionaries, sums and the list
- * of runs. Earlier formats have a row for each item, in the trees "user" and "system". An index
- * keeps such a format until warm_runs_begin.
+ * of runs. Earlier formats have a row for each item, in the trees "user" and "system". Such rows
+ * are only read, until background merges have moved them into the runs (warm/merge.h).
  *
  * A value lies in the item itself (inline), plain or as a zstd frame. Or it lies in a cold record
  * that the item points to. One transaction changes everything that belongs together: items, live
@@ -34,9 +34,8 @@
 #define WARM_MOVABLE_BYTES_MIN 16
 
 /* A third key space beside those of user and system keys. It holds *kept versions*: replaced
- * versions of user keys that the program has yet to fetch (tiers/kept.h). Only the format with runs
- * has this space. warm_item.digest of a kept version is computed as if its key were in the user
- * space. */
+ * versions of user keys that the program has yet to fetch (tiers/kept.h). warm_item.digest of a
+ * kept version is computed as if its key were in the user space. */
 #define WARM_SPACE_KEPT ((enum tiers_space)2)
 
 struct warm;
@@ -94,7 +93,6 @@ struct warm_usage {
     uint64_t file_bytes;
     uint64_t map_bytes;       /* Size of LMDB's map, the limit for file_bytes */
     uint64_t keys;            /* User and system keys */
-    uint64_t long_keys;       /* Keys longer than TIERS_KEY_BYTES_MAX */
     uint64_t system_keys;     /* System keys that are not long */
     uint64_t cold_keys;       /* Keys with a cold value */
     uint64_t cold_live_bytes; /* Size of the cold records that keys and kept versions point to */
@@ -107,7 +105,7 @@ struct warm_usage {
     /* Keys that are not in runs, but still have an LMDB row each, as in earlier formats. */
     uint64_t rows;
     size_t runs; /* Number of runs. 0: the index has only an earlier format */
-    /* Total sizes of the values. If an earlier release wrote the index, they are too low until a
+    /* Total sizes of the values. In an index of an earlier format, they are too low until a
      * background pass (warm/sweep.h) has counted all values. */
     struct warm_sums sums;
 };
@@ -167,14 +165,8 @@ uint64_t warm_usage_free_bytes(struct warm *warm);
 /* Returns the space that this process may still use on the index's disk, or UINT64_MAX if that is
  * unknown. Any thread may call it. */
 uint64_t warm_disk_free_bytes(const struct warm *warm);
-/* Switches the index to the format with runs, for all later transactions and across restarts.
- * Releases up to 0.3 then refuse the index. Background merges move the existing rows into the runs:
- * see warm/merge.h. Any thread may call it. */
-void warm_runs_begin(struct warm *warm);
-/* Allows *wide* blocks, which take several pages (warm/block.h), in later runs. Once one is
- * written, releases up to 0.4 refuse the index. Any thread may call it. */
-void warm_wide_begin(struct warm *warm);
-/* Whether warm_runs_begin still needs a transaction to take effect. Any thread may call it. */
+/* Whether the index is of an earlier format, and needs a transaction to get its first run. Any
+ * thread may call it. */
 bool warm_runs_due(struct warm *warm);
 /* Tells the index whether its pages seem to be in memory, so that scans need not read ahead. Any
  * thread may call it. */

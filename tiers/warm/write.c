@@ -104,12 +104,7 @@ static int write_open(struct warm *warm, struct warm_write **ret_write)
     write->usage = warm->usage;
     write->kept = warm->kept;
     write->next_segment = warm->next_segment;
-    write->format = warm->format;
     write->sweep_state = warm->sweep_state;
-    if (!write->sweep_state.compresses && atomic_load(&warm->compresses)) {
-        write->sweep_state.compresses = true;
-        warm_sweep_state_pass_add(&write->sweep_state);
-    }
     warm_name_set(&write->last, TIERS_SPACE_USER, NULL, 0);
     write->run.id = warm_runs_id_free(runs);
     warm_appender_begin(&write->appender, &write->run);
@@ -117,7 +112,7 @@ static int write_open(struct warm *warm, struct warm_write **ret_write)
     return 0;
 }
 
-/* Creates the LMDB trees "blocks" and "values" in a transaction of their own. That transaction adds
+/* Gives an index without runs the trees "blocks" and "values", in a transaction of their own. That transaction adds
  * no run, so that readers do not use the new trees yet. A reader whose snapshot is of this very
  * transaction may lack LMDB's handles for them. */
 static int trees_add(struct warm *warm)
@@ -132,9 +127,8 @@ static int trees_add(struct warm *warm)
         warm_write_abort(write);
         return error;
     }
-    write->format = WARM_FORMAT_RUNS;
-    /* Schedule another compression pass, because earlier releases left short values uncompressed.
-     */
+    /* Schedule another compression pass, because formats without runs leave short values
+     * uncompressed. */
     warm_sweep_state_pass_add(&write->sweep_state);
     return warm_write_commit(write);
 }
@@ -142,7 +136,7 @@ static int trees_add(struct warm *warm)
 int warm_transaction_begin(struct warm *warm, struct warm_write **ret_write)
 {
     int error;
-    if (warm->format < WARM_FORMAT_RUNS && atomic_load(&warm->may_have_runs)) {
+    if (warm->format < WARM_FORMAT_RUNS) {
         error = trees_add(warm);
         if (error) {
             return error;
@@ -152,7 +146,7 @@ int warm_transaction_begin(struct warm *warm, struct warm_write **ret_write)
     if (error) {
         return error;
     }
-    if (warm->format >= WARM_FORMAT_RUNS && warm->runs->n == 0) {
+    if (warm->runs->n == 0) {
         warm_runs_insert((*ret_write)->view.runs, 0, &(struct warm_run){0});
         (*ret_write)->run.id = 1;
         warm_appender_begin(&(*ret_write)->appender, &(*ret_write)->run);
@@ -198,34 +192,22 @@ static int meta_rows_put(struct warm_write *write)
 {
     const struct warm *warm = write->view.warm;
     MDB_txn *txn = write->view.txn;
-    if (warm->dictionaries_due && write->format < WARM_FORMAT_FRAMES) {
-        write->format = WARM_FORMAT_FRAMES;
-    }
-    bool is_new = write->format != warm->format;
+    const bool is_upgrade = warm->format != WARM_FORMAT;
     int rc;
-    if (is_new) {
-        rc = warm_format_put(warm, txn, write->format);
+    if (is_upgrade) {
+        rc = warm_format_put(warm, txn);
         if (rc != 0) {
             return rc;
         }
     }
-    if (write->format >= WARM_FORMAT_FRAMES && (is_new || warm->dictionaries_due)) {
-        rc = warm_dictionaries_put(&warm->dictionaries,
-                                   warm_is_alone(warm) && write->format >= WARM_FORMAT_KEPT, txn,
-                                   warm->meta);
+    if (is_upgrade || warm->dictionaries_due) {
+        rc = warm_dictionaries_put(&warm->dictionaries, warm_is_alone(warm), txn, warm->meta);
         if (rc != 0) {
             return rc;
         }
     }
-    if (write->format == WARM_FORMAT_LONG_KEYS) {
-        rc = warm_long_count_put(warm, txn, write->view.runs->totals.long_keys);
-        if (rc != 0) {
-            return rc;
-        }
-    }
-    if (write->format >= WARM_FORMAT_KEPT &&
-        (is_new || memcmp(&write->kept, &warm->kept, sizeof(warm->kept)) != 0)) {
-        rc = warm_kept_put(write);
+    if (is_upgrade || memcmp(&write->kept, &warm->kept, sizeof(warm->kept)) != 0) {
+        rc = warm_kept_put(&write->kept, txn, warm->meta);
         if (rc != 0) {
             return rc;
         }
@@ -237,16 +219,14 @@ static int meta_rows_put(struct warm_write *write)
             return rc;
         }
     }
-    if (write->format >= WARM_FORMAT_RUNS) {
-        warm_runs_tidy(write->view.runs);
-        rc = warm_runs_put(write->view.runs, txn, warm->meta);
-        if (rc != 0) {
-            return rc;
-        }
-        rc = warm_filter_files_row_put(&write->view);
-        if (rc != 0) {
-            return rc;
-        }
+    warm_runs_tidy(write->view.runs);
+    rc = warm_runs_put(write->view.runs, txn, warm->meta);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = warm_filter_files_row_put(&write->view);
+    if (rc != 0) {
+        return rc;
     }
     write->usage.sums = write->sweep_state.sums;
     return warm_sweep_state_put(&write->sweep_state, txn, warm->meta);
@@ -303,7 +283,7 @@ int warm_write_commit(struct warm_write *write)
         warm->usage = write->usage;
         warm->kept = write->kept;
         warm->next_segment = write->next_segment;
-        warm->format = write->format;
+        warm->format = WARM_FORMAT;
     }
     pthread_mutex_unlock(&warm->mutex);
     if (error == 0) {

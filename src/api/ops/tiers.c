@@ -108,7 +108,7 @@ static json_t *policy_json(const struct tiers_placement_policy *policy)
 
 static json_t *rule_json(const struct tiers_placement_rule *rule)
 {
-    json_t *object = json_object(), *shares = json_object();
+    json_t *object = json_object();
 
     if (policy_guard_hung_name() != NULL) {
         json_object_set_new(object, "rule", json_string(POLICY_GUARD_SUBSTITUTE));
@@ -118,11 +118,6 @@ static json_t *rule_json(const struct tiers_placement_rule *rule)
         json_object_set_new(object, "rule", json_string(rule->name));
         json_object_set_new(object, "reason", json_string(rule->reason));
     }
-    json_object_set_new(object, "switches", json_integer(rule->switches));
-    for (size_t i = 0; i < rule->n_predicted; i++) {
-        json_object_set_new(shares, tiers_placement_rule_at(i), json_real(rule->cold_shares[i]));
-    }
-    json_object_set_new(object, "predicted_cold_share", shares);
     return object;
 }
 

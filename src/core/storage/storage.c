@@ -186,11 +186,6 @@ static struct tiers_options options_make(struct storage *storage, const struct c
     options.policy = config->policy;
     options.placement_rule = place->placement;
     options.curve_off = !config->curve;
-    options.long_keys = true;
-    /* Keep compression off for now. state/machine/state.c turns it on once every member supports
-     * it. */
-    options.compression_deferred = true;
-    options.runs_deferred = true;
     options.repairs = true;
     options.context = storage;
     options.on_event = on_event;

@@ -84,7 +84,7 @@ static void page_read(struct form_store *store, struct question *question, bool 
                                .owner = question,
                                .options = {.skips_cold = skips_cold}};
 
-    if (!reader_is_ready(store) || tiers_reader_range_with_options(store->reader, &page) != 0) {
+    if (!reader_is_ready(store) || tiers_reader_range(store->reader, &page) != 0) {
         store->has_failed = true;
         return;
     }

@@ -58,14 +58,6 @@ void state_features_enable(struct state *state)
     state->store.has_limits = state->cluster_version >= CLUSTER_VERSION_OF_LIMITS;
     state->deduplication.is_strict = state->cluster_version >= CLUSTER_VERSION_OF_STRICT_IDS;
     state->effects.with_expiry = state->cluster_version >= CLUSTER_VERSION_OF_KEEP_EXPIRY;
-    if (state->cluster_version >= CLUSTER_VERSION_OF_WIDE_BLOCKS) {
-        tiers_wide_begin(state->store.tiers);
-    }
-    if (state->cluster_version >= CLUSTER_VERSION_OF_RUNS) {
-        tiers_runs_begin(state->store.tiers);
-    } else if (state->cluster_version >= CLUSTER_VERSION_OF_COMPRESSION) {
-        tiers_compression_begin(state->store.tiers);
-    }
 }
 
 void state_sole_member_update(struct state *state)

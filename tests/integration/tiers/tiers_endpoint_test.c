@@ -143,7 +143,7 @@ TEST(the_placement_tells_bytes_hits_and_the_policy)
     const json_t *placement = json_object_get(tiers, "placement");
     assert_string_equal(json_string_value(json_object_get(placement, "rule")), "density");
     assert_true(json_string_length(json_object_get(placement, "reason")) > 0);
-    assert_true(json_is_object(json_object_get(placement, "predicted_cold_share")));
+    assert_int_equal(json_object_size(placement), 2);
     json_decref(tiers);
 }
 

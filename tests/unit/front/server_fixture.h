@@ -103,7 +103,6 @@ static inline int set_up(void **state)
     struct tiers_options tiers;
 
     tiers_options_init(&tiers);
-    tiers.long_keys = true;
     tiers.hot_bytes = 8 << 20;
     tiers.warm_bytes = 64 << 20;
     *state = fixture_new(tiers);

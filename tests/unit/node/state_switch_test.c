@@ -159,9 +159,9 @@ static bool state_take(struct exchange *exchange, struct datadir *datadir)
         return false;
     }
     exchange->tape.at = from.offset;
-    bool good =
-        tiers_checkpoint_install_from(next.warm_path, next.cold_path, &from, tape_read, NULL, NULL,
-                                      &exchange->tape, &position, error, size) == 0;
+    const struct tiers_checkpoint_choices choices = {.from = from};
+    bool good = tiers_checkpoint_install(next.warm_path, next.cold_path, tape_read, &exchange->tape,
+                                         &choices, &position, error, size) == 0;
     if (good &&
         file_replace(next.manifest_path, exchange->manifest, exchange->manifest_bytes) != 0) {
         snprintf(error, size, "%s: %s", next.manifest_path, strerror(errno));

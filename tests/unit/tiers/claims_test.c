@@ -3,8 +3,6 @@
  * at random, and checkpoint_test copies them. */
 #include "engine_fixture.h"
 
-#include "tiers/checkpoint.h"
-
 #define VALUE_BYTES 100
 
 static const struct tiers_claims lock = {
@@ -138,27 +136,6 @@ static uint32_t charge_of(struct fixture *f, const char *key)
     return charge;
 }
 
-/* The version of a checkpoint tells whether an older program could read the state. */
-static int version_keep(void *context, const void *bytes, size_t n)
-{
-    unsigned char *version = context;
-    if (*version == 0 && n >= 40) {
-        *version = ((const unsigned char *)bytes)[n - 40 + 8];
-    }
-    return 0;
-}
-
-static unsigned checkpoint_version(struct fixture *f)
-{
-    struct tiers_checkpoint *checkpoint = NULL;
-    unsigned char version = 0;
-    assert_int_equal(tiers_flush(f->tiers), 0);
-    assert_int_equal(tiers_checkpoint_open(f->tiers, &checkpoint), 0);
-    assert_int_equal(tiers_checkpoint_write(checkpoint, version_keep, &version), 0);
-    tiers_checkpoint_close(checkpoint);
-    return version;
-}
-
 TEST_WITH(a_key_without_claims_is_as_before, set_up, fixture_tear_down)
 {
     struct fixture *f = *test_state;
@@ -168,24 +145,6 @@ TEST_WITH(a_key_without_claims_is_as_before, set_up, fixture_tear_down)
     put(f, "c", 100, &lock);
     assert_int_equal(charge_of(f, "a"), charge_of(f, "b"));
     assert_true(charge_of(f, "a") < charge_of(f, "c"));
-}
-
-TEST_WITH(an_older_program_can_read_a_state_without_claims, set_up, fixture_tear_down)
-{
-    struct fixture *f = *test_state;
-    fixture_close(f);
-    temp_folder_remove(f->warm_dir);
-    temp_folder_remove(f->cold_dir);
-    f->options.runs_deferred = true;
-    fixture_open(f, false);
-    put(f, "a", 100, NULL);
-    assert_int_equal(checkpoint_version(f), 1);
-    fixture_reopen(f, false);
-    assert_int_equal(checkpoint_version(f), 1);
-    put(f, "a", 100, &lock);
-    assert_int_equal(checkpoint_version(f), 2);
-    fixture_reopen(f, false);
-    assert_int_equal(checkpoint_version(f), 2);
 }
 
 struct seen {

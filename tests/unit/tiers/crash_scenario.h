@@ -25,6 +25,7 @@
 #include "mover/private.h"
 #include "tiers/kept.h"
 #include "tiers/purge.h"
+#include "unit/tiers/warm/rows_index.h"
 #include "uring/uring.h"
 #include "warm/merge.h"
 #include "warm/private.h"
@@ -69,7 +70,7 @@ enum scenario_kind {
 /* Of the warm tier in the prepared state. The keys and values are the same. */
 enum scenario_layout {
     SCENARIO_RUNS,
-    SCENARIO_ROWS,  /* Only SCENARIO_MIGRATION lets them move */
+    SCENARIO_ROWS,  /* An earlier format, which the first commit leaves */
     SCENARIO_MIXED, /* Rows, a base, and runs with newer versions of their keys */
 };
 
@@ -739,7 +740,7 @@ static inline void scenario_survivor(struct scenario *scenario, enum scenario_ki
         if (round == 0) {
             scenario_index_check(scenario);
         }
-        if ((fixture_stats(f).warm_runs == 0) != f->options.runs_deferred ||
+        if (fixture_stats(f).warm_runs == 0 ||
             (kind == SCENARIO_MIGRATION && fixture_stats(f).warm_unmigrated_keys > 0)) {
             scenario_defect(scenario, "the warm tier has not come to its layout");
         }
@@ -828,8 +829,6 @@ static inline void scenario_reset(struct scenario *scenario, enum scenario_kind 
     } else {
         folder_copy(scenario->base, scenario->work);
     }
-    scenario->f->options.runs_deferred =
-        scenario->layout == SCENARIO_ROWS && kind != SCENARIO_MIGRATION;
     memset(scenario->report, 0, sizeof(*scenario->report));
     fflush(NULL);
 }
@@ -914,7 +913,6 @@ static inline struct scenario *scenario_new(void)
     }
     struct fixture *f = scenario->f = fixture_new();
     scenario->damaged = scenario->damaged_kept = SIZE_MAX;
-    f->options.long_keys = true;
     snprintf(scenario->work, sizeof(scenario->work), "%s/work", f->folder);
     snprintf(scenario->graves, sizeof(scenario->graves), "%s/graves", f->folder);
     scenario->report = crash_report_new();
@@ -943,20 +941,22 @@ static inline void scenario_free(struct scenario *scenario)
 /* Rows, of which some move into the base. The last groups stay in runs of their own. */
 static inline void scenario_mix(struct scenario *scenario)
 {
-    struct tiers *tiers = scenario->f->tiers;
+    struct fixture *f = scenario->f;
     bool is_last = false;
     while (scenario->model->index < SCENARIO_BASE) {
         assert_int_equal(scenario_group_apply(scenario, SCENARIO_PREPARE), 0);
         if (scenario->model->index % 4 != 0) {
             continue;
         }
-        assert_int_equal(tiers_flush(tiers), 0);
+        assert_int_equal(tiers_flush(f->tiers), 0);
         if (scenario->model->index <= SCENARIO_BASE - 16) {
             scenario_work(scenario);
         }
         if (scenario->model->index == SCENARIO_BASE - 16) {
-            tiers_runs_begin(tiers);
-            assert_int_equal(warm_major_step(tiers->warm, 64u << 10, &is_last), 0);
+            fixture_close(f);
+            rows_index_make(f->warm_dir, ROWS_INDEX_AS_STORED);
+            assert_int_equal(scenario_open(scenario), 0);
+            assert_int_equal(warm_major_step(f->tiers->warm, 64u << 10, &is_last), 0);
         }
     }
     const struct tiers_stats stats = fixture_stats(scenario->f);
@@ -970,7 +970,6 @@ static inline void scenario_prepare(struct scenario *scenario, enum scenario_lay
     snprintf(scenario->base, sizeof(scenario->base), "%s/base%c", scenario->f->folder,
              '0' + layout);
     scenario->layout = layout;
-    scenario->f->options.runs_deferred = layout != SCENARIO_RUNS;
     if (access(scenario->base, F_OK) == 0) {
         return;
     }
@@ -990,6 +989,9 @@ static inline void scenario_prepare(struct scenario *scenario, enum scenario_lay
     assert_true(stats.cold_keys > 20 && stats.cold_segments > 1);
     assert_true(stats.warm_keys > stats.cold_keys + 10);
     fixture_close(scenario->f);
+    if (layout == SCENARIO_ROWS) {
+        rows_index_make(scenario->f->warm_dir, ROWS_INDEX_AS_STORED);
+    }
     scenario_place(scenario, scenario->work);
 }
 

@@ -101,7 +101,7 @@ TEST_WITH(the_hash_returns_to_zero_when_all_is_deleted, set_up, fixture_tear_dow
 TEST_WITH(sizes_out_of_range_are_refused_and_change_nothing, set_up, fixture_tear_down)
 {
     struct fixture *f = *test_state;
-    static char key[TIERS_KEY_BYTES_MAX + 1];
+    static char key[TIERS_LONG_KEY_BYTES_MAX + 1];
     fixture_open(f, false);
     tiers_apply_begin(f->tiers, 1);
     uint64_t revision = tiers_revision_next(f->tiers);
@@ -113,7 +113,8 @@ TEST_WITH(sizes_out_of_range_are_refused_and_change_nothing, set_up, fixture_tea
                                0, 0, revision),
                      TIERS_INVALID);
     assert_int_equal(
-        tiers_put(f->tiers, TIERS_SPACE_USER, key, TIERS_KEY_BYTES_MAX, "", 0, 0, 0, revision), 0);
+        tiers_put(f->tiers, TIERS_SPACE_USER, key, TIERS_LONG_KEY_BYTES_MAX, "", 0, 0, 0, revision),
+        0);
     tiers_apply_end(f->tiers);
     assert_int_equal(tiers_flush(f->tiers), 0);
     assert_int_equal(fixture_stats(f).warm_keys, 1);

@@ -189,8 +189,8 @@ TEST_WITH(a_checkpoint_has_none_of_them, set_up, fixture_tear_down)
     fixture_close(f);
     temp_folder_remove(f->warm_dir);
     temp_folder_remove(f->cold_dir);
-    assert_int_equal(tiers_checkpoint_install(f->warm_dir, f->cold_dir, tape_read, &tape, &position,
-                                              f->text, sizeof(f->text)),
+    assert_int_equal(tiers_checkpoint_install(f->warm_dir, f->cold_dir, tape_read, &tape, NULL,
+                                              &position, f->text, sizeof(f->text)),
                      0);
     free(tape.bytes);
     engine_begin(f);
@@ -428,7 +428,6 @@ TEST_WITH(compressed_versions_come_with_their_frames_except_during_a_purge, set_
     f->options.cold_segment_bytes = 4u << 20; /* Smaller segments get no dictionary */
     fixture_reopen(f, false);
     tiers_keep_begin(f->tiers);
-    tiers_compression_begin(f->tiers);
     model_text_revision = f->model->revision;
     for (int i = 0; i < 3; i++) { /* The first values train the dictionary */
         fixture_fill(f, f->model, 0, KEYS, TEXT_BYTES);

@@ -238,13 +238,11 @@ TEST_WITH(a_compressed_version_is_handed_over_as_it_is_with_and_without_a_preloa
           fixture_tear_down)
 {
     struct fixture *f = *test_state;
-    tiers_compression_begin(f->tiers);
     zeros_put(f);
     for (int preloads = 0; preloads < 2; preloads++) {
         size_t n_packed = 0;
         struct tiers_preload *preload = NULL;
         fixture_reopen(f, false);
-        tiers_compression_begin(f->tiers);
         tiers_apply_observe_replaced(f->tiers, UINT64_MAX, replaced_refuse, &n_packed);
         tiers_apply_observe_packed(f->tiers, packed_count);
         if (preloads) {
@@ -317,7 +315,6 @@ TEST_WITH(a_run_leaves_missing_pages_to_the_threads, set_up, fixture_tear_down)
 {
     struct fixture *f = *test_state;
     struct rusage before, after;
-    tiers_runs_begin(f->tiers);
     model_put_range(f->tiers, f->model, 0, KEYS, VALUE_BYTES);
     fixture_reopen(f, false);
     residency_step(&f->tiers->residency, 1, UINT64_MAX);
@@ -338,7 +335,6 @@ TEST_WITH(a_prefetch_inside_a_group_changes_no_result, set_up, fixture_tear_down
     struct tiers_position position;
     char texts[TIERS_PREFETCH_MAX][32];
     struct tiers_key keys[TIERS_PREFETCH_MAX];
-    tiers_runs_begin(f->tiers);
     model_put_range(f->tiers, f->model, 0, KEYS, VALUE_BYTES);
     fixture_reopen(f, false);
     for (int i = 0; i < RESIDENCY_CALM_STEPS; i++) {

@@ -94,8 +94,7 @@ bool last_copies_note(struct download *download, const struct tiers_damaged *mar
 }
 
 /* Returns the options for opening a state briefly. The engine then skips its integrity checks of
- * keys and stored values, and does not start to write a file format that the cluster does not use
- * yet. */
+ * keys and stored values. */
 static struct tiers_options options_of(const char *warm, const char *cold)
 {
     return (struct tiers_options){.warm_dir = warm,
@@ -104,9 +103,6 @@ static struct tiers_options options_of(const char *warm, const char *cold)
                                   .warm_bytes = WARM_BYTES,
                                   .curve_off = true,
                                   .warm_check_bytes_max = 1,
-                                  .compression_deferred = true,
-                                  .runs_deferred = true,
-                                  .long_keys = true,
                                   .repairs = true};
 }
 

@@ -160,7 +160,6 @@ static inline void tiers_start(struct node *node)
     mkdir(node->directory, 0700);
     mkdir(place, 0700);
     tiers_options_init(&tiers);
-    tiers.long_keys = true;
     tiers.warm_dir = warm;
     tiers.cold_dir = cold;
     tiers.hot_bytes = 8 << 20;

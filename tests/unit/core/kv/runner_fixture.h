@@ -173,7 +173,7 @@ static inline void page_read(void)
 
     range->keys_max = range->keys_max < rig.page_keys_max ? range->keys_max : rig.page_keys_max;
     range->done = page_done;
-    assert_int_equal(tiers_reader_range_with_options(rig.reader, range), 0);
+    assert_int_equal(tiers_reader_range(rig.reader, range), 0);
     for (rig.is_reading = true; rig.is_reading; tiers_reader_complete(rig.reader)) {
         assert_int_equal(poll(&ready, 1, 600000), 1);
     }

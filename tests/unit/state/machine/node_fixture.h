@@ -33,7 +33,6 @@ static inline void node_open(struct node *node, const char *name)
     options.cold_dir = node->cold;
     options.hot_bytes = 8 << 20;
     options.warm_map_bytes = 256 << 20;
-    options.compression_deferred = true;
     if (tiers_open(&options, &node->tiers, error_text, sizeof(error_text)) != 0) {
         fail_msg("%s", error_text);
     }

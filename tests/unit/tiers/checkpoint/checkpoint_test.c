@@ -6,8 +6,10 @@
 
 #include "tiers/checkpoint.h"
 #include "tiers/checkpoint/frame.h"
+#include "tiers/warm/copy.h"
 #include "tiers/warm/merge.h"
 #include "unit/tiers/checkpoint/tape.h"
+#include "unit/tiers/warm/rows_index.h"
 
 #define KEYS        400
 #define VALUE_BYTES 4000
@@ -20,14 +22,12 @@ struct copy {
 };
 
 /* Values in the warm and in the cold tier, overwritten and deleted ones among them. */
-static struct copy *copy_new(bool has_runs)
+static struct copy *copy_new(void)
 {
     struct copy *copy = calloc(1, sizeof(*copy));
     assert_non_null(copy);
     copy->from = fixture_new();
     copy->to = fixture_new();
-    copy->from->options.runs_deferred = !has_runs;
-    copy->to->options.runs_deferred = true; /* It keeps the layout that was installed */
     copy->from->options.now_ms = fixture_clock;
     fixture_open(copy->from, false);
     copy->model = fixture_model(copy->from, KEYS);
@@ -52,13 +52,23 @@ static struct copy *copy_new(bool has_runs)
 
 static int set_up(void **state)
 {
-    *state = copy_new(true);
+    *state = copy_new();
     return 0;
+}
+
+/* Returns the format that the index of the sender now has. */
+static uint64_t rows_use(struct copy *copy)
+{
+    fixture_close(copy->from);
+    const uint64_t format = rows_index_make(copy->from->warm_dir, ROWS_INDEX_AS_STORED);
+    fixture_open(copy->from, false);
+    return format;
 }
 
 static int set_up_rows(void **state)
 {
-    *state = copy_new(false);
+    *state = copy_new();
+    rows_use(*state);
     return 0;
 }
 
@@ -85,7 +95,7 @@ static int install(struct copy *copy, struct tiers_position *ret_position)
 {
     struct fixture *to = copy->to;
     copy->tape.at = 0;
-    return tiers_checkpoint_install(to->warm_dir, to->cold_dir, tape_read, &copy->tape,
+    return tiers_checkpoint_install(to->warm_dir, to->cold_dir, tape_read, &copy->tape, NULL,
                                     ret_position, to->text, sizeof(to->text));
 }
 
@@ -278,7 +288,7 @@ TEST_WITH(a_target_that_is_in_use_is_not_touched, set_up, tear_down)
 
 /* ---- Layouts ---- */
 
-/* Installs the tape. Releases up to 0.3 read the versions up to 4, and must be able to open the result. */
+/* Installs the tape. The copy has the newest format, whatever the sender has. */
 static void tape_expect(struct copy *copy, uint64_t version)
 {
     struct tiers_position position;
@@ -287,19 +297,20 @@ static void tape_expect(struct copy *copy, uint64_t version)
     assert_int_equal(install(copy, &position), 0);
     fixture_open(copy->to, false);
     const struct tiers_stats stats = fixture_stats(copy->to);
-    assert_int_equal(stats.warm_runs, version == 5);
-    assert_int_equal(stats.warm_unmigrated_keys, version == 5 ? 0 : stats.warm_keys);
+    assert_int_equal(copy->to->tiers->warm->format, WARM_FORMAT_WIDE);
+    assert_int_equal(stats.warm_runs, 1);
+    assert_int_equal(stats.warm_unmigrated_keys, 0);
     assert_int_equal(stats.warm_garbage_bytes, 0);
     model_expect_all(copy->model, copy->to->tiers);
     fixture_close(copy->to);
     empty_target(copy);
 }
 
-static void copy_expect(struct copy *copy, uint64_t version)
+static void copy_expect(struct copy *copy)
 {
     assert_int_equal(tiers_flush(copy->from->tiers), 0);
     write_tape(copy);
-    tape_expect(copy, version);
+    tape_expect(copy, 6);
 }
 
 /* Key 9 is long. */
@@ -308,27 +319,91 @@ static size_t key_make(size_t number, char *ret_key)
     return number == 9 ? (size_t)sprintf(ret_key, "%0600d", 9) : model_key_text(number, ret_key);
 }
 
-TEST(each_version_is_installed_in_its_own_layout)
+TEST(each_format_of_rows_is_sent_in_the_newest_version)
 {
     struct copy copy = {.from = fixture_new(), .to = fixture_new()};
-    copy.from->options.runs_deferred = copy.to->options.runs_deferred = true;
-    copy.from->options.long_keys = copy.to->options.long_keys = true;
     copy.model = fixture_model(copy.from, 10);
     copy.model->key_make = key_make;
     fixture_open(copy.from, false);
-    struct tiers *tiers = copy.from->tiers;
-    model_put_group(tiers, copy.model, 0, VALUE_BYTES);
-    copy_expect(&copy, 1);
-    model_put_group(tiers, copy.model, 5, 100); /* It has claims */
-    copy_expect(&copy, 2);
+    model_put_group(copy.from->tiers, copy.model, 0, VALUE_BYTES);
+    assert_int_equal(rows_use(&copy), WARM_FORMAT_PLAIN);
+    copy_expect(&copy);
+    model_put_group(copy.from->tiers, copy.model, 5, 100);
+    assert_int_equal(rows_use(&copy), WARM_FORMAT_CLAIMS);
+    copy_expect(&copy);
     model_text_revision = copy.model->revision;
-    model_put_group(tiers, copy.model, 1, VALUE_BYTES);
-    copy_expect(&copy, 3);
-    model_put_group(tiers, copy.model, 9, 100);
-    copy_expect(&copy, 4);
-    tiers_runs_begin(tiers);
+    model_put_group(copy.from->tiers, copy.model, 1, VALUE_BYTES);
+    assert_int_equal(rows_use(&copy), WARM_FORMAT_FRAMES);
+    copy_expect(&copy);
+    model_put_group(copy.from->tiers, copy.model, 9, 100);
+    assert_int_equal(rows_use(&copy), WARM_FORMAT_LONG_KEYS);
+    copy_expect(&copy);
+    model_text_revision = UINT64_MAX;
+    fixture_free(copy.from);
+    fixture_free(copy.to);
+    free(copy.tape.bytes);
+}
+
+/* The parts of a stream. Each is a sequence of frames. */
+enum part { PART_BEGIN, PART_DICTIONARIES, PART_ROWS, PART_REST };
+
+static enum part part_of(const struct checkpoint_reader *reader)
+{
+    if (reader->type != CHECKPOINT_FRAME_ROWS) {
+        return reader->type == CHECKPOINT_FRAME_BEGIN ? PART_BEGIN : PART_REST;
+    }
+    const uint64_t table = bytes_little_endian_get(reader->payload, CHECKPOINT_ROWS_PREFIX_BYTES);
+    return table == WARM_COPY_DICTIONARIES ? PART_DICTIONARIES : PART_ROWS;
+}
+
+static void part_copy(struct tape *from, enum part part, uint64_t version,
+                      struct checkpoint_writer *writer)
+{
+    struct checkpoint_reader reader = {.source = tape_read, .context = from};
+    for (from->at = 0; from->at < from->n;) {
+        assert_int_equal(checkpoint_frame_read(&reader), 0);
+        if (reader.type == CHECKPOINT_FRAME_BEGIN) {
+            bytes_little_endian_put(reader.payload + 8, version, 8);
+        }
+        if (part_of(&reader) == part) {
+            assert_int_equal(checkpoint_frame_write(writer, reader.type, reader.payload, reader.n),
+                             0);
+        }
+    }
+    checkpoint_reader_free(&reader);
+}
+
+/* Writes the tape as a sender of this version does. */
+static void write_tape_as(struct copy *copy, uint64_t version)
+{
+    const bool is_late = version < CHECKPOINT_VERSION_DICTIONARIES_FIRST;
+    struct tape rewritten = {0};
+    struct checkpoint_writer writer = {.sink = tape_write, .context = &rewritten};
+    write_tape(copy);
+    part_copy(&copy->tape, PART_BEGIN, version, &writer);
+    part_copy(&copy->tape, is_late ? PART_ROWS : PART_DICTIONARIES, version, &writer);
+    part_copy(&copy->tape, is_late ? PART_DICTIONARIES : PART_ROWS, version, &writer);
+    part_copy(&copy->tape, PART_REST, version, &writer);
+    free(copy->tape.bytes);
+    copy->tape = rewritten;
+}
+
+TEST(each_version_is_installed_in_the_newest_format)
+{
+    struct copy copy = {.from = fixture_new(), .to = fixture_new()};
+    struct tiers_position position;
+    copy.model = fixture_model(copy.from, KEYS);
+    model_text_revision = 0;
+    fixture_open(copy.from, false);
+    fixture_fill(copy.from, copy.model, 0, KEYS, VALUE_BYTES);
     fixture_settle(copy.from);
-    copy_expect(&copy, 5);
+    assert_int_equal(copy.from->tiers->warm->dictionaries.n, 1);
+    for (uint64_t version = 1; version <= 6; version++) {
+        write_tape_as(&copy, version);
+        tape_expect(&copy, version);
+    }
+    write_tape_as(&copy, 7);
+    assert_int_equal(install(&copy, &position), TIERS_VERSION);
     model_text_revision = UINT64_MAX;
     fixture_free(copy.from);
     fixture_free(copy.to);
@@ -351,13 +426,12 @@ IN_ROWS(a_copy_is_whole_at_each_step_of_the_migration)
 {
     struct copy *copy = *test_state;
     unsigned steps = 0;
-    copy_expect(copy, 2);
-    tiers_runs_begin(copy->from->tiers);
+    copy_expect(copy);
     for (bool is_last = false; !is_last; steps++) {
         changes_flush(copy, copy->model, steps % 11);
         assert_int_equal(warm_major_step(copy->from->tiers->warm, 192u << 10, &is_last), 0);
         assert_int_equal(fixture_stats(copy->from).warm_unmigrated_keys == 0, is_last);
-        copy_expect(copy, 5);
+        copy_expect(copy);
     }
     assert_true(steps >= 3);
 }
@@ -371,14 +445,15 @@ IN_BOTH(merges_do_not_change_a_copy_that_is_open)
     struct model *later = model_new(KEYS);
     struct model_key *keys = later->keys;
     bool is_last = false;
-    for (size_t i = 0; i < 5; i++) {
+    const bool has_rows = fixture_stats(from).warm_runs == 0;
+    for (size_t i = 0; i < 5 && !has_rows; i++) {
         changes_flush(copy, copy->model, i);
     }
     assert_int_equal(warm_minor_step(from->tiers->warm, 0, 1), 0);
+    assert_int_equal(fixture_stats(from).warm_runs == 0, has_rows);
     assert_int_equal(tiers_checkpoint_open(from->tiers, &checkpoint), 0);
     *later = *copy->model;
     later->keys = memcpy(keys, copy->model->keys, KEYS * sizeof(*keys));
-    tiers_runs_begin(from->tiers);
     assert_int_equal(warm_major_step(from->tiers->warm, UINT64_MAX, &is_last), 0);
     for (size_t i = 0; i < 3; i++) {
         changes_flush(copy, later, i);
@@ -387,7 +462,7 @@ IN_BOTH(merges_do_not_change_a_copy_that_is_open)
     }
     assert_int_equal(tiers_checkpoint_write(checkpoint, tape_write, &copy->tape), 0);
     tiers_checkpoint_close(checkpoint);
-    tape_expect(copy, from->options.runs_deferred ? 2 : 5);
+    tape_expect(copy, 6);
     fixture_settle(from);
     assert_int_equal(mover_merge_all_status(from->tiers->mover), 0);
     model_expect_all(later, from->tiers);

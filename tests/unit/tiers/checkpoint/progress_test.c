@@ -39,8 +39,9 @@ static int install_from(struct rot *rot, struct tiers_checkpoint_place from, siz
 {
     struct tape tape = {.bytes = rot->tape.bytes, .at = from.offset, .n = end};
     struct tiers_position position;
-    return tiers_checkpoint_install_from(rot->to->warm_dir, rot->to->cold_dir, &from, tape_read,
-                                         NULL, NULL, &tape, &position, NULL, 0);
+    const struct tiers_checkpoint_choices choices = {.from = from};
+    return tiers_checkpoint_install(rot->to->warm_dir, rot->to->cold_dir, tape_read, &tape,
+                                    &choices, &position, NULL, 0);
 }
 
 static int install_until(struct rot *rot, size_t end)

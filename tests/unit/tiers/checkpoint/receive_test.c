@@ -58,8 +58,9 @@ static void expect_refused(struct rot *rot, size_t number)
     rot_expect_named(rot, number);
     assert_int_equal(rot_install(rot, NULL), TIERS_CORRUPT);
     rot_rewind(rot);
-    assert_int_equal(tiers_checkpoint_salvage(rot->to->warm_dir, rot->to->cold_dir, tape_read,
-                                              &rot->tape, &position, NULL, 0),
+    const struct tiers_checkpoint_choices choices = {.takes_damage = true};
+    assert_int_equal(tiers_checkpoint_install(rot->to->warm_dir, rot->to->cold_dir, tape_read,
+                                              &rot->tape, &choices, &position, NULL, 0),
                      0);
     rot_expect_copy(rot, number);
 }
@@ -149,8 +150,8 @@ static int install_into(struct rot *rot, uint64_t map_bytes, bool *ret_map_is_fu
     const struct tiers_checkpoint_choices choices = {.warm_map_bytes = map_bytes,
                                                      .ret_map_is_full = ret_map_is_full};
     rot_rewind(rot);
-    return tiers_checkpoint_install_as(to->warm_dir, to->cold_dir, tape_read, &rot->tape, &choices,
-                                       &position, to->text, sizeof(to->text));
+    return tiers_checkpoint_install(to->warm_dir, to->cold_dir, tape_read, &rot->tape, &choices,
+                                    &position, to->text, sizeof(to->text));
 }
 
 ROT_TEST(a_state_beyond_the_map_is_refused)

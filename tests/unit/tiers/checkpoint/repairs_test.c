@@ -185,11 +185,6 @@ ROT_TEST(a_writing_never_differs_from_an_earlier_one)
     free(again.bytes);
 }
 
-static int rot_read(void *rot, void *bytes, size_t n)
-{
-    return tape_read(&((struct rot *)rot)->tape, bytes, n);
-}
-
 /* The receiver may have the last copy of that value. */
 ROT_TEST(a_resumed_installation_reports_earlier_markers_again)
 {
@@ -203,9 +198,9 @@ ROT_TEST(a_resumed_installation_reports_earlier_markers_again)
     for (int is_whole = 0; is_whole < 2; is_whole++, rot->tape.n++) {
         rot->tape.at = from.offset;
         assert_int_equal(from.offset != 0, is_whole);
-        assert_int_equal(tiers_checkpoint_install_from(rot->to->warm_dir, rot->to->cold_dir, &from,
-                                                       rot_read, rot_name, NULL, rot, &position,
-                                                       NULL, 0) == 0,
+        const struct tiers_checkpoint_choices choices = {.from = from, .lost = rot_name};
+        assert_int_equal(tiers_checkpoint_install(rot->to->warm_dir, rot->to->cold_dir, rot_read,
+                                                  rot, &choices, &position, NULL, 0) == 0,
                          is_whole);
         rot_expect_named(rot, number);
         tiers_checkpoint_installed(rot->to->warm_dir, &from);

@@ -136,13 +136,19 @@ static inline void rot_rewind(struct rot *rot)
     rot->tape.at = 0;
 }
 
+static inline int rot_read(void *rot, void *bytes, size_t n)
+{
+    return tape_read(&((struct rot *)rot)->tape, bytes, n);
+}
+
 static inline int rot_install(struct rot *rot, tiers_checkpoint_report lost)
 {
     struct fixture *to = rot->to;
     struct tiers_position position;
     rot_rewind(rot);
-    return tiers_checkpoint_install_with(to->warm_dir, to->cold_dir, tape_read, &rot->tape, lost,
-                                         rot, &position, to->text, sizeof(to->text));
+    const struct tiers_checkpoint_choices choices = {.lost = lost};
+    return tiers_checkpoint_install(to->warm_dir, to->cold_dir, rot_read, rot, &choices, &position,
+                                    to->text, sizeof(to->text));
 }
 
 /* Opens the copy, in which this key fails, and no other. KEYS: none. */

@@ -1,5 +1,6 @@
 /* Copies in the cold tier: limits on bandwidth hold, and similar small values get a dictionary. */
 #include "unit/tiers/cold/story.h"
+#include "warm/private.h"
 
 /* ---- Limits ---- */
 
@@ -108,8 +109,9 @@ TEST_WITH(similar_small_values_get_a_dictionary, set_up, tear_down)
     struct story *story = *test_state;
     struct fixture *f = story->f;
     f->options.cold_segment_bytes = 1u << 20;
-    f->options.compression_deferred = true; /* Else the warm tier trains one before any demotion */
     fixture_open(f, false);
+    /* Else the warm tier trains one before any demotion. */
+    f->tiers->warm->encoder.failed_trainings = 10;
     uint64_t index = 0;
     size_t n = 0;
     while (n < SMALL_KEYS && fixture_stats(f).cold_dictionaries == 0) {

@@ -4,6 +4,7 @@
 #include "base/bytes.h"
 #include "tiers/checkpoint.h"
 #include "unit/tiers/checkpoint/tape.h"
+#include "unit/tiers/warm/rows_index.h"
 
 #include "checkpoint/frame.h"
 #include "warm/copy.h"
@@ -88,15 +89,6 @@ static void tape_record(struct fixture *f, struct tape *tape)
     assert_int_equal(tiers_checkpoint_open(f->tiers, &checkpoint), 0);
     assert_int_equal(tiers_checkpoint_write(checkpoint, tape_write, tape), 0);
     tiers_checkpoint_close(checkpoint);
-}
-
-static uint64_t checkpoint_version(struct fixture *f)
-{
-    struct tape tape = {0};
-    tape_record(f, &tape);
-    uint64_t version = bytes_little_endian_get(tape.bytes + CHECKPOINT_FRAME_HEADER_BYTES + 8, 8);
-    free(tape.bytes);
-    return version;
 }
 
 /* Changes a row behind the engine's back. `at` counts from its end; 0 deletes the row. */
@@ -185,7 +177,6 @@ TEST_WITH(random_values_cost_no_space_and_no_try, set_up, fixture_tear_down)
 {
     struct fixture *f = *test_state;
     model_text_revision = UINT64_MAX;
-    f->options.runs_deferred = true; /* So that the version of a checkpoint tells of frames */
     fixture_open(f, false);
     fill(f, 20, VALUE_BYTES);
     assert_null(f->tiers->warm->encoder.context);
@@ -193,7 +184,7 @@ TEST_WITH(random_values_cost_no_space_and_no_try, set_up, fixture_tear_down)
     fixture_reopen(f, false);
     assert_false(warm_sweep_due(f->tiers->warm));
     assert_int_equal(stored_percent(f), 100);
-    assert_int_equal(checkpoint_version(f), CHECKPOINT_VERSION + WARM_COPY_CLAIMS);
+    assert_int_equal(census_take(f).frames, 0);
     /* They do not keep other values from being compressed. */
     fill(f, KEYS - 1, VALUE_BYTES);
     model_text_revision = f->model->revision;
@@ -229,38 +220,59 @@ TEST_WITH(other_values_get_another_dictionary, set_up, fixture_tear_down)
     tiers_reader_close(reader);
 }
 
-/* ---- Earlier releases ---- */
+/* ---- Earlier formats ---- */
 
-TEST_WITH(deferred_compression_keeps_the_formats_and_then_catches_up, set_up, fixture_tear_down)
+static void open_plain_rows(struct fixture *f)
+{
+    open_filled(f);
+    fixture_close(f);
+    assert_int_equal(rows_index_make(f->warm_dir, ROWS_INDEX_PLAIN), WARM_FORMAT_CLAIMS);
+    fixture_open(f, false);
+}
+
+TEST_WITH(plain_values_in_rows_are_compressed_across_a_restart, set_up, fixture_tear_down)
 {
     struct fixture *f = *test_state;
-    f->options.compression_deferred = f->options.runs_deferred = true;
-    open_filled(f);
-    assert_int_equal(census_take(f).frames, 0);
-    assert_int_equal(f->tiers->warm->format, WARM_FORMAT_CLAIMS);
-    assert_int_equal(checkpoint_version(f), CHECKPOINT_VERSION + WARM_COPY_CLAIMS);
-    tiers_compression_begin(f->tiers);
-    assert_true(mover_step(f->tiers->mover));
-    assert_in_range(census_take(f).frames, 1, KEYS - 1);
+    open_plain_rows(f);
+    assert_int_equal(warm_sweep_step(f->tiers->warm), 0);
+    assert_true(warm_sweep_due(f->tiers->warm));
     fixture_reopen(f, false);
     fixture_settle(f);
     assert_int_equal(census_take(f).frames, KEYS);
-    assert_int_equal(f->tiers->warm->format, WARM_FORMAT_FRAMES);
-    assert_int_equal(checkpoint_version(f), CHECKPOINT_VERSION + WARM_COPY_FRAMES);
-    model_expect_all(f->model, f->tiers);
-    /* Rows leave their pages partly empty. */
-    tiers_runs_begin(f->tiers);
-    fixture_settle(f);
     assert_true(fixture_stats(f).warm_used_bytes < (uint64_t)KEYS * VALUE_BYTES * 3 / 4);
+    model_expect_all(f->model, f->tiers);
+}
+
+TEST_WITH(plain_values_of_a_checkpoint_are_compressed_after_it_is_installed, set_up,
+          fixture_tear_down)
+{
+    struct fixture *f = *test_state;
+    struct tape tape = {0};
+    struct tiers_position position;
+    open_plain_rows(f);
+    tape_record(f, &tape);
+    fixture_close(f);
+    temp_folder_remove(f->warm_dir);
+    temp_folder_remove(f->cold_dir);
+    assert_int_equal(tiers_checkpoint_install(f->warm_dir, f->cold_dir, tape_read, &tape, NULL,
+                                              &position, NULL, 0),
+                     0);
+    free(tape.bytes);
+    fixture_open(f, false);
+    assert_int_equal(census_take(f).frames, 0);
+    fixture_settle(f);
+    assert_int_equal(census_take(f).frames, KEYS);
     model_expect_all(f->model, f->tiers);
 }
 
 TEST_WITH(sums_are_counted_again_after_a_program_that_does_not_keep_them, set_up, fixture_tear_down)
 {
     struct fixture *f = *test_state;
-    f->options.compression_deferred = true;
+    model_text_revision = UINT64_MAX;
     open_filled(f);
-    row_damage(f, "user", "key/0000007", 1); /* Any transaction will do */
+    /* Any transaction will do. The second one flips the bit back. */
+    row_damage(f, WARM_META_TREE, WARM_META_POSITION, 1);
+    row_damage(f, WARM_META_TREE, WARM_META_POSITION, 1);
     fixture_reopen(f, false);
     assert_int_equal(fixture_stats(f).warm_value_bytes, 0);
     assert_true(mover_step(f->tiers->mover));
@@ -367,8 +379,8 @@ TEST_WITH(a_checkpoint_carries_frames_and_dictionaries, set_up, fixture_tear_dow
     fixture_close(f);
     temp_folder_remove(f->warm_dir);
     temp_folder_remove(f->cold_dir);
-    assert_int_equal(tiers_checkpoint_install(f->warm_dir, f->cold_dir, tape_read, &tape, &position,
-                                              f->text, sizeof(f->text)),
+    assert_int_equal(tiers_checkpoint_install(f->warm_dir, f->cold_dir, tape_read, &tape, NULL,
+                                              &position, f->text, sizeof(f->text)),
                      0);
     free(tape.bytes);
     fixture_open(f, false);
@@ -515,8 +527,8 @@ TEST_WITH(a_state_without_its_dictionary_is_neither_opened_nor_installed, set_up
     expect_refusal(f);
     temp_folder_remove(f->warm_dir);
     temp_folder_remove(f->cold_dir);
-    assert_int_equal(tiers_checkpoint_install(f->warm_dir, f->cold_dir, tape_read, &tape, &position,
-                                              f->text, sizeof(f->text)),
+    assert_int_equal(tiers_checkpoint_install(f->warm_dir, f->cold_dir, tape_read, &tape, NULL,
+                                              &position, f->text, sizeof(f->text)),
                      TIERS_CORRUPT);
     free(tape.bytes);
 }

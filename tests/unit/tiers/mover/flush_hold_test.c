@@ -48,7 +48,6 @@ static int set_up(void **state)
     f->options.warm_bytes = WARM_BYTES;
     f->options.flush_bytes = FLUSH_BYTES;
     f->options.cold_segment_bytes = 16u << 20;
-    f->options.long_keys = true;
     f->options.now_ms = fixture_clock;
     *state = f;
     return 0;

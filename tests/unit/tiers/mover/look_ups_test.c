@@ -64,8 +64,6 @@ static int set_up(void **state)
     memset(wanted, 0, sizeof(wanted));
     fixture_model(f, KEYS);
     fixture_open(f, false);
-    tiers_runs_begin(f->tiers);
-    tiers_compression_begin(f->tiers);
     model_text_revision = KEYS / 2;
     for (size_t i = 0; i < KEYS; i++) {
         model_put_group(f->tiers, f->model, i * 2 % KEYS + i / (KEYS / 2),

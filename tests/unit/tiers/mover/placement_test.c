@@ -448,7 +448,6 @@ TEST_WITH(the_default_rule_learns_that_a_first_read_foretells_a_second, set_up, 
     tiers_placement(load->f->tiers, &placement);
     assert_string_equal(placement.rule.name, "density");
     assert_true(placement.rule.automatic);
-    assert_int_equal(placement.rule.switches, 0);
 }
 
 static void window_end(struct load *load)

@@ -1,6 +1,7 @@
 /* After a purge, a search of all files finds no piece of a dead version. */
 #include "unit/tiers/checkpoint/tape.h"
 #include "unit/tiers/small_disk.h"
+#include "unit/tiers/warm/rows_index.h"
 
 #include "base/file.h"
 #include "lib/folder_copy.h"
@@ -214,20 +215,16 @@ TEST_WITH(dead_versions_leave_all_files_for_good, set_up, tear_down)
     model_expect_all(f->model, f->tiers);
 }
 
-TEST_WITH(they_leave_the_rows_of_earlier_releases, set_up, tear_down)
+TEST_WITH(they_leave_the_rows_of_an_earlier_format, set_up, tear_down)
 {
     struct fixture *f = *test_state;
-    f->options.runs_deferred = true;
-    store_prepare(f);
+    keys_fill(f);
+    fixture_close(f);
+    rows_index_make(f->warm_dir, ROWS_INDEX_AS_STORED);
+    fixture_open(f, false);
+    keys_kill(f, true);
+    assert_true(pieces_in(f->warm_dir) > 0);
     purge_and_check(f);
-    for (size_t i = ERASED; i < ERASED_END; i++) {
-        key_kill(f, i, false);
-    }
-    tiers_runs_begin(f->tiers);
-    range_ask(f, 2, ERASED, ERASED_END);
-    purge_await(f, 2);
-    expect_gone(f);
-    model_expect_all(f->model, f->tiers);
 }
 
 static size_t long_key_make(size_t number, char *ret_key)
@@ -239,7 +236,6 @@ TEST_WITH(one_key_of_the_greatest_length_is_purged, set_up, tear_down)
 {
     struct fixture *f = *test_state;
     char key[MODEL_KEY_BYTES];
-    f->options.long_keys = true;
     f->model->key_make = long_key_make;
     fixture_open(f, false);
     keys_put(f, 0, 50);
@@ -329,8 +325,8 @@ static void checkpoint_install(struct fixture *f)
     fixture_close(f);
     temp_folder_remove(f->warm_dir);
     temp_folder_remove(f->cold_dir);
-    assert_int_equal(tiers_checkpoint_install(f->warm_dir, f->cold_dir, tape_read, &tape, &position,
-                                              f->text, sizeof(f->text)),
+    assert_int_equal(tiers_checkpoint_install(f->warm_dir, f->cold_dir, tape_read, &tape, NULL,
+                                              &position, f->text, sizeof(f->text)),
                      0);
     free(tape.bytes);
     fixture_open(f, false);

@@ -164,6 +164,27 @@ TEST_WITH(a_page_ends_at_its_bytes_but_has_a_row, set_up, tear_down)
     }
 }
 
+static void folders_done(struct tiers_range *range, int status)
+{
+    assert_int_equal(status, 0);
+    assert_int_equal(range->n, 1);
+    *(bool *)range->owner = true;
+}
+
+TEST_WITH(a_page_obeys_its_options, set_up, tear_down)
+{
+    struct story *story = *test_state;
+    bool is_done = false;
+    struct tiers_range range = {.keys_max = 100,
+                                .bytes_max = SIZE_MAX,
+                                .done = folders_done,
+                                .owner = &is_done,
+                                .options.separator = {"/", 1}};
+    keys_fill(story);
+    assert_int_equal(tiers_reader_range(story->reader, &range), 0);
+    complete_until(story, &is_done);
+}
+
 TEST_WITH(arguments_out_of_range_are_refused, set_up, tear_down)
 {
     struct story *story = *test_state;
@@ -174,7 +195,7 @@ TEST_WITH(arguments_out_of_range_are_refused, set_up, tear_down)
     range.keys_max = 10001;
     assert_int_equal(tiers_reader_range(story->reader, &range), TIERS_INVALID);
     range.keys_max = 1;
-    range.from_len = TIERS_KEY_BYTES_MAX + 1;
+    range.from_len = TIERS_LONG_KEY_BYTES_MAX + 1;
     assert_int_equal(tiers_reader_range(story->reader, &range), TIERS_INVALID);
 }
 

@@ -172,8 +172,7 @@ static void store_end(struct fixture *f)
     char name[COLD_NAME_BYTES];
     run_write(f, UINT64_MAX, 0);
     story.live_bytes = live_bytes(f, SEGMENT);
-    warm_close(f->warm);
-    f->warm = NULL;
+    index_close(f);
     cold_name_print(SEGMENT, name);
     snprintf(story.path, sizeof(story.path), "%s/%s", f->folder, name);
     file_put(story.path, "", 0, SEGMENT_BYTES);
@@ -185,7 +184,6 @@ static void store_make(struct fixture *f, bool was_always_alone)
 {
     bool is_last;
     warm_sync_skip(f->warm);
-    warm_wide_begin(f->warm);
     warm_overwrite_allow(f->warm, was_always_alone);
     run_write(f, 1, 0);
     assert_int_equal(warm_major_step(f->warm, UINT64_MAX, &is_last), 0);
@@ -296,13 +294,6 @@ static int story_set_up(void **state)
     memset(&story, 0, sizeof(story));
     story.random = random_new();
     return set_up(state);
-}
-
-static int story_set_up_rows(void **state)
-{
-    memset(&story, 0, sizeof(story));
-    story.random = random_new();
-    return set_up_rows(state);
 }
 
 static int story_tear_down(void **state)
@@ -650,7 +641,6 @@ TEST_WITH(a_check_writes_damaged_copies_again, story_set_up, story_tear_down)
     free(copies);
     file_put(story.path, story.image, story.size, story.size);
     reopen(f);
-    warm_wide_begin(f->warm);
     warm_overwrite_allow(f->warm, true);
     warm_vital_save(f->warm, true);
     warm_close(f->warm);
@@ -690,11 +680,19 @@ TEST_WITH(a_member_of_a_cluster_keeps_no_copies, story_set_up, story_tear_down)
 
 /* ---- Rows of an earlier format ---- */
 
+/* Like store_end, but leaves the keys in rows. */
+static void rows_end(struct fixture *f)
+{
+    f->has_rows = true;
+    store_end(f);
+    f->has_rows = false;
+}
+
 static void rows_make(struct fixture *f)
 {
     warm_sync_skip(f->warm);
     run_write(f, 1, 0);
-    store_end(f);
+    rows_end(f);
 }
 
 static void rows_damage(struct fixture *f, bool is_migrating)
@@ -706,12 +704,17 @@ static void rows_damage(struct fixture *f, bool is_migrating)
     run_write(f, 1, 0);
     run_write(f, 5, 1);
     if (is_migrating) {
-        warm_runs_begin(f->warm);
+        index_close(f);
+        rows_index_make(f->folder, ROWS_INDEX_AS_STORED);
+        reopen(f);
+        warm_sync_skip(f->warm);
         run_write(f, 20, 1);
         assert_int_equal(warm_major_step(f->warm, 100000, &is_last), 0);
         run_write(f, 20, 1);
+        store_end(f);
+    } else {
+        rows_end(f);
     }
-    store_end(f);
     for (size_t i = 0; i < story.n_structure; i++) {
         const size_t first = story.structure[i] * PAGE_BYTES;
         const unsigned char *page = story.image + first;
@@ -737,12 +740,12 @@ static void rows_damage(struct fixture *f, bool is_migrating)
     assert_true(n_whole >= 4 && n_lossy >= 20);
 }
 
-TEST_WITH(a_damaged_page_of_rows_hides_only_its_keys, story_set_up_rows, story_tear_down)
+TEST_WITH(a_damaged_page_of_rows_hides_only_its_keys, story_set_up, story_tear_down)
 {
     rows_damage(*test_state, false);
 }
 
-TEST_WITH(so_does_one_below_a_damaged_branch, story_set_up_rows, story_tear_down)
+TEST_WITH(so_does_one_below_a_damaged_branch, story_set_up, story_tear_down)
 {
     struct fixture *f = *test_state;
     struct tiers_reindexed result;
@@ -767,7 +770,7 @@ TEST_WITH(so_does_one_below_a_damaged_branch, story_set_up_rows, story_tear_down
     assert_true(n_lossy >= 2);
 }
 
-TEST_WITH(a_second_reindexing_keeps_them_hidden, story_set_up_rows, story_tear_down)
+TEST_WITH(a_second_reindexing_keeps_them_hidden, story_set_up, story_tear_down)
 {
     struct fixture *f = *test_state;
     struct tiers_reindexed result;
@@ -786,25 +789,25 @@ TEST_WITH(a_second_reindexing_keeps_them_hidden, story_set_up_rows, story_tear_d
     }
 }
 
-TEST_WITH(so_it_does_while_the_rows_move_into_runs, story_set_up_rows, story_tear_down)
+TEST_WITH(so_it_does_while_the_rows_move_into_runs, story_set_up, story_tear_down)
 {
     rows_damage(*test_state, true);
 }
 
-TEST_WITH(and_among_long_keys, story_set_up_rows, story_tear_down)
+TEST_WITH(and_among_long_keys, story_set_up, story_tear_down)
 {
     story.has_long_keys = true;
     rows_damage(*test_state, random_below(&story.random, 2) == 0);
 }
 
-TEST_WITH(also_if_they_begin_alike, story_set_up_rows, story_tear_down)
+TEST_WITH(also_if_they_begin_alike, story_set_up, story_tear_down)
 {
     story.begin_alike = true;
     and_among_long_keys(test_state);
 }
 
 /* A stretch may take a link together with its leaf. */
-TEST_WITH(zeroed_stretches_of_long_rows_bring_no_wrong_answer, story_set_up_rows, story_tear_down)
+TEST_WITH(zeroed_stretches_of_long_rows_bring_no_wrong_answer, story_set_up, story_tear_down)
 {
     struct fixture *f = *test_state;
     size_t n_lossy = 0;
@@ -815,7 +818,7 @@ TEST_WITH(zeroed_stretches_of_long_rows_bring_no_wrong_answer, story_set_up_rows
     for (int i = 0; i < 4; i++) {
         run_write(f, 8, 1);
     }
-    store_end(f);
+    rows_end(f);
     for (size_t i = 0; i < story.n_structure;
          i += 1 + random_below(&story.random, story.n_structure / 20)) {
         n_lossy += no_answer_is_wrong(f, story.structure[i] * PAGE_BYTES,
@@ -842,7 +845,7 @@ static void long_rows_lose(struct fixture *f)
     file_put(story.path, story.image, story.size, story.size);
 }
 
-TEST_WITH(a_long_key_without_a_name_takes_no_other_key, story_set_up_rows, story_tear_down)
+TEST_WITH(a_long_key_without_a_name_takes_no_other_key, story_set_up, story_tear_down)
 {
     struct fixture *f = *test_state;
     struct tiers_reindexed result;
@@ -858,7 +861,7 @@ TEST_WITH(a_long_key_without_a_name_takes_no_other_key, story_set_up_rows, story
     assert_int_equal(keys_expect(f), 0);
 }
 
-TEST_WITH(it_is_vital_if_system_keys_may_be_long, story_set_up_rows, story_tear_down)
+TEST_WITH(it_is_vital_if_system_keys_may_be_long, story_set_up, story_tear_down)
 {
     struct fixture *f = *test_state;
     struct tiers_reindexed result;
@@ -868,7 +871,7 @@ TEST_WITH(it_is_vital_if_system_keys_may_be_long, story_set_up_rows, story_tear_
         TIERS_CORRUPT);
 }
 
-TEST_WITH(a_failed_index_check_names_one_check, story_set_up_rows, story_tear_down)
+TEST_WITH(a_failed_index_check_names_one_check, story_set_up, story_tear_down)
 {
     struct fixture *f = *test_state;
     uint64_t offset = 0;
@@ -879,7 +882,7 @@ TEST_WITH(a_failed_index_check_names_one_check, story_set_up_rows, story_tear_do
     assert_true(site != NULL && strstr(site + 1, "(found at ") == NULL);
 }
 
-TEST_WITH(a_failed_reindex_names_its_check, story_set_up_rows, story_tear_down)
+TEST_WITH(a_failed_reindex_names_its_check, story_set_up, story_tear_down)
 {
     struct fixture *f = *test_state;
     struct tiers_reindexed result;
@@ -894,7 +897,7 @@ TEST_WITH(a_failed_reindex_names_its_check, story_set_up_rows, story_tear_down)
     assert_non_null(strstr(f->text, "Restore a backup (found at recover/raw_reader.c:"));
 }
 
-TEST_WITH(a_flipped_bit_before_the_rows_of_a_leaf_costs_none, story_set_up_rows, story_tear_down)
+TEST_WITH(a_flipped_bit_before_the_rows_of_a_leaf_costs_none, story_set_up, story_tear_down)
 {
     story.has_long_keys = story.are_few_long = true;
     rows_make(*test_state);
@@ -906,7 +909,7 @@ TEST_WITH(a_flipped_bit_before_the_rows_of_a_leaf_costs_none, story_set_up_rows,
 }
 
 /* A sector has parts of five rows at most. The last leaves have the users' rows. */
-TEST_WITH(a_zeroed_sector_of_a_leaf_costs_only_its_rows, story_set_up_rows, story_tear_down)
+TEST_WITH(a_zeroed_sector_of_a_leaf_costs_only_its_rows, story_set_up, story_tear_down)
 {
     struct tiers_reindexed result;
     rows_make(*test_state);

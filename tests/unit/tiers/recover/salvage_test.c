@@ -380,7 +380,6 @@ TEST_WITH(the_filter_of_a_sparse_run_clears_the_keys_that_it_lacks, story_set_up
 
 static void alone_set(struct fixture *f)
 {
-    warm_wide_begin(f->warm);
     warm_overwrite_allow(f->warm, true);
 }
 

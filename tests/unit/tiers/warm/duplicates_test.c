@@ -46,7 +46,6 @@ static size_t key_len_in(enum tiers_space space)
 static void alone_set(struct fixture *f, bool is_alone)
 {
     warm_sync_skip(f->warm);
-    warm_wide_begin(f->warm);
     warm_overwrite_allow(f->warm, is_alone);
 }
 

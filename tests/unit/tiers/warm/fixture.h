@@ -4,6 +4,7 @@
 
 #include "lib/temp_folder.h"
 #include "tiers/warm/warm.h"
+#include "unit/tiers/warm/rows_index.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -13,20 +14,25 @@
 struct fixture {
     char folder[TEMP_FOLDER_PATH_BYTES];
     char text[512];
-    bool has_runs; /* Otherwise it keeps the rows of earlier releases */
+    bool has_rows; /* Each reopening finds the index in an earlier format */
     struct warm *warm;
 };
 
-static inline void reopen(struct fixture *f)
+static inline void index_close(struct fixture *f)
 {
     if (f->warm != NULL) {
         warm_close(f->warm);
         f->warm = NULL;
     }
-    assert_int_equal(warm_open(f->folder, MAP_BYTES, 0, &f->warm, f->text, sizeof(f->text)), 0);
-    if (f->has_runs) {
-        warm_runs_begin(f->warm);
+    if (f->has_rows) {
+        rows_index_make(f->folder, ROWS_INDEX_AS_STORED);
     }
+}
+
+static inline void reopen(struct fixture *f)
+{
+    index_close(f);
+    assert_int_equal(warm_open(f->folder, MAP_BYTES, 0, &f->warm, f->text, sizeof(f->text)), 0);
 }
 
 static inline int tear_down(void **state)
@@ -56,26 +62,29 @@ static inline void position_put(struct fixture *f)
     assert_int_equal(warm_write_commit(write), 0);
 }
 
-static inline struct fixture *fixture_make(bool has_runs)
+static inline struct fixture *fixture_make(bool has_rows)
 {
     struct fixture *f = calloc(1, sizeof(*f));
     assert_non_null(f);
     temp_folder_make(f->folder);
-    f->has_runs = has_runs;
     reopen(f);
     position_put(f);
+    if (has_rows) {
+        f->has_rows = true;
+        reopen(f);
+    }
     return f;
 }
 
 static inline int set_up(void **state)
 {
-    *state = fixture_make(true);
+    *state = fixture_make(false);
     return 0;
 }
 
 static inline int set_up_rows(void **state)
 {
-    *state = fixture_make(false);
+    *state = fixture_make(true);
     return 0;
 }
 

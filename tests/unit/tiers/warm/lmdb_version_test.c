@@ -135,7 +135,7 @@ TEST_WITH(an_unknown_library_is_refused_before_a_file_is_made, set_up, temp_fold
     reported = (struct version){1, 0, 2};
     expect_refusals("runs with LMDB 1.0.2");
     assert_int_equal(
-        tiers_checkpoint_install(warm_dir, cold_dir, source_unread, NULL, &position, NULL, 0),
+        tiers_checkpoint_install(warm_dir, cold_dir, source_unread, NULL, NULL, &position, NULL, 0),
         TIERS_VERSION);
     assert_int_not_equal(access(warm_dir, F_OK), 0);
     assert_int_not_equal(access(cold_dir, F_OK), 0);

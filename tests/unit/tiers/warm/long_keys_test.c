@@ -1,17 +1,15 @@
 /* Keys that are too long for LMDB lie in order among the others, in all tiers and in all kinds of work.
  * The seed is printed; TIERKV_SEED sets it. */
-#include "base/bytes.h"
 #include "lib/whole_file.h"
 #include "unit/tiers/checkpoint/tape.h"
 #include "unit/tiers/engine_fixture.h"
 
 #include "tiers/checkpoint.h"
-#include "tiers/checkpoint/frame.h"
 #include "tiers/mover/private.h"
-#include "tiers/warm/copy.h"
 #include "tiers/warm/merge.h"
 #include "tiers/warm/private.h"
 #include "tiers/warm/scrub.h"
+#include "unit/tiers/warm/rows_index.h"
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -27,6 +25,7 @@ static struct key {
 } keys[KEYS];
 static size_t n_keys;
 static struct random dice;
+static bool has_rows; /* index_reopen leaves the keys in rows of an earlier format */
 
 static int keys_order(const void *first, const void *second)
 {
@@ -77,19 +76,27 @@ static size_t key_alike(size_t number, char *ret_key)
 static int set_up(void **state)
 {
     struct fixture *f = *state = fixture_new();
-    f->options.long_keys = true;
     f->options.now_ms = fixture_clock;
     model_text_revision = UINT64_MAX;
     dice = random_new();
+    has_rows = false;
     return 0;
 }
 
 static int set_up_rows(void **state)
 {
     set_up(state);
-    struct fixture *f = *state;
-    f->options.runs_deferred = true;
+    has_rows = true;
     return 0;
+}
+
+static void index_reopen(struct fixture *f, enum rows_index_values values)
+{
+    fixture_close(f);
+    if (has_rows) {
+        assert_int_equal(rows_index_make(f->warm_dir, values), WARM_FORMAT_LONG_KEYS);
+    }
+    fixture_open(f, false);
 }
 
 static void runs_merge(const struct fixture *f)
@@ -217,8 +224,7 @@ static void totals_expect(struct fixture *f, const struct model *model)
     assert_int_equal(usage.sums.value_bytes + usage.sums.cold_value_bytes, bytes);
 }
 
-/* Returns the version of the stream. */
-static uint64_t state_copy(struct fixture *from, struct fixture *to)
+static void state_copy(struct fixture *from, struct fixture *to)
 {
     struct tiers_checkpoint *checkpoint = NULL;
     struct tiers_position position;
@@ -226,13 +232,10 @@ static uint64_t state_copy(struct fixture *from, struct fixture *to)
     assert_int_equal(tiers_checkpoint_open(from->tiers, &checkpoint), 0);
     assert_int_equal(tiers_checkpoint_write(checkpoint, tape_write, &tape), 0);
     tiers_checkpoint_close(checkpoint);
-    assert_int_equal(tiers_checkpoint_install(to->warm_dir, to->cold_dir, tape_read, &tape,
+    assert_int_equal(tiers_checkpoint_install(to->warm_dir, to->cold_dir, tape_read, &tape, NULL,
                                               &position, to->text, sizeof(to->text)),
                      0);
-    const uint64_t version =
-        bytes_little_endian_get(tape.bytes + CHECKPOINT_FRAME_HEADER_BYTES + 8, 8);
     free(tape.bytes);
-    return version;
 }
 
 #define IN_ROWS(name) TEST_VARIANT(name, " (rows)", set_up_rows, fixture_tear_down)
@@ -245,8 +248,7 @@ IN_BOTH(short_and_long_keys_stay_in_order_in_all_tiers)
     struct fixture *f = *test_state, *copy = fixture_new();
     uint64_t demoted = 0;
     keys_invent();
-    model_text_revision = KEYS;
-    f->options.compression_deferred = true;
+    model_text_revision = 3 * KEYS / 2; /* The first three rounds have random values */
     fixture_model(f, n_keys)->key_make = key_invented;
     fixture_open(f, false);
     for (int round = 0; round < ROUNDS; round++) {
@@ -256,19 +258,15 @@ IN_BOTH(short_and_long_keys_stay_in_order_in_all_tiers)
         totals_expect(f, f->model);
         if (round % 4 == 2) {
             demoted += fixture_stats(f).demoted_keys;
-            f->options.compression_deferred = false;
-            fixture_reopen(f, false);
+            index_reopen(f, ROWS_INDEX_AS_STORED);
+            ranges_expect(f->tiers, f->model);
+            model_expect_all(f->model, f->tiers);
         }
     }
     assert_true(demoted > 0);
 
-    const uint64_t needs = state_copy(f, copy) - CHECKPOINT_VERSION;
-    if (f->options.runs_deferred) {
-        assert_int_equal(needs, WARM_COPY_LONG_KEYS);
-    } else {
-        assert_in_range(needs, WARM_COPY_RUNS, WARM_COPY_WIDE); /* By the sizes of the values */
-    }
-    copy->options.long_keys = true;
+    index_reopen(f, ROWS_INDEX_AS_STORED);
+    state_copy(f, copy);
     fixture_open(copy, false);
     ranges_expect(copy->tiers, f->model);
     model_expect_all(f->model, copy->tiers);
@@ -285,6 +283,7 @@ IN_BOTH(deleted_keys_leave_no_rows)
     fixture_open(f, false);
     fixture_model(f, n_keys)->key_make = key_invented;
     fixture_fill(f, f->model, 0, n_keys, 10);
+    index_reopen(f, ROWS_INDEX_AS_STORED);
     for (size_t i = 0; i < n_keys; i++) {
         model_delete_group(f->tiers, f->model, i);
     }
@@ -294,7 +293,8 @@ IN_BOTH(deleted_keys_leave_no_rows)
     assert_int_equal(mdb_txn_begin(f->tiers->warm->env, NULL, MDB_RDONLY, &txn), 0);
     assert_int_equal(mdb_stat(txn, f->tiers->warm->meta, &stat), 0);
     mdb_txn_abort(txn);
-    assert_in_range(stat.ms_entries, 1, 6); /* The named ones */
+    /* The named ones. Rows leave their count of long keys behind. */
+    assert_in_range(stat.ms_entries, 1, 6 + has_rows);
 }
 
 /* ---- Background work ---- */
@@ -319,16 +319,15 @@ TEST_WITH(demotion_frees_the_pages_of_keys_that_begin_alike, set_up, fixture_tea
     model_expect_all(f->model, f->tiers);
 }
 
-IN_BOTH(the_sweep_compresses_their_values)
+IN_ROWS(the_sweep_compresses_their_values)
 {
     struct fixture *f = *test_state;
-    f->options.compression_deferred = true;
     f->options.warm_bytes = 64u << 20;
     model_text_revision = 0;
     alike_fill(f, 100, 5000);
-    assert_int_equal(usage_of(f).sums.stored_bytes, 100 * 5000);
-    tiers_compression_begin(f->tiers);
+    index_reopen(f, ROWS_INDEX_PLAIN);
     fixture_settle(f);
+    assert_int_equal(usage_of(f).sums.value_bytes, 100 * 5000);
     assert_true(usage_of(f).sums.stored_bytes < 100 * 5000 * 3 / 4);
     model_expect_all(f->model, f->tiers);
 }
@@ -341,6 +340,7 @@ IN_BOTH(changes_beside_the_scrubber_are_no_damage)
     int error = 0;
     f->options.warm_bytes = 64u << 20;
     alike_fill(f, 300, 100);
+    index_reopen(f, ROWS_INDEX_AS_STORED);
     assert_int_equal(warm_scrub_open(f->tiers->warm, &scrub), 0);
     for (int i = 0; error == 0; i++) {
         assert_true(i < 1000);
@@ -397,6 +397,7 @@ IN_ROWS(a_damaged_link_or_leaf_is_found_and_hides_no_key)
     fixture_model(f, 300)->key_make = key_apart;
     model_put_range(f->tiers, f->model, 0, 300, 10);
     fixture_close(f);
+    rows_index_make(f->warm_dir, ROWS_INDEX_AS_STORED);
     for (size_t i = 0; i < 3; i++) {
         struct warm *warm = NULL;
         struct warm_read *read = NULL;
@@ -428,38 +429,18 @@ IN_ROWS(a_damaged_link_or_leaf_is_found_and_hides_no_key)
     }
 }
 
-/* ---- Programs that have not asked for long keys ---- */
+/* ---- Limits ---- */
 
-IN_ROWS(a_state_keeps_its_format_until_it_has_a_long_key)
+TEST_WITH(a_key_may_have_2048_bytes_and_no_more, set_up, fixture_tear_down)
 {
-    struct fixture *f = *test_state;
-    fixture_open(f, false);
-    fixture_fill(f, fixture_model(f, 3), 0, 2, 10);
-    assert_int_equal(f->tiers->warm->format, WARM_FORMAT);
-    f->model->key_make = key_alike;
-    fixture_fill(f, f->model, 2, 3, 10);
-    assert_int_equal(f->tiers->warm->format, WARM_FORMAT_LONG_KEYS);
-}
-
-IN_BOTH(a_program_without_the_option_never_sees_a_long_key)
-{
+    static const char key[TIERS_LONG_KEY_BYTES_MAX + 1];
     struct fixture *f = *test_state;
     struct tiers_meta meta;
-    char key[MODEL_KEY_BYTES] = "";
-    alike_fill(f, 1, 10);
-    assert_int_equal(tiers_lookup_meta(f->tiers, TIERS_SPACE_USER, key, sizeof(key), &meta),
-                     TIERS_INVALID);
-    fixture_close(f);
-    f->options.long_keys = false;
-    assert_int_equal(tiers_open(&f->options, &f->tiers, f->text, sizeof(f->text)), TIERS_VERSION);
-    assert_non_null(strstr(f->text, "long_keys"));
-
-    f->options.long_keys = true;
     fixture_open(f, false);
-    model_delete_group(f->tiers, f->model, 0);
-    f->options.long_keys = false;
-    fixture_reopen(f, false);
-    assert_int_equal(tiers_lookup_meta(f->tiers, TIERS_SPACE_USER, key, 512, &meta), TIERS_INVALID);
+    assert_int_equal(tiers_lookup_meta(f->tiers, TIERS_SPACE_USER, key, 2048, &meta),
+                     TIERS_NOT_FOUND);
+    assert_int_equal(tiers_lookup_meta(f->tiers, TIERS_SPACE_USER, key, 2049, &meta),
+                     TIERS_INVALID);
 }
 
 TEST_WITH(a_copy_of_wide_blocks_takes_no_more_room, set_up, fixture_tear_down)
@@ -471,7 +452,7 @@ TEST_WITH(a_copy_of_wide_blocks_takes_no_more_room, set_up, fixture_tear_down)
     fixture_open(f, false);
     fixture_fill(f, f->model, 0, N, BYTES);
     fixture_settle(f);
-    assert_int_equal(state_copy(f, copy), CHECKPOINT_VERSION + WARM_COPY_WIDE);
+    state_copy(f, copy);
     fixture_open(copy, false);
     assert_in_range(usage_of(copy).used_bytes, N * BYTES, N * BYTES * 3 / 2);
     model_expect_all(f->model, copy->tiers);

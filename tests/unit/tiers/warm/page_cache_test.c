@@ -43,6 +43,7 @@ IN_BOTH(a_key_in_memory_needs_no_reader_thread)
     struct warm_write *write = begin(f);
     assert_int_equal(warm_put_inline(write, TIERS_SPACE_USER, "k", 1, &some_meta, 77, "v", 1), 0);
     assert_int_equal(warm_write_commit(write), 0);
+    reopen(f);
     assert_int_equal(warm_read_open(f->warm, &read), 0);
     assert_int_equal(warm_read_begin(read), 0);
     const bool is_resident = warm_resident(read, &residency, TIERS_SPACE_USER, "k", 1);

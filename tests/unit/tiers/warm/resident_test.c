@@ -42,7 +42,7 @@ static void fill(struct fixture *f)
 static void forget(struct fixture *f)
 {
     /* The check of the whole file would map all of it. */
-    warm_close(f->warm);
+    index_close(f);
     assert_int_equal(warm_open(f->folder, MAP_BYTES, 1, &f->warm, f->text, sizeof(f->text)), 0);
     char path[TEMP_FOLDER_PATH_BYTES + 16];
     snprintf(path, sizeof(path), "%s/data.mdb", f->folder);

@@ -40,14 +40,10 @@ struct past {
 /* A snapshot keeps all pages that are written beside it. So the map is larger than the fixture's. */
 static void index_open(struct fixture *f)
 {
-    if (f->warm != NULL) {
-        warm_close(f->warm);
-        f->warm = NULL;
-    }
+    index_close(f);
     assert_int_equal(warm_open(f->folder, 1u << 30, 1u << 30, &f->warm, f->text, sizeof(f->text)),
                      0);
     warm_sync_skip(f->warm);
-    warm_wide_begin(f->warm);
 }
 
 static enum tiers_space space_of(size_t number)
@@ -255,13 +251,10 @@ static void everything_merge(struct fixture *f)
     }
 }
 
-static struct story *story_begin(struct fixture *f, bool has_runs)
+static struct story *story_begin(struct fixture *f)
 {
     static struct story story;
     story = (struct story){.f = f, .random = random_new()};
-    if (has_runs) {
-        warm_runs_begin(f->warm);
-    }
     struct warm_write *write = begin(f);
     for (size_t i = 0; i < KEYS; i++) {
         key_write(&story, write, i, i % 7 == 0);
@@ -298,7 +291,7 @@ static void assert_only_base(struct story *story)
     assert_int_equal(usage(story->f).filter_bytes, 0);
 }
 
-static int rows_set_up(void **state)
+static int large_set_up(void **state)
 {
     struct fixture *f = calloc(1, sizeof(*f));
     assert_non_null(f);
@@ -309,9 +302,9 @@ static int rows_set_up(void **state)
     return 0;
 }
 
-TEST_WITH(runs_and_their_snapshots_show_what_was_written, rows_set_up, tear_down)
+TEST_WITH(runs_and_their_snapshots_show_what_was_written, large_set_up, tear_down)
 {
-    struct story *story = story_begin(*test_state, true);
+    struct story *story = story_begin(*test_state);
     story_tell(story, (unsigned)environment_number("TIERKV_CHAPTERS", 60));
     assert_only_base(story);
 
@@ -325,22 +318,25 @@ TEST_WITH(runs_and_their_snapshots_show_what_was_written, rows_set_up, tear_down
     assert_in_range(usage(story->f).used_bytes, 0, 4 * (uint64_t)getpagesize());
 }
 
-TEST_WITH(rows_become_runs_beside_writes_and_across_restarts, rows_set_up, tear_down)
+TEST_WITH(rows_become_runs_beside_writes_and_across_restarts, large_set_up, tear_down)
 {
-    struct story *story = story_begin(*test_state, false);
+    struct story *story = story_begin(*test_state);
     story_tell(story, 3);
+    index_close(story->f);
+    rows_index_make(story->f->folder, ROWS_INDEX_AS_STORED);
+    index_open(story->f);
     assert_int_equal(usage(story->f).runs, 0);
     assert_int_equal(usage(story->f).rows, usage(story->f).keys);
-    warm_runs_begin(story->f->warm);
+    story_expect(story);
     story_step(story);
     range_write(story);
     story_tell(story, 20);
     assert_only_base(story);
 }
 
-TEST_WITH(writes_alone_never_run_out_of_runs, rows_set_up, tear_down)
+TEST_WITH(writes_alone_never_run_out_of_runs, large_set_up, tear_down)
 {
-    struct story *story = story_begin(*test_state, true);
+    struct story *story = story_begin(*test_state);
     for (size_t i = 0; i < 300; i++) {
         struct warm_write *write = begin(story->f);
         key_write(story, write, i * 7 % KEYS, false);
@@ -350,10 +346,9 @@ TEST_WITH(writes_alone_never_run_out_of_runs, rows_set_up, tear_down)
     story_expect(story);
 }
 
-TEST_WITH(keys_out_of_order_are_refused, rows_set_up, tear_down)
+TEST_WITH(keys_out_of_order_are_refused, large_set_up, tear_down)
 {
     struct fixture *f = *test_state;
-    warm_runs_begin(f->warm);
     struct warm_write *write = begin(f);
     put(write, "b", "1");
     assert_int_equal(warm_delete(write, TIERS_SPACE_USER, "b", 1), TIERS_INVALID);
@@ -364,9 +359,9 @@ TEST_WITH(keys_out_of_order_are_refused, rows_set_up, tear_down)
 }
 
 /* Locks come and go like this. */
-TEST_WITH(keys_that_the_base_never_had_leave_no_trace_in_a_minor_merge, rows_set_up, tear_down)
+TEST_WITH(keys_that_the_base_never_had_leave_no_trace_in_a_minor_merge, large_set_up, tear_down)
 {
-    struct story *story = story_begin(*test_state, true);
+    struct story *story = story_begin(*test_state);
     everything_merge(story->f);
     for (unsigned round = 0; round < 4; round++) {
         struct warm_write *write = begin(story->f);
@@ -410,12 +405,11 @@ static void *watch(void *argument)
     return NULL;
 }
 
-TEST_WITH(a_snapshot_has_the_runs_and_filters_of_its_own_commit, rows_set_up, tear_down)
+TEST_WITH(a_snapshot_has_the_runs_and_filters_of_its_own_commit, large_set_up, tear_down)
 {
     struct fixture *f = *test_state;
     struct watcher watcher = {.warm = f->warm};
     pthread_t thread = {0};
-    warm_runs_begin(f->warm);
     for (uint64_t i = 1; (i <= 3000 || watcher.snapshots < 3000) && watcher.wrong == 0; i++) {
         bool is_last = false;
         struct warm_write *write = begin(f);

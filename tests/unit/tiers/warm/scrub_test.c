@@ -17,6 +17,7 @@
 #include "tiers/warm/runs.h"
 #include "tiers/warm/scrub.h"
 #include "unit/tiers/numbered.h"
+#include "unit/tiers/warm/rows_index.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -62,14 +63,13 @@ static void change(struct scrubbed *s)
 }
 
 /* Keys of all sizes, some deleted; nothing was demoted, the file is closed and whole. */
-static struct scrubbed *scrubbed_new(bool has_runs)
+static struct scrubbed *scrubbed_new(void)
 {
     struct scrubbed *s = calloc(1, sizeof(*s));
     if (s == NULL) {
         abort();
     }
     s->f = fixture_new();
-    s->f->options.runs_deferred = !has_runs;
     s->f->options.now_ms = fixture_clock;
     s->f->options.warm_bytes = 64u << 20;
     s->f->options.scrub_interval_ms = INTERVAL_MS;
@@ -93,13 +93,14 @@ static struct scrubbed *scrubbed_new(bool has_runs)
 
 static int set_up(void **state)
 {
-    *state = scrubbed_new(true);
+    *state = scrubbed_new();
     return 0;
 }
 
 static int set_up_rows(void **state)
 {
-    *state = scrubbed_new(false);
+    struct scrubbed *s = *state = scrubbed_new();
+    rows_index_make(s->f->warm_dir, ROWS_INDEX_AS_STORED);
     return 0;
 }
 
@@ -205,7 +206,6 @@ IN_BOTH(merges_are_not_taken_for_damage)
     struct scrubbed *s = *test_state;
     struct warm_scrub *scrub = NULL;
     unsigned passes = 0, rounds = 0, minor_steps = 0;
-    s->f->options.runs_deferred = false;
     s->f->options.scrub_interval_ms = 0;
     s->f->options.warm_check_bytes_max = 0;
     fixture_open(s->f, false);
@@ -270,6 +270,8 @@ static _Noreturn void child(struct scrubbed *s)
     if (scratch == NULL || engine_open(&f->options, false, &f->tiers, f->text, sizeof(f->text))) {
         _exit(REFUSED);
     }
+    /* No major merge moves the rows away before the scrubber has seen them. */
+    f->tiers->mover->merges.has_met_damage = fixture_stats(f).warm_unmigrated_keys > 0;
     fixture_settle(f);
     if (atomic_load(&f->tiers->stopped) != 0) {
         _exit(f->failures == 1 ? STOPPED : WRONG);

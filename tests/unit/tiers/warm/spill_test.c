@@ -51,10 +51,9 @@ static bool write_watch(void *context, const struct libc_op *op, ssize_t *result
 
 static const struct libc_faults watch = {.before = write_watch};
 
-static struct fixture *fixture_make(bool has_runs)
+static int set_up(void **state)
 {
-    struct fixture *f = fixture_new();
-    f->options.runs_deferred = !has_runs;
+    struct fixture *f = *state = fixture_new();
     f->options.now_ms = fixture_clock;
     f->options.hot_bytes = 64u << 20;
     f->options.warm_bytes = 256u << 20;
@@ -63,18 +62,6 @@ static struct fixture *fixture_make(bool has_runs)
     fixture_open(f, false);
     heap_bytes_most = written_bytes = 0;
     written_bytes_max = UINT64_MAX;
-    return f;
-}
-
-static int set_up(void **state)
-{
-    *state = fixture_make(true);
-    return 0;
-}
-
-static int set_up_rows(void **state)
-{
-    *state = fixture_make(false);
     return 0;
 }
 
@@ -84,7 +71,7 @@ static int tear_down(void **state)
     return fixture_tear_down(state);
 }
 
-/* Fills 6000 pages in small flushes. Then one group changes all pages of rows, or makes a run of most keys. */
+/* Fills 6000 pages in small flushes. Then one group makes a run of most keys. */
 static void all_pages_change(struct fixture *f)
 {
     struct model *model = fixture_model(f, 24000);
@@ -93,11 +80,9 @@ static void all_pages_change(struct fixture *f)
         assert_int_equal(tiers_flush(f->tiers), 0);
     }
     tiers_apply_begin(f->tiers, ++model->index);
-    const bool has_rows = f->options.runs_deferred;
-    for (size_t i = 0; i < model->n; i += has_rows ? 4 : 1) {
-        assert_int_equal(i % 12 == 0 ? model_delete(f->tiers, model, i)
-                                     : model_put(f->tiers, model, i, has_rows ? 8 : 900),
-                         0);
+    for (size_t i = 0; i < model->n; i++) {
+        assert_int_equal(
+            i % 12 == 0 ? model_delete(f->tiers, model, i) : model_put(f->tiers, model, i, 900), 0);
     }
     tiers_apply_end(f->tiers);
 }
@@ -118,10 +103,6 @@ TEST_WITH(a_flush_of_many_pages_keeps_few_in_memory, set_up, tear_down)
     model_expect_all(f->model, f->tiers);
 }
 
-#define IN_ROWS(name) TEST_VARIANT(name, " (rows)", set_up_rows, tear_down)
-
-IN_ROWS(a_flush_of_many_pages_keeps_few_in_memory);
-
 TEST_WITH(a_full_disk_between_two_spills_loses_nothing, set_up, tear_down)
 {
     struct fixture *f = *test_state;
@@ -137,8 +118,6 @@ TEST_WITH(a_full_disk_between_two_spills_loses_nothing, set_up, tear_down)
     fixture_reopen(f, false);
     model_expect_all(f->model, f->tiers);
 }
-
-IN_ROWS(a_full_disk_between_two_spills_loses_nothing);
 
 TEST_WITH(a_transaction_that_has_spilled_leaves_no_memory_behind, set_up, tear_down)
 {

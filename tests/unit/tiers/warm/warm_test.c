@@ -43,6 +43,33 @@ IN_BOTH(an_item_comes_back_after_reopening)
     assert_int_equal(usage(f).keys, 1);
 }
 
+IN_RUNS(a_new_index_has_the_newest_format_before_its_first_commit)
+{
+    struct fixture *f = *test_state;
+    index_close(f);
+    temp_folder_remove(f->folder);
+    temp_folder_make(f->folder);
+    for (int i = 0; i < 2; i++) {
+        reopen(f);
+        assert_int_equal(f->warm->format, WARM_FORMAT_WIDE);
+        assert_int_equal(usage(f).runs, 1);
+        assert_false(warm_runs_due(f->warm));
+    }
+}
+
+IN_ROWS(an_earlier_format_is_read_as_it_is_and_left_with_the_first_commit)
+{
+    struct fixture *f = *test_state;
+    f->has_rows = false;
+    reopen(f);
+    assert_int_equal(f->warm->format, WARM_FORMAT_PLAIN);
+    assert_true(warm_runs_due(f->warm));
+    position_put(f);
+    reopen(f);
+    assert_int_equal(f->warm->format, WARM_FORMAT_WIDE);
+    assert_false(warm_runs_due(f->warm));
+}
+
 IN_BOTH(an_aborted_transaction_changes_nothing)
 {
     struct fixture *f = *test_state;
@@ -150,7 +177,7 @@ IN_BOTH(iteration_goes_in_key_order_across_commits)
 }
 
 /* As many as fit, but for the last page of each tree level. */
-IN_BOTH(keys_that_come_in_order_fill_their_pages)
+IN_RUNS(keys_that_come_in_order_fill_their_pages)
 {
     struct fixture *f = *test_state;
     enum { N = 3000, GROUP = 700, PER_PAGE = 3, VALUE_BYTES = 1200 };

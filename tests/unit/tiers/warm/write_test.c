@@ -14,7 +14,10 @@ static const struct tiers_record *record_numbered(unsigned number, size_t value_
 {
     char key[16], value[5000];
     snprintf(key, sizeof(key), "k%05u", number);
-    memset(value, (int)number, value_len);
+    uint64_t random = number;
+    for (size_t i = 0; i < value_len; i++) {
+        value[i] = (char)random_mix(&random); /* So the value stays uncompressed */
+    }
     return record_new(TIERS_SPACE_USER, key, KEY_BYTES, value, value_len, &some_meta, NULL);
 }
 
@@ -78,6 +81,7 @@ IN_BOTH(values_of_any_size_replace_each_other)
     }
     put(write, "z", "behind all");
     assert_int_equal(warm_write_commit(write), 0);
+    reopen(f);
     records_put(f, records);
     records_expect(f, records);
 }

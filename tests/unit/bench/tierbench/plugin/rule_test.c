@@ -28,6 +28,7 @@ static const char source[] =
     "    mine.name = strncmp(defect, \"name:\", 5) == 0 ? defect + 5 : \"mine\";\n"
     "    mine.rank = is(\"no rank\") ? NULL : rank;\n"
     "    tiers_rule_exported.interface_version += is(\"version\");\n"
+    "    tiers_rule_exported.interface_version -= is(\"version 1\");\n"
     "}\n";
 
 static int folder_enter(void **state)
@@ -103,6 +104,9 @@ TEST(wrong_words_and_files_are_refused)
         {"none", POLICIES_FOLDER "/unexported.so", "add the line `TIERS_RULE_EXPORT(mine);`"},
         {"none", POLICIES_FOLDER "/unexported.so", "An eviction policy needs TIERS_POLICY_EXPORT"},
         {"version", "mine.so", "mine.so: built for version 3 of the rule interface"},
+        {"version 1", "mine.so",
+         "mine.so: built for version 1 of the rule interface, but this program has version 2; "
+         "build it again"},
         {"no rank", "mine.so", "mine.so: rule mine: rank is NULL"},
         {"name:", "mine.so", "mine.so: the rule has no name"},
         {"name:a,b", "mine.so", "mine.so: rule a,b: a name begins with"},

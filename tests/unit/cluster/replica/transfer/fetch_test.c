@@ -43,8 +43,9 @@ static void part_store(struct node *node)
     assert_int_equal(tiers_checkpoint_write(checkpoint, tape_write, &tape), 0);
     tiers_checkpoint_close(checkpoint);
     tape.n--;
-    assert_int_not_equal(tiers_checkpoint_install_from(paths.warm, paths.cold, &place, tape_read,
-                                                       NULL, NULL, &tape, &position, NULL, 0),
+    const struct tiers_checkpoint_choices choices = {.from = place};
+    assert_int_not_equal(tiers_checkpoint_install(paths.warm, paths.cold, tape_read, &tape,
+                                                  &choices, &position, NULL, 0),
                          0);
     free(tape.bytes);
     tiers_checkpoint_installed(paths.warm, &place);
