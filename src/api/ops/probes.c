@@ -83,7 +83,7 @@ static struct probe probe_parse(h2o_iovec_t query)
         } else if (h2o_memis(parameter, n, H2O_STRLIT("verbose")) ||
                    text_begins(parameter, n, "verbose=")) {
             probe.is_verbose = true;
-        } else if (n > 0) {
+        } else if (n > 0 && !text_begins(parameter, n, "_=")) {
             probe.unknown = h2o_iovec_init(parameter, n);
         }
         at += n + 1;

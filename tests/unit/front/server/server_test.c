@@ -263,12 +263,14 @@ SERVER_TEST(a_follower_sends_on_to_the_leader_with_path_and_query_as_sent)
 
     fake_replica_become(f->replica, REPLICA_FOLLOWER, "[2001:db8::1]:8091");
     for (size_t i = 0; i < 3; i++) {
+        const char *target = i == 0 ? "/key/a%2fB/../c%00?level=default&raw=%31"
+                                    : "/key/a%2fB/../c%00?_=1&dry_run=%30";
+        char location[80];
+        snprintf(location, sizeof(location), "http://[2001:db8::1]:8091%s", target);
         struct http_answer answer =
-            run(f, i == 1 ? HTTP_2 : HTTP_1_1, methods[i],
-                "/key/a%2fB/../c%00?level=default&raw=%31", i == 1 ? "value" : NULL);
+            run(f, i == 1 ? HTTP_2 : HTTP_1_1, methods[i], target, i == 1 ? "value" : NULL);
         assert_int_equal(answer.status, 307);
-        assert_string_equal(http_header(&answer, "location"),
-                            "http://[2001:db8::1]:8091/key/a%2fB/../c%00?level=default&raw=%31");
+        assert_string_equal(http_header(&answer, "location"), location);
         http_free(&answer);
     }
     expect_status(f, "POST", "/key", "{\"a\":\"1\"}", 307);
