@@ -29,7 +29,7 @@ tierkv_module(base/json tierkv_base PkgConfig::TIERKV_JANSSON)
 tierkv_module(base/syntax tierkv_base PkgConfig::TIERKV_YAML)
 tierkv_module(base/form tierkv_json tierkv_syntax PkgConfig::TIERKV_PCRE2)
 
-tierkv_module(runtime tierkv_base PRIVATE PkgConfig::TIERKV_YAML)
+tierkv_module(runtime tierkv_base PRIVATE tierkv_syntax)
 tierkv_module(runtime/access_trace tierkv_runtime PkgConfig::TIERKV_OPENSSL)
 
 tierkv_module(state/command tierkv_tiers PkgConfig::TIERKV_JANSSON PkgConfig::TIERKV_ZSTD PkgConfig::TIERKV_LZ4)

@@ -107,9 +107,7 @@ json_t *form_body_by(h2o_req_t *req, struct loop *loop, const char *members, for
         *body = load(text.base, text.len, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
     }
     struct body_error form;
-    if (*body == NULL && (memchr(text.base, '\0', text.len < 2 ? text.len : 2) != NULL ||
-                          (unsigned char)text.base[0] >= 0xfe)) {
-        body_fault_tell_form(text.base, text.len, &form);
+    if (*body == NULL && !body_fault_check_text(text.base, text.len, &form)) {
         form_refuse(req, loop, "%s", form.message);
         return NULL;
     }

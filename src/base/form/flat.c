@@ -2,7 +2,6 @@
  * "setting" is one name with its value. A .properties file may hold several documents, as in Spring
  * Boot. Each document becomes one object whose members are strings. */
 #include "base/form/tree.h"
-#include "base/json/body_fault.h"
 #include "base/syntax/syntax.h"
 
 #include <stdlib.h>
@@ -88,19 +87,13 @@ static bool settings_push(struct tree *tree, const struct settings *settings)
 static bool flat_read(struct tree *tree, syntax_reader *read, bool may_be_latin1, const char *bytes,
                       size_t n)
 {
-    const char *encoding = body_fault_wide_encoding(bytes, n);
     struct settings settings = {.n_max = TREE_NODES_MAX};
     struct settings_format_error error = {0};
     struct text text = {0};
-
-    /* Reject UTF-16 and UTF-32. `tierkv import` converts these encodings, but a stored file reaches
-     * applications unchanged, and they could not parse it. */
-    if (encoding != NULL) {
-        return tree_fail(tree, 0, 0, TREE_WIDE, encoding);
-    }
     bool ok;
+
     if (syntax_file_decode(bytes, n, may_be_latin1, &text, &error) &&
-        read(&(struct syntax_cursor){text.bytes, 1, &error}, &settings)) {
+        syntax_text_read(read, &text, &settings, &error)) {
         ok = settings_push(tree, &settings);
     } else {
         ok = tree_fail_syntax(tree, &error, 0);

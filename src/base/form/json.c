@@ -7,6 +7,7 @@
  */
 #include "base/form/tree.h"
 #include "base/json/body_value.h"
+#include "base/plain_text.h"
 #include "base/utf8.h"
 
 #include <string.h>
@@ -19,8 +20,8 @@ struct reader {
 
 static bool fail_at(const struct reader *reader, size_t offset, const char *message)
 {
-    const struct body_place place =
-        body_fault_place(reader->begin, (size_t)(reader->end - reader->begin), offset);
+    const struct plain_text_place place =
+        plain_text_place(reader->begin, (size_t)(reader->end - reader->begin), offset);
 
     return tree_fail(reader->tree, place.line, place.column, "%s", message);
 }
@@ -28,22 +29,14 @@ static bool fail_at(const struct reader *reader, size_t offset, const char *mess
 static bool grammar_fail(const struct reader *reader, size_t offset, enum body_fault fault)
 {
     const size_t n = (size_t)(reader->end - reader->begin);
+    char message[BODY_FAULT_MESSAGE_BYTES];
 
-    if (offset == n) {
-        return fail_at(reader, offset,
-                       "the document ends here; a closing brace, bracket or quote is missing");
-    }
-    if (fault == BODY_FAULT_DEPTH) {
+    if (fault == BODY_FAULT_DEPTH && offset < n) {
         return tree_fail(reader->tree, 0, 0, TREE_TOO_DEEP);
     }
-    if (fault == BODY_FAULT_REST && reader->begin[offset] == '{') {
-        return fail_at(reader, offset, "a second document follows; JSON has only one");
-    }
-    if (fault == BODY_FAULT_REST && strchr("}],\":", reader->begin[offset]) != NULL) {
-        return fail_at(reader, offset,
-                       "the document has ended; a brace or bracket is missing or extra");
-    }
-    return fail_at(reader, offset, body_fault_cause(reader->begin, n, offset, fault));
+    body_fault_describe(reader->begin + offset, n - offset, fault, message);
+    plain_text_character_hide(message);
+    return fail_at(reader, offset, message);
 }
 
 /* Skips white space, commas and colons. The grammar was checked already, so the separators carry no
@@ -143,23 +136,19 @@ bool tree_read_json(struct tree *tree, const char *bytes, size_t n)
     const size_t mark = utf8_mark_bytes(bytes, n);
     struct reader reader = {tree, bytes + mark, bytes + mark, bytes + n, NULL};
     enum body_fault fault;
+    struct plain_text_place place;
+    size_t offset;
 
-    n -= mark;
-    const char *encoding = body_fault_wide_encoding(reader.begin, n);
-    if (encoding != NULL) {
-        return tree_fail(tree, 0, 0, TREE_WIDE, encoding);
+    if (!plain_text_check(bytes, n, &place)) {
+        return tree_fail(tree, place.line, place.column, PLAIN_TEXT_NOT_UTF8);
     }
-    size_t offset = utf8_prefix(reader.begin, n);
-    if (offset < n) {
-        return fail_at(&reader, offset, TREE_NOT_UTF8);
-    }
-    while (reader.at < reader.end && *reader.at != '\0' && strchr(" \t\r\n", *reader.at) != NULL) {
+    while (reader.at < reader.end && strchr(" \t\r\n", *reader.at) != NULL) {
         reader.at++;
     }
     if (reader.at == reader.end) {
         return fail_at(&reader, 0, "the document is empty");
     }
-    reader.room = tree_take(tree, n);
+    reader.room = tree_take(tree, n - mark);
     if (reader.room == NULL) {
         return false;
     }

@@ -4,6 +4,7 @@
 
 #include "base/array.h"
 #include "base/form/time_limit.h"
+#include "base/plain_text.h"
 #include "base/syntax/settings.h"
 #include "base/utf8.h"
 
@@ -89,16 +90,15 @@ bool tree_fail_memory(struct tree *tree)
 }
 
 /* Copies a parser's error into the tree's fault. An error without a line number means out of
- * memory. The message about invalid UTF-8 is replaced, because it would reveal a byte of the value.
- */
+ * memory. `column` is used if the error has none. */
 bool tree_fail_syntax(struct tree *tree, const struct settings_format_error *error, size_t column)
 {
     if (error->line == 0) {
         return tree_fail_memory(tree);
     }
-    return tree_fail(tree, error->line, column, "%s",
-                     strstr(error->message, "is not UTF-8") != NULL ? TREE_NOT_UTF8
-                                                                    : error->message);
+    tree_fail(tree, error->line, error->column != 0 ? error->column : column, "%s", error->message);
+    plain_text_character_hide(tree->fault->message);
+    return false;
 }
 
 bool tree_count(struct tree *tree, size_t n_nodes)

@@ -16,9 +16,7 @@
 #define TREE_NODES_MAX 100000 /* The limit of nodes, counted as if YAML aliases were expanded */
 
 #define TREE_TOO_DEEP "the document has more than 64 levels"
-#define TREE_NOT_UTF8 "this is not UTF-8; save the file with the encoding UTF-8"
 #define TREE_TOO_SLOW "the check takes too much processor time"
-#define TREE_WIDE     "the document is %s or binary; save it as UTF-8"
 
 enum tree_kind {
     TREE_NULL,

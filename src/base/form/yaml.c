@@ -105,10 +105,7 @@ static bool event_next(struct reader *reader)
         return true;
     }
     syntax_fail_yaml(&error, &reader->parser, reader->text);
-    const yaml_mark_t *mark = &reader->parser.problem_mark;
-    const bool has_column =
-        reader->parser.error != YAML_READER_ERROR && error.line == mark->line + 1;
-    return tree_fail_syntax(reader->tree, &error, has_column ? mark->column + 1 : 0);
+    return tree_fail_syntax(reader->tree, &error, 0);
 }
 
 /* Returns whether the text is one of `words`. Each word in that list, including the last, is

@@ -1,5 +1,4 @@
-/* Explains why a request body is not a JSON object, and how to fix it. Runs only after parsing has
- * failed. No I/O. */
+/* Says why and where a text is not JSON. Runs only after parsing has failed. No I/O. */
 #ifndef TIERKV_BASE_JSON_BODY_FAULT_H
 #define TIERKV_BASE_JSON_BODY_FAULT_H
 
@@ -24,26 +23,24 @@ enum body_fault {
     BODY_FAULT_MEMORY,
 };
 
-/* The line and column of a byte, both counted from 1. Columns count characters, not bytes. */
-struct body_place {
-    size_t line, column;
-};
+#define BODY_FAULT_MESSAGE_BYTES 128
 
-struct body_place body_fault_place(const char *body, size_t n, size_t at);
-/* Returns a static message that explains the error at byte offset `at`, which must be less than
- * `n`. */
-const char *body_fault_cause(const char *body, size_t n, size_t at, enum body_fault fault);
-/* Returns "UTF-16" or "UTF-32" if the body seems to have that encoding, and otherwise NULL. */
-const char *body_fault_wide_encoding(const char *body, size_t n);
+/* Writes the parser's message, and the character at the error. The `n` bytes of `rest` are the text
+ * from the error on. */
+void body_fault_describe(const char *rest, size_t n, enum body_fault fault,
+                         char message[static BODY_FAULT_MESSAGE_BYTES]);
+
+/* Returns whether the body is plain text (base/plain_text.h). If not, fills in *ret_error. */
+bool body_fault_check_text(const char *body, size_t n, struct body_error *ret_error);
 
 /* Fills in *ret_error for a syntax error at byte offset `at`; `at` == `n` means the end of the
  * body. Always returns false. */
 bool body_fault_tell(const char *body, size_t n, size_t at, enum body_fault fault,
                      struct body_error *ret_error);
 
-/* Fills in *ret_error for a body that is not UTF-8, or does not begin with a brace. Always returns
- * false. */
-bool body_fault_tell_form(const char *body, size_t n, struct body_error *ret_error);
+/* Fills in *ret_error for a body that is not UTF-8, or has no brace at `first`, the offset after
+ * any white space. Always returns false. */
+bool body_fault_tell_form(const char *body, size_t n, size_t first, struct body_error *ret_error);
 
 /* If the message ends with "send a JSON object", appends an example of the object that the endpoint
  * accepts. */

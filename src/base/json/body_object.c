@@ -506,16 +506,6 @@ static bool fault_tell(const struct reader *reader, size_t members_max,
     }
 }
 
-/* Returns whether the body is UTF-8, and has an opening brace at `first`. A NUL after the brace
- * indicates UTF-16 without a byte-order mark. */
-static bool is_utf8_object(const char *body, size_t n, const char *first)
-{
-    size_t left = n - (size_t)(first - body);
-
-    return left > 0 && first[0] == '{' && (left == 1 || first[1] != '\0') &&
-           utf8_prefix(body, n) == n;
-}
-
 bool body_object_read(const char *bytes, size_t n, size_t members_max,
                       struct body_object *ret_object, struct body_error *ret_error)
 {
@@ -524,8 +514,9 @@ bool body_object_read(const char *bytes, size_t n, size_t members_max,
     struct body_object object = {0};
 
     skip_space(&reader);
-    if (!is_utf8_object(reader.begin, n - mark, reader.at)) {
-        return body_fault_tell_form(reader.begin, n - mark, ret_error);
+    if (reader.at == reader.end || *reader.at != '{' || utf8_prefix(bytes, n) < n) {
+        return body_fault_tell_form(reader.begin, n - mark, (size_t)(reader.at - reader.begin),
+                                    ret_error);
     }
     object.text = reader.out = malloc(n);
     if (object.text == NULL) {
@@ -593,8 +584,8 @@ bool body_value_read(struct body_range text, char *room, struct body_range *ret_
     struct reader reader = {.begin = text.at, .at = text.at, .end = text.end, .out = room};
 
     skip_space(&reader);
-    if (reader.at == reader.end || utf8_prefix(text.at, n) < n || (n > 1 && text.at[1] == '\0')) {
-        return body_fault_tell_form(text.at, n, ret_error);
+    if (reader.at == reader.end || utf8_prefix(text.at, n) < n) {
+        return body_fault_tell_form(text.at, n, (size_t)(reader.at - reader.begin), ret_error);
     }
     return read_whole(&reader, ret_value) || fault_tell(&reader, 0, ret_error);
 }

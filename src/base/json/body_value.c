@@ -6,6 +6,7 @@
  */
 #include "base/json/body_value.h"
 
+#include "base/plain_text.h"
 #include "base/utf8.h"
 
 #include <stdlib.h>
@@ -84,6 +85,7 @@ bool body_document_read(struct body_range text, char *room, struct body_range *r
             return true;
         }
     }
+    plain_text_character_hide(error.message);
     const char *place = strstr(error.message, " at line ");
     return body_refuse(ret_error, 409, "not_json", "the key's value is not JSON%s",
                        place != NULL ? place : "");

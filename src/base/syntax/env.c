@@ -102,6 +102,7 @@ static bool name_read(struct syntax_cursor *cursor, struct text *name)
     const char *end = cursor->at + strspn(cursor->at, VARIABLE ".-/:");
     syntax_until(cursor, BLANKS "=\n", name);
     if (cursor->at != end) {
+        cursor->at = end;
         return false;
     }
     syntax_skip(cursor, BLANKS);
@@ -206,9 +207,8 @@ static bool assignment_read(struct syntax_cursor *cursor, struct text *name, str
 
     name->n = value->n = 0;
     if (!name_read(cursor, name)) {
-        return syntax_fail(
-            cursor->error, cursor->line,
-            "expected NAME=value, with a name of ASCII letters, digits and _ . - / :");
+        return syntax_fail_at(
+            cursor, "expected NAME=value, with a name of ASCII letters, digits and _ . - / :");
     }
     syntax_skip(cursor, BLANKS);
     if (*cursor->at == '`') {
@@ -239,7 +239,7 @@ bool syntax_read_env(struct syntax_cursor *cursor, struct settings *settings)
     while (ok && *cursor->at != '\0') {
         syntax_skip(cursor, BLANKS "\n");
         if (!is_line_over(cursor) && *cursor->at != ';') {
-            ok = syntax_check_line(cursor) && assignment_read(cursor, &name, &value, settings);
+            ok = assignment_read(cursor, &name, &value, settings);
         }
         syntax_until(cursor, "\n", NULL);
     }

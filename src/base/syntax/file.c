@@ -1,39 +1,66 @@
-/* The steps of reading a configuration file that all formats share: converts the encoding,
+/* The steps of reading a configuration file that all formats share: checks the encoding,
  * normalizes line endings, and rejects duplicate names. See syntax.h. */
 #include "base/syntax/unicode.h"
 
 #include <stdlib.h>
 
-/* Makes every line end with \n. Drops the byte-order marks that concatenated files have at the
- * start of a line, and the Ctrl-Z that Windows' `copy` appends. */
-static bool lines_normalize(struct text *text, struct settings_format_error *error)
+/* Makes every line end with \n. */
+static void lines_normalize(struct text *text)
 {
-    const char *in = text->bytes, *end = in + text->n;
+    const char *in = text->bytes;
     char *out = text->bytes;
 
-    end -= end > in && end[-1] == '\x1a';
-    while (in < end) {
-        if (*in == '\0') {
-            return syntax_fail(error, syntax_line_at(text->bytes, (size_t)(out - text->bytes)),
-                               "a NUL byte: the file is binary, or mixes UTF-8 and UTF-16");
-        }
+    while (*in != '\0') {
         if (*in == '\r') {
             in += strncmp(in, "\r\r\n", 3) == 0 ? 3 : in[1] == '\n' ? 2 : 1;
             *out++ = '\n';
-        } else if ((out == text->bytes || out[-1] == '\n') && strncmp(in, SYNTAX_BOM, 3) == 0) {
-            in += 3;
         } else {
             *out++ = *in++;
         }
     }
     *out = '\0';
+    text->n = (size_t)(out - text->bytes);
+}
+
+/* Fails if a line begins with a byte-order mark. It would become part of a name, and in YAML it
+ * would indent the line. */
+static bool marks_check(const char *text, struct settings_format_error *error)
+{
+    for (const char *at = text; (at = strstr(at, SYNTAX_BOM)) != NULL; at++) {
+        if (at == text || at[-1] == '\n') {
+            syntax_fail(error, syntax_line_at(text, (size_t)(at - text)),
+                        "a byte-order mark may only begin the text (at U+FEFF)");
+            error->column = 1;
+            return false;
+        }
+    }
     return true;
 }
 
 bool syntax_file_decode(const char *bytes, size_t n, bool may_be_latin1, struct text *out,
                         struct settings_format_error *error)
 {
-    return unicode_decode(bytes, n, may_be_latin1, out, error) && lines_normalize(out, error);
+    if (!unicode_decode(bytes, n, may_be_latin1, out, error)) {
+        return false;
+    }
+    lines_normalize(out);
+    return marks_check(out->bytes, error);
+}
+
+bool syntax_text_read(syntax_reader *read, const struct text *text, struct settings *settings,
+                      struct settings_format_error *error)
+{
+    error->at = NULL;
+    if (read(&(struct syntax_cursor){text->bytes, 1, error}, settings)) {
+        return true;
+    }
+    /* The error may lie in another text, such as the copy of a YAML scalar. */
+    const uintptr_t offset = (uintptr_t)error->at - (uintptr_t)text->bytes;
+    if (offset <= text->n) {
+        error->column = plain_text_place(text->bytes, text->n, offset).column;
+    }
+    error->at = NULL;
+    return false;
 }
 
 static bool sort_distinct(struct settings *settings, struct settings_format_error *error)
@@ -49,7 +76,7 @@ bool syntax_file_read(syntax_reader *read, bool may_be_latin1, const char *bytes
     struct text text = {0};
     struct settings settings = {0};
     const bool ok = syntax_file_decode(bytes, n, may_be_latin1, &text, ret_error) &&
-                    read(&(struct syntax_cursor){text.bytes, 1, ret_error}, &settings) &&
+                    syntax_text_read(read, &text, &settings, ret_error) &&
                     sort_distinct(&settings, ret_error);
 
     free(text.bytes);

@@ -41,6 +41,24 @@ static bool part_read(struct syntax_cursor *cursor, const char *stops, struct te
     return true;
 }
 
+/* Refuses lines that Java would take for a name, although no writer means them so. */
+static bool name_check(const struct syntax_cursor *cursor)
+{
+    const char *line = cursor->at;
+
+    if (line[0] == '[' && line[strcspn(line, "=\n")] != '=') {
+        return syntax_fail(
+            cursor->error, cursor->line,
+            "this is a [section] of INI or TOML; such files are stored as whole values");
+    }
+    if ((unsigned char)line[0] < ' ') {
+        return syntax_fail_at(cursor, "expected a name");
+    }
+    struct syntax_cursor name_end = *cursor;
+    syntax_until(&name_end, "=: \t\n\xc2", NULL);
+    return syntax_check_debris(cursor) && syntax_check_debris(&name_end);
+}
+
 static bool property_read(struct syntax_cursor *cursor, struct text *name, struct text *value)
 {
     if (!part_read(cursor, BLANKS "=:\\\n", name)) {
@@ -171,7 +189,7 @@ bool syntax_read_properties(struct syntax_cursor *cursor, struct settings *setti
             if (document > 1) {
                 text_add_string(&name, folder);
             }
-            ok = syntax_check_line(cursor) && property_read(cursor, &name, &value) &&
+            ok = name_check(cursor) && property_read(cursor, &name, &value) &&
                  syntax_add(settings, &name, &value, line, cursor->error);
         }
         syntax_until(cursor, "\n", NULL);
@@ -185,7 +203,7 @@ bool syntax_read_properties(struct syntax_cursor *cursor, struct settings *setti
  * printable ASCII, it escapes:
  * - a trailing space, as \u0020, so that no editor trims it;
  * - a leading space;
- * - a leading ` or <, which our reader could take for a Markdown fence or a merge conflict;
+ * - a leading ` or <, which our reader could take for debris (syntax.h);
  * - a colon in the second position, because C: before an escape would look like a Windows path. */
 static void part_write(struct text *out, const char *bytes, size_t n, const char *special)
 {

@@ -57,6 +57,8 @@ struct settings {
 
 struct settings_format_error {
     size_t line;       /* The line of the error, counted from 1; 0 if unknown */
+    size_t column;     /* Likewise */
+    const char *at;    /* Private to syntax_fail_at() and syntax_text_read() */
     char message[512]; /* The cause and any remedy, without the file's name */
 };
 

@@ -15,6 +15,8 @@ bool syntax_fail(struct settings_format_error *error, size_t line, const char *f
     va_list arguments;
 
     error->line = line;
+    error->column = 0;
+    error->at = NULL;
     va_start(arguments, format);
     vsnprintf(error->message, sizeof(error->message), format, arguments);
     va_end(arguments);
@@ -26,6 +28,24 @@ bool syntax_fail(struct settings_format_error *error, size_t line, const char *f
         }
     }
     utf8_repair(error->message, strlen(error->message));
+    return false;
+}
+
+bool syntax_fail_at(const struct syntax_cursor *cursor, const char *message)
+{
+    struct settings_format_error *error = cursor->error;
+
+    syntax_fail(error, cursor->line, "%s", message);
+    plain_text_character_append(error->message, sizeof(error->message), cursor->at,
+                                strnlen(cursor->at, 4));
+    error->at = cursor->at;
+    return false;
+}
+
+bool syntax_fail_encoding(struct settings_format_error *error, struct plain_text_place place)
+{
+    syntax_fail(error, place.line, PLAIN_TEXT_NOT_UTF8);
+    error->column = place.column;
     return false;
 }
 
@@ -45,6 +65,21 @@ bool syntax_fail_key(struct settings_format_error *error, const struct setting *
                      const char *cause)
 {
     return syntax_fail(error, 0, "cannot write the key \"%.300s\": %s", setting->name, cause);
+}
+
+const char *syntax_error_describe(const struct settings_format_error *error,
+                                  char description[static SYNTAX_DESCRIPTION_BYTES])
+{
+    if (error->line == 0) {
+        snprintf(description, SYNTAX_DESCRIPTION_BYTES, "%s", error->message);
+    } else if (error->column == 0) {
+        snprintf(description, SYNTAX_DESCRIPTION_BYTES, "line %zu: %s", error->line,
+                 error->message);
+    } else {
+        snprintf(description, SYNTAX_DESCRIPTION_BYTES, "line %zu, column %zu: %s", error->line,
+                 error->column, error->message);
+    }
+    return description;
 }
 
 bool syntax_add(struct settings *settings, const struct text *name, const struct text *value,
@@ -162,31 +197,17 @@ void syntax_until(struct syntax_cursor *cursor, const char *stops, struct text *
 bool syntax_check_debris(const struct syntax_cursor *cursor)
 {
     static const struct {
-        const char *begin, *cause;
+        const char *begin, *message;
     } debris[] = {
-        {SYNTAX_NBSP, "a no-break space (U+00A0); replace it with a plain space"},
-        {"```", "a Markdown code fence; remove it"},
-        {"<<<<<<< ", "an unresolved merge conflict"},
+        {SYNTAX_NBSP, "found a no-break space"},
+        {"```", "found three backticks"},
+        {"<<<<<<< ", "found an unresolved merge conflict"},
     };
 
     for (size_t i = 0; i < sizeof(debris) / sizeof(*debris); i++) {
         if (strncmp(cursor->at, debris[i].begin, strlen(debris[i].begin)) == 0) {
-            return syntax_fail(cursor->error, cursor->line, "found %s", debris[i].cause);
+            return syntax_fail_at(cursor, debris[i].message);
         }
     }
     return true;
-}
-
-bool syntax_check_line(const struct syntax_cursor *cursor)
-{
-    const char *line = cursor->at;
-
-    if (line[0] == '[' && line[strcspn(line, "=\n")] != '=') {
-        return syntax_fail(
-            cursor->error, cursor->line,
-            "this is a [section] of INI or TOML; such files are stored as whole values");
-    }
-    struct syntax_cursor name_end = *cursor;
-    syntax_until(&name_end, "=: \t\n\xc2", NULL);
-    return syntax_check_debris(cursor) && syntax_check_debris(&name_end);
 }

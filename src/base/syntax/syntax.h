@@ -3,6 +3,7 @@
 #ifndef TIERKV_BASE_SYNTAX_SYNTAX_H
 #define TIERKV_BASE_SYNTAX_SYNTAX_H
 
+#include "base/plain_text.h"
 #include "base/syntax/settings.h"
 #include "base/text.h"
 
@@ -39,27 +40,40 @@ bool syntax_env_has_escapes(const struct setting *setting);
  * it. The caller frees out->bytes, also after a failure. */
 bool syntax_file_decode(const char *bytes, size_t n, bool may_be_latin1, struct text *out,
                         struct settings_format_error *error);
+/* Parses a text from syntax_file_decode() with `read`. The caller frees the settings, also after a
+ * failure. */
+bool syntax_text_read(syntax_reader *read, const struct text *text, struct settings *settings,
+                      struct settings_format_error *error);
 /* Decodes a file, parses it with `read`, and sorts the settings. Fails on a duplicate name. After
  * success, the caller frees the settings. */
 bool syntax_file_read(syntax_reader *read, bool may_be_latin1, const char *bytes, size_t n,
                       struct settings *ret_settings, struct settings_format_error *ret_error);
 
-/* The syntax_fail functions fill in `error`, and always return false. Messages never show a value,
- * because it may be a secret. */
+/* The syntax_fail functions fill in `error`, and always return false. Messages show at most one
+ * character of a value, because it may be a secret. */
 bool syntax_fail(struct settings_format_error *error, size_t line, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+/* Names the character at the cursor. syntax_text_read() then adds its column. */
+bool syntax_fail_at(const struct syntax_cursor *cursor, const char *message);
+bool syntax_fail_encoding(struct settings_format_error *error, struct plain_text_place place);
 bool syntax_fail_memory(struct settings_format_error *error);
 bool syntax_fail_duplicate(struct settings_format_error *error, const char *name, size_t first_line,
                            size_t line);
 bool syntax_fail_key(struct settings_format_error *error, const struct setting *setting,
                      const char *cause);
-/* Converts libyaml's error to a helpful message. `text` is the parser's input. */
+/* Copies libyaml's error. `text` is the parser's input as plain text, or "" if it is none. */
 struct yaml_parser_s;
 bool syntax_fail_yaml(struct settings_format_error *error, const struct yaml_parser_s *parser,
                       const char *text);
-/* Returns false, and fills in `error`, if an unquoted YAML scalar has stray text from copy and
- * paste or from a merge conflict, such as a no-break space. See syntax_check_debris(). */
+/* Returns false, and fills in `error`, if an unquoted YAML scalar has debris where it would change
+ * the document's structure. See syntax_check_debris(). */
 bool syntax_check_yaml_scalar(const char *text, size_t line, struct settings_format_error *error);
+
+#define SYNTAX_DESCRIPTION_BYTES 576
+/* Writes the error as "line 2, column 5: MESSAGE", without the parts that are unknown. Returns
+ * `description`. */
+const char *syntax_error_describe(const struct settings_format_error *error,
+                                  char description[static SYNTAX_DESCRIPTION_BYTES]);
 
 /* Returns whether the text begins like HTML or XML. This check is needed because many web pages are
  * also valid YAML or .properties. */
@@ -104,12 +118,10 @@ bool syntax_take(struct syntax_cursor *cursor, const char *word);
 /* Moves to the first of `stops`, or to the end. Appends the bytes before it to `out`, unless that
  * is NULL. */
 void syntax_until(struct syntax_cursor *cursor, const char *stops, struct text *out);
-/* Fails if the text at the cursor is a leftover of pasting or merging: a no-break space, a Markdown
- * code fence or a conflict marker. Call it where a name or an unquoted value begins. */
+/* Fails if the text at the cursor is *debris*: a leftover of pasting or merging that
+ * the format's grammar would silently take for part of a name or value. Call it where a name or an
+ * unquoted value begins. */
 bool syntax_check_debris(const struct syntax_cursor *cursor);
-/* Like syntax_check_debris(), but also rejects an INI [section], and a no-break space after the
- * name. Call it where an assignment begins. */
-bool syntax_check_line(const struct syntax_cursor *cursor);
 /* Returns N if the setting's name begins with a document folder "---N/". Returns 0 for a setting of
  * the first document. */
 size_t syntax_document_of(const struct setting *setting);

@@ -1,19 +1,15 @@
-/* Converts between UTF-8, other encodings and \uXXXX escapes. See unicode.h. We do not use iconv,
- * because it loads modules at run time, which small container images lack. */
+/* Converts Latin-1 and \uXXXX escapes to UTF-8, and back to escapes. See unicode.h. We do not use
+ * iconv, because it loads modules at run time, which small container images lack. */
 #include "base/syntax/unicode.h"
 
 #include "base/number.h"
+#include "base/plain_text.h"
 #include "base/utf8.h"
 
 #include <stdio.h>
 #include <string.h>
 
 #define NO_CHARACTER UINT32_MAX
-
-struct encoding {
-    size_t unit_bytes;
-    bool is_big_endian;
-};
 
 static bool is_high_surrogate(uint32_t unit)
 {
@@ -44,41 +40,6 @@ static bool character_add(struct text *out, uint32_t character)
     return true;
 }
 
-static uint32_t unit_at(const struct encoding *encoding, const char *bytes, size_t n, size_t offset)
-{
-    const size_t width = encoding->unit_bytes;
-    uint32_t unit = 0;
-
-    if (offset + width > n) {
-        return NO_CHARACTER;
-    }
-    for (size_t i = 0; i < width; i++) {
-        unit = unit << 8 |
-               (unsigned char)bytes[offset + (encoding->is_big_endian ? i : width - 1 - i)];
-    }
-    return unit;
-}
-
-static bool decode_wide(const struct encoding *encoding, const char *bytes, size_t n,
-                        struct text *out, struct settings_format_error *error)
-{
-    const size_t width = encoding->unit_bytes;
-
-    for (size_t i = unit_at(encoding, bytes, n, 0) == 0xfeff ? width : 0; i < n; i += width) {
-        uint32_t character = unit_at(encoding, bytes, n, i);
-        if (is_high_surrogate(character)) {
-            i += width;
-            character = surrogates_join(character, unit_at(encoding, bytes, n, i));
-        }
-        if (!character_add(out, character)) {
-            return syntax_fail(error, syntax_line_at(out->bytes, out->n),
-                               "the file begins as UTF-%zu, but is cut off or damaged here",
-                               8 * width);
-        }
-    }
-    return true;
-}
-
 /* Converts Latin-1 to UTF-8. Reads the bytes 0x80 to 0x9f as Windows-1252, which has printable
  * characters there. In Latin-1 they are control characters that nobody types. */
 static void decode_latin1(const char *bytes, size_t n, struct text *out)
@@ -91,52 +52,35 @@ static void decode_latin1(const char *bytes, size_t n, struct text *out)
     }
 }
 
-static bool has_utf8_sequence(const char *bytes, size_t n)
+/* Whether bytes that are not UTF-8 can be Latin-1. They cannot if they have a NUL, or a multi-byte
+ * sequence of UTF-8. Nor if they begin with two bytes above 0xfd, as the byte-order mark of UTF-16
+ * does: a shell or curl may have dropped the NULs of that encoding. */
+static bool is_latin1(const char *bytes, size_t n)
 {
+    const unsigned char *byte = (const unsigned char *)bytes;
+
     for (size_t i = 0; i < n; i++) {
-        if ((unsigned char)bytes[i] >= 0x80 && utf8_prefix(bytes + i, n - i < 4 ? n - i : 4) > 0) {
-            return true;
+        if (byte[i] == 0 ||
+            (byte[i] >= 0x80 && utf8_prefix(bytes + i, number_least(n - i, 4)) > 0)) {
+            return false;
         }
     }
-    return false;
-}
-
-/* Detects the encoding of a file, and appends the file as UTF-8. Falls back to Latin-1 only if that
- * is allowed, and the file has no valid multi-byte sequence of UTF-8. */
-static bool decode(const char *bytes, size_t n, bool may_be_latin1, struct text *out,
-                   struct settings_format_error *error)
-{
-    static const struct encoding wide[] = {{4, false}, {4, true}, {2, false}, {2, true}};
-
-    /* Recognize UTF-32 and UTF-16 by a byte-order mark, or by a first code unit that is an ASCII
-     * character. */
-    for (size_t i = 0; i < sizeof(wide) / sizeof(*wide); i++) {
-        const uint32_t first = unit_at(&wide[i], bytes, n, 0);
-        if (first == 0xfeff || (first > 0 && first < 0x80)) {
-            return decode_wide(&wide[i], bytes, n, out, error);
-        }
-    }
-    const size_t valid = utf8_prefix(bytes, n);
-    const size_t mark = utf8_mark_bytes(bytes, n);
-    if (valid < n) {
-        if (!may_be_latin1 || has_utf8_sequence(bytes, n)) {
-            return syntax_fail(
-                error, syntax_line_at(bytes, valid),
-                "the byte 0x%02X is not UTF-8; save the file with the encoding UTF-8",
-                (unsigned char)bytes[valid]);
-        }
-        decode_latin1(bytes, n, out);
-    } else if (n > mark) {
-        text_add(out, bytes + mark, n - mark);
-    }
-    return true;
+    return n < 2 || byte[0] < 0xfe || byte[1] < 0xfe;
 }
 
 bool unicode_decode(const char *bytes, size_t n, bool may_be_latin1, struct text *out,
                     struct settings_format_error *error)
 {
-    if (n > 0 && !decode(bytes, n, may_be_latin1, out, error)) {
-        return false;
+    const size_t mark = utf8_mark_bytes(bytes, n);
+    struct plain_text_place place;
+
+    if (!plain_text_check(bytes, n, &place)) {
+        if (!may_be_latin1 || !is_latin1(bytes, n)) {
+            return syntax_fail_encoding(error, place);
+        }
+        decode_latin1(bytes, n, out);
+    } else if (n > mark) {
+        text_add(out, bytes + mark, n - mark);
     }
     char *end = text_room(out, 1);
     if (end == NULL) {
@@ -148,13 +92,9 @@ bool unicode_decode(const char *bytes, size_t n, bool may_be_latin1, struct text
 
 uint32_t unicode_next(const char **at)
 {
-    const unsigned char *bytes = (const unsigned char *)*at;
-    const size_t n = utf8_length(bytes);
-    uint32_t character = n == 1 ? bytes[0] : bytes[0] & (0x7fU >> n);
+    const size_t n = utf8_length((const unsigned char *)*at);
+    const uint32_t character = plain_text_code_point(*at, n);
 
-    for (size_t i = 1; i < n; i++) {
-        character = character << 6 | (bytes[i] & 0x3fU);
-    }
     *at += n;
     return character;
 }
@@ -181,8 +121,8 @@ bool unicode_unescape(struct syntax_cursor *cursor, struct text *out)
         character = surrogates_join(character, hex_unit_read(cursor));
     }
     return character_add(out, character) ||
-           syntax_fail(
-               cursor->error, cursor->line,
+           syntax_fail_at(
+               cursor,
                "\\u needs the four hexadecimal digits of a character; write a backslash as \\\\");
 }
 

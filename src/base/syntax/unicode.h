@@ -1,12 +1,11 @@
-/* Converts between UTF-8, other encodings and \uXXXX escapes. No I/O. */
+/* Converts between UTF-8, Latin-1 and \uXXXX escapes. No I/O. */
 #ifndef TIERKV_BASE_SYNTAX_UNICODE_H
 #define TIERKV_BASE_SYNTAX_UNICODE_H
 
 #include "base/syntax/syntax.h"
 
-/* Converts a file to UTF-8 without a byte-order mark, and appends it to `out`. Adds a NUL that
- * out->n does not count. Recognises UTF-8, UTF-16 and UTF-32, and Latin-1 if `may_be_latin1` is
- * set. */
+/* Appends a file to `out` as UTF-8 without its byte-order mark. Adds a NUL that out->n does not
+ * count. The file must be plain text (base/plain_text.h), or Latin-1 if `may_be_latin1` is set. */
 bool unicode_decode(const char *bytes, size_t n, bool may_be_latin1, struct text *out,
                     struct settings_format_error *error);
 /* Returns the code point at *at, and advances *at past it. The text must be well-formed UTF-8. */

@@ -1,40 +1,43 @@
-/* Turns libyaml's errors into messages that name the usual mistakes. See syntax.h. */
+/* Reports the syntax errors of a YAML text. See syntax.h. */
 #include "base/syntax/syntax.h"
+#include "base/utf8.h"
 
 #include <yaml.h>
+
+/* Returns the character that one of libyaml's marks points at, or the end of the text. */
+static const char *character_find(const char *text, const yaml_mark_t *mark)
+{
+    text += utf8_mark_bytes(text, strlen(text));
+    for (size_t i = 0; i < mark->index && *text != '\0'; i++) {
+        text += utf8_length((const unsigned char *)text);
+    }
+    return text;
+}
 
 bool syntax_fail_yaml(struct settings_format_error *error, const yaml_parser_t *parser,
                       const char *text)
 {
-    struct syntax_cursor place = {text, 1, error};
+    const yaml_mark_t *mark = &parser->problem_mark;
+    struct plain_text_place place = {mark->line + 1, mark->column + 1};
+    const char *at = character_find(text, mark);
 
     if (parser->error == YAML_MEMORY_ERROR) {
-        return syntax_fail_memory(place.error);
+        return syntax_fail_memory(error);
     }
+    /* libyaml gives a forbidden character no mark, but an offset. */
     if (parser->error == YAML_READER_ERROR) {
-        return syntax_fail(place.error, syntax_line_at(place.at, parser->problem_offset), "%s",
-                           parser->problem);
-    }
-    while (place.line <= parser->problem_mark.line && *place.at != '\0') {
-        syntax_advance(&place, 1);
-    }
-    if (!syntax_check_debris(&place)) {
-        return false;
-    }
-    if (place.at[strspn(place.at, " ")] == '\t') {
-        return syntax_fail(place.error, place.line,
-                           "YAML allows no tab in indentation; use spaces");
-    }
-    if (strstr(parser->problem, "cannot start any token") != NULL) {
-        return syntax_fail(place.error, place.line,
-                           "quote a value that begins with @, %%, ` or a tab");
+        at = text + strnlen(text, parser->problem_offset);
+        place = plain_text_place(text, strlen(text), (size_t)(at - text));
     }
     if (parser->context == NULL) {
-        return syntax_fail(place.error, place.line, "%s; check the indentation, or quote the value",
-                           parser->problem);
+        syntax_fail(error, place.line, "%s", parser->problem);
+    } else {
+        syntax_fail(error, place.line, "%s %s that begins in line %zu", parser->problem,
+                    parser->context, parser->context_mark.line + 1);
     }
-    return syntax_fail(place.error, place.line, "%s %s that begins in line %zu", parser->problem,
-                       parser->context, parser->context_mark.line + 1);
+    error->column = place.column;
+    plain_text_character_append(error->message, sizeof(error->message), at, strlen(at));
+    return false;
 }
 
 /* Fails if an unquoted scalar has a leftover of pasting, such as a no-break space, at its start or

@@ -3,6 +3,7 @@
 #include "client/cli/secret.h"
 
 #include "base/file.h"
+#include "base/plain_text.h"
 #include "base/utf8.h"
 #include "client/cli/cli.h"
 
@@ -38,21 +39,21 @@ static int line_read(int fd, const char *source, char **ret_secret)
     }
     const bool too_long = n == sizeof(line);
     n -= n > 0 && line[n - 1] == '\r';
-    const bool is_wide =
-        n >= 2 && (memcmp(line, "\xff\xfe", 2) == 0 || memcmp(line, "\xfe\xff", 2) == 0);
     const size_t mark = utf8_mark_bytes(line, n);
+    struct plain_text_place place;
+    char not_text[128];
     const char *fault = NULL;
     char *secret = NULL;
     if (got < 0) {
         fault = strerror(errno);
     } else if (too_long) {
         fault = "the line is too long for a secret";
-    } else if (is_wide) {
-        fault = "it is UTF-16: save it as UTF-8";
+    } else if (!plain_text_check(line, n, &place)) {
+        snprintf(not_text, sizeof(not_text), "line %zu, column %zu: " PLAIN_TEXT_NOT_UTF8,
+                 place.line, place.column);
+        fault = not_text;
     } else if (n == mark) {
         fault = "the line is empty";
-    } else if (memchr(line, '\0', n) != NULL) {
-        fault = "the line has a zero byte";
     } else {
         secret = strndup(line + mark, n - mark);
     }

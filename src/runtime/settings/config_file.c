@@ -1,13 +1,9 @@
 /* Reads the YAML configuration file with libyaml. Each value is kept as a string, so that it goes
- * through the same parser as a flag.
- *
- * Most syntax errors are one of a few common mistakes. libyaml's message names neither the mistake
- * nor always the right line. So after a syntax error, this file searches the lines for these
- * mistakes.
- */
+ * through the same parser as a flag. */
 #include "runtime/settings/config_file.h"
 
 #include "base/nearest.h"
+#include "base/syntax/syntax.h"
 #include "runtime/settings/config_name.h"
 #include "runtime/settings/config_prefixes.h"
 #include "runtime/settings/config_value.h"
@@ -18,7 +14,6 @@
 #include <string.h>
 #include <yaml.h>
 
-#define NO_BREAK_SPACE "\xc2\xa0"
 #define FILE_BYTES_MAX (1 << 20)
 
 struct config_file {
@@ -28,7 +23,7 @@ struct config_file {
 
 struct reading {
     const char *path;
-    const unsigned char *bytes;
+    const char *bytes; /* Followed by a NUL */
     size_t size;
     yaml_document_t document;
     struct config_file *file;
@@ -60,77 +55,24 @@ static size_t line_of(const yaml_node_t *node)
     return node->start_mark.line + 1;
 }
 
-/* ---- Common mistakes ---- */
-
-/* Reports a line of the form `name:value` or `name=value`, or with a no-break space after the
- * colon. Returns -1 if it has reported one. */
-static int assignment_examine(const struct reading *reading, size_t number, const char *line)
-{
-    const size_t name_length =
-        strspn(line, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_-");
-    char name[CONFIG_NAME_BYTES];
-    if (name_length == 0 || name_length >= sizeof(name)) {
-        return 0;
-    }
-    memcpy(name, line, name_length);
-    name[name_length] = '\0';
-    const enum config_setting setting = config_setting_find(name);
-    const char *sign = line + name_length + strspn(line + name_length, " \t");
-    if (setting == CONFIG_SETTINGS_N || (*sign != ':' && *sign != '=')) {
-        return 0;
-    }
-    const char *value = sign + 1;
-    if (*sign == ':' && (*value == '\0' || *value == ' ' || *value == '\t')) {
-        return 0;
-    }
-    while (*value == ' ' || *value == '\t' || strncmp(value, NO_BREAK_SPACE, 2) == 0) {
-        value += *value == NO_BREAK_SPACE[0] ? 2 : 1;
-    }
-    return fail_at(reading, number, "write \"%s: %s\", with a colon and a space", name, value);
-}
-
-/* Reports a common mistake in this line and returns -1, or returns 0 if there is none. */
-static int line_examine(const struct reading *reading, size_t number, const char *line)
-{
-    const char *text = line + strspn(line, " \t");
-    if (memchr(line, '\t', (size_t)(text - line)) != NULL && *text != '\0' && *text != '#') {
-        return fail_at(reading, number, "the line begins with a tab; YAML allows only spaces");
-    }
-    if (strncmp(text, "```", 3) == 0) {
-        return fail_at(reading, number, "``` is Markdown, not YAML; leave the line out");
-    }
-    return assignment_examine(reading, number, text);
-}
-
 /* Writes the error message for a file that libyaml could not parse. Always returns -1. */
-static int mistake_name(const struct reading *reading, const yaml_parser_t *parser)
+static int fail_parsing(const struct reading *reading, const yaml_parser_t *parser)
 {
-    size_t number = 1;
-    if (parser->error == YAML_MEMORY_ERROR) {
-        return fail_reading_memory(reading);
+    struct settings_format_error error;
+    struct plain_text_place place;
+    char description[SYNTAX_DESCRIPTION_BYTES];
+
+    if (plain_text_check(reading->bytes, reading->size, &place)) {
+        syntax_fail_yaml(&error, parser, reading->bytes);
+    } else if (parser->error == YAML_READER_ERROR) {
+        syntax_fail_encoding(&error, place);
+    } else {
+        /* libyaml has decoded UTF-16, which it recognizes by a byte-order mark. */
+        syntax_fail_yaml(&error, parser, "");
     }
-    if (parser->error == YAML_READER_ERROR) {
-        for (size_t i = 0; i < parser->problem_offset && i < reading->size; i++) {
-            number += reading->bytes[i] == '\n';
-        }
-        return fail_at(reading, number, "not UTF-8 text (%s); save the file as UTF-8",
-                       parser->problem);
-    }
-    const char *at = (const char *)reading->bytes;
-    const char *const end = at + reading->size;
-    for (; at < end; number++) {
-        char line[256];
-        const char *line_end = memchr(at, '\n', (size_t)(end - at));
-        line_end = line_end != NULL ? line_end : end;
-        snprintf(line, sizeof(line), "%.*s", (int)(line_end - at), at);
-        line[strcspn(line, "\r")] = '\0';
-        if (line_examine(reading, number, line) != 0) {
-            return -1;
-        }
-        at = line_end + 1;
-    }
-    return fail_at(reading, parser->problem_mark.line + 1,
-                   "not YAML of the form \"setting: value\": %s", parser->problem);
+    snprintf(reading->error_text, reading->error_text_size, "%s, %s", reading->path,
+             syntax_error_describe(&error, description));
+    return -1;
 }
 
 /* ---- Converting YAML values to strings ---- */
@@ -151,8 +93,8 @@ static bool is_null(const yaml_node_t *node)
 
 /* Appends a YAML scalar to `out`, after a comma unless it is the first. With `is_prefix`, the
  * scalar is one key prefix, and its commas are escaped. */
-static int text_add(const struct reading *reading, const char *name, const yaml_node_t *node,
-                    bool is_prefix, FILE *out)
+static int scalar_add(const struct reading *reading, const char *name, const yaml_node_t *node,
+                      bool is_prefix, FILE *out)
 {
     if (node->type != YAML_SCALAR_NODE) {
         return fail_at(reading, line_of(node),
@@ -180,7 +122,7 @@ static int value_write(struct reading *reading, const struct config_row *row,
                        const yaml_node_t *node, FILE *out)
 {
     if (node->type != YAML_SEQUENCE_NODE) {
-        return text_add(reading, row->name, node, false, out);
+        return scalar_add(reading, row->name, node, false, out);
     }
     if (!config_value_is_list(row) && row->type != CONFIG_TYPE_figures) {
         return fail_at(reading, line_of(node), "%s takes one value, not a list", row->name);
@@ -188,8 +130,8 @@ static int value_write(struct reading *reading, const struct config_row *row,
     int result = 0;
     for (yaml_node_item_t *item = node->data.sequence.items.start;
          result == 0 && item < node->data.sequence.items.top; item++) {
-        result = text_add(reading, row->name, yaml_document_get_node(&reading->document, *item),
-                          row->type == CONFIG_TYPE_prefixes, out);
+        result = scalar_add(reading, row->name, yaml_document_get_node(&reading->document, *item),
+                            row->type == CONFIG_TYPE_prefixes, out);
     }
     return result;
 }
@@ -248,8 +190,9 @@ static int settings_read(struct reading *reading)
         return 0;
     }
     if (root->type != YAML_MAPPING_NODE) {
-        yaml_parser_t none = {.problem = "it names no settings", .problem_mark = root->start_mark};
-        return mistake_name(reading, &none);
+        yaml_parser_t none = {.problem = "expected settings of the form \"name: value\"",
+                              .problem_mark = root->start_mark};
+        return fail_parsing(reading, &none);
     }
     for (yaml_node_pair_t *pair = root->data.mapping.pairs.start;
          pair < root->data.mapping.pairs.top; pair++) {
@@ -261,24 +204,11 @@ static int settings_read(struct reading *reading)
     return 0;
 }
 
-/* Detects UTF-16 without a byte-order mark, as some editors save it. Every other byte of ASCII text
- * is then 0. */
-static yaml_encoding_t encoding_guess(const unsigned char *bytes, size_t size)
-{
-    if (size >= 2 && bytes[0] != '\0' && bytes[1] == '\0') {
-        return YAML_UTF16LE_ENCODING;
-    }
-    if (size >= 2 && bytes[0] == '\0' && bytes[1] != '\0') {
-        return YAML_UTF16BE_ENCODING;
-    }
-    return YAML_ANY_ENCODING; /* libyaml looks for a byte-order mark */
-}
-
 /* Reads the settings of the first document, and checks that no other follows. */
 static int documents_read(struct reading *reading, yaml_parser_t *parser)
 {
     if (!yaml_parser_load(parser, &reading->document)) {
-        return mistake_name(reading, parser);
+        return fail_parsing(reading, parser);
     }
     int result = settings_read(reading);
     yaml_document_delete(&reading->document);
@@ -286,7 +216,7 @@ static int documents_read(struct reading *reading, yaml_parser_t *parser)
         return result;
     }
     if (!yaml_parser_load(parser, &reading->document)) {
-        return mistake_name(reading, parser);
+        return fail_parsing(reading, parser);
     }
     if (yaml_document_get_root_node(&reading->document) != NULL) {
         result = fail_at(reading, reading->document.start_mark.line + 1,
@@ -296,8 +226,8 @@ static int documents_read(struct reading *reading, yaml_parser_t *parser)
     return result;
 }
 
-/* Reads the whole file into memory that the caller frees. Returns NULL and sets errno on failure,
- * EFBIG if the file is too large. */
+/* Reads the whole file into memory that the caller frees, with room for a NUL. Returns NULL and
+ * sets errno on failure, EFBIG if the file is too large. */
 static unsigned char *read_whole(const char *path, size_t *ret_size)
 {
     FILE *in = fopen(path, "re");
@@ -333,13 +263,13 @@ int config_file_load(const char *path, struct config_file **ret_file, char *erro
     }
     yaml_parser_t parser;
     int result;
-    reading.bytes = bytes;
+    bytes[reading.size] = '\0';
+    reading.bytes = (const char *)bytes;
     reading.file = calloc(1, sizeof(*reading.file));
     if (reading.file == NULL || !yaml_parser_initialize(&parser)) {
         result = fail_reading_memory(&reading);
     } else {
         yaml_parser_set_input_string(&parser, bytes, reading.size);
-        yaml_parser_set_encoding(&parser, encoding_guess(bytes, reading.size));
         result = documents_read(&reading, &parser);
         yaml_parser_delete(&parser);
     }

@@ -6,9 +6,8 @@
 
 struct config_file;
 
-/* Reads the file at `path`. Accepts UTF-8 and UTF-16, names in any letter case and with - for _,
- * and YAML lists for settings that are lists. Returns 0, or -1 with a message in `error_text` that
- * names the line and the right form. */
+/* Reads the file at `path`. Accepts names in any letter case and with - for _, and YAML lists for
+ * settings that are lists. Returns 0, or -1 with a message in `error_text` that names the line. */
 int config_file_load(const char *path, struct config_file **ret_file, char *error_text,
                      size_t error_text_size);
 /* Returns a setting's string, which is valid until the file is closed. Returns NULL if the file

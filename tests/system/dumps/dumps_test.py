@@ -24,7 +24,7 @@ SEED = int(os.environ.get("TIERKV_SEED") or str(random.getrandbits(32)), 0)
 ROUNDS = int(os.environ.get("TIERKV_ROUNDS", 15))
 TIMEOUT_S = 2
 PIECES = ['"', "\\", "\\\\", '\\"', "{", "}", "[", "]", ",", ":", " ", "\n", "\0", "é", "😀", "/", "x" * 61]
-ENCODINGS = ["utf-8", "utf-8", "utf-8-sig", "utf-16", "utf-16-be", "utf-32"]
+ENCODINGS = ["utf-8", "utf-8", "utf-8-sig"]
 Keys = dict[bytes, tuple[bytes, int]]
 
 

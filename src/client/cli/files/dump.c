@@ -8,7 +8,6 @@
 
 #include "base/key.h"
 #include "base/number.h"
-#include "base/syntax/unicode.h"
 #include "base/utf8.h"
 #include "client/cli/files/json_split.h"
 #include "client/cli/files/pace.h"
@@ -19,70 +18,6 @@
 #define BLOCK_BYTES (64u << 10)
 /* The sketch has only a placeholder for a longer value. */
 #define SKETCH_VALUE_BYTES_MAX (64u << 10)
-/* The encoding of a text is recognized by this many bytes. */
-#define HEAD_BYTES 4
-
-/* ---- Converting UTF-16 and UTF-32 ---- */
-
-/* Converts `n` bytes of `block`, and adds the result to dump->rewritten, less its first `skip`
- * bytes. Returns JSON_SPLIT_BROKEN if the bytes are not whole characters. */
-static int block_convert(struct dump *dump, const char *block, size_t n, size_t skip)
-{
-    struct text text = {0};
-    struct settings_format_error error;
-    int code = JSON_SPLIT_BROKEN;
-    if (unicode_decode(block, n, false, &text, &error)) {
-        code = spool_add(&dump->rewritten, text.bytes + skip, text.n - skip);
-    }
-    free(text.bytes);
-    return code;
-}
-
-/* Converts the file block by block. Its head stays before each block, to tell the encoding. */
-static int wide_convert(struct dump *dump, const char *head)
-{
-    const struct spool *file = dump->text;
-    char block[HEAD_BYTES + BLOCK_BYTES];
-    memcpy(block, head, HEAD_BYTES);
-    int code = block_convert(dump, block, HEAD_BYTES, 0);
-    const size_t skip = dump->rewritten.n;
-    for (uint64_t offset = HEAD_BYTES; offset < file->n && code == CLI_OK;) {
-        size_t n = number_least(BLOCK_BYTES, file->n - offset);
-        code = spool_read(file, offset, block + HEAD_BYTES, n);
-        if (code != CLI_OK) {
-            break;
-        }
-        code = block_convert(dump, block, HEAD_BYTES + n, skip);
-        if (code == JSON_SPLIT_BROKEN && n == BLOCK_BYTES) {
-            /* The block may end between the two halves of a surrogate pair. */
-            n -= 2;
-            code = block_convert(dump, block, HEAD_BYTES + n, skip);
-        }
-        offset += n;
-    }
-    dump->text = &dump->rewritten;
-    return code;
-}
-
-/* Makes dump->text UTF-8, and gives the length of its byte-order mark. */
-static int encoding_settle(struct dump *dump, uint64_t *ret_mark_bytes)
-{
-    char head[HEAD_BYTES];
-    *ret_mark_bytes = 0;
-    if (dump->text->n < HEAD_BYTES) {
-        return CLI_OK;
-    }
-    const int code = spool_read(dump->text, 0, head, HEAD_BYTES);
-    if (code != CLI_OK) {
-        return code;
-    }
-    /* JSON begins with an ASCII character, which has a zero byte only in UTF-16 and UTF-32. */
-    if (memchr(head, '\0', HEAD_BYTES) != NULL) {
-        return wide_convert(dump, head);
-    }
-    *ret_mark_bytes = utf8_mark_bytes(head, HEAD_BYTES);
-    return CLI_OK;
-}
 
 /* ---- The first pass ---- */
 
@@ -299,20 +234,29 @@ static int root_scan(struct scan *scan)
     return code == CLI_OK && byte != JSON_SPLIT_END ? JSON_SPLIT_BROKEN : code;
 }
 
+/* Moves the reader past a leading byte-order mark. */
+static int mark_skip(struct spool_reader *reader)
+{
+    char head[sizeof("\ufeff") - 1];
+    const size_t n = number_least(sizeof(head), reader->end);
+    const int code = spool_read(reader->spool, 0, head, n);
+    if (code == CLI_OK) {
+        reader->offset = utf8_mark_bytes(head, n);
+    }
+    return code;
+}
+
 int dump_scan(struct dump *dump, const char *path, struct spool *file)
 {
-    struct scan scan = {.dump = dump, .pace = pace_begin("check", 0)};
+    struct scan scan = {
+        .dump = dump, .reader = {.spool = file, .end = file->n}, .pace = pace_begin("check", 0)};
     *dump = (struct dump){.path = path, .text = file};
-    int code = encoding_settle(dump, &scan.reader.offset);
-    /* Of a text with a damaged encoding, the part before the damage shows whether it is a dump. */
-    const bool is_damaged = code == JSON_SPLIT_BROKEN;
-    if (code == CLI_OK || is_damaged) {
-        scan.reader.spool = dump->text;
-        scan.reader.end = dump->text->n;
+    int code = mark_skip(&scan.reader);
+    if (code == CLI_OK) {
         code = root_scan(&scan);
     }
     pace_end();
-    dump->is_broken = is_damaged || code == JSON_SPLIT_BROKEN;
+    dump->is_broken = code == JSON_SPLIT_BROKEN;
     dump->broken_offset = scan.reader.offset;
     dump_entry_close(&scan.entry);
     free(scan.reader.buffer.bytes);
@@ -339,7 +283,8 @@ static int fault_report(const struct dump *dump, uint64_t at, const char *fault)
 
 int dump_break_report(const struct dump *dump)
 {
-    return fault_report(dump, dump->broken_offset, "the dump is cut off, or is not JSON here");
+    return fault_report(dump, dump->broken_offset,
+                        "the dump is cut off, or is not JSON in UTF-8 here");
 }
 
 int dump_unfit_report(const struct dump *dump)

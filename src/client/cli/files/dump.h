@@ -21,7 +21,7 @@ struct dump_keys {
 struct dump {
     const char *path;
     struct spool *text; /* The file, or `rewritten` */
-    /* The text in UTF-8 or in key order, if the file is not. */
+    /* The text in key order, if the file is not. */
     struct spool rewritten;
     /* The root of the text for dump_kind(). Of the list it has only a sketch of the first entry.
      * NULL if the text does not begin as an object or array. */

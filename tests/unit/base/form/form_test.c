@@ -26,7 +26,7 @@ static void breaks(enum form_syntax syntax, const char *text, size_t line, size_
 
     if (form_check(syntax, NULL, text, strlen(text), &fault) != FORM_BROKEN || fault.line != line ||
         fault.column != column || fault.has_pointer || strstr(fault.message, cause) == NULL ||
-        strstr(fault.message, SECRET) != NULL) {
+        strstr(fault.message, SECRET) != NULL || strstr(fault.message, "(at '") != NULL) {
         fail_msg("%.200s: %zu:%zu: %s", text, fault.line, fault.column, fault.message);
     }
 }
@@ -82,13 +82,13 @@ TEST(json_is_strict)
     fits(FORM_JSON, "{\"a\\u0000b\":\"\\u0000\",\"a\\u0000c\":1e999,\"x\":{\"x\":[]}}");
     breaks(FORM_JSON, " \n", 1, 1, "empty");
     breaks(FORM_JSON, "{\"é\": " SECRET "}", 1, 7, "double quotes");
-    breaks(FORM_JSON, "[1,\r\n2,\r\n]", 3, 1, "remove the comma");
-    breaks(FORM_JSON, "// " SECRET "\n{}", 1, 1, "no comments");
-    breaks(FORM_JSON, "{\"a\":\"" SECRET, 1, 14, "ends here");
-    breaks(FORM_JSON, "{}\n{}", 2, 1, "second document");
-    breaks(FORM_JSON, "[\"\\ud800\"]", 1, 3, "half a character");
-    breaks(FORM_JSON, "[1]]", 1, 4, "document has ended");
-    breaks(FORM_JSON, "[007]", 1, 2, "no number");
+    breaks(FORM_JSON, "[1,\r\n2,\r\n]", 3, 1, "expected a value");
+    breaks(FORM_JSON, "// " SECRET "\n{}", 1, 1, "expected a value");
+    breaks(FORM_JSON, "{\"a\":\"" SECRET, 1, 14, "ends too early");
+    breaks(FORM_JSON, "{}\n{}", 2, 1, "expected the end");
+    breaks(FORM_JSON, "[\"\\ud800\"]", 1, 3, "surrogate pair");
+    breaks(FORM_JSON, "[1]]", 1, 4, "expected the end");
+    breaks(FORM_JSON, "[007]", 1, 2, "invalid number");
 }
 
 TEST(a_duplicate_name_is_refused_at_any_depth)
@@ -114,23 +114,38 @@ TEST(files_may_have_a_mark_crlf_and_no_last_newline)
     equals(FORM_PROPERTIES, "a.b=1", "{\"a.b\":\"1\"}");
 }
 
-TEST(another_encoding_is_named)
+TEST(another_encoding_is_refused_with_its_place)
 {
-    static const char wide[] = "\xff\xfe"
-                               "1\0";
+    static const char *const wide[] = {"\xff\xfe"
+                                       "1\0",
+                                       "\xfe\xff\0"
+                                       "1",
+                                       "1\0\n\0",
+                                       "\0"
+                                       "1\0\n",
+                                       "\xff\xfe"
+                                       "12"};
     struct form_fault fault;
 
     breaks(FORM_JSON, "[\n\"\xe9\"]", 2, 2, "this is not UTF-8");
-    breaks(FORM_YAML, "a: 1\nb: \xe9\n", 2, 0, "this is not UTF-8");
-    breaks(FORM_ENV, "A=1\nB=\xe9\n", 2, 0, "this is not UTF-8");
-    assert_int_equal(form_check(FORM_YAML, NULL, wide, 4, &fault), FORM_FITS);
+    breaks(FORM_YAML, "a: 1\nb: \xe9\n", 2, 4, "this is not UTF-8");
+    breaks(FORM_ENV, "A=1\nB=\xe9\n", 2, 3, "this is not UTF-8");
     for (enum form_syntax syntax = FORM_JSON; syntax <= FORM_ENV; syntax++) {
-        if (syntax != FORM_YAML) {
-            assert_int_equal(form_check(syntax, NULL, wide, 4, &fault), FORM_BROKEN);
-            assert_non_null(strstr(fault.message, "UTF-16"));
+        for (size_t i = 0; i < sizeof(wide) / sizeof(wide[0]); i++) {
+            assert_int_equal(form_check(syntax, NULL, wide[i], 4, &fault), FORM_BROKEN);
+            assert_non_null(strstr(fault.message, "this is not UTF-8"));
         }
         assert_int_equal(form_check(syntax, NULL, "1234\0", 5, &fault), FORM_BROKEN);
     }
+}
+
+TEST(a_mark_inside_the_text_becomes_no_part_of_a_name)
+{
+    breaks(FORM_JSON, "{\n" BOM "\"b\":2}", 2, 1, "U+FEFF");
+    breaks(FORM_YAML, "a: 1\n" BOM "b: 2", 2, 1, "U+FEFF");
+    breaks(FORM_ENV, "a=1\n" BOM "b=2", 2, 1, "U+FEFF");
+    breaks(FORM_PROPERTIES, "a=1\n" BOM "b=2", 2, 1, "U+FEFF");
+    breaks(FORM_PROPERTIES, "a=1\n\x1a", 2, 1, "U+001A");
 }
 
 TEST(yaml_scalars_follow_the_core_schema)
@@ -160,15 +175,15 @@ TEST(yaml_has_aliases_and_merge_keys)
 
 TEST(mistakes_are_named_without_the_value)
 {
-    breaks(FORM_YAML, "a:\n\tb: " SECRET, 2, 1, "no tab");
-    breaks(FORM_YAML, "a: 1\n---\nb: " SECRET ": c", 3, 11, "check the indentation");
+    breaks(FORM_YAML, "a:\n\tb: " SECRET, 2, 1, "U+0009");
+    breaks(FORM_YAML, "a: 1\n---\nb: " SECRET ": c", 3, 11, "mapping values are not allowed");
     breaks(FORM_YAML, "a: {{ " SECRET " }}", 1, 5, "begins with {{");
     breaks(FORM_YAML, "a:\xc2\xa0" SECRET, 1, 1, "no-break space");
-    breaks(FORM_YAML, "a: \x01" SECRET, 1, 0, "control characters");
-    breaks(FORM_ENV, "A=1\n" SECRET "\n", 2, 0, "expected NAME=value");
+    breaks(FORM_YAML, "a: \x01" SECRET, 1, 4, "control characters are not allowed (at U+0001)");
+    breaks(FORM_ENV, "A=1\n" SECRET "\n", 2, sizeof(SECRET), "expected NAME=value");
     breaks(FORM_ENV, "A=\"" SECRET "\n", 1, 0, "never closed");
-    breaks(FORM_PROPERTIES, "a=1\nb=\\u" SECRET, 2, 0, "hexadecimal");
-    breaks(FORM_PROPERTIES, "<<<<<<< HEAD\n", 1, 0, "merge conflict");
+    breaks(FORM_PROPERTIES, "a=1\nb=\\u" SECRET, 2, 5, "hexadecimal");
+    breaks(FORM_PROPERTIES, "<<<<<<< HEAD\n", 1, 1, "merge conflict");
 }
 
 TEST(depth_and_size_have_limits)

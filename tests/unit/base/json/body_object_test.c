@@ -1,6 +1,7 @@
 /* Bodies as people, shells, editors and programs send them: the same result as a clean one, or a
  * message that names the cause and its place. */
 #include "base/json/body_object.h"
+#include "base/json/body_value.h"
 
 #include "lib/random.h"
 #include "lib/test.h"
@@ -92,54 +93,54 @@ static void expect_message(const char *body, size_t n, const char *wanted)
     }
 }
 
-TEST(a_fault_is_told_with_its_place_and_its_remedy)
+TEST(a_fault_is_told_with_its_place_and_its_character)
 {
     static const char *const cases[][2] = {
-        {"{\"a\":\"1\",}", "line 1, column 10: remove the comma before this"},
-        {"{\r\n  \"a\": \"1\",\r\n  \"b\": \"2\",\r\n}\r\n", "line 4, column 1: remove the comma"},
-        {"{\"a\":[1,2,]}", "line 1, column 11: remove the comma"},
-        {"{'a':'1'}", "line 1, column 2: write double quotes"},
-        {"{\"a\":'1'}", "line 1, column 6: write double quotes"},
-        {"{\n// port\n\"a\":\"1\"}", "line 2, column 1: JSON has no comments"},
-        {"{\"a\":\"1\" /* one */}", "line 1, column 10: JSON has no comments"},
-        {"{\"a\":\"1\"\n# two\n}", "line 2, column 1: JSON has no comments"},
-        {"{\"a\":\"1\"}\n{\"b\":\"2\"}\n", "line 2, column 1: a second object follows"},
-        {"{\"a\":\"1\"} x", "line 1, column 11: the object has ended"},
-        {"{\"a\":\"1\",\n \"b\":\"2\",\n \"\\u0061\":\"3\"}", "line 3, column 2: this name stands"},
-        {"{a:1}", "line 1, column 2: a name needs double quotes"},
-        {"{\"a\":b}", "line 1, column 6: a text needs double quotes"},
-        {"{\"a\":True}", "line 1, column 6: a text needs double quotes"},
-        {"{\"a\":nil}", "line 1, column 6: a text needs double quotes"},
-        {"{\"a\":}", "line 1, column 6: a value is missing"},
-        {"{\"a\" \"1\"}", "line 1, column 6: a colon"},
-        {"{\"a\"=\"1\"}", "line 1, column 5: a colon"},
-        {"{\"a\":\"1\" \"b\":\"2\"}", "line 1, column 10: a comma is missing"},
-        {"{\"a\":\"say \"hi\"\"}", "line 1, column 12: a comma or the end must follow"},
-        {"{\"a\":007}", "line 1, column 6: this is no number"},
-        {"{\"a\":0x1F}", "column 6: this is no number"},
-        {"{\"a\":1.}", "column 6: this is no number"},
-        {"{\"a\":-}", "column 6: this is no number"},
-        {"{\"a\":1e}", "column 6: this is no number"},
-        {"{\"a\":12:30}", "column 6: this is no number"},
-        {"{\"a\":+1}", "column 6: a text needs double quotes"},
-        {"{\"\xc3\xa9\xc3\xa9\":\"C:\\Users\"}", "line 1, column 10: a backslash"},
-        {"{\"a\":\"\\u12g4\"}", "column 7: a backslash"},
-        {"{\"a\":\"x\\ud83dx\"}", "column 8: this is half a character"},
-        {"{\"a\":\"\\ude00\"}", "column 7: this is half a character"},
-        {"{\"a\":\"1\n\"}", "column 8: a closing quote is missing, or a line break"},
-        {"{\"a\":\"\t\"}", "column 7: a tab"},
+        {"{\"a\":\"1\",}", "line 1, column 10: expected a name in double quotes (at '}')"},
+        {"{\r\n  \"a\": \"1\",\r\n  \"b\": \"2\",\r\n}\r\n", "line 4, column 1: expected a name"},
+        {"{\"a\":[1,2,]}", "line 1, column 11: expected a value"},
+        {"{'a':'1'}", "line 1, column 2: expected a name"},
+        {"{\"a\":'1'}", "line 1, column 6: expected a value"},
+        {"{\n// port\n\"a\":\"1\"}", "line 2, column 1: expected a name in double quotes (at '/')"},
+        {"{\"a\":\"1\" /* one */}", "line 1, column 10: expected a comma"},
+        {"{\"a\":\"1\"\n# two\n}", "line 2, column 1: expected a comma"},
+        {"{\"a\":\"1\"}\n{\"b\":\"2\"}\n",
+         "line 2, column 1: expected the end of the text (at '{')"},
+        {"{\"a\":\"1\"} x", "line 1, column 11: expected the end"},
+        {"{\"a\":\"1\",\n \"b\":\"2\",\n \"\\u0061\":\"3\"}", "line 3, column 2: duplicate name"},
+        {"{a:1}", "line 1, column 2: expected a name"},
+        {"{\"a\":b}", "line 1, column 6: expected a value"},
+        {"{\"a\":True}", "line 1, column 6: expected a value"},
+        {"{\"a\":nil}", "line 1, column 6: expected a value"},
+        {"{\"a\":}", "line 1, column 6: expected a value"},
+        {"{\"a\" \"1\"}", "line 1, column 6: expected a colon"},
+        {"{\"a\"=\"1\"}", "line 1, column 5: expected a colon after the name (at '=')"},
+        {"{\"a\":\"1\" \"b\":\"2\"}", "line 1, column 10: expected a comma"},
+        {"{\"a\":\"say \"hi\"\"}", "line 1, column 12: expected a comma"},
+        {"{\"a\":007}", "line 1, column 6: invalid number"},
+        {"{\"a\":0x1F}", "column 6: invalid number"},
+        {"{\"a\":1.}", "column 6: invalid number"},
+        {"{\"a\":-}", "column 6: invalid number"},
+        {"{\"a\":1e}", "column 6: invalid number"},
+        {"{\"a\":12:30}", "column 6: invalid number"},
+        {"{\"a\":+1}", "column 6: expected a value"},
+        {"{\"éé\":\"C:\\Users\"}", "line 1, column 10: invalid escape"},
+        {"{\"a\":\"\\u12g4\"}", "column 7: invalid escape"},
+        {"{\"a\":\"x\\ud83dx\"}", "column 8: a \\u escape lacks the other half"},
+        {"{\"a\":\"\\ude00\"}", "column 7: a \\u escape lacks the other half"},
+        {"{\"a\":\"1\n\"}",
+         "column 8: a control character in a string needs an escape (at U+000A)"},
+        {"{\"a\":\"\t\"}", "column 7: a control character in a string needs an escape (at U+0009)"},
         {"{\"a\":\"\x01\"}", "column 7: a control character"},
-        {"{\"a\":\"1", "column 8: the body ends here"},
+        {"{\"a\":\"1", "column 8: the text ends too early"},
         {"{\"a\":\"\\", "the body is not valid JSON"},
         {"{\"a\":\"\\u00", "the body is not valid JSON"},
-        {"{\"a\":\"1\"", "column 9: the body ends here"},
-        {"{\"a\":", "column 6: the body ends here"},
-        {"{\"a\"", "column 5: the body ends here"},
-        {"{", "column 2: the body ends here"},
-        {"{\xe2\x80\x9c"
-         "a\xe2\x80\x9d:1}",
-         "line 1, column 2: this quote is a typographic one"},
-        {"{\xc2\xa0\"a\":1}", "column 2: there is a no-break space"},
+        {"{\"a\":\"1\"", "column 9: the text ends too early"},
+        {"{\"a\":", "column 6: the text ends too early"},
+        {"{\"a\"", "column 5: the text ends too early"},
+        {"{", "column 2: the text ends too early"},
+        {"{“a”:1}", "line 1, column 2: expected a name in double quotes (at '“')"},
+        {"\ufeff{\u00a0\"a\":1}", "column 2: expected a name in double quotes (at U+00A0)"},
     };
 
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
@@ -147,28 +148,15 @@ TEST(a_fault_is_told_with_its_place_and_its_remedy)
     }
 }
 
-TEST(what_is_no_object_is_called_by_its_name)
+TEST(a_body_must_begin_with_a_brace)
 {
     static const char *const cases[][2] = {
         {"", "the body is empty; send a JSON object"},
         {" \r\n", "the body is empty"},
-        {"\xef\xbb\xbf", "the body is empty"},
-        {"[\"a\"]", "the body is an array"},
-        {"\"{\\\"a\\\":1}\"", "encoded twice"},
-        {"[object Object]", "JSON.stringify"},
-        {"'{\"a\":\"1\"}'", "single quote, which cmd on Windows does not remove"},
-        {"%7B%22a%22%3A1%7D", "percent-encoded"},
-        {"a=b&c=d", "the body is a form"},
-        {"--x\r\nContent-Disposition: form-data; name=\"a\"\r\n\r\nb\r\n--x--", "several parts"},
-        {"// settings\n{\"a\":\"1\"}", "JSON has no comments"},
-        {"```json\n{\"a\":\"1\"}\n```", "fence of Markdown"},
+        {"\ufeff", "the body is empty"},
+        {"\n [\"a\"]", "at line 2, column 2: expected a brace (at '['); send a JSON object"},
         {"null", "not a JSON object"},
-        {"<a b=\"c\"/>", "not a JSON object"},
-        {"{\"caf\xe9\":\"1\"}", "the byte 0xe9 at line 1, column 6 looks like Latin-1"},
-        {"{\"a\":\"1\",\r\n\"b\":\"\xfc\"}",
-         "the byte 0xfc at line 2, column 6 looks like Latin-1"},
-        {"\xff\xfe{\"a\":\"1\"}", "the body is UTF-16; send UTF-8"}, /* By curl -d @FILE */
-        {"\x1f\x8b\x08", "compressed by gzip"},
+        {"\ufeff\ufeff{}", "expected a brace (at U+FEFF)"},
     };
 
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
@@ -176,30 +164,26 @@ TEST(what_is_no_object_is_called_by_its_name)
     }
 }
 
-/* Puts each character into a unit of `width` bytes. */
-static void expect_wide(const char *text, size_t width, bool little, const char *wanted)
+TEST(the_fault_of_a_stored_value_shows_none_of_its_characters)
 {
-    char wide[128] = {0};
-    size_t n = strlen(text);
+    static const char value[] = "{\"a\":Qx}";
+    struct body_range found;
+    struct body_error error;
+    char room[sizeof(value)];
 
-    assert_true(n * width <= sizeof(wide));
-    for (size_t i = 0; i < n; i++) {
-        wide[i * width + (little ? 0 : width - 1)] = text[i];
-    }
-    expect_message(wide, n * width, wanted);
+    assert_false(body_document_read((struct body_range){value, value + strlen(value)}, room, &found,
+                                    &error));
+    assert_non_null(strstr(error.message, "line 1, column 6"));
+    assert_null(strchr(error.message, 'Q'));
 }
 
-TEST(wide_characters_are_told_from_texts_that_are_damaged)
+TEST(a_body_must_be_utf8)
 {
-    for (int little = 0; little < 2; little++) {
-        expect_wide("{\"a\":\"1\"}", 2, little, "the body is UTF-16; send UTF-8");
-        expect_wide("\r\n{}", 2, little, "the body is UTF-16; send UTF-8");
-        expect_wide("{\"a\":\"1\"}", 4, little, "the body is UTF-32; send UTF-8");
-    }
-    expect_message("\xff\xfe{\0}\0", 6, "the body is UTF-16; send UTF-8");
-    expect_message("\xfe\xff\0{\0}", 6, "the body is UTF-16; send UTF-8");
-    expect_message("\xff\xfe\0\0{\0\0\0", 8, "the body is UTF-32; send UTF-8");
-    expect_message("{\"a\":\"1\"}\0", 10, "column 10: the object has ended");
+    expect_message("{\"caf\xe9\":1}", 10, "line 1, column 6: this is not UTF-8");
+    expect_message("\xff\xfe{\0}\0", 6, "line 1, column 1: this is not UTF-8");
+    expect_message("{\0}\0", 4, "line 1, column 2: this is not UTF-8");
+    expect_message("\0{\0}", 4, "line 1, column 1: this is not UTF-8");
+    expect_message("{\"a\":\"1\"}\0", 10, "column 10: this is not UTF-8, or has a NUL");
 }
 
 TEST(members_and_levels_have_a_limit)
@@ -219,7 +203,7 @@ TEST(members_and_levels_have_a_limit)
     assert_int_equal(object.members[0].value_len, 510);
     body_object_free(&object);
     memset(deep + 5, '[', 256);
-    expect_message(deep, strlen(deep), "too many objects and arrays");
+    expect_message(deep, strlen(deep), "too many nested");
 }
 
 /* RFC 8259 allows two things that jansson refuses: a NUL in a name, and a number beyond a double.
@@ -243,7 +227,7 @@ static bool expect_as_judged(const char *body, size_t n)
     struct body_error error = {0};
     bool ok = body_object_read(body, n, MEMBERS_MAX, &object, &error);
 
-    if (ok != json_is_object(judged) && (ok || strstr(error.message, "this name") == NULL)) {
+    if (ok != json_is_object(judged) && (ok || strstr(error.message, "duplicate name") == NULL)) {
         fail_msg("%.*s: %s", (int)n, body, ok ? "accepted" : error.message);
     }
     for (size_t i = 0; ok && i < object.n; i++) {

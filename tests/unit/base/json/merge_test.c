@@ -103,7 +103,7 @@ TEST(a_refusal_names_its_cause)
     refuses("", "{}", 409, "not JSON");
     refuses("{\n# why\n}", "{}", 409, "line 2");
     refuses("{'a':1,'a':2}", "{'a':3}", 409, "\"a\" twice");
-    refuses("{}", "{'b':{'a':1,'\\u0061':2}}", 400, "already");
+    refuses("{}", "{'b':{'a':1,'\\u0061':2}}", 400, "duplicate name");
     refuses("{}", "", 400, "empty");
     refuses("{}", "{'a':'1234567890123'}", 413, "max_value_bytes");
 }

@@ -26,15 +26,12 @@ IN_FOLDER(white_space_and_a_byte_order_mark_are_dropped)
     }
 }
 
-IN_FOLDER(wide_encodings_are_read)
+IN_FOLDER(other_encodings_are_refused)
 {
-    assert_null(bytes_read("\xff\xfex\0.\0y\0\r\0\n\0", 12));
-    assert_string_equal(token, "x.y");
-    assert_null(bytes_read("\0x\0.\0z", 6));
-    assert_string_equal(token, "x.z");
-    assert_null(bytes_read("\xff\xfe\0\0x\0\0\0", 8));
-    assert_string_equal(token, "x");
-    assert_non_null(bytes_read("\xff\xfex\0y\x01", 6));
+    assert_non_null(
+        strstr(bytes_read("\xff\xfex\0.\0y\0", 8), "line 1, column 1: this is not UTF-8"));
+    assert_non_null(strstr(bytes_read("x\0.\0z\0", 6), "line 1, column 2: this is not UTF-8"));
+    assert_string_equal(token, "");
 }
 
 IN_FOLDER(other_contents_are_refused_with_their_cause)

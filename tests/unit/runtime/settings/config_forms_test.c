@@ -37,7 +37,7 @@ TEST(a_file_may_have_any_mark_and_line_end)
     }
 }
 
-TEST(a_file_may_be_utf16)
+TEST(a_file_may_be_utf16_only_with_a_mark)
 {
     for (size_t i = 0; i < 4; i++) {
         const bool big = i % 2 == 1, marked = i / 2 == 1;
@@ -51,14 +51,18 @@ TEST(a_file_may_be_utf16)
             bytes[size++] = big ? 0 : (unsigned char)*at;
             bytes[size++] = big ? (unsigned char)*at : 0;
         }
-        assert_plain(LOAD("--config", file_of(bytes, size)));
+        if (marked) {
+            assert_plain(LOAD("--config", file_of(bytes, size)));
+        } else {
+            REFUSED(LOAD("--config", file_of(bytes, size)), "line 1, column ", "not UTF-8");
+        }
     }
 }
 
 TEST(another_encoding_is_named_with_its_line)
 {
-    REFUSED(LOAD("--config", file_with("node_id: a\ncold_dir: /tmp/h\xe9\n")), file_path, "line 2",
-            "save the file as UTF-8");
+    REFUSED(LOAD("--config", file_with("node_id: a\ncold_dir: /tmp/h\xe9\n")), file_path,
+            "line 2, column 17", "not UTF-8");
 }
 
 TEST(names_may_be_written_as_flags_are)
@@ -89,20 +93,17 @@ TEST(a_share_may_be_a_decimal_number_or_per_cent)
     REFUSED(LOAD("--access-trace=/a", "--audit-log=/a"), "must not be the file of audit_log");
 }
 
-TEST(usual_slips_are_named_with_their_line_and_the_right_form)
+TEST(a_mistake_is_named_with_its_place)
 {
     static const struct {
-        const char *text, *line, *right;
+        const char *text, *line, *message;
     } slips[] = {
-        {"hot_bytes:512MiB\n", "line 1", "write \"hot_bytes: 512MiB\""},
-        {"node_id: a\nhot_bytes:512MiB\n", "line 2", "write \"hot_bytes: 512MiB\""},
-        {"node_id: a\nhot_bytes:512MiB\r\ncurve: true\n", "line 2", "write \"hot_bytes: 512MiB\""},
-        {"node_id: a\nhot-bytes = 512MiB\n", "line 2", "write \"hot-bytes: 512MiB\""},
-        {"hot_bytes:\xc2\xa0"
-         "512MiB\ncurve: true\n",
-         "line 1", "write \"hot_bytes: 512MiB\""},
-        {"node_id: a\njoin:\n\t- a:1\n", "line 3", "tab"},
-        {"```yaml\nnode_id: a\n```\n", "line 1", "leave the line out"},
+        {"hot_bytes:512MiB\n", "line 1, column 1", "of the form \"name: value\""},
+        {"node_id: a\nhot_bytes:512MiB\n", "line 3", "simple key that begins in line 2"},
+        {"\ufeffnode_id: é\r\ncurve: a: b\r\n", "line 2, column 9", "(at ':')"},
+        {"node_id: a\njoin:\n\t- a:1\n", "line 3, column 1", "(at U+0009)"},
+        {"node_id: a\r\n\x1a", "line 2, column 1", "(at U+001A)"},
+        {"```yaml\nnode_id: a\n```\n", "line 1, column 1", "(at '`')"},
         {"node_id: a\njoin:\n  - 10.0.0.1: 8091\n", "line 3", "join: "},
         {"hot_bytes: [1MiB]\n", "line 1", "hot_bytes takes one value, not a list"},
         {"node_id: a\nhot_bytes: 1MiB\ncurve: true\nhot-bytes: 2MiB\n", "line 4",
@@ -113,7 +114,7 @@ TEST(usual_slips_are_named_with_their_line_and_the_right_form)
     };
     for (size_t i = 0; i < sizeof(slips) / sizeof(slips[0]); i++) {
         REFUSED(LOAD("--config", file_with(slips[i].text)), file_path, slips[i].line,
-                slips[i].right);
+                slips[i].message);
     }
 }
 

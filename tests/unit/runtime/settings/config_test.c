@@ -296,8 +296,8 @@ TEST(a_file_that_is_no_mapping_is_refused)
 {
     static const char *const bad[] = {"- a\n", "just text\n", "node_id: a\nhot_bytes: \"1\n"};
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
-        REFUSED(LOAD("--config", file_with(bad[i])), file_path, "line ",
-                "not YAML of the form \"setting: value\"");
+        REFUSED(LOAD("--config", file_with(bad[i])), file_path, "line ", "column ",
+                i < 2 ? "of the form \"name: value\"" : "quoted scalar that begins in line 2");
     }
 }
 
