@@ -25,6 +25,8 @@ static const struct guard_fault guard_faults[] = {
      "guard_test: nothing_may_stand_between_the_frames_of_a_request", NULL},
     {"a field of one byte takes 70, and there is no limit to them", "gigabytes of memory",
      "guard_test: too_many_fields_are_answered", NULL},
+    {"Cache-Digest is decoded, at 48 bytes for each character", "gigabytes of memory",
+     "guard_headers_test: a_cache_digest_takes_no_more_memory_than_other_headers", NULL},
     {"a request may go on in CONTINUATION frames without end", "processor time, memory",
      "guard_test: a_request_with_endless_fields_ends_the_connection", NULL},
     {"requests that are cancelled cost the client nothing (CVE-2023-44487)", "others wait",

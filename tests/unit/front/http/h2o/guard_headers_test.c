@@ -1,6 +1,7 @@
-/* Clients that ask before they send a body: Expect: 100-continue. */
+/* Headers of HTTP/2 that libh2o must not handle alone: Expect: 100-continue, and Cache-Digest. */
 #include "unit/front/server_fixture.h"
 
+#include "lib/memory_peak.h"
 #include "unit/front/frames.h"
 
 /* A PUT over HTTP/2 that asks. `flags` WIRE_END_STREAM: though it has no body. */
@@ -77,6 +78,55 @@ SERVER_TEST(a_table_of_fields_that_was_made_smaller_is_told_first)
                   "\x20\x20\x08\x03"
                   "100",
                   7);
+    frames_add(&frames, WIRE_DATA, WIRE_END_STREAM, 1, "value", 5);
+    frames_send(&frames, fd);
+    expect_fields(fd, "\x88", 1);
+    close(fd);
+}
+
+static uint64_t resident_bytes(void)
+{
+    memory_peak_begin(getpid());
+    return memory_peak_end();
+}
+
+/* A PUT whose body is still to come. It repeats one long Cache-Digest, at a byte for each time. */
+static void add_digests(struct frames *frames, uint32_t stream)
+{
+    enum { VALUE_BYTES = 4000, REPEATS = 89, NEWEST_FIELD = 0xbe };
+    /* A field that enters the table, up to the first bytes of its value. */
+    static const char begin[] = "\x40\x0c"
+                                "cache-digest\x7f\xa1\x1e-D";
+    unsigned char fields[WIRE_REQUEST_BYTES_MAX + sizeof(begin) + VALUE_BYTES + REPEATS];
+    size_t n = fields_write(fields, "PUT", "/key/a", 0);
+
+    memcpy(fields + n, begin, strlen(begin));
+    n += strlen(begin);
+    memset(fields + n, '_', VALUE_BYTES - strlen("-D"));
+    n += VALUE_BYTES - strlen("-D");
+    memset(fields + n, NEWEST_FIELD, REPEATS);
+    frames_add(frames, WIRE_HEADERS, WIRE_END_HEADERS, stream, fields, n + REPEATS);
+}
+
+/* libh2o would take 16 MiB for each of these requests. */
+SERVER_TEST(a_cache_digest_takes_no_more_memory_than_other_headers)
+{
+    struct fixture *f = start(test_state);
+    struct frames frames = {0};
+    int fd = raw_connect(f->address);
+
+    raw_http2_begin(fd);
+    const uint64_t before = resident_bytes();
+    for (uint32_t stream = 1; stream <= 7; stream += 2) {
+        add_digests(&frames, stream);
+    }
+    add_asking(&frames, 0, 9);
+    frames_send(&frames, fd);
+    expect_fields(fd,
+                  "\x08\x03"
+                  "100",
+                  5);
+    assert_in_range(resident_bytes(), 1, before + (32 << 20));
     frames_add(&frames, WIRE_DATA, WIRE_END_STREAM, 1, "value", 5);
     frames_send(&frames, fd);
     expect_fields(fd, "\x88", 1);
