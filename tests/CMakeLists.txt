@@ -176,7 +176,6 @@ foreach(source ${unit_sources})
 endforeach()
 
 target_link_options(cluster_replica_forward_client_test PRIVATE LINKER:--wrap=deduplication_check,--wrap=forward_response_encode)
-target_sources(client_cli_import_splitter_test PRIVATE ${PROJECT_SOURCE_DIR}/src/client/cli/files/json_end.c)
 target_link_options(cluster_replica_health_agreement_test PRIVATE
                     LINKER:--wrap=replica_loop_wake,--wrap=tiers_position_applied)
 target_link_options(tiers_mover_look_ups_test PRIVATE LINKER:--wrap=warm_find_entry)

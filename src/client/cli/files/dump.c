@@ -9,7 +9,6 @@
 #include "base/key.h"
 #include "base/number.h"
 #include "base/utf8.h"
-#include "client/cli/files/json_split.h"
 #include "client/cli/files/pace.h"
 #include "client/cli/rows.h"
 
@@ -19,11 +18,106 @@
 /* The sketch has only a placeholder for a longer value. */
 #define SKETCH_VALUE_BYTES_MAX (64u << 10)
 
+#define AHEAD_BYTES (128u << 10)
+/* A parser may report the end of a text this many bytes early, as inside an escape. */
+#define CUT_BYTES  16
+#define NAME_BYTES 128
+
+/* This file's own functions may return this in place of an exit code. It is not printed. */
+#define NOT_JSON (-2)
+
+/* ---- Feeding a splitter from a spool ---- */
+
+/* An item of an array or object (splitter.h). */
+struct item {
+    bool exists;            /* False at the end of the array or object */
+    char first;             /* The first byte of its value */
+    struct body_range name; /* Valid until the next read */
+};
+
+static const char *unread(const struct spool_reader *reader)
+{
+    return reader->buffer.n > 0 ? reader->buffer.bytes + reader->at : "";
+}
+
+static void taken_consume(struct spool_reader *reader, struct splitter *splitter)
+{
+    if (splitter->taken > 0) {
+        spool_take(reader, splitter->taken);
+        splitter_shift(splitter);
+    }
+}
+
+static int more_read(struct spool_reader *reader)
+{
+    const size_t n = spool_available(reader);
+    if (n == reader->end - reader->offset) {
+        return NOT_JSON;
+    }
+    return spool_fill(reader, n + 1, AHEAD_BYTES);
+}
+
+static int item_read(struct spool_reader *reader, struct splitter *splitter, struct item *ret_item)
+{
+    int code = CLI_OK;
+    while (code == CLI_OK) {
+        struct body_range name = {0};
+        const enum splitter_step step =
+            splitter_step(splitter, unread(reader), spool_available(reader), &name);
+        taken_consume(reader, splitter);
+        if (step == SPLITTER_BROKEN) {
+            return NOT_JSON;
+        }
+        if (step != SPLITTER_MORE) {
+            const bool exists = step == SPLITTER_ITEM;
+            *ret_item = (struct item){exists, exists ? *unread(reader) : '\0', name};
+            return CLI_OK;
+        }
+        code = more_read(reader);
+    }
+    return code;
+}
+
+/* Whether no further bytes can make a value of these. Without this check, one lost bracket would
+ * bring the rest of the text into memory. */
+static bool is_hopeless(const char *bytes, size_t n)
+{
+    char *room = malloc(n);
+    enum body_fault fault;
+    size_t at = 0;
+    const bool is_broken =
+        room != NULL && !body_value_check((struct body_range){bytes, bytes + n}, room, &at, &fault);
+    free(room);
+    return is_broken && at + CUT_BYTES < n && bytes[at] != '"';
+}
+
+/* Takes the value of an item. It is valid until the next read. */
+static int value_read(struct spool_reader *reader, struct splitter *splitter,
+                      struct body_range *ret_value)
+{
+    size_t checked = AHEAD_BYTES;
+    while (!splitter_take(splitter, unread(reader), spool_available(reader), ret_value)) {
+        if (spool_available(reader) > 4 * checked) {
+            checked = spool_available(reader);
+            if (is_hopeless(unread(reader), checked)) {
+                return NOT_JSON;
+            }
+        }
+        const int code = more_read(reader);
+        if (code != CLI_OK) {
+            return code;
+        }
+    }
+    taken_consume(reader, splitter);
+    return CLI_OK;
+}
+
 /* ---- The first pass ---- */
 
 struct scan {
     struct dump *dump;
     struct spool_reader reader;
+    struct splitter splitter;
     struct dump_entry entry;
     struct pace pace;
 };
@@ -86,7 +180,7 @@ static int entry_scan(struct scan *scan, json_t *sketch)
     struct dump *dump = scan->dump;
     const struct tierkv_row *row = &scan->entry.row;
     struct body_range text;
-    const int code = json_split_value(&scan->reader, &text);
+    const int code = value_read(&scan->reader, &scan->splitter, &text);
     if (code != CLI_OK) {
         return code;
     }
@@ -95,7 +189,7 @@ static int entry_scan(struct scan *scan, json_t *sketch)
     }
     const enum dump_entry_result result = dump_entry_read(&scan->entry, dump->kind, text);
     if (result == DUMP_ENTRY_NOT_JSON) {
-        return JSON_SPLIT_BROKEN;
+        return NOT_JSON;
     }
     dump->n++;
     if (result == DUMP_ENTRY_UNFIT) {
@@ -111,56 +205,48 @@ static int entry_scan(struct scan *scan, json_t *sketch)
 static int list_scan(struct scan *scan, enum dump_kind kind, json_t *sketch)
 {
     struct dump *dump = scan->dump;
-    int code = json_split_expect(&scan->reader, '[');
+    struct item item;
+    splitter_enter(&scan->splitter, unread(&scan->reader));
+    taken_consume(&scan->reader, &scan->splitter);
     dump->kind = kind;
     dump->offset = scan->reader.offset;
     dump->n = 0;
     keys_forget(&dump->keys);
     dump->has_values = false;
     *dump->unfit = '\0';
-    while (code == CLI_OK) {
-        bool has_item;
-        code = json_split_item(&scan->reader, ']', dump->n == 0, &has_item);
-        if (code != CLI_OK || !has_item) {
+    int code;
+    while ((code = item_read(&scan->reader, &scan->splitter, &item)) == CLI_OK && item.exists) {
+        code = entry_scan(scan, sketch);
+        if (code != CLI_OK) {
             break;
         }
-        code = entry_scan(scan, sketch);
     }
     return code;
 }
 
-/* Reads a member's name and its colon. All names that mean nothing in a dump become "". */
-static int name_scan(struct scan *scan, char name[128])
+/* Decodes a member's name. All names that mean nothing in a dump become "". */
+static void name_decode(struct body_range text, char name[NAME_BYTES])
 {
-    struct body_range text;
-    const int code = json_split_value(&scan->reader, &text);
-    if (code != CLI_OK) {
-        return code;
-    }
-    if (*text.at != '"' || !dump_entry_is_json(text)) {
-        return JSON_SPLIT_BROKEN;
-    }
     size_t n = 0;
-    if (body_range_bytes(text) < 128) {
+    if (body_range_bytes(text) < NAME_BYTES) {
         n = body_string_decode(text, name);
     }
     name[n] = '\0';
     if (strlen(name) != n || !dump_kind_reads(name)) {
         name[0] = '\0';
     }
-    return json_split_expect(&scan->reader, ':');
 }
 
 /* Reads a value other than the list of keys into the sketch. */
 static int value_scan(struct scan *scan, const char *name)
 {
     struct body_range text;
-    const int code = json_split_value(&scan->reader, &text);
+    const int code = value_read(&scan->reader, &scan->splitter, &text);
     if (code != CLI_OK) {
         return code;
     }
     if (!dump_entry_is_json(text)) {
-        return JSON_SPLIT_BROKEN;
+        return NOT_JSON;
     }
     json_t *value = json_null();
     if (*name != '\0' && body_range_bytes(text) <= SKETCH_VALUE_BYTES_MAX) {
@@ -168,25 +254,20 @@ static int value_scan(struct scan *scan, const char *name)
     } else if (*text.at == '[') {
         value = json_pack("[n]");
     }
-    return json_object_set_new(scan->dump->sketch, name, value) == 0 ? CLI_OK : JSON_SPLIT_BROKEN;
+    return json_object_set_new(scan->dump->sketch, name, value) == 0 ? CLI_OK : NOT_JSON;
 }
 
-static int member_scan(struct scan *scan)
+static int member_scan(struct scan *scan, const struct item *member)
 {
     struct dump *dump = scan->dump;
-    char name[128];
-    int first;
-    int code = name_scan(scan, name);
-    if (code != CLI_OK) {
-        return code;
+    char name[NAME_BYTES];
+    if (!dump_entry_is_json(member->name)) {
+        return NOT_JSON;
     }
-    code = json_split_peek(&scan->reader, &first);
-    if (code != CLI_OK) {
-        return code;
-    }
+    name_decode(member->name, name);
     const bool is_of_tierkv = strcmp(name, "keys") == 0;
     const bool is_of_etcd = strcmp(name, "kvs") == 0 && dump->kind != DUMP_TIERKV;
-    if (first != '[' || (!is_of_tierkv && !is_of_etcd)) {
+    if (member->first != '[' || (!is_of_tierkv && !is_of_etcd)) {
         return value_scan(scan, name);
     }
     json_t *sketch = json_array();
@@ -198,14 +279,14 @@ static int member_scan(struct scan *scan)
 
 static int object_scan(struct scan *scan)
 {
-    int code = json_split_expect(&scan->reader, '{');
-    for (bool is_first = true; code == CLI_OK; is_first = false) {
-        bool has_item;
-        code = json_split_item(&scan->reader, '}', is_first, &has_item);
-        if (code != CLI_OK || !has_item) {
+    struct item item;
+    int code;
+    splitter_enter(&scan->splitter, unread(&scan->reader));
+    while ((code = item_read(&scan->reader, &scan->splitter, &item)) == CLI_OK && item.exists) {
+        code = member_scan(scan, &item);
+        if (code != CLI_OK) {
             break;
         }
-        code = member_scan(scan);
     }
     return code;
 }
@@ -213,16 +294,16 @@ static int object_scan(struct scan *scan)
 static int root_scan(struct scan *scan)
 {
     struct dump *dump = scan->dump;
-    int byte;
-    int code = json_split_peek(&scan->reader, &byte);
-    if (code != CLI_OK || (byte != '{' && byte != '[')) {
+    struct item item;
+    int code = item_read(&scan->reader, &scan->splitter, &item);
+    if (code != CLI_OK || (item.first != '{' && item.first != '[')) {
         return code;
     }
-    dump->sketch = byte == '{' ? json_object() : json_array();
+    dump->sketch = item.first == '{' ? json_object() : json_array();
     if (dump->sketch == NULL) {
         return cli_no_memory();
     }
-    if (byte == '{') {
+    if (item.first == '{') {
         code = object_scan(scan);
     } else {
         code = list_scan(scan, DUMP_CONSUL, dump->sketch);
@@ -230,8 +311,12 @@ static int root_scan(struct scan *scan)
     if (code != CLI_OK) {
         return code;
     }
-    code = json_split_peek(&scan->reader, &byte);
-    return code == CLI_OK && byte != JSON_SPLIT_END ? JSON_SPLIT_BROKEN : code;
+    /* Only white space may follow. Then the search for a further item fails at the very end. */
+    code = item_read(&scan->reader, &scan->splitter, &item);
+    if (code == NOT_JSON && scan->reader.offset == scan->reader.end) {
+        return CLI_OK;
+    }
+    return code == CLI_OK ? NOT_JSON : code;
 }
 
 /* Moves the reader past a leading byte-order mark. */
@@ -256,11 +341,11 @@ int dump_scan(struct dump *dump, const char *path, struct spool *file)
         code = root_scan(&scan);
     }
     pace_end();
-    dump->is_broken = code == JSON_SPLIT_BROKEN;
+    dump->is_broken = code == NOT_JSON;
     dump->broken_offset = scan.reader.offset;
     dump_entry_close(&scan.entry);
     free(scan.reader.buffer.bytes);
-    return code == JSON_SPLIT_BROKEN ? CLI_OK : code;
+    return code == NOT_JSON ? CLI_OK : code;
 }
 
 /* Reports a fault with the line of the byte at `at`. */
@@ -306,7 +391,8 @@ void dump_cursor_open(struct dump_cursor *cursor, const struct dump *dump)
 {
     *cursor = (struct dump_cursor){
         .dump = dump,
-        .reader = {.spool = dump->text, .offset = dump->offset, .end = dump->text->n}};
+        .reader = {.spool = dump->text, .offset = dump->offset, .end = dump->text->n},
+        .splitter = {.depth = 1}};
 }
 
 /* Copies the key out of the entry, and renames it if dump->into is set. */
@@ -329,19 +415,23 @@ static int key_move(struct dump_cursor *cursor, struct tierkv_row *row)
 static int entry_next(struct dump_cursor *cursor)
 {
     struct body_range text;
-    bool has_item;
+    struct item item;
     dump_entry_close(&cursor->entry);
-    int code = json_split_item(&cursor->reader, ']', cursor->n_read++ == 0, &has_item);
+    cursor->n_read++;
+    int code = item_read(&cursor->reader, &cursor->splitter, &item);
     if (code != CLI_OK) {
         return code;
     }
-    code = json_split_value(&cursor->reader, &text);
+    if (!item.exists) {
+        return NOT_JSON;
+    }
+    code = value_read(&cursor->reader, &cursor->splitter, &text);
     if (code != CLI_OK) {
         return code;
     }
     cursor->entry_bytes = body_range_bytes(text);
     if (dump_entry_read(&cursor->entry, cursor->dump->kind, text) != DUMP_ENTRY_GOOD) {
-        return JSON_SPLIT_BROKEN;
+        return NOT_JSON;
     }
     spool_release(&cursor->reader);
     if (cursor->dump->into == NULL && !cursor->drops_values) {
@@ -361,7 +451,7 @@ int dump_cursor_next(struct dump_cursor *cursor, const struct tierkv_row **ret_r
         return CLI_OK;
     }
     const int code = entry_next(cursor);
-    if (code == JSON_SPLIT_BROKEN) {
+    if (code == NOT_JSON) {
         return cli_file_fail(cursor->dump->path, "has changed while it was read");
     }
     if (code == CLI_OK) {

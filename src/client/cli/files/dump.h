@@ -8,6 +8,7 @@
 
 #include "client/cli/files/dump_entry.h"
 #include "client/cli/files/spool.h"
+#include "client/cli/import/splitter.h"
 
 /* What a pass has learnt about the keys. */
 struct dump_keys {
@@ -61,6 +62,7 @@ void dump_close(struct dump *dump);
 struct dump_cursor {
     const struct dump *dump;
     struct spool_reader reader;
+    struct splitter splitter;
     size_t n_read;
     bool drops_values; /* The rows get empty values, which saves memory */
     struct dump_entry entry;

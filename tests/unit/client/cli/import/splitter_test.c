@@ -7,9 +7,9 @@
 
 /* Feeds the text in pieces of `step` bytes, and drops what was consumed, as a network client does.
  * Writes one line for each object. */
-static void split(const char *text, size_t step, FILE *lines)
+static void split(const char *text, const char *list, size_t step, FILE *lines)
 {
-    struct splitter splitter = {.list = "events"};
+    struct splitter splitter = {.list = list};
     const size_t n = strlen(text);
     size_t start = 0;
     for (size_t end = step; end < n + step; end += step) {
@@ -24,7 +24,21 @@ static void split(const char *text, size_t step, FILE *lines)
         start += splitter.taken;
         splitter_shift(&splitter);
     }
+    fputs(splitter.has_array_ended ? "end\n" : "", lines);
     splitter_close(&splitter);
+}
+
+static void expect_parts(const char *text, const char *list, const char *wanted)
+{
+    for (size_t step = 1; step <= strlen(text); step++) {
+        char *found = NULL;
+        size_t n = 0;
+        FILE *lines = open_memstream(&found, &n);
+        split(text, list, step, lines);
+        fclose(lines);
+        assert_string_equal(found, wanted);
+        free(found);
+    }
 }
 
 TEST(elements_come_before_their_object)
@@ -32,19 +46,36 @@ TEST(elements_come_before_their_object)
     static const char text[] =
         "{\"a\":{\"old_events\":[{}],\"events\" : [ {\"k\":\"}]\\\"\\\\\"}, null,"
         "{\"events\":[{}]} ],\"z\":[1]}}\n{\"b\":\"\\\"events\\\":[{\"}{\"events\":[]}";
-    for (size_t step = 1; step < sizeof(text); step++) {
-        char *found = NULL;
-        size_t n = 0;
-        FILE *lines = open_memstream(&found, &n);
-        split(text, step, lines);
-        fclose(lines);
-        assert_string_equal(found,
-                            "element {\"k\":\"}]\\\"\\\\\"}\n"
-                            "element {\"events\":[{}]}\n"
-                            "object {\"a\":{\"old_events\":[{}],\"events\" : [],\"z\":[1]}}\n"
-                            "object {\"b\":\"\\\"events\\\":[{\"}\n"
-                            "object {\"events\":[]}\n");
-        free(found);
+    expect_parts(text, "events",
+                 "element {\"k\":\"}]\\\"\\\\\"}\n"
+                 "element {\"events\":[{}]}\n"
+                 "object {\"a\":{\"old_events\":[{}],\"events\" : [],\"z\":[1]}}\n"
+                 "object {\"b\":\"\\\"events\\\":[{\"}\n"
+                 "object {\"events\":[]}\n");
+}
+
+TEST(an_array_gives_its_objects)
+{
+    expect_parts(" [{\"a\":[{}]} ,\r\n{}]\n", NULL, "object {\"a\":[{}]}\nobject {}\nend\n");
+    expect_parts("[{},", NULL, "object {}\n");
+}
+
+TEST(a_misplaced_sign_breaks_the_text_there)
+{
+    static const char *const texts[] = {"[1,]", "[,", "[1 2", "[1}", "{1", "{\"a\" 1", "{\"a\":}"};
+    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+        const char *text = texts[i];
+        const size_t n = strlen(text);
+        struct splitter splitter = {0};
+        struct body_range range;
+        assert_int_equal(splitter_step(&splitter, text, n, &range), SPLITTER_ITEM);
+        splitter_enter(&splitter, text);
+        enum splitter_step step;
+        while ((step = splitter_step(&splitter, text, n, &range)) == SPLITTER_ITEM) {
+            assert_true(splitter_take(&splitter, text, n, &range));
+        }
+        assert_int_equal(step, SPLITTER_BROKEN);
+        assert_int_equal(splitter.taken, n - 1);
     }
 }
 
