@@ -188,6 +188,13 @@ class Dumps(unittest.TestCase):
         self.tierkv("import", "-", piped=text.encode(), code=6)
         self.assert_stored({})
 
+    def test_another_encoding_writes_nothing(self) -> None:
+        text = self.random_dump()[1]
+        for encoding in "utf-16", "utf-16-le", "utf-16-be", "utf-32", "utf-32-le":
+            self.tierkv("import", "-", piped=text.encode(encoding), code=6)
+            self.assertRegex(self.said, "line 1.*not UTF-8")
+        self.assert_stored({})
+
     def test_steps_put_and_delete(self) -> None:
         old = self.numbered(9000)
         self.assertIn("9000 keys", self.tierkv("import", self.stage.write("old", self.export_of(old))))
