@@ -6,8 +6,8 @@
  * read before it, and whether the last access was a write. Times are in ticks; struct tiers_key_use
  * describes the fields.
  *
- * Releases 0.3 and 0.4 store a fourth entry in the top bits. Either layout can be read as the
- * other: the wrong bits mislead only until the next access.
+ * A table that release 0.3 or 0.4 has saved has a fourth entry in the top bits. It is read as it
+ * is: the wrong bits mislead only until the next access.
  *
  * An entry that would not change is not written, so threads can share the cache lines of the
  * hottest keys.

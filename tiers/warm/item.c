@@ -16,9 +16,7 @@
 /* The first byte of an uncompressed item is a sum of these constants. ITEM_CLAIMED means that the
  * key has a lease or a lock. ITEM_KEPT means that the item is an earlier version of its key. */
 enum { FORMAT_2 = 0x20, ITEM_COLD = 1, ITEM_CLAIMED = 2, ITEM_KEPT = 0x40 };
-/* The first byte of a compressed item, without and with a lease or lock. The values are chosen for
- * release 0.2, which reads items before it checks the index's format. It reports 0x10 and 0x11 as
- * an unsupported format, but any other unknown value as damage. */
+/* The first byte of a compressed item, without and with a lease or lock. */
 enum { FRAME = 0x10, FRAME_CLAIMED = 0x11 };
 
 #define CHECK_BYTES  4

@@ -943,6 +943,8 @@ static inline void scenario_mix(struct scenario *scenario)
 {
     struct fixture *f = scenario->f;
     bool is_last = false;
+    /* No value goes cold during the last groups, so enough must do so before. */
+    f->tiers->budgets.warm_bytes = 352u << 10;
     while (scenario->model->index < SCENARIO_BASE) {
         assert_int_equal(scenario_group_apply(scenario, SCENARIO_PREPARE), 0);
         if (scenario->model->index % 4 != 0) {
@@ -956,7 +958,7 @@ static inline void scenario_mix(struct scenario *scenario)
             fixture_close(f);
             rows_index_make(f->warm_dir, ROWS_INDEX_AS_STORED);
             assert_int_equal(scenario_open(scenario), 0);
-            assert_int_equal(warm_major_step(f->tiers->warm, 64u << 10, &is_last), 0);
+            assert_int_equal(warm_major_step(f->tiers->warm, 48u << 10, &is_last), 0);
         }
     }
     const struct tiers_stats stats = fixture_stats(scenario->f);

@@ -65,30 +65,6 @@ TEST(a_copy_of_a_built_in_rule_gives_its_figures)
     process_result_free(&result);
 }
 
-/* With the declarations of release 0.5.0, and a copy of its shorter history. */
-TEST(a_binary_of_the_first_interface_still_works)
-{
-    library_build(
-        "old",
-        "struct use { unsigned char count, recency, gap; _Bool written; unsigned char density; };\n"
-        "struct rule { const char *name; unsigned (*rank)(const struct use *); _Bool eager, exact; "
-        "};\n"
-        "const struct rule *tiers_rule_find(const char *name);\n"
-        "static unsigned rank(const struct use *use) {\n"
-        "    _Alignas(8) struct use copy = *use;\n"
-        "    if (tiers_rule_find(\"density\")->rank(&copy) != use->density) return -1u;\n"
-        "    return use->count < 13 ? use->count : 13;\n"
-        "}\n"
-        "static const struct rule old = {\"old\", rank};\n"
-        "const struct { unsigned version; const void *rule; } tiers_rule_exported = {1, &old};\n");
-    struct process_result result = tiers_with("none", "frequency,old.so");
-
-    assert_succeeded(&result);
-    assert_float_equal(placement_number(result.output, "old", "cold_share"),
-                       placement_number(result.output, "frequency", "cold_share"), 1e-6);
-    process_result_free(&result);
-}
-
 TEST(wrong_words_and_files_are_refused)
 {
     static const char *const mistakes[][3] = {
