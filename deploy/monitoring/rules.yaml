@@ -168,14 +168,8 @@ groups:
         annotations:
           summary: "One fsync in a hundred takes over 100 ms on {{ $labels.instance }}."
 
-      # A release before 0.5 repairs nothing, so there the alert lasts until the node restarts.
       - alert: TierKVDataCorrupt
-        expr: |
-          tierkv_tiers_lost_values{job="tierkv"} + tierkv_index_damaged{job="tierkv"} > 0
-          or (
-            tierkv_tiers_checksum_errors_total{job="tierkv"} + tierkv_tiers_scrub_damages_total{job="tierkv"} > 0
-            unless tierkv_tiers_lost_values{job="tierkv"}
-          )
+        expr: tierkv_tiers_lost_values{job="tierkv"} + tierkv_index_damaged{job="tierkv"} > 0
         for: 1m
         labels: {severity: critical}
         annotations:

@@ -233,12 +233,12 @@ tests:
       - {series: 'tierkv_raft_elections_total{job="tierkv", instance="a"}', values: '0x5 1+1x14'}
       - {series: 'tierkv_http_refused_total{job="tierkv", instance="a", reason="busy"}', values: '0x5 1+1x14'}
       - {series: 'tierkv_check_late_total{job="tierkv", instance="a"}', values: '0x5 1+1x14'}
-      - {series: 'tierkv_tiers_scrub_damages_total{job="tierkv", instance="a"}', values: '0x5 1+1x14'}
+      - {series: 'tierkv_index_damaged{job="tierkv", instance="a"}', values: '0x5 1x14'}
       - {series: 'tierkv_tls_revoked{job="tierkv", instance="a"}', values: '0x5 1x14'}
       - {series: 'tierkv_tls_reloads_total{job="tierkv", instance="a", result="failed"}', values: '0x5 1+1x14'}
       - {series: 'tierkv_logins_total{job="tierkv", instance="a", result="slowed"}', values: '0x5 1+1x14'}
       - {series: 'tierkv_audit_lines_lost_total{job="tierkv", instance="a"}', values: '0x5 1+1x14'}
-      - {series: 'tierkv_tiers_checksum_errors_total{job="tierkv", instance="a"}', values: '0x20'}
+      - {series: 'tierkv_tiers_lost_values{job="tierkv", instance="a"}', values: '0x20'}
       - {series: 'tierkv_tiers_warm_index_over_budget{job="tierkv", instance="a"}', values: '0x5 1x14'}
       - {series: 'tierkv_tiers_warm_index_over_budget{job="tierkv", instance="b"}', values: '0x20'}
       - {series: 'tierkv_tiers_keep_warm_over_budget{job="tierkv", instance="a"}', values: '0x5 1x14'}
