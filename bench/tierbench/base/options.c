@@ -129,6 +129,12 @@ int options_refuse(const char *option, const char *text, const char *why)
     return -1;
 }
 
+int options_refuse_unused(const char *option, const char *why)
+{
+    fprintf(stderr, "tierbench: --%s has no effect: %s\n", option, why);
+    return -1;
+}
+
 int options_choose(const char *option, const char *text, const char *const *words)
 {
     char why[HELP_BYTES] = "must be";
@@ -160,6 +166,23 @@ static int refuse_value(const struct option_entry *entry, const char *name, cons
     return options_refuse(name, text, why);
 }
 
+/* Refuses the first given option that the command would not use. */
+static int check_uses(const struct option_table *table, const void *options, const bool *is_given)
+{
+    for (size_t i = 0; i < table->n && table->why_unused != NULL; i++) {
+        if (!is_given[i]) {
+            continue;
+        }
+        const char *why = table->why_unused(options, table->entries[i].name);
+        if (why != NULL) {
+            char name[NAME_BYTES];
+            flag_name(&table->entries[i], name);
+            return options_refuse_unused(name, why);
+        }
+    }
+    return 0;
+}
+
 int options_parse(const struct option_table *table, void *options, int argc, char **argv,
                   const char **ret_argument)
 {
@@ -171,6 +194,7 @@ int options_parse_arguments(const struct option_table *table, void *options, int
 {
     char names[OPTIONS_MAX][NAME_BYTES];
     struct option flags[OPTIONS_MAX + 2] = {{"help", no_argument, NULL, 'h'}};
+    bool is_given[OPTIONS_MAX] = {false};
     int index = 0;
 
     assert(table->n <= OPTIONS_MAX);
@@ -192,6 +216,7 @@ int options_parse_arguments(const struct option_table *table, void *options, int
         if (!set_field(&table->entries[index - 1], options, optarg)) {
             return refuse_value(&table->entries[index - 1], flags[index].name, optarg);
         }
+        is_given[index - 1] = true;
     }
     for (size_t i = 0; i < n_arguments && optind < argc; i++) {
         ret_arguments[i] = argv[optind++];
@@ -200,5 +225,5 @@ int options_parse_arguments(const struct option_table *table, void *options, int
         fprintf(stderr, "tierbench: unexpected argument %s\n", argv[optind]);
         return -1;
     }
-    return 0;
+    return check_uses(table, options, is_given);
 }

@@ -47,6 +47,10 @@ struct option_table {
     const char *usage;
     const struct option_entry *entries;
     size_t n;
+    /* Called for each option on the command line, by its entry's name, after all fields are filled.
+     * Returns why the command would not use the option, which is then refused, or NULL. The
+     * callback may be NULL. */
+    const char *(*why_unused)(const void *options, const char *name);
 };
 
 /* Fills all fields, with defaults for missing options. Texts are borrowed from argv.
@@ -65,6 +69,9 @@ int options_parse_arguments(const struct option_table *table, void *options, int
 
 /* Prints on stderr why `text` is invalid for `option`. Returns -1. */
 int options_refuse(const char *option, const char *text, const char *why);
+
+/* Prints on stderr that the command would not use `option`, and why. Returns -1. */
+int options_refuse_unused(const char *option, const char *why);
 
 /* Returns the index of `text` in `words`, which end with NULL. Returns -1 after a message on stderr
  * if it is none of them. */

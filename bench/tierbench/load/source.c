@@ -184,6 +184,27 @@ static const char *value_bytes_of(const struct source_options *options)
     return options->value_bytes[0] != '\0' ? options->value_bytes : VALUE_BYTES_DEFAULT;
 }
 
+const char *source_why_unused(const struct source_options *options, double warmup_seconds,
+                              const char *name)
+{
+    const bool shapes_load = strcmp(name, "keys") == 0 || strcmp(name, "read_share") == 0 ||
+                             strcmp(name, "zipf") == 0 || strcmp(name, "seed") == 0;
+
+    if (shapes_load && options->trace != NULL) {
+        return "the trace decides the requests";
+    }
+    if (shapes_load && options->generate[0] != '\0') {
+        return "--generate has fields of its own, as in zipf:keys=1000,seed=2";
+    }
+    if (options->requests > 0 && strcmp(name, "seconds") == 0) {
+        return "--requests decides when the measurement ends";
+    }
+    if (options->requests > 0 && warmup_seconds > 0 && strcmp(name, "warmup") == 0) {
+        return "with --requests, every request is measured";
+    }
+    return trace_reader_why_unused(options->trace != NULL, name);
+}
+
 int source_open(struct source *source, const struct source_options *options, char *error_text,
                 size_t error_text_size)
 {
@@ -418,8 +439,8 @@ void source_tell_coverage(json_t *findings, uint64_t trace_requests, uint64_t se
     }
 }
 
-/* Describes the load in one line. The wording must stay that of release 0.1.0, because `tierbench
- * compare` identifies loads by this text. */
+/* Describes the load in one line. The wording must not change, because `tierbench compare`
+ * identifies the loads of saved results by this text. */
 void source_describe(const struct source *source, const struct source_options *options, char *text,
                      size_t text_size)
 {

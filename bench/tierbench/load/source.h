@@ -28,7 +28,8 @@
     X(real, zipf, "0.99", 0, 0.9999, "Skew of Zipf's law; with 0, all keys are equally popular.")  \
     X(text, generate, "", 0, 0,                                                                    \
       "Generated trace: zipf, shift or scan. See tierbench simulate --help.")                      \
-    X(count, requests, "0", 0, 1e18, "Number of requests; 0 sends them for --seconds.")            \
+    X(count, requests, "0", 0, 1e18,                                                               \
+      "Number of requests, with no warm-up; 0 sends them for --seconds.")                          \
     X(count, seed, "1", 0, 1e18, "Seed of the random numbers. A trace has its own.")
 
 struct source_options {
@@ -38,6 +39,11 @@ struct source_options {
     const char *trace; /* Path of a trace file; NULL if none */
     bool cuts_trace;   /* Load only the first `requests` requests of the trace, and their keys */
 };
+
+/* Returns why this load would not use the option `name`, or NULL. Also knows the options `warmup`
+ * and `seconds` of the commands that measure for a time. */
+const char *source_why_unused(const struct source_options *options, double warmup_seconds,
+                              const char *name);
 
 /* Number of requests that a thread takes from the shared source in one batch. */
 #define SOURCE_SHARE 64

@@ -17,6 +17,13 @@ static const struct option_entry entries[] = {
 #undef X
 };
 
+static const char *why_unused(const void *parsed, const char *name)
+{
+    const struct replay_options *options = parsed;
+
+    return source_why_unused(&options->source, options->warmup, name);
+}
+
 static const struct option_table table = {
     .usage = "Usage: tierbench replay --http URL[,URL]... [--OPTION VALUE]... [TRACE]\n"
              "\n"
@@ -26,6 +33,7 @@ static const struct option_table table = {
              "the keys could not be loaded.\n",
     .entries = entries,
     .n = sizeof(entries) / sizeof(entries[0]),
+    .why_unused = why_unused,
 };
 
 static bool is_named(const struct replay_options *options, const char *address)

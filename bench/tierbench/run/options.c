@@ -22,6 +22,20 @@ static const struct option_entry entries[] = {
 #undef X
 };
 
+static const char *why_unused(const void *parsed, const char *name)
+{
+    const struct run_options *options = parsed;
+    const bool is_for_splits = strcmp(name, "latencies") == 0 || strcmp(name, "target_us") == 0;
+
+    if (is_for_splits && strcmp(options->format, "csv") == 0 && options->report[0] == '\0') {
+        return "CSV has no estimates for other tier sizes";
+    }
+    if (strcmp(name, "dir") == 0 && options->warm_dir[0] != '\0' && options->cold_dir[0] != '\0') {
+        return "--warm-dir and --cold-dir take all data";
+    }
+    return source_why_unused(&options->source, options->warmup, name);
+}
+
 static const struct option_table table = {
     .usage = "Usage: tierbench run [--OPTION VALUE]... [TRACE]\n"
              "\n"
@@ -31,6 +45,7 @@ static const struct option_table table = {
              "round the policies run one after the other, each with new data.\n",
     .entries = entries,
     .n = sizeof(entries) / sizeof(entries[0]),
+    .why_unused = why_unused,
 };
 
 /* Appends the policy that `word` names to the options. A library's policy is stored under its

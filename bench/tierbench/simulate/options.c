@@ -15,7 +15,7 @@
 #include <string.h>
 #include <unistd.h>
 
-/* The command-line name of policy_auto, an eviction policy that runs the engine's policies side by
+/* The name of policy_auto, an eviction policy that runs the engine's policies side by
  * side and follows the best of them. The name is not `auto`, because the server's setting `policy:
  * auto` selects another algorithm. */
 #define ENSEMBLE "ensemble"
@@ -116,14 +116,8 @@ static int add_policy_named(struct simulate_options *options, const char *name)
         options->all_named = true;
         return add_usual_policies(options);
     }
-    if (strcmp(name, ENSEMBLE) == 0) {
-        options->ensemble_named = true;
+    if (strcmp(name, ENSEMBLE) == 0 || strcmp(name, policy_auto.name) == 0) {
         return add_policy(options, ENSEMBLE, &policy_auto);
-    }
-    if (strcmp(name, policy_auto.name) == 0) {
-        /* Release 0.1.0 called the policy `ensemble` by the name `auto`. Accept that name and keep
-         * it in the report, where users' scripts look for it. */
-        return add_policy(options, policy_auto.name, &policy_auto);
     }
     const char *unknown = plugin_unknown(name);
     if (unknown != NULL) {
@@ -304,20 +298,6 @@ static void derive_unit(struct simulate_options *options)
     }
 }
 
-/* Renames the ensemble to `auto` in CSV and JSON, unless the user asked for `ensemble`. Programs
- * written for release 0.1.0 look for the old name. */
-static void derive_ensemble_name(struct simulate_options *options)
-{
-    if (options->format == SIMULATE_TABLE || options->ensemble_named) {
-        return;
-    }
-    for (size_t i = 0; i < options->n_policies; i++) {
-        if (options->policies[i].type == &policy_auto) {
-            options->policies[i].name = policy_auto.name;
-        }
-    }
-}
-
 /* Checks the arguments after the options, and sets the default policies, unit and capacities. */
 static int derive_fields(struct simulate_options *options, int argc, char **argv)
 {
@@ -330,6 +310,12 @@ static int derive_fields(struct simulate_options *options, int argc, char **argv
         fprintf(stderr, "tierbench: give one trace file, or --generate (see --help)\n");
         return -1;
     }
+    if (options->trace == NULL && options->reader.columns != NULL) {
+        return options_refuse_unused("columns", TRACE_READER_NO_FILE);
+    }
+    if (options->trace == NULL && options->reader.format != NULL) {
+        return options_refuse_unused("trace-format", TRACE_READER_NO_FILE);
+    }
     if ((!options->policies_chosen || options->n_policies == 0) &&
         add_usual_policies(options) != 0) {
         return -1;
@@ -337,7 +323,6 @@ static int derive_fields(struct simulate_options *options, int argc, char **argv
     if (options->all_named && add_extra_policies(options) != 0) {
         return -1;
     }
-    derive_ensemble_name(options);
     if (!options->unit_given) {
         derive_unit(options);
     }
@@ -366,14 +351,6 @@ int simulate_options_parse(struct simulate_options *options, int argc, char **ar
         {"generate", required_argument, NULL, 'g'},
         {"threads", required_argument, NULL, 't'},
         {"help", no_argument, NULL, 'h'},
-        /* Release 0.1.0 accepted these abbreviations. They are listed explicitly, because options
-         * added since then would make them ambiguous for getopt_long(). */
-        {"c", required_argument, NULL, 'c'},
-        {"t", required_argument, NULL, 't'},
-        {"po", required_argument, NULL, 'p'},
-        {"pol", required_argument, NULL, 'p'},
-        {"poli", required_argument, NULL, 'p'},
-        {"polic", required_argument, NULL, 'p'},
         {NULL, 0, NULL, 0},
     };
     long cores = sysconf(_SC_NPROCESSORS_ONLN);

@@ -42,7 +42,6 @@ struct simulate_options {
      * which follows the best of them. */
     bool policies_chosen;
     bool all_named;
-    bool ensemble_named; /* --policies names `ensemble` itself, and not only through `all` */
     /* --policies names `belady`, the lower bound of misses. It gets no entry in `policies`. */
     bool belady_named;
     struct simulate_capacity capacities[SIMULATE_CAPACITIES_MAX];

@@ -60,6 +60,13 @@ static const struct option_entry entries[] = {
     OPTION(text, "plot", plot, "", 0, 0, "File for a chart, .svg or .png. It needs gnuplot."),
 };
 
+static const char *why_unused(const void *parsed, const char *name)
+{
+    const struct placement_options *options = parsed;
+
+    return trace_reader_why_unused(options->traces[0] != NULL, name);
+}
+
 static const struct option_table table = {
     .usage = "Usage: tierbench tiers [--OPTION VALUE]... [TRACE]...\n"
              "\n"
@@ -71,6 +78,7 @@ static const struct option_table table = {
              "`tierbench simulate --help` for traces and policies.\n",
     .entries = entries,
     .n = sizeof(entries) / sizeof(entries[0]),
+    .why_unused = why_unused,
 };
 
 /* Adds one item of a comma-separated list to the options. Returns 0, or -1 after a message. */

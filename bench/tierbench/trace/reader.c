@@ -94,6 +94,13 @@ static const struct trace_format *format_choose(struct parser *parser,
     return &format_plain;
 }
 
+const char *trace_reader_why_unused(bool has_file, const char *name)
+{
+    const bool describes_file = strcmp(name, "columns") == 0 || strcmp(name, "trace_format") == 0;
+
+    return describes_file && !has_file ? TRACE_READER_NO_FILE : NULL;
+}
+
 static bool is_given(const char *option)
 {
     return option != NULL && *option != '\0';

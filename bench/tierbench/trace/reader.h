@@ -32,7 +32,7 @@ struct trace_store {
 /* The properties of a trace. They are known once the reader is open, unless noted otherwise. */
 struct trace_traits {
     const char *format; /* The format's name, a static string */
-    /* The file has the plain format, that of release 0.1.0: lines of KEY [SIZE [OP]], or a table
+    /* The file has the plain format: lines of KEY [SIZE [OP]], or a table
      * whose header has a column `key`. */
     bool plain;
     bool guessed;      /* Neither a header nor the user has named the columns */
@@ -64,7 +64,7 @@ struct trace_traits {
 struct trace_reader_options {
     const char *format;  /* Value of --trace-format, which overrides the detection */
     const char *columns; /* Value of --columns, for any CSV */
-    bool plain_ttls;     /* Use the column `ttl` of a plain trace, which release 0.1.0 skips */
+    bool plain_ttls;     /* Use the column `ttl` of a plain trace, which is skipped by default */
 };
 
 struct trace_reader;
@@ -83,6 +83,11 @@ long trace_reader_next(struct trace_reader *reader, struct trace_record *ret_rec
 
 /* Closes and frees the reader, which may be NULL. */
 void trace_reader_close(struct trace_reader *reader);
+
+#define TRACE_READER_NO_FILE "it describes a trace file, and none is given"
+
+/* Returns why the option `name`, as a table of options has it, would not be used, or NULL. */
+const char *trace_reader_why_unused(bool has_file, const char *name);
 
 /* Text for --help: lists the formats, and explains --columns. */
 extern const char trace_reader_help[];

@@ -26,10 +26,12 @@ static void urls_of(const struct cluster *cluster, size_t first, size_t n, char 
 /* Runs a short replay to its end and returns its report; json_decref it. */
 static json_t *replay(const char *urls, const char *option, const char *value)
 {
-    const char *arguments[] = {TIERBENCH_PATH, "replay", "--http",    urls,         "--format",
-                               "json",         "--keys", "500",       "--requests", "2000",
-                               "--in-flight",  "8",      "--threads", "2",          "--value-bytes",
-                               "64-2KiB",      option,   value,       NULL};
+    /* A generated trace has its own keys. */
+    const char *keys = strcmp(option, "--generate") == 0 ? NULL : "--keys=500";
+    const char *arguments[] = {
+        TIERBENCH_PATH,  "replay",  "--http",      urls,  "--format",  "json",
+        "--requests",    "2000",    "--in-flight", "8",   "--threads", "2",
+        "--value-bytes", "64-2KiB", option,        value, keys,        NULL};
     struct process_result result;
 
     process_run(arguments, NULL, 0, TIMEOUT_MS, &result);

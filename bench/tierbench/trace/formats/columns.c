@@ -72,7 +72,7 @@ static void settle_units(struct columns *columns, struct text first_row)
     columns->ttl_unit = columns->ttl_unit == UNIT_UNKNOWN ? UNIT_S : columns->ttl_unit;
 }
 
-/* Whether the line has an unquoted field `key`. This is how release 0.1.0 recognises a header. */
+/* Whether the line has an unquoted field `key`. That marks the header of a plain trace. */
 static bool has_bare_key(struct text line)
 {
     struct fields fields;
@@ -155,8 +155,8 @@ bool line_is_phrase(struct text line)
     return second.length > 0 && !text_is_number(second) && !text_begins(second, "#");
 }
 
-/* Whether the header has one column, and each whole line below it is one key. There is an exception
- * for compatibility with release 0.1.0: below the unquoted header `key`, lines are split into KEY
+/* Whether the header has one column, and each whole line below it is one key. There is one
+ * exception: below the unquoted header `key`, lines are split into KEY
  * SIZE OP, unless some line looks like a key of several words. */
 static bool has_one_column(const struct columns *columns, const struct sample *sample)
 {

@@ -5,8 +5,7 @@
  * a quote need not be closed, and an unreadable time or TTL is skipped. With --columns these are
  * errors.
  *
- * Each row that release 0.1.0 reads correctly must still give the same request. So in plain mode a
- * row that begins with # is a comment, even if it looks like a request; such rows are counted for a
+ * In plain mode a row that begins with # is a comment, even if it looks like a request; such rows are counted for a
  * warning. With --columns such a row is a request.
  */
 #include "tierbench/trace/formats/columns.h"

@@ -18,7 +18,8 @@ static const struct option_entry entries[] = {
     {OPTION_real, "share", offsetof(struct example, share), "0.5", 0, 1, "a share"},
     {OPTION_text, "name", offsetof(struct example, name), "none", 0, 0, "a name"},
 };
-static const struct option_table table = {"usage", entries, sizeof(entries) / sizeof(entries[0])};
+static const struct option_table table = {
+    .usage = "usage", .entries = entries, .n = sizeof(entries) / sizeof(entries[0])};
 
 /* Parses up to two words. They stay until the next call: texts are borrowed from argv. */
 static int parse(struct example *example, const char **argument, const char *first,

@@ -29,7 +29,7 @@ static inline struct process_result tierbench_with(enum command command, const c
     }
     return process_run_list(TIMEOUT_MS, TIERBENCH_PATH, "run", SMALL_TRACE, "--requests=3000",
                             "--threads=2", "--value-bytes=2KiB", "--hot-bytes=1MiB", "--warmup=0",
-                            "--seconds=100", "--format=csv", "--policy", policies, NULL);
+                            "--format=csv", "--policy", policies, NULL);
 }
 
 static inline void assert_succeeded(const struct process_result *result)

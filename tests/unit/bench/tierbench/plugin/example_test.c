@@ -197,10 +197,9 @@ TEST(in_the_engine_it_keeps_a_part_of_a_loop_that_lru_loses)
         keys[i] = i % 1000;
     }
     trace_write(keys);
-    struct process_result result =
-        process_run_list(TIMEOUT_MS, TIERBENCH_PATH, "run", "trace", "--requests=20000",
-                         "--warmup=0", "--seconds=100", "--value-bytes=4096", "--hot-bytes=2MiB",
-                         "--policy", "./bip.so", "--format=csv", NULL);
+    struct process_result result = process_run_list(
+        TIMEOUT_MS, TIERBENCH_PATH, "run", "trace", "--requests=20000", "--warmup=0",
+        "--value-bytes=4096", "--hot-bytes=2MiB", "--policy", "./bip.so", "--format=csv", NULL);
     assert_succeeded(&result);
     double lru = lru_hot_share(keys);
     double bip = csv_number(result.output, "bip", "hot_calls") / N_REQUESTS;

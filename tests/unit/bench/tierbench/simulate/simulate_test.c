@@ -71,11 +71,11 @@ TEST(csv_and_json_tell_the_same)
     process_result_free(&json);
 }
 
-TEST(the_ensemble_is_auto_for_programs_that_do_not_name_it)
+TEST(the_ensemble_has_one_name_in_all_results)
 {
     struct process_result all = simulate(TRACE_GENERATE, "--capacities=10", "--format=csv", NULL);
-    struct process_result named = simulate(TRACE_GENERATE, "--capacities=10", "--format=csv",
-                                           "--policies=ensemble,auto", NULL);
+    struct process_result named =
+        simulate(TRACE_GENERATE, "--capacities=10", "--format=csv", "--policies=auto", NULL);
     struct process_result table = simulate(TRACE_GENERATE, "--capacities=10", NULL);
     struct process_result help = simulate("--help", NULL);
 
@@ -87,7 +87,8 @@ TEST(the_ensemble_is_auto_for_programs_that_do_not_name_it)
     assert_non_null(strstr(table.output, " ensemble\n"));
     assert_null(strstr(help.output, "auto"));
     assert_non_null(strstr(help.output, " ensemble\n"));
-    const char *row = strstr(all.output, "\nauto,"), *same = strstr(named.output, "\nensemble,");
+    const char *row = strstr(all.output, "\nensemble,"),
+               *same = strstr(named.output, "\nensemble,");
     assert_non_null(row);
     assert_non_null(same);
     assert_string_equal(strchr(row, ','), strchr(same, ','));
