@@ -312,14 +312,9 @@ static bool stores_compressed(struct node *node)
     return stats.warm_stored_bytes < stats.warm_value_bytes;
 }
 
-IN_FOLDER(cluster_version_1_stores_no_compressed_value)
+IN_FOLDER(values_are_compressed_whatever_the_cluster_version)
 {
     struct node *node = node_of_cluster_version(1);
-    assert_false(stores_compressed(node));
-    node_close(node);
-    node_open(node, "a");
-    assert_false(stores_compressed(node));
-    cluster_version_set(node, 2);
     assert_true(stores_compressed(node));
     node_close(node);
 }

@@ -93,7 +93,7 @@ static int story_set_up(void **state)
 {
     bool is_last = false;
     memset(&story, 0, sizeof(story));
-    struct fixture *f = *state = fixture_make(true);
+    struct fixture *f = *state = fixture_make(false);
     keys_write(f, 1, false);
     struct warm_write *write = begin(f);
     item_put(write, TIERS_SPACE_SYSTEM, "Refers1", "k1001", 5, false);

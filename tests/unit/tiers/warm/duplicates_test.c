@@ -53,7 +53,7 @@ static int story_set_up(void **state)
 {
     memset(&story, 0, sizeof(story));
     story.random = random_new();
-    alone_set(*state = fixture_make(true), true);
+    alone_set(*state = fixture_make(false), true);
     return 0;
 }
 
