@@ -22,16 +22,20 @@
  *   0.5.0    fdb1ebc3  4        2 to 5    1          2 to 8  2        1 to 6      1        1        1     1, 2
  *   0.6.0    48069144  4        2 to 5    1          2 to 8  2        1 to 6      1        1        0     1, 2
  *   0.7.0    94e844b3  5        2 to 6    1          2 to 8  2        1 to 6      1        1        0     1, 2
+ *   0.8.0    1249c0a8  6        2 to 7    1          2 to 8  2        1 to 6      1        1        0     1, 2
  *
  * 0.4.0 adds the copy of a history. 0.5.0 adds the history's inventory, the file `vital` and the plan of a rollout.
  * Each has version 1. Format flags have the mark 0x544b in 0.3.0, 0x6b in 0.4.0, and either from 0.5.0 on.
  *
  * 0.6.0 gives the heat a version byte, whose 0 stands for the layout of 0.5.0. It adds the progress of a transfer and the
  * history's away marks, each with version 1, the receipts in log/vote, and the file node.differs. Only a special event
- * makes a node depend on these. RELEASE/events has the directories for that, and events.workflow tests most of them.
+ * makes a node depend on these. RELEASE/events has the directories for that, and stored/ tests most of them.
  *
  * 0.7.0 adds entries in LZ4 ("TKVL"), entries of the history with frames ("TKVP"), and version 2 of the history's copy:
- * 0.7.0/packed.* has all three. It also adds issuers, trusts, teams and tokens that expire, and a host's stamp counts keys. */
+ * 0.7.0/packed.* has all three. It also adds issuers, trusts, teams and tokens that expire, and a host's stamp counts keys.
+ *
+ * 0.8.0 adds sessions that have signed out, several role sets for a user, options of issuers and nested claims. Its
+ * folder `events` has the list of keys in use, with version 1, and an access trace with lists. */
 #include "lib/test.h"
 
 #include "lib/cluster.h"
@@ -409,12 +413,12 @@ static int stream_read(void *stream, void *bytes, size_t n)
     return fread(bytes, 1, n, stream) == n ? 0 : TIERS_IO;
 }
 
-/* 0.6.0/checkpoint.c has written the stream, and installed a part of it. The installation checks the state hash. */
+/* libtiers of 0.6.0 has written the stream, and installed a part of it. The installation checks the state hash. */
 TEST(a_transfer_that_a_release_has_begun_resumes)
 {
     char folder[TEMP_FOLDER_PATH_BYTES];
     char warm[PATH_BYTES], cold[PATH_BYTES], path[PATH_BYTES], error[256];
-    struct tiers_checkpoint_place place;
+    struct tiers_checkpoint_choices choices = {0};
     struct tiers_position position;
 
     temp_folder_make(folder);
@@ -422,14 +426,14 @@ TEST(a_transfer_that_a_release_has_begun_resumes)
     snprintf(warm, sizeof(warm), "%s/n0/unfinished-warm", folder);
     snprintf(cold, sizeof(cold), "%s/n0/unfinished-cold", folder);
     snprintf(path, sizeof(path), "%s/n0/stream", folder);
-    tiers_checkpoint_installed(warm, &place);
-    assert_true(place.sender == 7 && place.ticket == 9 && place.offset > 0);
+    tiers_checkpoint_installed(warm, &choices.from);
+    assert_true(choices.from.sender == 7 && choices.from.ticket == 9 && choices.from.offset > 0);
 
     FILE *stream = fopen(path, "re");
     assert_non_null(stream);
-    assert_int_equal(fseek(stream, (long)place.offset, SEEK_SET), 0);
-    if (tiers_checkpoint_install_from(warm, cold, &place, stream_read, NULL, NULL, stream,
-                                      &position, error, sizeof(error)) != 0) {
+    assert_int_equal(fseek(stream, (long)choices.from.offset, SEEK_SET), 0);
+    if (tiers_checkpoint_install(warm, cold, stream_read, stream, &choices, &position, error,
+                                 sizeof(error)) != 0) {
         fail_msg("%s", error);
     }
     assert_int_equal(position.revision, 80);
