@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2154
 # What the questions of *.workflow may use. Each has a shell of its own, so files carry what the next one needs.
-# $node is the address of the workflow's node, and $etcd that of its etcd. Nothing listens at $nobody.
+# $node is the address of the workflow's node, and $etcd that of its etcd. $nobody is a free address.
 
 umask 022
 export LC_ALL=C.UTF-8 http_proxy=""
@@ -10,8 +10,7 @@ trap 'jobs -p | xargs -r kill -KILL 2>/dev/null' EXIT
 # Aliases, so that $! is the program. The default timeout is too short for a busy machine.
 shopt -s expand_aliases
 alias tierkv='"$client" -t 60s'
-# In a pairing today's command line, as on a host that was upgraded first. Else the same as tierkv.
-alias newest_tierkv='"$newest_client" -t 60s'
+alias tierbench='"$bench"'
 
 # await COMMAND…: until it succeeds
 await() {
@@ -112,6 +111,14 @@ users_add() {
             tierkv user add "${rights//,/-}" --role "${rights//,/-}" --no-password &&
             tierkv user token "${rights//,/-}" >"rights/$rights" || return
     done >/dev/null 2>&1
+}
+
+# auth_enable: makes the node check rights. The file root.token has the token of its administrator.
+auth_enable() {
+    local password='correct horse battery'
+    tierkv user add root --role root --password-stdin <<<"$password" &&
+        TIERKV_PASSWORD=$password tierkv -u root user token root >root.token &&
+        tierkv --token-file root.token auth enable
 }
 
 # id_token [CLAIMS]: the keys of the workflow's identity provider, or one of its tokens

@@ -1,88 +1,95 @@
-/* Scripts that follow the manual of a release have the same results with today's programs: exit codes, output, files,
- * variables and needed rights.
+/* Runs shell commands as a user would, and compares their exit codes and output.
  *
- * RELEASE/NAME.workflow is a list of questions (list.h). Each list gets a new node and an empty folder, and one whose
- * name begins with "etcd" also a real etcd. workflow.sh says what questions may use. Unlike in an offer, the answer
- * must be exactly that of the release's own programs, apart from the number behind "revision ":
+ *   workflow_test FOLDER [TIERKV]
  *
- *   $ tierkv get foo
+ * FOLDER lies beside this file. `manual` follows today's manual, and `stored` opens what releases have stored. TIERKV is
+ * a command line that takes the place of today's, such as that of the previous release.
+ *
+ * Each FOLDER/NAME.workflow is a list of questions. It gets a new node and an empty folder, and etcd-migration.workflow
+ * also a real etcd. workflow.sh says what questions may use. A question is a command behind "$ ", and
+ * a \ at the end of a line continues it. Its exact answer follows, with N for the number behind "revision ":
+ *
+ *   $ tierkv put foo bar
  *   exit 0
- *   output bar
+ *   output revision N
  *
- * Two kinds of notes may follow. They are written by hand, and gathering keeps them:
- *
- *   broken in RELEASE   the command line of that later release answers otherwise, so a pairing with it skips the comparison
- *   instead WHY         two releases contradict each other. Today's answer follows, in the same form
- *
- * `workflow_test RELEASE` tests today's programs. A path to other programs may follow an option:
- *
- *   --gather FOLDER     asks tierkv and tierkvd of this folder, and writes their answers into the lists: see `gather`
- *   --programs FOLDER   tests these two programs
- *   --pair FOLDER       tests its tierkv with today's server. Where there are two answers, either is right */
+ * A line that is empty or begins with # is a comment. */
 #include "lib/test.h"
 
 #include "lib/cluster.h"
 #include "lib/etcd.h"
 #include "lib/port.h"
-#include "release/list.h"
+#include "lib/process.h"
+#include "lib/temp_folder.h"
 
 #include <glob.h>
 #include <limits.h>
-#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
-#define ANSWER_BYTES 16384
-
-static bool is_gathering, is_pairing;
-static char broken_note[LINE_BYTES]; /* That which names the paired release */
+#define LINE_BYTES 2048
+#define TEXT_BYTES 16384
+#define TIMEOUT_MS 120000
 
 static char folder[TEMP_FOLDER_PATH_BYTES]; /* Questions are asked in it */
 static struct etcd etcd;
 
-/* ---- Questions ---- */
+/* ---- Reading a list ---- */
 
 struct step {
-    char question[QUESTION_BYTES];
-    char released[ANSWER_BYTES];
-    char notes[ANSWER_BYTES];   /* With `instead` */
-    char instead[ANSWER_BYTES]; /* May be empty */
-    bool is_skipped;
+    char question[TEXT_BYTES];
+    char expected[TEXT_BYTES];
 };
 
-static bool begins(const char *line, const char *beginning)
+/* Reads the next line without its end. False: there is none. */
+static bool line_read(FILE *list, char line[LINE_BYTES])
 {
-    return strncmp(line, beginning, strlen(beginning)) == 0;
+    if (fgets(line, LINE_BYTES, list) == NULL) {
+        return false;
+    }
+    line[strcspn(line, "\n")] = '\0';
+    return true;
 }
 
-static void append(char text[ANSWER_BYTES], const char *kind, const char *line)
+static void line_append(char text[TEXT_BYTES], const char *kind, const char *line)
 {
     const size_t length = strlen(text);
-    assert_true(length + strlen(kind) + strlen(line) + 1 < ANSWER_BYTES);
-    snprintf(text + length, ANSWER_BYTES - length, "%s%s\n", kind, line);
+    assert_true(length + strlen(kind) + strlen(line) + 1 < TEXT_BYTES);
+    snprintf(text + length, TEXT_BYTES - length, "%s%s\n", kind, line);
 }
 
-/* Reads up to the next comment or question. */
-static void step_read(FILE *list, char line[LINE_BYTES], struct step *ret_step)
+static bool answer_goes_on(FILE *list)
 {
-    bool is_instead = false;
-
-    *ret_step = (struct step){.is_skipped = false};
-    list_read_question(list, line, ret_step->question);
-    for (int next; (next = ungetc(getc(list), list)) != EOF && strchr("$#\n", next) == NULL;) {
-        assert_true(list_next_line(list, line));
-        if (begins(line, "broken in ") || begins(line, "instead ")) {
-            is_instead |= begins(line, "instead ");
-            ret_step->is_skipped |= strcmp(line, broken_note) == 0;
-            append(ret_step->notes, "", line);
-        } else if (is_instead) {
-            append(ret_step->notes, "", line);
-            append(ret_step->instead, "", line);
-        } else {
-            append(ret_step->released, "", line);
-        }
-    }
+    const int next = ungetc(getc(list), list);
+    return next != EOF && strchr("$#\n", next) == NULL;
 }
 
-/* The manuals say that revisions may differ. */
+/* Reads the next question and its answer. False: there is none. */
+static bool step_read(FILE *list, struct step *ret_step)
+{
+    char line[LINE_BYTES];
+
+    do {
+        if (!line_read(list, line)) {
+            return false;
+        }
+    } while (line[0] == '\0' || line[0] == '#');
+    assert_memory_equal(line, "$ ", 2);
+
+    *ret_step = (struct step){.question = ""};
+    line_append(ret_step->question, "", line + 2);
+    while (line[0] != '\0' && line[strlen(line) - 1] == '\\' && line_read(list, line)) {
+        line_append(ret_step->question, "", line);
+    }
+    while (answer_goes_on(list) && line_read(list, line)) {
+        line_append(ret_step->expected, "", line);
+    }
+    return true;
+}
+
+/* ---- Asking ---- */
+
 static void hide_revisions(char *text)
 {
     while ((text = strstr(text, "revision ")) != NULL) {
@@ -95,76 +102,41 @@ static void hide_revisions(char *text)
     }
 }
 
-/* Returns the standard error, which the caller frees. */
-static char *ask(const char *question, char ret_answer[ANSWER_BYTES])
+/* Asks the question. If the answer is not the expected one, prints both and returns false. */
+static bool step_passes(const struct step *step)
 {
-    struct process_result result = list_ask(folder, "source \"$releases/workflow.sh\"", question);
+    char script[TEXT_BYTES + TEMP_FOLDER_PATH_BYTES + LINE_BYTES];
+    char answer[TEXT_BYTES];
 
-    snprintf(ret_answer, ANSWER_BYTES, "exit %d\n", result.status);
+    snprintf(script, sizeof(script),
+             "set -o pipefail; cd '%s' || exit; source \"$releases/workflow.sh\"\n%s", folder,
+             step->question);
+    struct process_result result =
+        process_run_list(TIMEOUT_MS, "/usr/bin/env", "bash", "-c", script, NULL);
+
+    snprintf(answer, sizeof(answer), "exit %d\n", result.status);
     hide_revisions(result.output);
     for (char *rest = result.output; rest != NULL && *rest != '\0';) {
         const char *line = strsep(&rest, "\n");
-        append(ret_answer, *line != '\0' ? "output " : "output", line);
+        line_append(answer, *line != '\0' ? "output " : "output", line);
     }
-    char *errors = result.errors;
-    result.errors = NULL;
+    const bool passes = strcmp(answer, step->expected) == 0;
+    if (!passes) {
+        fprintf(stderr, "$ %s--- expected\n%s--- got\n%s--- standard error\n%.2000s\n",
+                step->question, step->expected, answer, result.errors);
+    }
     process_result_free(&result);
-    return errors;
+    return passes;
 }
 
-/* ---- Lists ---- */
-
-/* Returns how many answers differ. */
-static size_t compare(FILE *list)
-{
-    char line[LINE_BYTES], answer[ANSWER_BYTES];
-    struct step step;
-    size_t n_different = 0;
-
-    while (list_next_line(list, line)) {
-        if (!begins(line, "$ ")) {
-            assert_true(line[0] == '\0' || line[0] == '#');
-            continue;
-        }
-        step_read(list, line, &step);
-        char *errors = ask(step.question, answer);
-        const char *expected = step.instead[0] != '\0' ? step.instead : step.released;
-        if (strcmp(answer, expected) != 0 && !step.is_skipped &&
-            !(is_pairing && strcmp(answer, step.released) == 0)) {
-            fprintf(stderr, "$ %s\n--- expected\n%s--- got\n%s--- standard error\n%.2000s\n",
-                    step.question, expected, answer, errors);
-            n_different++;
-        }
-        free(errors);
-    }
-    return n_different;
-}
-
-static void gather(FILE *list, FILE *out)
-{
-    char line[LINE_BYTES], answer[ANSWER_BYTES];
-    struct step step;
-
-    while (list_next_line(list, line)) {
-        if (!begins(line, "$ ")) {
-            fprintf(out, "%s\n", line);
-            continue;
-        }
-        step_read(list, line, &step);
-        char *errors = ask(step.question, answer);
-        fputs(errors, stderr);
-        free(errors);
-        fprintf(out, "$ %s\n%s%s", step.question, answer, step.notes);
-    }
-}
-
-static void a_workflow_has_the_results_of_its_release(void **state)
+static void each_question_gets_its_answer(void **state)
 {
     const char *path = *state;
+    struct step step;
     size_t n_different = 0;
 
     temp_folder_make(folder);
-    if (begins(strrchr(path, '/'), "/etcd")) {
+    if (strstr(path, "etcd-migration.workflow") != NULL) {
         if (!etcd_start(&etcd)) {
             skip();
         }
@@ -173,12 +145,11 @@ static void a_workflow_has_the_results_of_its_release(void **state)
     struct cluster *cluster = cluster_start(1, NULL);
     setenv("node", cluster_address(cluster, 0), 1);
     setenv("TIERKV_ENDPOINTS", cluster_address(cluster, 0), 1);
+
     FILE *list = fopen(path, "re");
     assert_non_null(list);
-    if (is_gathering) {
-        list_gather(path, list, gather);
-    } else {
-        n_different = compare(list);
+    while (step_read(list, &step)) {
+        n_different += !step_passes(&step);
     }
     fclose(list);
     cluster_stop(cluster);
@@ -197,51 +168,22 @@ static int tear_down(void **state)
     return 0;
 }
 
-/* ---- The programs ---- */
-
-/* False: there is no such option. */
-static bool use_programs(const char *option, const char *programs)
-{
-    static char other_client[PATH_MAX], other_server[PATH_MAX];
-
-    is_gathering = strcmp(option, "--gather") == 0;
-    is_pairing = strcmp(option, "--pair") == 0;
-    snprintf(other_client, sizeof(other_client), "%s/tierkv", programs);
-    setenv("client", other_client, 1);
-    if (is_pairing) {
-        struct process_result result =
-            process_run_list(TIMEOUT_MS, other_client, "--version", NULL);
-        const char *release = result.status == 0 ? strchr(result.output, ' ') : NULL;
-        if (release != NULL) {
-            snprintf(broken_note, sizeof(broken_note), "broken in%.*s", (int)strcspn(release, "\n"),
-                     release);
-        }
-        process_result_free(&result);
-        return true;
-    }
-    snprintf(other_server, sizeof(other_server), "%s/tierkvd", programs);
-    setenv("server", other_server, 1);
-    setenv("newest_client", other_client, 1);
-    cluster_use_program(other_server);
-    return is_gathering || strcmp(option, "--programs") == 0;
-}
-
 int main(int argc, char **argv)
 {
     char pattern[PATH_MAX], nobody[32];
     glob_t lists;
 
-    signal(SIGHUP, SIG_DFL); /* Under nohup, the programs would ignore the workflows' SIGHUP */
+    if (argc != 2 && argc != 3) {
+        fputs("usage: workflow_test FOLDER [TIERKV]\n", stderr);
+        return 2;
+    }
     snprintf(nobody, sizeof(nobody), "127.0.0.1:%u", port_free());
     setenv("nobody", nobody, 1);
     setenv("releases", RELEASES_FOLDER, 1);
-    setenv("client", TIERKV_PATH, 1);
-    setenv("newest_client", TIERKV_PATH, 1);
+    setenv("client", argc == 3 ? argv[2] : TIERKV_PATH, 1);
     setenv("server", TIERKVD_PATH, 1);
-    if (argc != 2 && (argc != 4 || !use_programs(argv[2], argv[3]))) {
-        fputs("usage: workflow_test RELEASE [--gather|--programs|--pair FOLDER]\n", stderr);
-        return 2;
-    }
+    setenv("bench", TIERBENCH_PATH, 1);
+
     snprintf(pattern, sizeof(pattern), "%s/%s/*.workflow", RELEASES_FOLDER, argv[1]);
     if (glob(pattern, 0, NULL, &lists) != 0) {
         fprintf(stderr, "no file matches %s\n", pattern);
@@ -249,7 +191,7 @@ int main(int argc, char **argv)
     }
     for (size_t i = 0; i < lists.gl_pathc; i++) {
         test_add((struct test_entry){.name = lists.gl_pathv[i] + strlen(RELEASES_FOLDER "/"),
-                                     .body = a_workflow_has_the_results_of_its_release,
+                                     .body = each_question_gets_its_answer,
                                      .tear_down = tear_down,
                                      .initial_state = lists.gl_pathv[i],
                                      .position = i});
