@@ -1,30 +1,28 @@
-/* Upgrades a cluster of a former release node by node, under load. tests/release/upgrade builds
- * that release and starts this program with the path of its tierkvd.
+/* Upgrades clusters of a former release under load. tests/release/upgrade builds that release, and starts this program
+ * with the path of its tierkvd. TIERKV_SEED repeats a run.
  *
- * Each node gets the present program on its own data. Nodes of both releases are killed meanwhile,
- * above all during the first start of the present program. After such a kill the former release
- * either refuses the data, or goes on with them. In the end every acknowledged write must be on every
- * node, and the former release must refuse the upgraded data, unless it has the present cluster version.
- * TIERKV_SEED repeats a run. */
+ * Only the previous release may share a cluster with the present program, so only it is upgraded node by node. Any
+ * release is upgraded by stopping all nodes. An older release and the present program refuse each other, and no node
+ * loses anything by that. */
 #include "base/cluster_version_table.h"
 #include "lib/cluster.h"
 #include "lib/http.h"
 #include "lib/load.h"
+#include "lib/process.h"
 #include "lib/random.h"
 #include "lib/test.h"
 #include "lib/wait.h"
-#include "state/command/command.h"
 #include "tierkv/version.h"
 
 #include <inttypes.h>
-#include <signal.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define NODES       3
-#define WAIT_MS_MAX 120000
-#define START_KILLS 20
+#define PREVIOUS_RELEASE "0.8.0"
+#define NODES            3
+#define START_KILLS      20
 
 /* A small log in memory, so that the logs on disk begin after a snapshot. */
 static const char *const flags[] = {"--election-timeout=500ms",  "--heartbeat=50ms",
@@ -33,24 +31,30 @@ static const char *const flags[] = {"--election-timeout=500ms",  "--heartbeat=50
                                     "--cold-segment-bytes=1MiB", NULL};
 
 static const char *former_program;
-static unsigned former_level; /* Its cluster version: 0 in release 0.1.0, 1 in 0.2.0, and so on */
+static char former_release[32];
+
+/* ---- A cluster under load ---- */
+
+enum program { FORMER, PRESENT };
 
 struct story {
     struct cluster *cluster;
     struct load *load;
     struct random random;
-    bool upgraded[NODES];
+    enum program programs[NODES]; /* Of each node's last start */
 };
 
-static void start(struct story *story, size_t node, bool upgraded)
+static void start(struct story *story, size_t node, enum program program)
 {
-    cluster_use_program(upgraded ? NULL : former_program);
+    story->programs[node] = program;
+    cluster_use_program(program == FORMER ? former_program : NULL);
     cluster_node_start(story->cluster, node);
 }
 
-static void stop(struct story *story, size_t node)
+static void run(struct story *story, size_t node, enum program program)
 {
-    cluster_node_stop(story->cluster, node);
+    start(story, node, program);
+    cluster_node_wait_ready(story->cluster, node);
 }
 
 static void writes_pass(struct story *story)
@@ -58,65 +62,132 @@ static void writes_pass(struct story *story)
     load_wait(story->load, 50 + random_below(&story->random, 500), WAIT_MS_MAX);
 }
 
-/* ---- The former release on data that the present program has had ---- */
-
-static bool raises_level(void)
+/* How often the text is in the leader's list of members. */
+static size_t members_with(struct cluster *cluster, const char *text)
 {
-    return former_level < CLUSTER_VERSION_NOW;
-}
-
-/* Whether the leader lists all members with the present version. */
-static bool all_have_joined(struct story *story)
-{
-    const char *leader = cluster_address(story->cluster, cluster_wait_leader(story->cluster));
+    const char *leader = cluster_address(cluster, cluster_wait_leader(cluster));
     struct http_answer answer;
     size_t n = 0;
+
     http_run(&(struct http_request){.address = leader, .path = "/members"}, &answer);
     assert_int_equal(answer.status, 200);
-    for (const char *at = answer.body; (at = strstr(at, "\"" TIERKV_VERSION "\"")) != NULL; at++) {
+    for (const char *at = answer.body; (at = strstr(at, text)) != NULL; at++) {
         n++;
     }
     http_free(&answer);
-    return n == NODES;
+    return n;
 }
 
-/* Starts the former release. Returns false if it refuses the data. Then its last line must say that
- * it does not know their format.
- *
- * The last node may have been killed between its join and the entry that raises the cluster version. The
- * former release then becomes ready, and ends at that entry. */
-static bool former_goes_on(struct story *story, size_t node)
+/* Three voters of the former release, to which clients write. */
+static struct story story_begin(void)
+{
+    const uint64_t seed = random_seed();
+    struct story story = {.programs = {FORMER, FORMER, FORMER}};
+
+    random_init(&story.random, seed);
+    cluster_use_program(former_program);
+    story.cluster = cluster_start(NODES, flags);
+    WAIT_UNTIL(members_with(story.cluster, "\"voter\"") == NODES);
+    story.load = load_start(&(struct load_options){.endpoints = cluster_endpoints(story.cluster),
+                                                   .n_threads = 6,
+                                                   .n_keys = 200,
+                                                   .value_bytes = 4096,
+                                                   .timeout_ms = 15000,
+                                                   .seed = seed});
+    load_wait(story.load, 2000, WAIT_MS_MAX);
+    return story;
+}
+
+/* Each running node has every acknowledged write, at each read level. */
+static void expect_all_writes(struct story *story)
+{
+    load_pause(story->load);
+    cluster_expect_agreement(story->cluster);
+    for (size_t i = 0; i < NODES; i++) {
+        if (cluster_node_running(story->cluster, i)) {
+            const char *address = cluster_address(story->cluster, i);
+            load_verify_at(story->load, address, TIERKV_LEVEL_STALE);
+            load_verify_at(story->load, address, TIERKV_LEVEL_DEFAULT);
+            load_verify_at(story->load, address, TIERKV_LEVEL_CONSISTENT);
+        }
+    }
+    load_resume(story->load);
+}
+
+static uint64_t cluster_version(const struct story *story, size_t node)
+{
+    return cluster_status_number(story->cluster, node, "cluster_version");
+}
+
+static void present_version_wait(const struct story *story)
+{
+    for (size_t i = 0; i < NODES; i++) {
+        if (cluster_node_running(story->cluster, i)) {
+            WAIT_UNTIL(cluster_version(story, i) == CLUSTER_VERSION_NOW);
+        }
+    }
+}
+
+/* Checks that the cluster takes further writes, and has all. Then stops it. */
+static void story_end(struct story *story)
+{
+    writes_pass(story);
+    expect_all_writes(story);
+    load_pause(story->load);
+    printf("%" PRIu64 " writes acknowledged, %" PRIu64 " failed or unknown\n",
+           load_acknowledged(story->load), load_failed(story->load));
+    load_free(story->load);
+    cluster_stop(story->cluster);
+}
+
+static size_t log_length(const struct story *story, size_t node)
 {
     char *log = cluster_log(story->cluster, node);
-    size_t log_len = strlen(log);
-    uint64_t deadline = clock_now_ms() + WAIT_MS_MAX;
-    int status;
+    const size_t length = strlen(log);
     free(log);
-    start(story, node, false);
-    while (!cluster_node_ended(story->cluster, node, &status)) {
-        if (http_get_status(cluster_address(story->cluster, node), "/readyz") == 200 &&
-            !(raises_level() && all_have_joined(story))) {
-            return true;
-        }
-        assert_true(clock_now_ms() < deadline);
-        test_sleep_ms(10);
-    }
-    log = cluster_log(story->cluster, node);
-    const char *said = log + log_len;
-    if (!raises_level()) {
-        fail_msg("the former release has this cluster version, but refuses the data: %s", said);
-    }
-    if (status == 0 || status > 128 || strstr(said, "format") == NULL ||
-        (former_level == 0 && strstr(said, cluster_directory(story->cluster, node)) == NULL)) {
-        fail_msg("the former release ended with status %d, and does not name the format: %s",
-                 status, said);
-    }
-    printf("node %zu: the former release refuses the data: %s", node, said);
-    free(log);
-    return false;
+    return length;
 }
 
-/* ---- One node ---- */
+/* The node has ended by itself, with an error that has this text. It has logged that behind `log_offset`. */
+static void expect_refusal(const struct story *story, size_t node, int status, size_t log_offset,
+                           const char *text)
+{
+    char *log = cluster_log(story->cluster, node);
+    const char *said = log + log_offset;
+
+    if (status == 0 || status > 128 || strstr(said, text) == NULL) {
+        fail_msg("node %zu ended with status %d, and should name \"%s\": %s", node, status, text,
+                 said);
+    }
+    printf("node %zu refuses: %s", node, said);
+    free(log);
+}
+
+/* ---- Node by node ---- */
+
+/* Starts the previous release on data that the present program has had. Returns false if it refuses them. Then it must
+ * say that it does not know their format.
+ *
+ * The last node may have been killed between its join and the entry that raises the cluster version. The previous
+ * release then becomes ready, and ends at that entry. */
+static bool former_goes_on(struct story *story, size_t node)
+{
+    const size_t log_offset = log_length(story, node);
+    const uint64_t deadline_ms = clock_now_ms() + WAIT_MS_MAX;
+    int status;
+
+    start(story, node, FORMER);
+    while (!cluster_node_ended(story->cluster, node, &status)) {
+        if (http_get_status(cluster_address(story->cluster, node), "/readyz") == 200 &&
+            members_with(story->cluster, "\"" TIERKV_VERSION "\"") < NODES) {
+            return true;
+        }
+        assert_true(clock_now_ms() < deadline_ms);
+        test_sleep_ms(10);
+    }
+    expect_refusal(story, node, status, log_offset, "format");
+    return false;
+}
 
 /* Kills the first start of the present program again and again, later each time, until it is ready
  * before its kill. */
@@ -126,7 +197,7 @@ static void first_start_kill(struct story *story, size_t node)
     bool ready = false;
     for (unsigned i = 0; i < START_KILLS && !ready; i++) {
         delay_ms += 1 + random_below(&story->random, 10 + delay_ms / 2);
-        start(story, node, true);
+        start(story, node, PRESENT);
         test_sleep_ms(delay_ms);
         ready = http_get_status(cluster_address(story->cluster, node), "/readyz") == 200;
         cluster_node_kill(story->cluster, node);
@@ -158,201 +229,268 @@ static void join_pretend(struct story *story, size_t node)
 
 static void upgrade(struct story *story, size_t node, bool is_last)
 {
-    bool kill = random_below(&story->random, 2) == 0;
-    printf("node %zu: %s, then upgraded\n", node, kill ? "killed" : "stopped");
-    if (kill) {
+    const bool kills = random_below(&story->random, 2) == 0;
+
+    printf("node %zu: %s, then upgraded\n", node, kills ? "killed" : "stopped");
+    if (kills) {
         cluster_node_kill(story->cluster, node);
     } else {
-        stop(story, node);
+        cluster_node_stop(story->cluster, node);
     }
-    if (is_last && former_level > 0) { /* Its row alone does not end the upgrade */
+    if (is_last) { /* Its row alone does not end the upgrade */
         join_pretend(story, node);
         assert_true(former_goes_on(story, node));
         writes_pass(story);
         cluster_node_kill(story->cluster, node);
     }
     first_start_kill(story, node);
-    start(story, node, true);
-    cluster_node_wait_ready(story->cluster, node);
-    story->upgraded[node] = true;
+    run(story, node, PRESENT);
 }
 
 static void kill_one(struct story *story)
 {
-    size_t node = random_below(&story->random, NODES);
+    const size_t node = random_below(&story->random, NODES);
+
     printf("node %zu: killed, of the %s release\n", node,
-           story->upgraded[node] ? "present" : "former");
+           story->programs[node] == PRESENT ? "present" : "former");
     cluster_node_kill(story->cluster, node);
     writes_pass(story);
-    start(story, node, story->upgraded[node]);
-    cluster_node_wait_ready(story->cluster, node);
+    run(story, node, story->programs[node]);
 }
 
-/* ---- Requests that the former release does not know ---- */
-
-/* Whether a transaction is carried out. Members of release 0.1.0 would stop if they got it. */
-static bool txn_is_taken(struct story *story)
+static void an_upgrade_node_by_node_loses_no_acknowledged_write(void **state)
 {
-    bool taken = false;
+    struct story story = story_begin();
+    const size_t first = random_below(&story.random, NODES);
+
     for (size_t i = 0; i < NODES; i++) {
-        taken = (story->upgraded[i] && http_status((struct http_request){
-                                           .method = "POST",
-                                           .address = cluster_address(story->cluster, i),
-                                           .path = "/txn",
-                                           .body = "{\"then\":[{\"put\":\"txn\",\"value\":\"1\"}]}",
-                                           .follow = true}) == 200) ||
-                taken;
-    }
-    return taken;
-}
-
-/* Repeats the request until the cluster has carried it out, or has refused it as too large. */
-static long post(struct story *story, const char *path, const char *body)
-{
-    const struct http_request request = {.method = "POST",
-                                         .address = cluster_address(story->cluster, 0),
-                                         .path = path,
-                                         .body = body,
-                                         .follow = true};
-    long status = 0;
-    WAIT_UNTIL((status = http_status(request)) == 200 || status == 413);
-    return status;
-}
-
-/* Deletes more keys than level 2 allows. Members of release 0.2.0 do that, so all must as long as
- * there is one. */
-static bool large_delete_is_taken(struct story *story)
-{
-    enum { PARTS = 18, KEYS = 4000 };
-    static char body[KEYS * 32];
-    for (unsigned part = 0; part < PARTS; part++) {
-        char *end = body;
-        for (unsigned i = 0; i < KEYS; i++) {
-            end += sprintf(end, "%c\"many%u/%u/%u\":1", i == 0 ? '{' : ',', part % 2, part, i);
-        }
-        memcpy(end, "}", 2);
-        assert_int_equal(post(story, "/key", body), 200);
-    }
-    return post(story, "/txn",
-                "{\"then\":[{\"delete\":\"many0/\",\"prefix\":true},"
-                "{\"delete\":\"many1/\",\"prefix\":true}]}") == 200;
-}
-
-/* Whether an upgraded node stores compressed values, which releases before 0.3.0 cannot read. */
-static bool compresses(struct story *story, size_t node)
-{
-    json_t *status = cluster_status(story->cluster, node);
-    json_t *tiers = json_object_get(status, "tiers");
-    bool less = json_integer_value(json_object_get(tiers, "warm_stored_bytes")) <
-                json_integer_value(json_object_get(tiers, "warm_value_bytes"));
-    json_decref(status);
-    return less;
-}
-
-/* While a node runs the former release. */
-static void expect_former_rules(struct story *story, size_t upgraded)
-{
-    if (former_level == 0) {
-        assert_false(txn_is_taken(story));
-    } else {
-        assert_int_equal(large_delete_is_taken(story), former_level == 1);
-    }
-    if (former_level < 2) {
-        assert_false(compresses(story, upgraded));
-    } else {
-        WAIT_UNTIL(compresses(story, upgraded));
-    }
-}
-
-/* ---- All nodes ---- */
-
-static void check(struct story *story)
-{
-    load_pause(story->load);
-    cluster_expect_agreement(story->cluster);
-    for (size_t i = 0; i < NODES; i++) {
-        const char *address = cluster_address(story->cluster, i);
-        load_verify_at(story->load, address, TIERKV_LEVEL_STALE);
-        load_verify_at(story->load, address, TIERKV_LEVEL_DEFAULT);
-        load_verify_at(story->load, address, TIERKV_LEVEL_CONSISTENT);
-    }
-    load_resume(story->load);
-}
-
-/* Returns the highest cluster version that a release supports. */
-static unsigned level_of(const char *release)
-{
-    unsigned major, minor, level = 0;
-    assert_int_equal(sscanf(release, "%u.%u", &major, &minor), 2);
-#define LEVEL_TAKE(number, first_major, first_minor)                                               \
-    if (major * 100 + minor >= (first_major)*100 + (first_minor)) {                                \
-        level = (number);                                                                          \
-    }
-    CLUSTER_VERSION_TABLE(LEVEL_TAKE, CLUSTER_VERSION_SKIP)
-    return level;
-}
-
-TEST_WITH(an_upgrade_under_load_loses_no_acknowledged_write, NULL, cluster_teardown)
-{
-    uint64_t seed = random_seed();
-    struct story story = {0};
-    random_init(&story.random, seed);
-    cluster_use_program(former_program);
-    story.cluster = cluster_start(NODES, flags);
-    json_t *status = cluster_status(story.cluster, 0);
-    const char *version = json_string_value(json_object_get(status, "version"));
-    former_level = version != NULL ? level_of(version) : 0;
-    json_decref(status);
-    story.load = load_start(&(struct load_options){.endpoints = cluster_endpoints(story.cluster),
-                                                   .n_threads = 6,
-                                                   .n_keys = 200,
-                                                   .value_bytes = 4096,
-                                                   .timeout_ms = 15000,
-                                                   .seed = seed});
-    size_t first = random_below(&story.random, NODES);
-    for (size_t i = 0; i < NODES; i++) {
+        const bool is_last = i == NODES - 1;
         writes_pass(&story);
-        upgrade(&story, (first + i) % NODES, i == NODES - 1);
-        if (i < NODES - 1) {
-            expect_former_rules(&story, first);
-            check(&story);
+        upgrade(&story, (first + i) % NODES, is_last);
+        if (!is_last) {
+            expect_all_writes(&story);
+            assert_int_equal(cluster_version(&story, first), CLUSTER_VERSION_NOW - 1);
         }
         writes_pass(&story);
         kill_one(&story);
     }
-    WAIT_UNTIL(txn_is_taken(&story));
-    WAIT_UNTIL(!large_delete_is_taken(&story));
-    check(&story);
+    present_version_wait(&story);
+    expect_all_writes(&story);
     for (size_t i = 0; i < NODES; i++) {
-        WAIT_UNTIL(compresses(&story, i));
-        WAIT_UNTIL(cluster_status_number(story.cluster, i, "cluster_version") ==
-                   CLUSTER_VERSION_NOW);
-        stop(&story, i);
-        if (former_goes_on(&story, i)) {
-            assert_false(raises_level());
-            writes_pass(&story);
-            check(&story);
-            stop(&story, i);
-        }
-        start(&story, i, true);
-        cluster_node_wait_ready(story.cluster, i);
+        cluster_node_stop(story.cluster, i);
+        assert_false(former_goes_on(&story, i));
+        run(&story, i, PRESENT);
     }
+    story_end(&story);
+}
+
+/* ---- All nodes at once ---- */
+
+static void stop_all(struct story *story)
+{
+    for (size_t i = 0; i < NODES; i++) {
+        if (cluster_node_running(story->cluster, i)) {
+            cluster_node_stop(story->cluster, i);
+        }
+    }
+}
+
+static void run_all_upgraded(struct story *story)
+{
+    cluster_use_program(NULL);
+    cluster_restart(story->cluster);
+}
+
+/* Starts the present program on the two other nodes. */
+static void run_upgraded_without(struct story *story, size_t absent)
+{
+    printf("node %zu: left out\n", absent);
+    start(story, (absent + 1) % NODES, PRESENT);
+    run(story, (absent + 2) % NODES, PRESENT);
+    cluster_node_wait_ready(story->cluster, (absent + 1) % NODES);
+}
+
+static void an_upgrade_after_a_stop_of_all_nodes_loses_no_acknowledged_write(void **state)
+{
+    struct story story = story_begin();
+
+    stop_all(&story);
+    run_all_upgraded(&story);
+    expect_all_writes(&story);
+    present_version_wait(&story);
+    story_end(&story);
+}
+
+static void an_upgrade_after_a_kill_of_all_nodes_loses_no_acknowledged_write(void **state)
+{
+    struct story story = story_begin();
+
     writes_pass(&story);
-    check(&story);
-    load_pause(story.load);
-    printf("%" PRIu64 " writes acknowledged, %" PRIu64 " failed or unknown\n",
-           load_acknowledged(story.load), load_failed(story.load));
-    load_free(story.load);
-    cluster_stop(story.cluster);
+    cluster_kill(story.cluster);
+    run_all_upgraded(&story);
+    expect_all_writes(&story);
+    present_version_wait(&story);
+    story_end(&story);
+}
+
+static void a_dead_member_only_holds_the_version_back_until_it_is_removed(void **state)
+{
+    struct story story = story_begin();
+    const size_t dead = random_below(&story.random, NODES);
+    char name[32];
+
+    cluster_node_kill(story.cluster, dead);
+    writes_pass(&story);
+    stop_all(&story);
+    run_upgraded_without(&story, dead);
+    writes_pass(&story);
+    expect_all_writes(&story);
+    assert_true(cluster_version(&story, (dead + 1) % NODES) < CLUSTER_VERSION_NOW);
+
+    snprintf(name, sizeof(name), "n%zu", dead);
+    struct process_result removal =
+        process_run_list(WAIT_MS_MAX, TIERKV_PATH, "-e", cluster_endpoints(story.cluster), "-t",
+                         "60s", "members", "remove", name, NULL);
+    if (removal.status != 0) {
+        fail_msg("members remove has failed: %s", removal.errors);
+    }
+    process_result_free(&removal);
+    present_version_wait(&story);
+    story_end(&story);
+}
+
+/* ---- Refusals ---- */
+
+/* Runs a command of the system on a node's data directory and a copy of it. It must succeed. */
+static void on_directory_and_copy(const struct story *story, size_t node, const char *command)
+{
+    char script[2 * PATH_MAX];
+    const char *directory = cluster_directory(story->cluster, node);
+
+    snprintf(script, sizeof(script), "%s '%s' '%s.copy'", command, directory, directory);
+    struct process_result result = process_run_list(WAIT_MS_MAX, "/bin/sh", "-c", script, NULL);
+    if (result.status != 0) {
+        fail_msg("%s: %s%s", script, result.output, result.errors);
+    }
+    process_result_free(&result);
+}
+
+static void one_node_alone_is_not_upgraded_and_keeps_its_data(void **state)
+{
+    struct story story = story_begin();
+    const size_t node = random_below(&story.random, NODES);
+
+    cluster_node_stop(story.cluster, node);
+    on_directory_and_copy(&story, node, "cp -a --sparse=always");
+    const size_t log_offset = log_length(&story, node);
+    start(&story, node, PRESENT);
+    const int status = cluster_node_wait_exit(story.cluster, node, WAIT_MS_MAX);
+    expect_refusal(&story, node, status, log_offset, PREVIOUS_RELEASE);
+    on_directory_and_copy(&story, node, "diff -rq -x lock -x lock.mdb");
+
+    writes_pass(&story);
+    run(&story, node, FORMER);
+    story_end(&story);
+}
+
+/* Whether one line of the node's log has both texts. */
+static bool has_logged_both(const struct story *story, size_t node, const char *one,
+                            const char *other)
+{
+    char *log = cluster_log(story->cluster, node);
+    bool has = false;
+
+    for (char *rest = log; rest != NULL && !has;) {
+        const char *line = strsep(&rest, "\n");
+        has = strstr(line, one) != NULL && strstr(line, other) != NULL;
+    }
+    free(log);
+    return has;
+}
+
+static bool others_have_refused(const struct story *story, size_t node)
+{
+    char name[32];
+
+    snprintf(name, sizeof(name), "n%zu", node);
+    return has_logged_both(story, (node + 1) % NODES, name, PREVIOUS_RELEASE) ||
+           has_logged_both(story, (node + 2) % NODES, name, PREVIOUS_RELEASE);
+}
+
+static void a_member_that_was_left_out_is_refused_and_catches_up_after_its_upgrade(void **state)
+{
+    struct story story = story_begin();
+    const size_t late = random_below(&story.random, NODES);
+
+    stop_all(&story);
+    run_upgraded_without(&story, late);
+    writes_pass(&story);
+    const uint64_t missed_index =
+        cluster_status_number(story.cluster, cluster_wait_leader(story.cluster), "applied_index");
+
+    start(&story, late, FORMER);
+    WAIT_UNTIL(others_have_refused(&story, late));
+    WAIT_UNTIL(http_get_status(cluster_address(story.cluster, late), "/status") == 200);
+    load_wait(story.load, 2000, WAIT_MS_MAX);
+    assert_true(cluster_status_number(story.cluster, late, "applied_index") < missed_index);
+
+    cluster_node_stop(story.cluster, late);
+    run(&story, late, PRESENT);
+    expect_all_writes(&story);
+    present_version_wait(&story);
+    story_end(&story);
+}
+
+static void a_former_program_cannot_join_a_new_cluster_and_is_told_why(void **state)
+{
+    struct cluster *cluster = cluster_new(2, flags);
+
+    cluster_use_program(NULL);
+    cluster_node_run(cluster, 0);
+    cluster_use_program(former_program);
+    cluster_node_start(cluster, 1);
+    cluster_wait_logged(cluster, 1, "upgrade", 1);
+    cluster_node_kill(cluster, 1);
+    assert_int_equal(members_with(cluster, "\"n1\""), 0);
+    cluster_stop(cluster);
+}
+
+/* ---- The cases of a release ---- */
+
+static void case_add(const char *name, void (*body)(void **state))
+{
+    static size_t n_cases;
+    test_add((struct test_entry){
+        .name = name, .body = body, .tear_down = cluster_teardown, .position = n_cases++});
+}
+#define CASE_ADD(body) case_add(#body, body)
+
+/* False: the program does not tell its release. */
+static bool former_release_read(void)
+{
+    struct process_result result = process_run_list(WAIT_MS_MAX, former_program, "--version", NULL);
+    const bool tells = sscanf(result.output, "tierkvd %31s", former_release) == 1;
+    process_result_free(&result);
+    return tells;
 }
 
 int main(int argc, char **argv)
 {
-    if (argc != 2) {
+    former_program = argv[1];
+    if (argc != 2 || !former_release_read()) {
         fprintf(stderr, "usage: %s FORMER_TIERKVD (see tests/release/upgrade)\n", argv[0]);
         return 2;
     }
-    former_program = argv[1];
+    CASE_ADD(an_upgrade_after_a_stop_of_all_nodes_loses_no_acknowledged_write);
+    CASE_ADD(an_upgrade_after_a_kill_of_all_nodes_loses_no_acknowledged_write);
+    CASE_ADD(a_dead_member_only_holds_the_version_back_until_it_is_removed);
+    CASE_ADD(a_former_program_cannot_join_a_new_cluster_and_is_told_why);
+    if (strcmp(former_release, PREVIOUS_RELEASE) == 0) {
+        CASE_ADD(an_upgrade_node_by_node_loses_no_acknowledged_write);
+    } else {
+        CASE_ADD(one_node_alone_is_not_upgraded_and_keeps_its_data);
+        CASE_ADD(a_member_that_was_left_out_is_refused_and_catches_up_after_its_upgrade);
+    }
     setvbuf(stdout, NULL, _IOLBF, 0);
     return test_run();
 }
