@@ -69,7 +69,7 @@ const char *tierkv_version(void);
  */
 enum tierkv_level { TIERKV_LEVEL_DEFAULT, TIERKV_LEVEL_CONSISTENT, TIERKV_LEVEL_STALE };
 
-/* Maximum length of a key, if the client was opened with the option `long_keys`. */
+/* Maximum length of a key. */
 #define TIERKV_LONG_KEY_BYTES_MAX 2048
 
 struct tierkv_client;
@@ -77,10 +77,6 @@ struct tierkv_client;
 struct tierkv_client_options {
     const char *endpoints; /* "[https://]host:port[,…]"; the default port is 8091 */
     uint32_t timeout_ms;   /* Limit for one call with all its redirects and retries; 0 means 5000 */
-    /* If 1, keys may have up to TIERKV_LONG_KEY_BYTES_MAX bytes. If 0, the limit is 511 bytes: a
-     * call with a longer key returns TIERKV_INVALID, and lists and watches omit longer keys and
-     * prefixes. */
-    int long_keys;
 };
 
 /* Creates a client, but opens no connection yet. The caller closes it. Returns TIERKV_INVALID if an
@@ -107,8 +103,7 @@ struct tierkv_security {
     const char *token; /* A user's token, or a session token from a login */
     const char *user;  /* User name. Give `user` and `password`, or else `token` */
     const char *password;
-    /* File with an ID token (a JWT) of a CI job or a pod, in place of `token` or `user`. Since
-     * release 0.7. */
+    /* File with an ID token (a JWT) of a CI job or a pod, in place of `token` or `user`. */
     const char *id_token_file;
 };
 
@@ -164,12 +159,11 @@ long tierkv_client_status(const struct tierkv_client *client);
 
 /* Reads and writes.
  *
- * A key has 1 to 511 bytes, or more with `long_keys`. `ret_revision` and `ret_mod_revision` may be
+ * A key has 1 to TIERKV_LONG_KEY_BYTES_MAX bytes. `ret_revision` and `ret_mod_revision` may be
  * NULL.
  *
  * The client retries a write if the server did not execute it, or if the connection broke. All
- * attempts carry the same Idempotency-Key header, so the cluster executes the write once. Only a
- * server of release 0.1 may execute it twice.
+ * attempts carry the same Idempotency-Key header, so the cluster executes the write once.
  *
  * TIERKV_OUTCOME_UNKNOWN means that one attempt may have been executed, and that no later attempt
  * succeeded in time. Read the key with TIERKV_LEVEL_CONSISTENT before you write again.
@@ -295,7 +289,7 @@ struct tierkv_list_options {
     uint64_t revision; /* Lists the state at this revision; 0: the current state */
     const char *next;  /* `next` of the previous page; NULL for the first page */
     int peek;          /* 1: the read counts as no access, and moves no value to a faster tier */
-    int details;       /* 1: rows have tier, size and heat. Implies `peek`. Needs release 0.3 */
+    int details;       /* 1: rows have tier, size and heat. Implies `peek` */
 };
 
 struct tierkv_rows {
@@ -468,6 +462,7 @@ void tierkv_watch_stop(struct tierkv_watcher *watcher);
  *   call again with the backup's id and the number of the next part, as `tierkv backup` does.
  * - TIERKV_GONE: no node has that snapshot any more.
  * - TIERKV_CANCELLED: `sink` returned a value other than 0.
+ * - TIERKV_UNAVAILABLE with the code "backup_damaged": no member has a good copy of a value.
  */
 struct tierkv_backup_options {
     enum tierkv_level level;
@@ -475,13 +470,9 @@ struct tierkv_backup_options {
     uint32_t part; /* Number of the part at which to resume; 0 for a new backup */
     int (*sink)(void *context, const void *bytes, size_t n);
     void *context;
+    int skips_damaged; /* 1: omit the values of which no member has a good copy, instead of failing */
 };
 int tierkv_backup(struct tierkv_client *client, const struct tierkv_backup_options *backup);
-/* Like tierkv_backup(), but can skip damaged values. If no member has a good copy of a value, a
- * backup normally fails with TIERKV_UNAVAILABLE and the code "backup_damaged". If `skips_damaged`
- * is not 0, the backup omits such values instead. */
-int tierkv_backup_with(struct tierkv_client *client, const struct tierkv_backup_options *backup,
-                       int skips_damaged);
 /* Downloads the history up to the revision of a backup (GET /backup/history). The server sends it
  * in pieces, and `sink` receives one whole piece in each call. `tierkv backup --history` appends
  * the pieces to the backup file. After a failure you may call this function again, and append the
@@ -507,7 +498,7 @@ struct tierkv_node {
 /* POST /join: adds a node to the cluster. Returns when the node is a voter with these addresses. */
 int tierkv_join(struct tierkv_client *client, const struct tierkv_node *node);
 /* POST /observers: adds a node as an observer, a member without a vote. A node that is a member
- * keeps its role. The server refuses while a member has a version before 0.2.0. */
+ * keeps its role. */
 int tierkv_observe(struct tierkv_client *client, const struct tierkv_node *node);
 /* DELETE /members/NAME: removes a member. Returns when the member is out, or TIERKV_NOT_FOUND if
  * there is no such member. The server refuses if the other nodes would lose their majority, unless

@@ -369,14 +369,16 @@ done:
 static int backup_fetch(struct backup *backup)
 {
     struct cli *cli = backup->cli;
-    struct tierkv_backup_options request = {
-        .level = cli->level, .sink = stream_take, .context = backup};
+    struct tierkv_backup_options request = {.level = cli->level,
+                                            .sink = stream_take,
+                                            .context = backup,
+                                            .skips_damaged = cli_backup_options.skip_damaged};
     for (;;) {
         backup->n = 0;
         backup->fresh = false;
         request.id = backup->has_head ? backup->head.id : 0;
         request.part = backup->parts;
-        int status = tierkv_backup_with(cli->client, &request, cli_backup_options.skip_damaged);
+        int status = tierkv_backup(cli->client, &request);
         if (backup->ended && backup->fault == NULL) {
             return appendix_write(backup);
         }

@@ -234,8 +234,8 @@ static void session_join(const struct cli *cli, struct tierkv_client *client)
 int identity_client_open(const struct cli *cli, const char *endpoints, uint64_t timeout_ms,
                          struct tierkv_client **ret_client)
 {
-    const struct tierkv_client_options options = {
-        .endpoints = endpoints, .timeout_ms = (uint32_t)timeout_ms, .long_keys = 1};
+    const struct tierkv_client_options options = {.endpoints = endpoints,
+                                                  .timeout_ms = (uint32_t)timeout_ms};
     const int status = tierkv_client_open_secure(&options, &cli->security, ret_client);
     if (status == 0) {
         const bool has_password = cli->password_file != NULL;

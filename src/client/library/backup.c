@@ -57,12 +57,6 @@ static int download_take(void *context, const void *bytes, size_t n)
 
 int tierkv_backup(struct tierkv_client *client, const struct tierkv_backup_options *backup)
 {
-    return tierkv_backup_with(client, backup, 0);
-}
-
-int tierkv_backup_with(struct tierkv_client *client, const struct tierkv_backup_options *backup,
-                       int skips_damaged)
-{
     char target[128];
     struct exchange_answer answer;
     bool stale = backup->level == TIERKV_LEVEL_STALE;
@@ -77,7 +71,7 @@ int tierkv_backup_with(struct tierkv_client *client, const struct tierkv_backup_
     if (backup->id != 0) {
         snprintf(target + n, sizeof(target) - (size_t)n, "%cid=%" PRIu64 "&part=%" PRIu32,
                  stale ? '&' : '?', backup->id, backup->part);
-    } else if (skips_damaged) {
+    } else if (backup->skips_damaged) {
         snprintf(target + n, sizeof(target) - (size_t)n, "%cskip-damaged", stale ? '&' : '?');
     }
     struct download download = {.backup = backup, .left = backup->id == 0 ? HEAD_BYTES : 0};

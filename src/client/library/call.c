@@ -151,12 +151,10 @@ int call_fail(struct tierkv_client *client, int error, const char *text)
 int call_key_check(struct tierkv_client *client, size_t key_len)
 {
     client->status = 0;
-    if (key_len > 0 && key_len <= TIERKV_LONG_KEY_BYTES_MAX && call_shows(client, key_len)) {
+    if (key_len > 0 && key_len <= TIERKV_LONG_KEY_BYTES_MAX) {
         return 0;
     }
-    return call_fail(client, TIERKV_INVALID,
-                     client->long_keys ? "a key has 1 to 2048 bytes"
-                                       : "a key has 1 to 511 bytes, or up to 2048 with long_keys");
+    return call_fail(client, TIERKV_INVALID, "a key has 1 to 2048 bytes");
 }
 
 int call_target(struct tierkv_client *client, const char *prefix, const void *key, size_t key_len,

@@ -10,10 +10,6 @@
 
 #include <jansson.h>
 
-/* The longest key, in bytes, that a client accepts unless it was opened with the option
- * `long_keys`. */
-#define CALL_SHORT_KEY_BYTES_MAX 511
-
 /* The server's limits for the author and the note of a write, in bytes before percent-encoding. */
 #define CALL_BY_BYTES_MAX   ((size_t)64)
 #define CALL_NOTE_BYTES_MAX ((size_t)200)
@@ -47,7 +43,6 @@ struct tierkv_client {
      * shows a higher term. 0 means that it never stops. */
     uint64_t forward_term;
     uint32_t timeout_ms;
-    bool long_keys;
     long status; /* HTTP status of the last response */
     /* HTTP status of the last response in this call that came from a proxy or other non-node; 0 if
      * none. */
@@ -77,13 +72,7 @@ struct tierkv_client {
  * token. Call it before pausing for a retry. */
 void call_wait_tell(struct tierkv_client *client);
 
-/* Whether the application may see a key or prefix of this length. Long keys need `long_keys`. */
-static inline bool call_shows(const struct tierkv_client *client, size_t key_len)
-{
-    return client->long_keys || key_len <= CALL_SHORT_KEY_BYTES_MAX;
-}
-
-/* Returns 0 if the key length is valid for this client. Otherwise sets the error text, and returns
+/* Returns 0 if the key length is valid. Otherwise sets the error text, and returns
  * TIERKV_INVALID. */
 int call_key_check(struct tierkv_client *client, size_t key_len);
 
@@ -151,7 +140,7 @@ int call_text(struct tierkv_client *client, const struct call *call, char **ret_
 
 enum {
     CALL_KEEPS = 1, /* A put keeps the key's lease and expiry, unless it specifies new ones */
-    CALL_DRY = 2,   /* Check the transaction without applying it. Needs release 0.3 or later */
+    CALL_DRY = 2,   /* Check the transaction without applying it */
     /* Do not retry if the server's checks have timed out, because the caller can send less instead. */
     CALL_MAY_SPLIT = 4,
 };

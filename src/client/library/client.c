@@ -69,7 +69,6 @@ int client_open_trusting(const struct tierkv_client_options *options,
         return TIERKV_NO_MEMORY;
     }
     client->timeout_ms = options->timeout_ms != 0 ? options->timeout_ms : TIMEOUT_MS_DEFAULT;
-    client->long_keys = options->long_keys != 0;
     client->may_forward = trust == NULL;
     const struct credentials *credentials = &client->credentials;
     int status = credentials_open(security, &client->credentials);

@@ -102,8 +102,7 @@ void tierkv_rows_free(struct tierkv_rows *rows)
 
 /* Parses the JSON response of a list into `rows`. Returns 0 or a TIERKV_ code. The caller frees
  * `rows` even after a failure. */
-static int rows_read(const struct tierkv_client *client, const json_t *root,
-                     struct tierkv_rows *rows)
+static int rows_read(const json_t *root, struct tierkv_rows *rows)
 {
     const json_t *keys = json_object_get(root, "keys"), *one;
     const json_t *prefixes = json_object_get(root, "prefixes");
@@ -122,7 +121,7 @@ static int rows_read(const struct tierkv_client *client, const json_t *root,
     }
     json_array_foreach(keys, i, one)
     {
-        status = row_add(client, one, rows->rows, &rows->n);
+        status = row_read(one, &rows->rows[rows->n++]);
         if (status != 0) {
             break;
         }
@@ -136,10 +135,6 @@ static int rows_read(const struct tierkv_client *client, const json_t *root,
         if (text == NULL && row_read(one, &beginning) != 0) {
             row_close(&beginning);
             return TIERKV_PROTOCOL;
-        }
-        if (!call_shows(client, text != NULL ? strlen(text) : beginning.key_len)) {
-            row_close(&beginning);
-            continue;
         }
         char *copy = beginning.key;
         if (text != NULL) {
@@ -166,7 +161,7 @@ static int answer_read(struct tierkv_client *client, struct exchange_answer *ans
     } else if (root == NULL) {
         status = TIERKV_PROTOCOL;
     } else {
-        status = rows_read(client, root, rows);
+        status = rows_read(root, rows);
     }
     json_decref(root);
     if (status != 0) {

@@ -3,7 +3,6 @@
 #include "client/library/row.h"
 
 #include "base/base64.h"
-#include "client/library/call.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -155,18 +154,6 @@ int row_read(const json_t *object, struct tierkv_row *row)
         return TIERKV_PROTOCOL;
     }
     return row_bytes_read(object, "value", &row->value, &row->value_len);
-}
-
-int row_add(const struct tierkv_client *client, const json_t *object, struct tierkv_row *rows,
-            size_t *n)
-{
-    const int status = row_read(object, &rows[*n]);
-    if (status == 0 && !call_shows(client, rows[*n].key_len)) {
-        row_close(&rows[*n]);
-    } else {
-        ++*n;
-    }
-    return status;
 }
 
 void row_close(struct tierkv_row *row)

@@ -27,10 +27,6 @@ const char *row_older_reason(const char *code, const char *message);
 /* Parses a row. Call row_close() on it, even after a failure. Returns 0, TIERKV_PROTOCOL or
  * TIERKV_NO_MEMORY. */
 int row_read(const json_t *object, struct tierkv_row *row);
-/* Parses a row into rows[*n] and increments *n, even after a failure, so that the caller frees the
- * row. Skips a row whose key is too long for a client without `long_keys`. */
-int row_add(const struct tierkv_client *client, const json_t *object, struct tierkv_row *rows,
-            size_t *n);
 void row_close(struct tierkv_row *row);
 
 /* Reads the bytes of the field `name`, or decodes those of NAME_base64. *ret_bytes is

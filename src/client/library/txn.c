@@ -243,13 +243,6 @@ int call_txn(struct tierkv_client *client, const struct tierkv_condition *condit
              size_t n_conditions, const struct tierkv_operation *operations, size_t n_operations,
              unsigned options, uint64_t *ret_revision)
 {
-    for (size_t i = 0; i < n_conditions + n_operations; i++) {
-        const size_t n =
-            i < n_conditions ? conditions[i].key_len : operations[i - n_conditions].key_len;
-        if (!call_shows(client, n)) {
-            return call_key_check(client, n);
-        }
-    }
     char *answer = NULL;
     char *body =
         body_make(conditions, n_conditions, operations, n_operations, (options & CALL_KEEPS) != 0);

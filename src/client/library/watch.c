@@ -57,7 +57,7 @@ static int events_tell(struct watch *watch, const json_t *events, uint64_t revis
     }
     json_array_foreach(events, i, event)
     {
-        status = row_add(watch->client, event, rows, &n);
+        status = row_read(event, &rows[n++]);
         if (status != 0) {
             goto done;
         }

@@ -27,15 +27,6 @@ static const char *key_of(int n, int digit)
     return text_of("%0*d", n, digit);
 }
 
-static struct tierkv_client *long_client_of(const struct cluster *cluster)
-{
-    struct tierkv_client *client = NULL;
-    const struct tierkv_client_options options = {
-        .endpoints = cluster_endpoints(cluster), .timeout_ms = 60000, .long_keys = 1};
-    assert_int_equal(tierkv_client_open(&options, &client), 0);
-    return client;
-}
-
 static void etcd_expect(const struct cluster *cluster, const char *path, const char *text,
                         long status, const char *wanted)
 {
@@ -68,7 +59,7 @@ static const char *lengths_of(struct tierkv_client *client, uint64_t revision)
 BACKUP_TEST(each_api_takes_long_keys_and_names_the_limit)
 {
     struct cluster *cluster = cluster_start(1, NULL);
-    struct tierkv_client *client = long_client_of(cluster);
+    struct tierkv_client *client = client_of(cluster);
     const char *beyond = key_of(LONGEST + 1, 1), *longest = key_of(LONGEST, 1);
 
     expect(NODE(cluster, 0, .follow = true), "PUT /key/%s native", 200, "", key_of(511, 1));
@@ -144,28 +135,24 @@ static const char *lengths_watched(struct tierkv_client *client, const char *key
     return lengths;
 }
 
-BACKUP_TEST(a_client_without_the_option_sees_only_short_keys)
+BACKUP_TEST(lists_and_watches_of_the_library_have_long_keys)
 {
     struct cluster *cluster = cluster_start(1, NULL);
-    struct tierkv_client *client = long_client_of(cluster), *released = client_of(cluster);
+    struct tierkv_client *client = client_of(cluster);
     const struct tierkv_operation put = {.key = key_of(512, 1), .key_len = 512, .value = ""};
     struct tierkv_rows *rows = NULL;
     uint64_t first = 0;
 
-    assert_int_equal(tierkv_txn(released, NULL, 0, &put, 1, NULL), TIERKV_INVALID);
     assert_int_equal(tierkv_put(client, "z", 1, "", 0, &first), 0);
     assert_int_equal(tierkv_txn(client, NULL, 0, &put, 1, NULL), 0);
     assert_int_equal(tierkv_put(client, key_of(511, 1), 511, "", 0, NULL), 0);
     assert_int_equal(tierkv_put(client, "z", 1, "", 0, NULL), 0);
     assert_string_equal(lengths_of(client, 0), "512 511 1 ");
-    assert_string_equal(lengths_of(released, 0), "511 1 ");
     assert_string_equal(lengths_watched(client, "", first), "512 511 1 ");
-    assert_string_equal(lengths_watched(released, "", first), "511 1 ");
-    assert_int_equal(tierkv_list(released, &(struct tierkv_list_options){.delimiter = "1"}, &rows),
+    assert_int_equal(tierkv_list(client, &(struct tierkv_list_options){.delimiter = "1"}, &rows),
                      0);
-    assert_int_equal(rows->n_prefixes, 1);
+    assert_int_equal(rows->n_prefixes, 2);
     tierkv_rows_free(rows);
-    tierkv_client_close(released);
     tierkv_client_close(client);
     cluster_stop(cluster);
 }
@@ -175,7 +162,7 @@ BACKUP_TEST(long_keys_end_with_their_time_and_with_their_lease)
 {
     enum { KEYS = 1100, AT_ONCE = 50 };
     struct cluster *cluster = cluster_start(1, NULL);
-    struct tierkv_client *client = long_client_of(cluster);
+    struct tierkv_client *client = client_of(cluster);
     struct tierkv_operation puts[AT_ONCE];
     uint64_t lease = 0;
 
@@ -201,7 +188,7 @@ BACKUP_TEST(long_keys_end_with_their_time_and_with_their_lease)
 BACKUP_TEST(history_and_backups_have_long_keys)
 {
     struct cluster *cluster = cluster_start(1, NULL);
-    struct tierkv_client *client = long_client_of(cluster);
+    struct tierkv_client *client = client_of(cluster);
     char longest[LONGEST + 1];
     uint64_t revision = 0;
 

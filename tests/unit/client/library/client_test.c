@@ -120,12 +120,13 @@ TEST(keys_out_of_range_are_refused_before_anything_is_sent)
     struct story story = {.answers = {done}, .n_answers = 1};
     struct stub *stub = stub_start(tell, &story);
     struct tierkv_client *client = open_client(stub_endpoint(stub), ENOUGH_MS);
-    char key[512] = {0};
+    char key[TIERKV_LONG_KEY_BYTES_MAX + 1];
 
+    memset(key, 'k', sizeof(key));
     assert_int_equal(tierkv_put(client, key, 0, "", 0, NULL), TIERKV_INVALID);
-    assert_int_equal(tierkv_put(client, key, 512, "", 0, NULL), TIERKV_INVALID);
+    assert_int_equal(tierkv_put(client, key, sizeof(key), "", 0, NULL), TIERKV_INVALID);
     assert_int_equal(stub_requests(stub), 0);
-    assert_int_equal(tierkv_put(client, key, 511, "", 0, NULL), 0);
+    assert_int_equal(tierkv_put(client, key, sizeof(key) - 1, "", 0, NULL), 0);
     tierkv_client_close(client);
     stub_stop(stub);
 }

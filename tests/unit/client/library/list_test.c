@@ -1,34 +1,42 @@
-/* Lists with `peek`, also at a server that does not know it. */
+/* What a list asks for, and what it returns. */
 #include "unit/client/library/story.h"
 
-#include <stdbool.h>
+#include <stdio.h>
 
-static const struct stub_answer page = {.status = 200, .body = "{\"revision\":1,\"keys\":[]}"};
-
-/* Returns whether the last request had the parameter. */
-static bool list_peeks(struct story *story)
+/* Lists with `peek` at a server that gives this answer. The caller frees the rows. */
+static struct tierkv_rows *list(struct story *story)
 {
     struct stub *stub = stub_start(tell, story);
     struct tierkv_client *client = open_client(stub_endpoint(stub), ENOUGH_MS);
     struct tierkv_rows *rows = NULL;
 
     assert_int_equal(tierkv_list(client, &(struct tierkv_list_options){.peek = 1}, &rows), 0);
-    tierkv_rows_free(rows);
     tierkv_client_close(client);
     stub_stop(stub);
-    assert_int_equal(story->last.number, story->n_answers);
-    return strstr(story->last.path, "&peek") != NULL;
+    return rows;
 }
 
 TEST(a_list_asks_for_a_peek)
 {
-    assert_true(list_peeks(&(struct story){.answers = {page}, .n_answers = 1}));
+    struct story story = {.answers = {{.status = 200, .body = "{\"revision\":1,\"keys\":[]}"}},
+                          .n_answers = 1};
+
+    tierkv_rows_free(list(&story));
+    assert_non_null(strstr(story.last.path, "&peek"));
 }
 
-TEST(it_asks_again_without_if_the_server_refuses_that)
+TEST(a_list_has_the_longest_keys_and_prefixes)
 {
-    const struct stub_answer refusal = {.status = 400,
-                                        .body = "{\"error\":{\"code\":\"invalid_query\"}}"};
+    char key[TIERKV_LONG_KEY_BYTES_MAX + 1] = "", body[3 * sizeof(key)];
 
-    assert_false(list_peeks(&(struct story){.answers = {refusal, page}, .n_answers = 2}));
+    memset(key, 'k', TIERKV_LONG_KEY_BYTES_MAX);
+    snprintf(body, sizeof(body),
+             "{\"revision\":1,\"keys\":[{\"key\":\"%s\"}],\"prefixes\":[\"%s\"]}", key, key);
+    struct tierkv_rows *rows =
+        list(&(struct story){.answers = {{.status = 200, .body = body}}, .n_answers = 1});
+    assert_int_equal(rows->n, 1);
+    assert_string_equal(rows->rows[0].key, key);
+    assert_int_equal(rows->n_prefixes, 1);
+    assert_string_equal(rows->prefixes[0], key);
+    tierkv_rows_free(rows);
 }
