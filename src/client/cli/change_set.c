@@ -245,7 +245,7 @@ int change_set_write(const struct change_set *change_set)
                              (cli->dry_run ? CALL_DRY : 0) | CALL_MAY_SPLIT;
     const int status = call_txn(cli->client, change_set->conditions, change_set->n,
                                 change_set->operations, change_set->n, options, &changes->revision);
-    if (status == 0 || (cli->dry_run && dry_run_is_unknown(cli->client))) {
+    if (status == 0) {
         changes->total = change_set->n;
         return CLI_OK;
     }

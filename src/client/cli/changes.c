@@ -76,12 +76,14 @@ static struct step step_of(const struct changes *changes, size_t first, size_t f
     return step;
 }
 
-/* Sends a step. With `keeps`, existing keys keep their lease and expiry. Returns 0 or a TIERKV_
- * code. */
-static int changes_send(struct changes *changes, const struct step *step, bool keeps)
+/* Sends a step. Returns 0 or a TIERKV_ code. */
+static int changes_send(struct changes *changes, const struct step *step)
 {
     struct tierkv_client *client = changes->cli->client;
     const uint64_t *present = step->n_conditions > 0 ? &step->conditions[0].number : NULL;
+    /* A key that is written without a condition may have got a lease or TTL since it was read, so
+     * ask the server to keep the keys' leases and TTLs. */
+    const bool keeps = changes->transients.n_kept > 0 || step->n_conditions < step->n;
     const unsigned options = keeps ? CALL_KEEPS : 0;
     for (bool is_first = true;; is_first = false) {
         int status;
@@ -108,24 +110,6 @@ static int changes_send(struct changes *changes, const struct step *step, bool k
     }
 }
 
-static int step_write(struct changes *changes, const struct step *step)
-{
-    /* A key that is written without a condition may have got a lease or TTL since it was read, so
-     * ask the server to keep the keys' leases and TTLs. Servers of release 0.2 refuse that option.
-     * Then send again without it, unless a key is known to have a lease or TTL that must be kept.
-     */
-    const bool must_keep = changes->transients.n_kept > 0;
-    const bool keeps = must_keep || step->n_conditions < step->n;
-    int status = changes_send(changes, step, keeps);
-    if (status != 0 && keeps && !must_keep) {
-        const long answer = tierkv_client_status(changes->cli->client);
-        if (answer == 400 || answer == 501) {
-            status = changes_send(changes, step, false);
-        }
-    }
-    return status;
-}
-
 void changes_tell_earlier(const struct changes *changes)
 {
     if (changes->total > 0) {
@@ -138,7 +122,7 @@ int changes_finish(struct changes *changes)
     int code = CLI_OK;
     for (size_t first = 0, first_condition = 0; first < changes->n && code == CLI_OK;) {
         const struct step step = step_of(changes, first, first_condition);
-        const int status = step_write(changes, &step);
+        const int status = changes_send(changes, &step);
         if (status == 0) {
             changes->total += step.n;
             first += step.n;

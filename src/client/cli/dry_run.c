@@ -33,19 +33,12 @@ struct dry_run {
     const struct change_set *change_set; /* The part of `whole` that is being sent */
     struct cli *cli;
     size_t n_refused;
-    bool is_unknown; /* The server is too old to support dry runs */
     bool lacks_right;
     bool is_one_step; /* One transaction takes the whole change set */
     /* The server refused a part of the change set for exceeding a quota. That is not final, because
      * other changes of the change set may free enough room. */
     bool lacks_room;
 };
-
-bool dry_run_is_unknown(const struct tierkv_client *client)
-{
-    return strcmp(client->code, "no_such_path") == 0 ||
-           strcmp(client->reason, "unknown_parameter") == 0;
-}
 
 bool dry_run_lacks_right(const struct cli *cli)
 {
@@ -95,10 +88,6 @@ static int part_try(struct dry_run *dry_run, size_t first, size_t n)
     }
     const int status = part_send(dry_run, first, n);
     if (status == 0) {
-        return CLI_OK;
-    }
-    if (dry_run_is_unknown(cli->client)) {
-        dry_run->is_unknown = true;
         return CLI_OK;
     }
     if (dry_run_lacks_right(cli)) {
@@ -192,50 +181,6 @@ static int form_try(const struct change_set *change_set, const json_t *rule, boo
     return code;
 }
 
-static bool may_take_for_setting(const struct change_set *change_set, const json_t *rule)
-{
-    struct form_rule form = rulebook_form(rule);
-    bool may = false;
-    for (size_t i = 0; i < change_set->n && !may && *form.suffix == '\0'; i++) {
-        const struct form_key key = {.key = change_set->operations[i].key,
-                                     .key_len = change_set->operations[i].key_len};
-        if (!rulebook_may_check(rule, key.key, key.key_len)) {
-            continue;
-        }
-        if (form.schema == NULL && rulebook_form_read(rule, &form) != CLI_OK) {
-            break;
-        }
-        may = form_rule_names(&form, &key);
-    }
-    form_schema_free(form.schema);
-    return may;
-}
-
-int dry_run_files_check(const struct change_set *change_set)
-{
-    if (!change_set->changes->cli->client->writes_files) {
-        return CLI_OK;
-    }
-    const json_t *rules = rulebook_read(change_set->changes->cli);
-    bool *is_refused = calloc(change_set->n + 1, sizeof(*is_refused));
-    size_t n_refused = 0;
-    int code = CLI_OK;
-    if (is_refused == NULL) {
-        return cli_no_memory();
-    }
-    for (size_t i = 0; i < json_array_size(rules) && code == CLI_OK; i++) {
-        const json_t *rule = json_array_get(rules, i);
-        if (may_take_for_setting(change_set, rule)) {
-            code = form_try(change_set, rule, is_refused, &n_refused);
-        }
-    }
-    free(is_refused);
-    if (code == CLI_OK && n_refused > 0) {
-        return refusals_report(change_set, n_refused);
-    }
-    return code;
-}
-
 /* Checks the change set's largest value against the server's size limit, with a dry run. This works
  * without the right to write, because in a transaction the server checks sizes before rights. */
 static int largest_try(void *context, const struct change_set *change_set)
@@ -319,7 +264,7 @@ static int steps_try(void *context, const struct change_set *part)
         if (code != CLI_OK) {
             return code;
         }
-        if (dry_run->is_unknown || dry_run->lacks_right || dry_run->n_refused >= REFUSED_MAX) {
+        if (dry_run->lacks_right || dry_run->n_refused >= REFUSED_MAX) {
             return ENOUGH;
         }
     }

@@ -6,13 +6,8 @@
 
 #include "client/cli/change_set.h"
 
-/* Returns whether the last dry run failed because the server does not support dry runs, as before
- * release 0.3. */
-bool dry_run_is_unknown(const struct tierkv_client *client);
-
 /* Makes a dry run of each transaction of the change set, and names all refused values. Then checks
- * the sum of the transactions against the quotas. A server that does not support dry runs causes no
- * failure. Returns an exit code; failures are reported. */
+ * the sum of the transactions against the quotas. Returns an exit code; failures are reported. */
 int dry_run_send(const struct change_set *change_set);
 
 /* Returns whether the last request failed for a missing right, and the command may continue anyway.
@@ -22,10 +17,5 @@ bool dry_run_lacks_right(const struct cli *cli);
  * user with read access can check, and warns about the rest. Returns an exit code; failures are
  * reported. */
 int dry_run_send_alone(const struct change_set *change_set);
-/* If each value of the change set is the content of a whole file, checks the values against the
- * rules on the client. The server's check is not enough: release 0.5 may validate such a value as
- * one field of the rule's JSON Schema, instead of as a file. Returns an exit code; failures are
- * reported. */
-int dry_run_files_check(const struct change_set *change_set);
 
 #endif

@@ -121,15 +121,9 @@ static bool past_search(struct neighbours *neighbours, const char *folder)
 {
     uint64_t before = UINT64_MAX;
     for (int i = 0; i < HISTORY_PAGES_MAX && before != 0 && !neighbours->folders.has_more; i++) {
-        if (search_history_page(neighbours, neighbours->prefix, folder, &before) == 0) {
-            continue;
-        }
-        /* Releases before 0.5 refuse the parameter `except`, so retry without it. Give up after any
-         * other error. */
-        if (folder == NULL || strcmp(neighbours->cli->client->code, "invalid_query") != 0) {
+        if (search_history_page(neighbours, neighbours->prefix, folder, &before) != 0) {
             return true;
         }
-        folder = NULL;
     }
     return before == 0;
 }

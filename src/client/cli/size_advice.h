@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 /* Prints an empty line and the sentence, from the responses of /tiers/curve and /tiers/cost. Either
- * may be NULL. Prints nothing if they lack what it needs, as those of an older release do. */
+ * may be NULL. Prints nothing if they lack what it needs. */
 void size_advice_print(FILE *out, const json_t *curve, const json_t *cost);
 
 #endif

@@ -97,11 +97,6 @@ static void placement_print(const json_t *page)
     const json_t *placement = json_object_get(page, "placement");
     const char *name = row_text(placement, "rule"), *hung = row_text(placement, "hung_policy");
 
-    /* A node of an older release does not report its placement policy (the algorithm that chooses
-     * each value's storage tier). Print nothing then. */
-    if (*name == '\0') {
-        return;
-    }
     fputs("\nPlacement policy: ", stdout);
     cli_print_line(name, strlen(name), SIZE_MAX);
     if (*hung != '\0') {

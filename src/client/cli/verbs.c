@@ -2,7 +2,6 @@
  * of libtierkv, and print its result. */
 #include "client/cli/cluster/replace.h"
 #include "client/cli/cluster/survey.h"
-#include "client/cli/identity.h"
 #include "client/cli/key.h"
 #include "client/cli/options.h"
 #include "client/cli/rollout/rollout.h"
@@ -161,25 +160,25 @@ int cli_run_status(struct cli *cli, char **arguments, int n)
     return code;
 }
 
-/* Copies the leader's `field` from the JSON member list to `ret_value`, so that the caller can ask
+/* Copies the leader's name from the JSON member list to `ret_name`, so that the caller can ask
  * the leader. Only the leader's own list has each member's progress and last contact. The result is
  * empty if the list already comes from the leader, or if there is no leader. */
-static void find_leader_to_ask(const char *members, const char *field, char *ret_value, size_t size)
+static void find_leader_to_ask(const char *members, char *ret_name, size_t size)
 {
     json_t *root = json_loads(members, 0, NULL);
     const json_t *list = json_object_get(root, "members"), *member;
     size_t i;
 
-    *ret_value = '\0';
+    *ret_name = '\0';
     json_array_foreach(list, i, member)
     {
-        const char *value = json_string_value(json_object_get(member, field));
+        const char *name = json_string_value(json_object_get(member, "id"));
         if (json_object_get(member, "matchIndex") != NULL) {
-            *ret_value = '\0';
+            *ret_name = '\0';
             break;
         }
-        if (value != NULL && json_is_true(json_object_get(member, "leader"))) {
-            snprintf(ret_value, size, "%s", value);
+        if (name != NULL && json_is_true(json_object_get(member, "leader"))) {
+            snprintf(ret_name, size, "%s", name);
         }
     }
     json_decref(root);
@@ -187,12 +186,12 @@ static void find_leader_to_ask(const char *members, const char *field, char *ret
 
 /* Replaces the JSON member list *text by the leader's own list. The request goes to one of the
  * configured endpoints, which relays it to the leader. Leaves *text unchanged on failure. */
-static void leader_ask_relayed(const struct cli *cli, char **text)
+static void leader_ask(const struct cli *cli, char **text)
 {
     char name[SURVEY_NAME_BYTES], target[SURVEY_NAME_BYTES + 16];
     struct exchange_answer answer;
 
-    find_leader_to_ask(*text, "id", name, sizeof(name));
+    find_leader_to_ask(*text, name, sizeof(name));
     snprintf(target, sizeof(target), "/members?node=%s", name);
     const struct call call = {.method = "GET",
                               .target = target,
@@ -204,28 +203,6 @@ static void leader_ask_relayed(const struct cli *cli, char **text)
     }
 }
 
-/* Replaces the member list *text by the leader's list, over a direct connection. This is the
- * fallback for releases before 0.3, which do not relay requests. */
-static void leader_ask(const struct cli *cli, char **text)
-{
-    char address[256], endpoint[ENDPOINT_BYTES_MAX + 8], *answer;
-    struct tierkv_client *client;
-
-    find_leader_to_ask(*text, "httpAddr", address, sizeof(address));
-    /* Use the same scheme as for the node that has answered, so that credentials never move from
-     * TLS to plain HTTP. */
-    const bool is_tls = endpoint_is_tls(cli->client->endpoints.texts[cli->client->cursor]);
-    snprintf(endpoint, sizeof(endpoint), "%s%s", is_tls ? ENDPOINT_TLS : "http://", address);
-    if (*address == '\0' || identity_client_open(cli, endpoint, cli->timeout_ms, &client) != 0) {
-        return;
-    }
-    if (tierkv_members(client, &answer) == 0) {
-        free(*text);
-        *text = answer;
-    }
-    tierkv_client_close(client);
-}
-
 static int members_list(struct cli *cli)
 {
     char *text;
@@ -234,7 +211,6 @@ static int members_list(struct cli *cli)
     if (status != 0) {
         return cli_report(cli, status);
     }
-    leader_ask_relayed(cli, &text);
     leader_ask(cli, &text);
     int code;
     if (cli->json) {

@@ -187,7 +187,7 @@ void call_sleep(const struct tierkv_client *client, uint64_t ms)
 static enum outcome read_error(struct tierkv_client *client, const char *endpoint,
                                const struct exchange_answer *answer)
 {
-    const char *code = "", *message = "", *outcome = "", *reason = NULL, *place = NULL;
+    const char *code = "", *message = "", *outcome = "", *reason = "", *place = "";
     json_t *root = NULL;
     if (answer->body != NULL) {
         root = json_loadb(answer->body, answer->body_len, JSON_REJECT_DUPLICATES, NULL);
@@ -202,11 +202,8 @@ static enum outcome read_error(struct tierkv_client *client, const char *endpoin
     snprintf(client->error_text, sizeof(client->error_text), "%s answered %ld%s%s: %s", endpoint,
              answer->status, *code != '\0' ? " " : "", code, message);
     snprintf(client->code, sizeof(client->code), "%s", code);
-    snprintf(client->reason, sizeof(client->reason), "%s",
-             reason != NULL ? reason : row_older_reason(code, message));
-    /* Servers before 0.6 name the failed operation only at the start of the message. */
-    place = place != NULL ? place : strncmp(message, "then[", 5) == 0 ? message : "";
-    snprintf(client->place, sizeof(client->place), "%.*s", (int)strcspn(place, ":"), place);
+    snprintf(client->reason, sizeof(client->reason), "%s", reason);
+    snprintf(client->place, sizeof(client->place), "%s", place);
     enum outcome stated = OUTCOME_UNSTATED;
     if (strcmp(outcome, "unknown") == 0) {
         stated = OUTCOME_UNKNOWN;
@@ -602,7 +599,6 @@ static void call_attempt(struct tierkv_client *client, const struct call *call,
         .values = call->write && client->writes_files ? "tierkv-values: files" : NULL,
         .timeout_ms = call->sink != NULL ? call->silence_ms : call->wait_ms + answer_ms,
         .connect_timeout_ms = share_ms,
-        .pulse = call->pulse,
         .forwards = client->forwards,
         .fragile = call->write && is_unguarded(call, progress),
         .cautious = cautious || call->is_bulk || call->sink != NULL,

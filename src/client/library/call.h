@@ -96,10 +96,6 @@ struct call {
      * Otherwise 0. The waiting time is sent in a header that replaces `header`. An attempt ends if
      * its node hangs or is no longer the leader. */
     uint64_t queued_ms;
-    /* If not NULL, the client checks the node's health while it waits for the response. If the node
-     * is not ready or its Raft term has changed, the client requests this URL path, and gives up
-     * the attempt if the node does not answer with 200. */
-    const char *pulse;
     bool signs_in; /* A sign-in without a password, which may wait out a rate limit */
     bool search;   /* Only one node has the data, so try another node after a 410 */
     /* Optional callback that receives the response body as it arrives, over a separate connection.

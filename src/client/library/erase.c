@@ -48,9 +48,6 @@ static int erase_run(struct tierkv_client *client, char *target,
     int status = call_write(client, &call, &root);
 
     free(target);
-    if (status == TIERKV_REFUSED && client->status == 405) {
-        return call_fail(client, status, "erasing needs version 0.4.0 or later on all members");
-    }
     if (status != 0) {
         return status;
     }

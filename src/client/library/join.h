@@ -31,8 +31,7 @@ int client_open_trusting(const struct tierkv_client_options *options,
 struct client_join {
     const char *etcd_address; /* Where the node serves gRPC, or NULL */
     bool observer;
-    /* Only update an existing member; any other node gets TIERKV_NOT_FOUND. Leaders before 0.3
-     * ignore this flag. */
+    /* Only update an existing member; any other node gets TIERKV_NOT_FOUND. */
     bool if_member;
 };
 

@@ -73,13 +73,7 @@ int tierkv_get_row(struct tierkv_client *client, const void *key, size_t key_len
 int call_peek_row(struct tierkv_client *client, const void *key, size_t key_len,
                   enum tierkv_level level, uint64_t revision, struct tierkv_row **ret_row)
 {
-    const int status = row_ask(client, key, key_len, level, revision, true, ret_row);
-
-    /* Retry without the parameter `peek`, which release 0.2 refuses. */
-    if (status != 0 && strcmp(client->code, "invalid_query") == 0) {
-        return tierkv_get_row(client, key, key_len, level, revision, ret_row);
-    }
-    return status;
+    return row_ask(client, key, key_len, level, revision, true, ret_row);
 }
 
 void tierkv_rows_free(struct tierkv_rows *rows)
@@ -177,8 +171,11 @@ static int answer_read(struct tierkv_client *client, struct exchange_answer *ans
 }
 
 /* Returns the path and query of a list request, or NULL if out of memory. The caller frees it. */
-static char *target_make(const struct tierkv_list_options *options, bool peeks)
+static char *target_make(const struct tierkv_list_options *options)
 {
+    /* `peek` keeps a list from moving values between tiers. A list without values does not need it,
+     * and later pages inherit it from the first page. */
+    const bool peeks = options->peek && !options->keys_only && options->next == NULL;
     char query[160];
     int n = snprintf(query, sizeof(query), "&level=%s%s%s%s", call_levels[options->level],
                      options->keys_only ? "&values=false" : "", peeks ? "&peek" : "",
@@ -200,12 +197,15 @@ static char *target_make(const struct tierkv_list_options *options, bool peeks)
                                   strlen(options->delimiter));
 }
 
-static int list_ask(struct tierkv_client *client, const struct tierkv_list_options *options,
-                    bool peeks, struct tierkv_rows **ret_rows)
+int tierkv_list(struct tierkv_client *client, const struct tierkv_list_options *options,
+                struct tierkv_rows **ret_rows)
 {
     struct exchange_answer answer;
-    char *target = target_make(options, peeks);
 
+    if ((unsigned)options->level > TIERKV_LEVEL_STALE) {
+        return call_fail(client, TIERKV_INVALID, "no such level");
+    }
+    char *target = target_make(options);
     if (target == NULL) {
         return call_fail(client, TIERKV_NO_MEMORY, tierkv_strerror(TIERKV_NO_MEMORY));
     }
@@ -219,23 +219,4 @@ static int list_ask(struct tierkv_client *client, const struct tierkv_list_optio
         return status;
     }
     return answer_read(client, &answer, ret_rows);
-}
-
-int tierkv_list(struct tierkv_client *client, const struct tierkv_list_options *options,
-                struct tierkv_rows **ret_rows)
-{
-    if ((unsigned)options->level > TIERKV_LEVEL_STALE) {
-        return call_fail(client, TIERKV_INVALID, "no such level");
-    }
-    /* `peek` keeps a list from moving values between tiers. A list without values does not need it,
-     * and later pages inherit it from the first page. */
-    const bool peeks = options->peek && !options->keys_only && options->next == NULL;
-    const int status = list_ask(client, options, peeks, ret_rows);
-
-    /* Retry without the parameter `peek`, which release 0.2 refuses. That release's lists move no
-     * values anyway. */
-    if (status != 0 && peeks && strcmp(client->code, "invalid_query") == 0) {
-        return list_ask(client, options, false, ret_rows);
-    }
-    return status;
 }

@@ -191,19 +191,3 @@ bool row_compact_set(json_t *object, const char *name, const void *bytes, size_t
     }
     return row_bytes_set(object, name, bytes, n);
 }
-
-const char *row_older_reason(const char *code, const char *message)
-{
-    static const struct {
-        const char *code, *words, *reason;
-    } known[] = {{"forbidden", "which earlier values of a secret key need", "secret"},
-                 {"corrupt", "the index", "index"},
-                 {"no_space", "no majority of the nodes", "followers_full"},
-                 {"invalid_query", "unknown parameter", "unknown_parameter"}};
-    for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++) {
-        if (strcmp(code, known[i].code) == 0 && strstr(message, known[i].words) != NULL) {
-            return known[i].reason;
-        }
-    }
-    return "";
-}

@@ -21,9 +21,6 @@ const char *row_text(const json_t *object, const char *name);
 /* Whether row_text() equals `text`. */
 bool row_says(const json_t *object, const char *name, const char *text);
 
-/* Derives an error's `reason` from its code and message, for servers before 0.6, which do not send
- * that field. Returns "" if the reason is unknown. */
-const char *row_older_reason(const char *code, const char *message);
 /* Parses a row. Call row_close() on it, even after a failure. Returns 0, TIERKV_PROTOCOL or
  * TIERKV_NO_MEMORY. */
 int row_read(const json_t *object, struct tierkv_row *row);

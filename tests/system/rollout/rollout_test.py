@@ -973,30 +973,6 @@ class Rollouts(Fixture):
         for part in ("0/2", "3/2", "1", "1/2000", "1/2x"):
             self.assertEqual(self.node.request("GET", f"/watchers?key=x&part={part}")[0], 400)
 
-    def test_a_member_of_an_earlier_release_is_named(self) -> None:
-        class Mixed(http.server.BaseHTTPRequestHandler):
-            def do_GET(self) -> None:
-                status, body = 404, {"error": {"code": "not_found", "message": ""}}
-                if "node=old" in self.path:
-                    status, body = 400, {"error": {"code": "invalid_query", "message": "part"}}
-                elif "/watchers" in self.path:
-                    status, body = 200, json.loads('{"watchers": [], "members": ["new", "old"]}')
-                self.send_response(status)
-                self.send_header("tierkv-term", "1")
-                self.end_headers()
-                self.wfile.write(json.dumps(body).encode())
-
-            def log_message(self, *_: object) -> None:
-                pass
-
-        with http.server.HTTPServer((HOST, 0), Mixed) as server:
-            threading.Thread(target=server.serve_forever).start()
-            try:
-                self.tierkv(4, "old runs a release before 0.5", "put", "a/v", "new", "--rollout=1",
-                            f"--endpoints={HOST}:{server.server_port}")
-            finally:
-                server.shutdown()
-
     def test_wait_names_the_hosts_that_lack_the_change(self) -> None:
         for key in ("a/v", "b/v", "c/v"):
             self.tierkv(0, "", "put", f"all/{key}", "old")

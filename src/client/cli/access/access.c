@@ -52,14 +52,6 @@ int access_text_set(json_t *body, const char *member, const char *text)
     return CLI_OK;
 }
 
-int access_nested_mark(json_t *body, const char *claim)
-{
-    if (claim != NULL && *claim == '/' && json_object_set_new(body, "nested", json_true()) != 0) {
-        return cli_no_memory();
-    }
-    return CLI_OK;
-}
-
 void access_claims_print(const json_t *trust)
 {
     json_t *claims = json_object_get(trust, "claims");
@@ -120,22 +112,6 @@ int access_call(struct cli *cli, const struct call *call, json_t **ret_answer)
     return 0;
 }
 
-/* Returns what a node lacks if it does not know the path of the request. */
-static const char *lack_text(const struct access_request *request)
-{
-    if (strcmp(request->kind, "rules") == 0) {
-        return "rules: it needs version 0.4.0";
-    }
-    if (strcmp(request->kind, "issuers") == 0 ||
-        (request->part != NULL && strstr(request->part, "trust") != NULL)) {
-        return "issuers: it needs version 0.7.0";
-    }
-    if (strcmp(request->kind, "logout") == 0) {
-        return "sign-out: it needs version 0.8.0";
-    }
-    return "users and roles: it needs version 0.2.0";
-}
-
 int access_ask(struct cli *cli, struct access_request request, json_t **ret_answer)
 {
     char *target = target_make(&request);
@@ -160,19 +136,9 @@ int access_ask(struct cli *cli, struct access_request request, json_t **ret_answ
                                        .fragile = request.fragile},
                         ret_answer);
     }
-    const bool is_nested = json_is_true(json_object_get(request.body, "nested"));
     json_decref(request.body);
     secret_free(body);
     free(target);
-    if (status == TIERKV_NOT_FOUND && strcmp(cli->client->code, "no_such_path") == 0) {
-        fprintf(stderr, "tierkv: this node has no %s\n", lack_text(&request));
-        return CLI_REFUSED;
-    }
-    if (status != 0 && is_nested && cli->client->status == 400 &&
-        strstr(tierkv_client_error_text(cli->client), "nested") != NULL) {
-        fputs("tierkv: this node has no nested claims: it needs version 0.8.0\n", stderr);
-        return CLI_REFUSED;
-    }
     if (status != 0) {
         return cli_report(cli, status);
     }

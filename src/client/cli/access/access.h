@@ -45,9 +45,6 @@ bool access_list_split(json_t *array, const char *text);
 
 /* Sets a string member of a request body. Fails if `text` is not UTF-8. */
 int access_text_set(json_t *body, const char *member, const char *text);
-/* Marks a request body as "nested" if `claim`, which may be NULL, begins with a slash. An old node
- * then refuses the request, instead of taking the JSON Pointer for a plain name. */
-int access_nested_mark(json_t *body, const char *claim);
 /* Prints the claims of a trust as the options that name them, and ends the line. */
 void access_claims_print(const json_t *trust);
 

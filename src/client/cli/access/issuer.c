@@ -118,7 +118,7 @@ static int texts_set(const struct cli *cli, json_t *body)
             return CLI_USAGE;
         }
     }
-    return access_nested_mark(body, cli_item(cli, "name-claim"));
+    return CLI_OK;
 }
 
 static int scopes_set(const struct cli *cli, json_t *body)

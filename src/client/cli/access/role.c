@@ -212,7 +212,7 @@ static int claim_add(json_t *claims, const char *text)
 }
 
 /* Fills the request body from --issuer and --claim. Returns an exit code. */
-static int trust_fill(const struct cli *cli, bool adds, json_t *body)
+static int trust_fill(const struct cli *cli, json_t *body)
 {
     const char *issuer = cli_item(cli, "issuer");
     if (issuer == NULL) {
@@ -229,9 +229,6 @@ static int trust_fill(const struct cli *cli, bool adds, json_t *body)
     for (size_t i = 0; i < cli->n_items && code == CLI_OK; i++) {
         if (strcmp(cli->items[i].option, "claim") == 0) {
             code = claim_add(claims, cli->items[i].text);
-            if (code == CLI_OK && adds) {
-                code = access_nested_mark(body, cli->items[i].text);
-            }
         }
     }
     return code;
@@ -290,7 +287,7 @@ static int trust_send(struct cli *cli, const char *role, struct access_request r
     if (request.body == NULL) {
         return cli_no_memory();
     }
-    const int code = trust_fill(cli, strcmp(request.part, "trust") == 0, request.body);
+    const int code = trust_fill(cli, request.body);
     if (code != CLI_OK) {
         json_decref(request.body);
         return code;

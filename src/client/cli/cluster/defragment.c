@@ -10,9 +10,6 @@
 #include <inttypes.h>
 #include <string.h>
 
-/* The timeout of a blocking /defragment request, which may take hours. During the wait, the node
- * must keep answering liveness probes. */
-#define WORK_MS_MAX (7 * 86400000ull)
 #define LOOK_MS_MIN 50
 #define LOOK_MS_MAX 5000
 
@@ -89,18 +86,9 @@ static int start_and_poll(struct tierkv_client *client, const char *name, json_t
     return error;
 }
 
-/* Defragments one node, and records the result. Releases before 0.6 accept no member name in the
- * request, so they get one blocking request instead. A separate client for this endpoint ensures
- * that no retry goes to another node. */
-static void defragment_node(struct tour *tour, const char *name, const char *endpoint,
-                            bool is_relayed)
+/* Defragments the member `name` through `endpoint`, and records the result. */
+static void defragment_node(struct tour *tour, const char *name, const char *endpoint)
 {
-    static const struct call call = {.method = "POST",
-                                     .target = "/defragment",
-                                     .body = "",
-                                     .anywhere = true,
-                                     .wait_ms = WORK_MS_MAX,
-                                     .pulse = "/livez"};
     struct tierkv_client *client = NULL;
     json_t *answer = NULL;
     int error = survey_client_open(tour->cli, endpoint, tour->cli->timeout_ms, &client);
@@ -108,19 +96,7 @@ static void defragment_node(struct tour *tour, const char *name, const char *end
     if (error == 0) {
         error = start_and_poll(client, name, &answer);
     }
-    if (client != NULL && error != 0 &&
-        (strcmp(client->code, "invalid_query") == 0 || strcmp(client->code, "no_such_path") == 0)) {
-        if (is_relayed) {
-            error = call_fail(client, TIERKV_UNREACHABLE,
-                              "its address is out of reach: upgrade all members to 0.6.0 or later");
-        } else {
-            error = call_write(client, &call, &answer);
-        }
-    }
-    if (error == TIERKV_NOT_FOUND) {
-        failure_add(tour, name, TIERKV_REFUSED,
-                    "it cannot defragment: upgrade it to 0.4.0 or later");
-    } else if (error != 0) {
+    if (error != 0) {
         failure_add(tour, name, error,
                     client != NULL ? tierkv_client_error_text(client) : tierkv_strerror(error));
     } else {
@@ -144,7 +120,7 @@ static void defragment_first_endpoint(struct tour *tour)
         tour->code = cli_report(tour->cli, error);
         return;
     }
-    defragment_node(tour, row_text(status, "id"), client->endpoints.texts[client->cursor], false);
+    defragment_node(tour, row_text(status, "id"), client->endpoints.texts[client->cursor]);
     json_decref(status);
 }
 
@@ -158,7 +134,7 @@ static void defragment_member(struct tour *tour, const struct survey_member *mem
     if (member->node->error == 0 && !row_says(member->node->status, "id", name)) {
         failure_add(tour, name, TIERKV_UNREACHABLE, "another node answers at its address");
     } else {
-        defragment_node(tour, name, member->node->endpoint, *member->node->member != '\0');
+        defragment_node(tour, name, member->node->endpoint);
     }
 }
 

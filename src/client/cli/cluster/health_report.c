@@ -4,7 +4,7 @@
  * the present situation.
  *
  * A member counts as working only if its own responses prove it, so the report is never too
- * optimistic. A metric that an older release lacks causes no finding.
+ * optimistic.
  */
 #include "client/cli/cluster/health_report.h"
 
@@ -69,8 +69,7 @@
       "Check the disk of data-dir. Replace the node if this lasts.")                               \
     X(COLD_DISK, "cold_disk", false, "Check the disk of cold-dir, and the node's log.")            \
     X(HISTORY, "history_incomplete", false,                                                        \
-      "Wait until it has the history before you replace or remove another member. The copy needs " \
-      "version 0.4 on all members.")                                                               \
+      "Wait until it has the history before you replace or remove another member.")                \
     X(DISK_CORRUPT, "disk_corrupt", false, "Replace the disk, " REFILL)                            \
     X(REPAIRING, "disk_corrupt", false,                                                            \
       "Wait for the repair, and check the disk. Replace it if damage keeps coming.")               \
@@ -360,12 +359,10 @@ static void space_judge(struct judge *judge, const struct survey_node *node, con
                         const char *setting)
 {
     const json_t *disk = json_object_get(json_object_get(node->status, "disks"), name);
-    const double left = disk != NULL ? (double)row_number(disk, "free_bytes")
-                                     : metric(node, "tierkv_disk_free_bytes", name);
-    const double size = disk != NULL ? (double)row_number(disk, "size_bytes")
-                                     : metric(node, "tierkv_disk_size_bytes", name);
-    if (left >= 0 && (left * 100 < size * DISK_FREE_PERCENT_MIN ||
-                      (left < DISK_FREE_BYTES_MIN && size > DISK_FREE_BYTES_MIN))) {
+    const double left = (double)row_number(disk, "free_bytes");
+    const double size = (double)row_number(disk, "size_bytes");
+    if (left * 100 < size * DISK_FREE_PERCENT_MIN ||
+        (left < DISK_FREE_BYTES_MIN && size > DISK_FREE_BYTES_MIN)) {
         note(judge, FINDING_DISK_SHORT, "the disk of %s has %d %% free (%.1f GiB)", setting,
              (int)(left * 100 / size), left / (1 << 30));
     }
@@ -506,9 +503,7 @@ static void disks_judge(struct judge *judge, const struct survey_node *node)
     const json_t *tiers = json_object_get(node->status, "tiers");
     const json_t *raft = json_object_get(node->status, "raft");
     /* A leader whose own disk has room still refuses writes if its followers' disks are full. */
-    const json_t *full = json_object_get(raft, "followers_full");
-    if (full != NULL ? json_is_true(full)
-                     : strcmp(row_older_reason(node->reason, node->cause), "followers_full") == 0) {
+    if (json_is_true(json_object_get(raft, "followers_full"))) {
         judge->refuses_writes = true;
     } else if (has_reason(node, "no_space") || json_is_true(json_object_get(raft, "no_space"))) {
         note(judge, FINDING_DISK_FULL, "%s",
@@ -523,12 +518,7 @@ static void disks_judge(struct judge *judge, const struct survey_node *node)
     } else if (metric(node, "tierkv_history_failing", "") > 0) {
         note(judge, FINDING_COLD_DISK, "it cannot write its history");
     }
-    if (json_object_get(node->status, "damage") != NULL) {
-        damage_judge(judge, json_object_get(node->status, "damage"));
-    } else if (row_number(tiers, "checksum_errors") > 0 || row_number(tiers, "scrub_damages") > 0) {
-        /* The node runs a release before 0.5, which does not repair damage. */
-        note(judge, FINDING_DISK_CORRUPT, "it has found corrupt data since its start");
-    }
+    damage_judge(judge, json_object_get(node->status, "damage"));
     if (row_number(node->status, "erasures_pending") >= ERASURES_MANY) {
         note(judge, FINDING_ERASURES, "%" PRIu64 " erasures have yet to leave its files",
              row_number(node->status, "erasures_pending"));
@@ -545,9 +535,7 @@ static void disks_judge(struct judge *judge, const struct survey_node *node)
 static void expiry_judge(struct judge *judge, const struct survey_node *node, enum finding finding,
                          const char *file)
 {
-    const double end_s = *node->metrics == '\0' && finding == FINDING_CERTIFICATE
-                             ? (double)row_number(node->status, "certificate_expires_ms") / 1000
-                             : metric(node, "tierkv_tls_expiry_timestamp_seconds", file);
+    const double end_s = metric(node, "tierkv_tls_expiry_timestamp_seconds", file);
     const double days = (end_s - (double)judge->now_s) / DAY_S;
     if (end_s > 0 && days <= 0) {
         note(judge, finding, "its %s has expired", file);

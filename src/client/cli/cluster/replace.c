@@ -205,11 +205,10 @@ static int returner_await(struct replacement *job, uint64_t since_ms)
     if (job->leader.error != 0) {
         fprintf(stderr, "tierkv: %s\n", job->leader.error_text);
     } else {
-        fprintf(
-            stderr,
-            "tierkv: %s cannot be asked for its incarnation, and no leader of release 0.6 or later "
-            "hears it ask to join. It must run, with --join and an empty data directory\n",
-            job->old);
+        fprintf(stderr,
+                "tierkv: %s cannot be asked for its incarnation, and no leader "
+                "hears it ask to join. It must run, with --join and an empty data directory\n",
+                job->old);
     }
     return CLI_UNAVAILABLE;
 }

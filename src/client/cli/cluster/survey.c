@@ -79,19 +79,6 @@ static void readiness_get(struct tierkv_client *client, struct survey_node *node
     json_decref(root);
 }
 
-/* Sets node->metrics from the /status response. Releases before 0.6 need a request to /metrics,
- * which cannot be relayed, so a relayed node of such a release gets empty metrics. */
-static bool metrics_get(struct tierkv_client *client, struct survey_node *node, uint64_t until_ms)
-{
-    long status = 200;
-    if (json_object_get(node->status, "metrics") != NULL || *node->member != '\0') {
-        node->metrics = strdup(row_text(node->status, "metrics"));
-    } else {
-        node->metrics = page_get(client, "/metrics", until_ms, &status);
-    }
-    return status == 200 && node->metrics != NULL;
-}
-
 /* Fetches a node's status, readiness, member list and metrics. Returns 0 or a TIERKV_ code. */
 static int pages_get(struct tierkv_client *client, struct survey_node *node)
 {
@@ -105,10 +92,6 @@ static int pages_get(struct tierkv_client *client, struct survey_node *node)
     node->http_status = tierkv_client_status(client);
     if (node->http_status == 0 || (is_relayed && error != 0)) {
         return error;
-    }
-    if (is_relayed && !row_says(node->status, "id", node->member)) {
-        survey_node_close(node);
-        return call_fail(client, TIERKV_UNREACHABLE, "releases before 0.3 pass no requests on");
     }
     /* Allow some time for /readyz even after the deadline. If the node is rebuilding its state, the
      * retries of the /status request have used up the whole timeout. */
@@ -126,8 +109,8 @@ static int pages_get(struct tierkv_client *client, struct survey_node *node)
     const bool has_answered = root != NULL;
     node->members = json_incref(json_object_get(root, "members"));
     json_decref(root);
-    if (has_answered && metrics_get(client, node, until_ms) &&
-        (node->is_ready || *node->reason != '\0')) {
+    node->metrics = strdup(row_text(node->status, "metrics"));
+    if (has_answered && node->metrics != NULL && (node->is_ready || *node->reason != '\0')) {
         return 0;
     }
     snprintf(client->error_text, sizeof(client->error_text), "%s stopped answering",

@@ -26,7 +26,7 @@ struct survey_node {
     long http_status; /* Status of the last response; 0 if there was none */
     char error_text[1024];
     json_t *status, *members;
-    char *metrics; /* Prometheus text; empty for a relayed member with a release before 0.6 */
+    char *metrics; /* Prometheus text */
     /* The node's readiness, as /readyz reports it. Available even if the node cannot authenticate
      * this client. */
     bool is_ready;

@@ -14,7 +14,7 @@ struct snapshot_prefixes {
 };
 
 struct snapshot_position {
-    uint64_t cluster_id; /* 0 if unknown, as with release 0.2 or for the anonymous user */
+    uint64_t cluster_id; /* 0 if unknown, as for the anonymous user */
     uint64_t revision;
 };
 

@@ -12,7 +12,6 @@
 #include "base/key.h"
 #include "base/progress.h"
 #include "client/cli/change_set.h"
-#include "client/cli/dry_run.h"
 #include "client/cli/files/input.h"
 #include "client/cli/files/pace.h"
 #include "client/cli/files/pipeline.h"
@@ -288,12 +287,6 @@ static int compare_and_write(struct cli *cli, const char *path, const struct inp
     code = differences_collect(input, outset, change_set, schedule);
     if (code != CLI_OK) {
         return code;
-    }
-    if (input->is_folder) {
-        code = dry_run_files_check(change_set);
-        if (code != CLI_OK) {
-            return code;
-        }
     }
     if (outset->empties_folder) {
         intent_note_mark(cli);

@@ -1,7 +1,6 @@
 /* Implements struct target for the TierKV cluster, for an import. Puts and deletes are buffered,
  * and sent as conditional transactions. In a dry run, the server checks each transaction without
  * applying it. */
-#include "client/cli/dry_run.h"
 #include "client/cli/import/lookup.h"
 #include "client/cli/import/origin.h"
 #include "client/cli/import/revisions.h"
@@ -149,7 +148,7 @@ static int operations_write(struct target *target, const struct tierkv_operation
     uint64_t revision = 0;
     int status = operations_send(target, operations, n, &revision);
     const char *why = tierkv_client_error_text(target->cli->client);
-    if (status == 0 || (target->cli->dry_run && dry_run_is_unknown(target->cli->client))) {
+    if (status == 0) {
         if (!target->cli->dry_run) {
             target_written_note(target, revision);
         }

@@ -2,8 +2,8 @@
  * import deletes only its own.
  *
  * Each write of an import names its source as the author, such as "import etcd 8e9e05c52164694d",
- * and the history keeps that name. But the history is limited, and release 0.3 records no author. A
- * key of unknown origin never counts as a copy.
+ * and the history keeps that name. But the history is limited, and may lack the author. A key
+ * of unknown origin never counts as a copy.
  */
 #ifndef TIERKV_CLIENT_CLI_IMPORT_ORIGIN_H
 #define TIERKV_CLIENT_CLI_IMPORT_ORIGIN_H

@@ -109,21 +109,12 @@ static bool list_is_empty(struct target *target, const char *path, const char *m
 
 /* ---- Choosing between keeping and raising revisions ---- */
 
-/* Returns an explanation if the last step was refused because of missing rights or an old cluster.
- * Otherwise returns NULL. */
+/* Returns an explanation if the last step was refused because of missing rights. Otherwise returns
+ * NULL. */
 static const char *obstacle_find(const struct tierkv_client *client)
 {
-    switch (tierkv_client_status(client)) {
-    case 401:
-    case 403:
-        return "the user lacks the right admin";
-    case 404:
-    case 405:
-    case 501:
-        return "the cluster needs TierKV 0.4 on all members";
-    default:
-        return NULL;
-    }
+    const long status = tierkv_client_status(client);
+    return status == 401 || status == 403 ? "the user lacks the right admin" : NULL;
 }
 
 static int revisions_lose(struct revisions *revisions, const struct target *target, const char *why)

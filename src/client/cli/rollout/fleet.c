@@ -105,14 +105,6 @@ static int part_ask(struct tierkv_client *client, const char *key, bool is_prefi
         status = call_write(client, &call, ret_root);
     }
     free(target);
-    if (status != 0 &&
-        (strcmp(client->code, "invalid_query") == 0 || strcmp(client->code, "no_such_path") == 0)) {
-        char text[256];
-        snprintf(text, sizeof(text),
-                 "%s runs a release before 0.5, which cannot list all hosts: upgrade it first",
-                 member != NULL ? member : client->endpoints.texts[client->cursor]);
-        status = call_fail(client, TIERKV_REFUSED, text);
-    }
     return status;
 }
 

@@ -28,9 +28,7 @@ const json_t *rulebook_read(struct cli *cli)
             .method = "GET", .target = "/rules", .anywhere = cli->level == TIERKV_LEVEL_STALE};
         const int status = access_call(cli, &call, &cli->rules);
         cli->has_asked_rules = true;
-        if (status == TIERKV_NOT_FOUND) {
-            cli->rules = json_pack("{s[]}", "rules");
-        } else if (status != 0) {
+        if (status != 0) {
             fprintf(stderr, "tierkv: warning: cannot read the rules: %s\n",
                     tierkv_client_error_text(cli->client));
         }

@@ -3,8 +3,7 @@
  * object as in the response of GET /rules. A key may hold a whole file, or one *field* of a file
  * that was split into keys.
  *
- * A command fetches the rules once, when it first needs them. A node older than release 0.4 has no
- * rules.
+ * A command fetches the rules once, when it first needs them.
  */
 #ifndef TIERKV_CLIENT_CLI_RULES_RULEBOOK_H
 #define TIERKV_CLIENT_CLI_RULES_RULEBOOK_H

@@ -76,7 +76,7 @@ TEST(a_node_that_cannot_know_gives_no_figures)
         strstr(advice(page("{\"points\": [], \"enough_reads\": false}"), NULL), "curve is off"));
 }
 
-TEST(an_older_node_or_a_refused_request_adds_nothing)
+TEST(an_incomplete_answer_or_a_refused_request_adds_nothing)
 {
     assert_string_equal(advice(page("{\"points\": [{}]}"), NULL), "");
     assert_string_equal(advice(NULL, NULL), "");

@@ -374,7 +374,6 @@ TEST(a_proxy_may_have_tried_another_node_first)
     {                                                                                              \
         .status = 403, .body = "{\"error\":{\"code\":\"forbidden\"," fields "}}"                   \
     }
-#define OLDER "\"message\":\"then[1]: which earlier values of a secret key need\""
 
 TEST(a_write_that_a_node_has_not_applied_is_not_in_doubt)
 {
@@ -449,14 +448,12 @@ TEST(the_cause_outlasts_rounds_of_timeouts)
     story_close();
 }
 
-TEST(the_words_of_an_error_count_only_without_its_fields)
+TEST(reason_and_place_of_an_error_come_from_its_fields)
 {
-    static const char *const expected[][2] = {
-        {"other", "if[2]"}, {"", ""}, {"secret", "then[1]"}, {"", ""}};
-    struct story story = {.answers = {REFUSAL(OLDER ",\"reason\":\"other\",\"place\":\"if[2]\""),
-                                      done, REFUSAL(OLDER),
-                                      REFUSAL("\"message\":\"a secret key, then[1]\"")},
-                          .n_answers = 4};
+    static const char *const expected[][2] = {{"other", "if[2]"}, {"", ""}, {"", ""}};
+    struct story story = {.answers = {REFUSAL("\"reason\":\"other\",\"place\":\"if[2]\""), done,
+                                      REFUSAL("\"message\":\"then[1]: a secret key\"")},
+                          .n_answers = 3};
     story_open(&story);
     for (size_t i = 0; i < story.n_answers; i++) {
         (void)put();

@@ -34,11 +34,6 @@ export const votersOf = nodes => nodes.filter(node => node.role === 'voter');
 export const readyOf = nodes => nodes.filter(node => !node.trouble);
 /** How many more voters may fail. Negative without a quorum. @param {Node[]} voters */
 export const margin = voters => readyOf(voters).length - quorum(voters.length);
-/**
- * Whether a member sends status reports to other members. Releases before 0.3 do not.
- * @param {Member} member
- */
-const reports = ({version}) => !/^(0\.[12]\.|$)/.test(version);
 
 /**
  * Sends a GET to one member. Returns undefined if it does not answer. The error `busy` says nothing about the member,
@@ -63,7 +58,6 @@ async function loadReport(member, signal) {
 function troubleOf(member, status) {
   const {lastContactMs, tooFarBehind} = member;
   const heard = (lastContactMs ?? Infinity) < SILENCE_MS_MAX;
-  if (!status && !reports(member) && lastContactMs === undefined) return {label: 'Unknown', detail: 'sends no report'};
   if (!status && !heard) return {label: 'No response', detail: 'does not respond', silent: true};
   if (tooFarBehind) return {label: 'Catching up', detail: 'receives a full copy of the data'};
   if (status?.not_ready?.reason === 'catching_up') return {label: 'Catching up', detail: 'is catching up'};

@@ -12,7 +12,7 @@ import {shares, sum} from './chart.js';
  *   Moves
  * @typedef {{bytes: number, moves_from_bytes: number, disk_fills_first?: boolean}} Fit
  * @typedef {Record<Tier, Fill> & {reads: {recent: Reads[]}, moves: Moves[], policy: {name: string},
- *   placement?: {rule: string}, fits?: {hot?: Fit, warm?: Fit}, warning?: string}} Tiers
+ *   placement: {rule: string}, fits?: {hot?: Fit, warm?: Fit}, warning?: string}} Tiers
  * @typedef {{title: string, brief: string, amounts: number[], notes: string[]}} Column
  */
 
@@ -80,15 +80,13 @@ export function fitNote({fits}) {
 
 /** @param {Tiers} tiers @param {number} span */
 export function stack(tiers, span) {
-  // An older node does not report its placement policy.
-  const placement = tiers.placement?.rule;
   const moves = tiers.moves[span];
   /** @param {'up' | 'down'} way @param {number} total @param {string} verb */
   const move = (way, total, verb, format = bytes) => h(total ? 'span.moving' : 'span', null,
     icon(way), h('b', null, `${format(total / (moves.seconds || 1))}/s`), verb);
   return h('div.stack', null,
     h('div.title', null, h('h2', null, 'What moves'),
-      placement && h('span.muted', null, 'Placement policy: ', h('b', null, visible(placement)))),
+      h('span.muted', null, 'Placement policy: ', h('b', null, visible(tiers.placement.rule)))),
     level('hot', tiers.hot),
     h('div.flow', null, move('down', moves.flushed_bytes, 'flushed'),
       move('up', moves.admitted_keys, 'admitted', keys => `${short(keys)} keys`)),

@@ -10,9 +10,8 @@
 #define NOW_S 1000000000
 #define EXPIRY(side, file)                                                                         \
     "tierkv_tls_expiry_timestamp_seconds{side=\"" side "\",file=\"" file "\"} "
-#define DISK(disk, left)                                                                           \
-    "tierkv_disk_free_bytes{disk=\"" disk "\"} " left "\ntierkv_disk_size_bytes{disk=\"" disk      \
-    "\"} 1e3\n"
+#define DISK(disk, left, size) "\"" disk "\":{\"free_bytes\":" left ",\"size_bytes\":" size "}"
+#define DISKS(disks)           "{\"disks\":{" disks "}}"
 
 static const struct story {
     const char *who;      /* These members differ from a healthy one as follows */
@@ -43,11 +42,10 @@ static const struct story {
      .status = "{\"raft\":{\"commit_index\":2000,\"applied_index\":7}}"},
     {"bc", "critical 0 b:disk_full c:disk_full", .reason = "no_space"},
     {"a", "critical 0", .status = "{\"raft\":{\"followers_full\":true}}", .reason = "no_space"},
-    {"b", "warning 1 b:disk_short", .metrics = DISK("data", "100") DISK("cold", "99")},
-    {"b", "warning 1 b:disk_short", .metrics = DISK("data", "0")},
     {"b", "warning 1 b:disk_short",
-     .metrics = "tierkv_disk_free_bytes{disk=\"cold\"} "
-                "34000000\ntierkv_disk_size_bytes{disk=\"cold\"} 140000000\n"},
+     .status = DISKS(DISK("data", "100", "1000") "," DISK("cold", "99", "1000"))},
+    {"b", "warning 1 b:disk_short", .status = DISKS(DISK("data", "0", "1000"))},
+    {"b", "warning 1 b:disk_short", .status = DISKS(DISK("cold", "34000000", "140000000"))},
     {"b", "warning 0 b:disk_hangs", .reason = "raft_silent"},
     {"b", "warning 1 b:cold_disk",
      .metrics = "# HELP tierkv_history_failing 0\ntierkv_history_failing 1"},
@@ -55,7 +53,6 @@ static const struct story {
      .status = "{\"history\":{\"oldest\":6,\"copying\":true}}"},
     {"b", "healthy 1", .status = "{\"history\":{\"oldest\":5,\"copying\":true}}"},
     {"b", "healthy 1", .status = "{\"history\":{\"oldest\":6,\"copying\":false}}"},
-    {"b", "warning 1 b:disk_corrupt", .status = "{\"tiers\":{\"scrub_damages\":1}}"},
     {"b", "healthy 1",
      .status =
          "{\"tiers\":{\"scrub_damages\":1},\"damage\":{\"repaired_values\":1,\"rebuilds\":1}}"},
@@ -97,7 +94,7 @@ static const struct story {
     {"b", "healthy 1", .status = "{\"clock_skew_ms\":1000}"},
     {"b", "warning 1 b:clock_skew", .status = "{\"clock_skew_ms\":-1001}"},
     {"bd", "critical 0 :two_clusters b:disk_corrupt d:disk_corrupt",
-     .status = "{\"other_cluster\":{\"cluster_id\":\"2\"},\"tiers\":{\"scrub_damages\":1}}"},
+     .status = "{\"other_cluster\":{\"cluster_id\":\"2\"},\"damage\":{\"segments\":1}}"},
     {"d", "critical 0 :two_clusters d:foreign",
      .status = "{\"cluster_id\":\"2\",\"origin_id\":\"1\"}"},
     {"d", "critical 0 :two_clusters d:foreign", .row = "{\"raftAddr\":\"d:2\"}",
