@@ -39,13 +39,13 @@ static int past_print(void *context, const struct tierkv_row *before,
 
 /* Prints how a key of the file (`own`) differs from the key stored in the cluster. `tierkv import`
  * records each key's position in the file in the key's flags. If the only difference is that the
- * stored key has no such record, nothing is printed (except with --for-release): that key has no
- * position that could differ. */
+ * stored key has no such record, nothing is printed: that key has no position that could differ.
+ */
 static int file_print(void *context, const struct tierkv_row *own, const struct tierkv_row *stored)
 {
     const struct diff *diff = context;
     if (own != NULL && stored != NULL && diff->input.has_shapes &&
-        cli_item(diff->cli, "for-release") == NULL && import_flags_differ_only(own, stored)) {
+        import_flags_lack_only_place(&diff->input, own, stored)) {
         return CLI_OK;
     }
     return difference_print(context, own, stored);

@@ -276,8 +276,6 @@ static const struct cli_option options[] = {
      "With --format or --to: leave out and name keys with a lease, a lock or a TTL."},
     {"show-secrets", 0, NULL, KIND_FLAG, AT(show_secrets), "import diff rollback history",
      "Also print values that a rule marks as secret."},
-    {"for-release", 0, "RELEASE", ITEM, "import diff",
-     "0.3 or 0.4: set the format flags (order, types and references) as that release does."},
     {"in-steps", 0, NULL, KIND_FLAG, OWN(import, in_steps), "import",
      "Allow several transactions. Readers then see a part of the changes."},
     {"to", 0, "DIR", KIND_TEXT, AT(to), "export",

@@ -191,8 +191,7 @@ bool row_to_setting(const struct tierkv_row *row, size_t skip, struct settings *
         setting->shape = format_flags_of_key(row->flags, setting->name, setting->name_len);
         setting->place = format_flags_place(row->flags);
         /* Decide whether a value that begins with '[' is a list. With format flags it is a list
-         * whatever its spacing. Without them, only an array without spaces is a list, as in release
-         * 0.3. */
+         * whatever its spacing. Without them, only an array without spaces is a list. */
         if (*setting->value == '[' && !format_flags_have_shape(row->flags)) {
             setting->shape &= ~SETTING_BARE;
         } else if (*setting->value == '[' && (setting->shape & SETTING_QUOTED) == 0 &&

@@ -23,6 +23,9 @@ NAMES = ["off", "443", "k8s.io/name", "^/api/", "/v/2/x", "b", "a", "a-b", "Ã© ð
 TEXTS = [*BARE, *NAMES, "", " ", "[1]", "[1, 2]", "{}", '{"a":1}', "a: b", "x\n", '"', "\\", '["no" ]',
          "\x7f\x85\u2028", "\t\0", "<<", "- x", "${HOME}"]
 CONDITIONS = ("spring.config.activate.", "spring.profiles")
+# Format flags, as src/base/syntax/format_flags.h and settings.h define them.
+FORMER, COMMON = 0x544B << 32, 0x544B << 32 | 1 << 31
+REFERENCES, LOOSE_WORDS = 4, 1 << 23
 
 
 def ordered(value: Any) -> Any:
@@ -225,7 +228,9 @@ class RoundTrip(unittest.TestCase):
         self.publish("in.env", text)
         self.assertIn(f"line 2: {self.prefix}P has a $word that the file does not define", self.said)
         self.assertEqual(self.sourced("P", "U"), ["pa$word", "pa$word@db/db/outer"])
-        self.tierkv("import", "in.env", "--into", self.prefix, "--for-release", "0.4")
+        keys = self.stored()
+        for name in "PU":  # Stored flags in which each $word is a reference
+            self.store({name: (keys[name][0], keys[name][1] & ~LOOSE_WORDS | REFERENCES)})
         self.assertEqual(self.publish("in.env", text)["keys"], 0)
         self.assertEqual(self.sourced("P", "U"), ["paouter", "paouter@db/db/outer"])
         self.publish("in.env", text.replace("P=pa", "P=new"))
@@ -233,8 +238,9 @@ class RoundTrip(unittest.TestCase):
 
     def test_an_unchanged_value_keeps_its_meaning(self) -> None:
         text = "P=a${word}b\nA=1\nB=2\n"
+        self.store({"P": ("a${word}b", 0), "A": ("1", 0), "B": ("2", 0)})
         self.stage.write("in.env", text)
-        self.tierkv("import", "in.env", "--into", self.prefix, "--for-release", "0.3")
+        self.tierkv("diff", "in.env", "--into", self.prefix)
         text += "low=1\nQ=pa$LATER\n"
         self.publish("in.env", text)
         self.assertIn("P is stored as text, and stays text", self.said)
@@ -245,16 +251,6 @@ class RoundTrip(unittest.TestCase):
         for quote, meaning in (("'", "${word}"), ('"', "outer")):
             self.publish("in.env", f"N={quote}${{word}}{quote}\n")
             self.assertEqual(self.sourced("N"), [meaning])
-
-    def test_a_list_that_release_0_3_misreads_is_named_once_if_it_lacked_a_note(self) -> None:
-        self.publish("in.yaml", 'a: ["no"]\nb: [no, se]\n')
-        self.assertEqual(self.said, "")
-        self.tierkv("del", self.prefix + "b")
-        self.tierkv("put", self.prefix + "b", '["no","se"]')
-        self.publish("in.yaml", 'a: ["no"]\nb: [no, se]\n')
-        self.assertRegex(self.said, r"^[^\n]*line 2: .*b is a list .*--for-release 0.3\n$")
-        self.publish("in.yaml", 'a: ["no"]\nb: [no, se]\n')
-        self.assertEqual(self.said, "")
 
     def test_lower_case_comes_in_both_spellings(self) -> None:
         self.publish("in.env", "db_host=a\nproxy=b\nPROXY=c\n")
@@ -272,30 +268,39 @@ class RoundTrip(unittest.TestCase):
         return {row["key"].removeprefix(self.prefix): (row["value"], int(row.get("flags", 0)))
                 for row in json.loads(self.tierkv("export", self.prefix))["keys"]}
 
-    def test_keys_of_release_0_3_stay_as_it_writes_them(self) -> None:
-        text = 'v: "1.10"\nports: [8080:80]\non: {k8s.io/name: web}\nat: 2001-12-14 21:59:43\n'
-        keys = {"v": ("1.10", 0x544B << 32 | 1), "ports": ('["8080:80"]', 0),
-                "on/k8s.io/name": ("web", 0x544B << 32 | 4), "at": ("2001-12-14 21:59:43", 0)}
-        self.stage.write("in.yaml", text)
-        self.tierkv("import", "in.yaml", "--into", self.prefix, "--for-release", "0.3")
-        self.assertEqual(self.stored(), keys)
-        self.tierkv("diff", "in.yaml", "--into", self.prefix)
-        self.assertEqual(self.publish("in.yaml", text)["keys"], 0)
-        self.assertIn("ports has a reference or a form of YAML", self.said)
-        self.assertEqual(self.publish("in.yaml", text.replace('"1.10"', "1.10") + "new: no\n")["keys"], 2)
-        self.assertEqual(self.stored(), {**keys, "v": ("1.10", 0), "new": ("no", 0x544B << 32 | 2)})
+    def store(self, keys: dict[str, tuple[str, int]]) -> None:
+        for name, (value, flags) in keys.items():
+            self.cluster.nodes[0].api("PUT", f"/key/{self.prefix}{name}?flags={flags}", value.encode())
 
-    def test_keys_of_release_0_4_stay_as_it_writes_them(self) -> None:
-        text = 'v: "1.10"\na: 1\n'
-        self.stage.write("in.yaml", text)
-        self.tierkv("import", "in.yaml", "--into", self.prefix, "--for-release", "0.4")
-        self.assertEqual(self.publish("in.yaml", text)["keys"], 0)
-        self.assertEqual(self.publish("in.yaml", "new: no\n" + text)["keys"], 1)
+    def test_an_import_writes_the_wide_layout(self) -> None:
+        self.publish("in.yaml", 'v: "1.10"\nk8s.io/name: no\na: 1\n')
         self.assertEqual({flags >> 46 for _, flags in self.stored().values()}, {0x6B})
 
+    def test_keys_of_the_former_layout_are_written_once(self) -> None:
+        text = 'v: "1.10"\nb:\n  "k8s.io/name": web\na: no\n'
+        self.store({"v": ("1.10", FORMER | 1), "b/k8s.io/name": ("web", FORMER | 4), "a": ("no", FORMER | 2)})
+        self.stage.write("in.yaml", text.replace('"1.10"', "1.10"))
+        self.assertEqual(self.tierkv("diff", "in.yaml", "--into", self.prefix, code=1),
+                         f"~ {self.prefix}v\tonly its type or nesting\n")
+        self.stage.write("in.yaml", text)
+        self.tierkv("diff", "in.yaml", "--into", self.prefix)
+        self.assertEqual(self.publish("in.yaml", text)["keys"], 3)
+        self.assertEqual(self.publish("in.yaml", text)["keys"], 0)
+        self.assertEqual(self.export("yaml"), text)
+
+    def test_keys_of_the_common_layout_stay_as_they_are(self) -> None:
+        text = 'v: "1.10"\na: no\n'
+        self.store({"v": ("1.10", COMMON | 1000 << 7 | 1), "a": ("no", COMMON | 2000 << 7 | 2)})
+        self.assertEqual(self.publish("in.yaml", text)["keys"], 0)
+        self.tierkv("diff", "in.yaml", "--into", self.prefix)
+        self.assertEqual(self.publish("in.yaml", "new: no\n" + text)["keys"], 1)
+        self.assertEqual(self.export("yaml"), "new: no\n" + text)
+        self.stage.write("in.yaml", 'new: no\na: no\nv: "1.10"\n')
+        self.assertRegex(self.tierkv("diff", "in.yaml", "--into", self.prefix, code=1),
+                         rf"^~ {self.prefix}[av]\tonly its order\n$")
+
     def test_a_new_reference_brings_the_order_along(self) -> None:
-        self.stage.write("in.env", "Z=1\nY=2\n")
-        self.tierkv("import", "in.env", "--into", self.prefix, "--for-release", "0.3")
+        self.store({"Z": ("1", 0), "Y": ("2", 0)})
         self.publish("in.env", "Z=1\nY=2\nA=${Z}\n")
         self.assertEqual(self.sourced("A"), ["1"])
 

@@ -631,7 +631,7 @@ static int flags_give(struct cli *cli, const struct input *input)
     if (code != CLI_OK) {
         return code;
     }
-    return import_flags_set(cli, input, highest);
+    return import_flags_set(input, highest);
 }
 
 /* Compares folder by folder, because the store may be far larger than the input. */

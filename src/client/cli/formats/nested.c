@@ -14,11 +14,10 @@
  *
  * Writing fails if a name has both a value and keys below it, unless that value is {}, [] or null.
  */
+#include "base/syntax/format_flags.h"
 #include "base/syntax/unicode.h"
 #include "client/cli/formats/parse_tree.h"
-#include "client/cli/formats/shape.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -205,6 +204,25 @@ uint32_t parse_tree_shape(const struct parse_tree_node *value)
                : 0;
 }
 
+/* Removes the marks from an array that has some. In such an array, every space outside a string is
+ * a mark. */
+static void remove_marks(struct setting *array)
+{
+    bool is_inside = false, is_escaped = false;
+    size_t n = 0;
+
+    for (size_t i = 0; i < array->value_len; i++) {
+        const char c = array->value[i];
+        is_inside ^= c == '"' && !is_escaped;
+        is_escaped = c == '\\' && !is_escaped;
+        if (is_inside || c != ' ') {
+            array->value[n++] = c;
+        }
+    }
+    array->value[n] = '\0';
+    array->value_len = n;
+}
+
 void format_type_set(struct setting *setting, bool is_string)
 {
     /* With SETTING_BARE, a space after a string in an array means "write this string without
@@ -212,7 +230,7 @@ void format_type_set(struct setting *setting, bool is_string)
      * before the bit is set. */
     if (!is_string && (setting->shape & SETTING_BARE) == 0 &&
         parse_tree_has_marks(setting->value, setting->value_len)) {
-        shape_marks_drop(SETTING_BARE, setting->value, &setting->value_len);
+        remove_marks(setting);
     }
     setting->shape &= ~(is_string ? SETTING_BARE : SETTING_QUOTED);
     if (is_string) {
@@ -220,20 +238,6 @@ void format_type_set(struct setting *setting, bool is_string)
     } else if (!reads_back_unquoted(true, setting->value, setting->value_len)) {
         setting->shape |= SETTING_BARE;
     }
-}
-
-uint32_t parse_tree_former_type(const struct setting *setting)
-{
-    const char *value = setting->value;
-
-    if ((setting->shape & SETTING_QUOTED) != 0) {
-        return reads_back_unquoted(false, value, setting->value_len) ? SETTING_QUOTED : 0;
-    }
-    /* Release 0.3 sets SETTING_BARE neither for arrays, nor for timestamps that contain a space or
-     * a lowercase t. */
-    return *value == '[' || (isdigit((unsigned char)*value) && strpbrk(value, " t") != NULL)
-               ? 0
-               : setting->shape & SETTING_BARE;
 }
 
 static void line_begin(const struct writer *writer, size_t level)

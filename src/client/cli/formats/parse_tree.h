@@ -106,10 +106,6 @@ bool parse_tree_has_marks(const char *text, size_t n);
 /* Returns the bit for a setting's `shape` field that makes an export restore this value's quoting:
  * SETTING_QUOTED (write quotes), SETTING_BARE (write none), or 0 if the default is right. */
 uint32_t parse_tree_shape(const struct parse_tree_node *value);
-/* Returns the bit of setting->shape that forces quotes (SETTING_QUOTED) or forbids them
- * (SETTING_BARE), if an import by release 0.3 would also have set that bit for this value.
- * Otherwise returns 0. */
-uint32_t parse_tree_former_type(const struct setting *setting);
 /* Parses the setting's value if an export to JSON or YAML would treat it as an array. Otherwise
  * returns NULL. The parse tree's cursor must point to the value. */
 const struct parse_tree_node *parse_tree_list_parse(struct parse_tree *parse_tree,
