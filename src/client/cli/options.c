@@ -10,7 +10,6 @@
 #include "base/form/form.h"
 #include "client/cli/abbreviation.h"
 #include "client/cli/formats/formats.h"
-#include "client/cli/formats/layers.h"
 #include "client/library/call.h"
 
 #include <errno.h>
@@ -323,13 +322,8 @@ static const struct cli_option options[] = {
      "Let a key set a variable that decides which code runs, such as PATH. May be repeated."},
     {"keep-case", 0, NULL, ITEM, "render exec",
      "A name from .env with lower case gets no second variable in capitals."},
-    {"end-on-hup", 0, NULL, ITEM, "sync render",
-     "With --follow: SIGHUP ends the command, instead of delivering again."},
     {"dotted", 0, NULL, ITEM, "render export",
      "For properties: join nested names with dots, such as server.port."},
-    {"pair-by-number", 0, NULL, KIND_FLAG, &layers_options.pairs_by_number, 0, "render export",
-     "Merge documents that have the same number, whatever their Spring profile or Kubernetes "
-     "object."},
     {"note", 0, "TEXT", ITEM, "put patch del edit txn import rollback rollout",
      "Why the change is made, such as its commit (200 bytes). history shows it."},
     {"by", 0, "NAME", ITEM, "put patch del edit txn import rollback rollout",

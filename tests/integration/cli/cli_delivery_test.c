@@ -159,14 +159,6 @@ TEST(a_file_that_everybody_may_read_is_named)
     expect("said", "");
 }
 
-TEST(sighup_ends_a_follower_that_asks_for_it)
-{
-    put("u/a", "1");
-    const pid_t pid = start("sync u u --end-on-hup");
-    WAIT_UNTIL(has("u/a", "1"));
-    stop(pid, SIGHUP, 0);
-}
-
 static void round_put(unsigned round)
 {
     char keys[FILES_N][16], value[16];

@@ -373,8 +373,6 @@ class RoundTrip(unittest.TestCase):
         merged = "spring.a: 1\nport: 2\ningress:\n  host: h\n"
         self.assertEqual(found, merged + "---\ningress: false\n---\ningress:\n  host: h\n")
         self.assertIn("3 documents", self.said)
-        self.assertEqual(self.layers_render(2, "yaml", "--pair-by-number"), merged)
-        self.assertEqual(self.said, "")
 
     def test_random_single_documents_suit_spring_and_a_reader_of_the_first(self) -> None:
         fields = [["port: N"],
@@ -387,7 +385,7 @@ class RoundTrip(unittest.TestCase):
             found = list(yaml.safe_load_all(self.overlaid(*texts)))
             self.assertEqual("documents" in self.said, len(found) > 1, texts)
             self.assertEqual(activated(found, ()), activated([*map(yaml.safe_load, texts)], ()), texts)
-            merged = yaml.safe_load(self.layers_render(3, "yaml", "--pair-by-number"))
+            merged = json.loads(self.layers_render(3, "json"))
             self.assertEqual(ordered(found[0]), ordered(merged), texts)
 
     def test_imports_and_included_profiles_of_all_layers_stay(self) -> None:
@@ -398,7 +396,7 @@ class RoundTrip(unittest.TestCase):
                     line = form.replace("G", group).replace("L", leaf) + "\n"
                     found = self.overlaid(line.replace("V", "first"), line.replace("V", "second"), kind=kind)
                     self.assertRegex(found, r"(?s)first.*---.*second")
-        self.assertNotIn("first", self.layers_render(2, "properties", "--pair-by-number"))
+        self.assertNotIn("first", self.layers_render(2, "json"))
         self.assertIn("spring.profiles.include", self.said)
 
     def test_an_import_keeps_its_place_among_the_layers(self) -> None:
@@ -442,11 +440,10 @@ class RoundTrip(unittest.TestCase):
         text = "x: 1\n---\nspring.config.activate.on-profile: dev\nx: 2\n"
         self.overlaid(text, text.replace("dev", "prod"))
         self.assertIn("documents", self.said)
-        self.assertNotIn("--pair-by-number", self.said)
-        self.assertNotIn("dev", self.layers_render(2, "yaml", "--pair-by-number"))
+        self.assertNotIn("dev", self.layers_render(2, "json"))
         self.assertIn("document 2 of an overlay", self.said)
         self.overlaid(text, text.replace("2", "3"))
-        self.layers_render(2, "yaml", "--pair-by-number")
+        self.layers_render(2, "json")
         self.assertEqual(self.said, "")
 
     def test_an_output_that_loses_an_import_or_a_profile_gets_a_warning(self) -> None:

@@ -872,8 +872,7 @@ static int first_round_run(struct delivery *delivery)
 static int supervised_run(struct delivery *delivery)
 {
     const struct cli *cli = delivery->cli;
-    const bool renews =
-        cli->follow && delivery->output->path != NULL && cli_item(cli, "end-on-hup") == NULL;
+    const bool renews = cli->follow && delivery->output->path != NULL;
     if (!supervisor_open(cli->client, renews)) {
         return cli_report_errno("eventfd");
     }

@@ -12,8 +12,7 @@
  *   not prove that Spring reads the file, so YAML layers of one document each are merged first.
  * - A Kubernetes object's partner has the same kind and name. The merge fails if the partner is
  *   ambiguous, or if an incomplete object has none.
- * - All other layers are merged key by key, which pairs their documents by number. So are
- *   all layers with --pair-by-number.
+ * - All other layers are merged key by key, which pairs their documents by number.
  */
 #include "client/cli/formats/layers.h"
 
@@ -28,8 +27,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-struct layers_options layers_options;
 
 enum pairing { PAIRING_NUMBER, PAIRING_CONDITION, PAIRING_OBJECT };
 
@@ -288,7 +285,7 @@ static bool object_partner_find(const struct merger *merger, const struct docume
     if (n_matches > 1) {
         return syntax_fail(merger->error, 0,
                            "document %zu of an overlay fits %zu earlier objects; give it a kind, "
-                           "metadata.name and metadata.namespace, or use --pair-by-number",
+                           "metadata.name and metadata.namespace",
                            upper->number, n_matches);
     }
     if (match == NULL && numbered != NULL && !numbered->is_taken &&
@@ -303,7 +300,7 @@ static bool object_partner_find(const struct merger *merger, const struct docume
         if (!is_alone || merger->result.n > 1) {
             return syntax_fail(merger->error, 0,
                                "document %zu of an overlay fits no earlier object; a new one needs "
-                               "apiVersion and kind. --pair-by-number merges documents of any kind",
+                               "apiVersion and kind",
                                upper->number);
         }
         match = numbered;
@@ -380,9 +377,6 @@ static enum pairing properties_pairing_find(const struct traits *traits, bool is
 static enum pairing pairing_find(const struct traits *traits, const struct format *format,
                                  bool is_dotted)
 {
-    if (layers_options.pairs_by_number) {
-        return PAIRING_NUMBER;
-    }
     if (format == format_named("yaml")) {
         return yaml_pairing_find(traits);
     }
@@ -598,7 +592,7 @@ static void conditions_warn(const struct documents *lowers, const struct documen
             !spring_conditions_agree(&lower->settings, &upper->settings)) {
             warning_print_once("document %zu of an overlay is merged into one with another Spring "
                                "condition, so settings are lost or move to another profile; YAML "
-                               "output without --pair-by-number keeps both",
+                               "output keeps both",
                                upper->number);
         }
     }
@@ -643,7 +637,7 @@ static void layers_warn(const struct merger *merger, const struct settings *laye
                            n_documents,
                            traits->has_condition || directives_need_documents(traits)
                                ? ". Spring reads all, and needs them apart"
-                               : "; --pair-by-number merges them instead");
+                               : "");
     }
     if (!traits->has_object) {
         return;
@@ -676,7 +670,6 @@ bool layers_merge(const struct settings *layers, size_t n, const struct format *
         ok = layers_add_by_document(&merger, layers, n, &traits, joined);
     }
     joined->is_for_spring = merger.pairing == PAIRING_CONDITION;
-    joined->is_paired_by_number = layers_options.pairs_by_number;
     settings_sort(joined);
     documents_free(&merger.result);
     if (ok && merger.pairing == PAIRING_NUMBER) {

@@ -5,11 +5,6 @@
 
 #include "client/cli/formats/formats.h"
 
-/* The options of render and export that decide how layers are merged. options.c sets them. */
-extern struct layers_options {
-    bool pairs_by_number; /* --pair-by-number: no document is treated as Spring's or Kubernetes' */
-} layers_options;
-
 /* Merges `n` sorted layers into the empty list `joined`, which ends up sorted. Later layers win.
  * `format` is the output file's format, or NULL if the settings will fill a template. `is_dotted`
  * turns names like a/b into a.b, and needs the format .properties. Prints a warning, once, if the
