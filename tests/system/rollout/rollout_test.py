@@ -999,18 +999,23 @@ class Rollouts(Fixture):
         self.tierkv(0, "1 of 1 hosts have applied", "import", file, "--into=own/", "--wait")
         self.tierkv(4, "nothing was written", "put", "own/a", "x", "--wait")
 
-    def test_wait_knows_how_far_a_host_of_release_0_4_has_read(self) -> None:
-        file = self.stage.write("elder.env", "v=old\n")
-        self.tierkv(0, "", "import", file, "--into=elder/")
-        applied = self.row("elder/v")["mod_revision"]
+    def test_an_outdated_host_is_named_before_anything_is_written(self) -> None:
+        host, = self.fleet("elder", 1)
         after = self.node.api("PUT", "/key/elsewhere", b"x")["revision"]
-        with socket.create_connection((HOST, int(self.node.address.split(":")[1]))) as poll:
-            poll.sendall(f"GET /watch?prefix=elder/&after={after}&wait=1m HTTP/1.1\r\nHost: {HOST}\r\n"
-                         f"Authorization: Bearer {ROOT_TOKEN}\r\n"
-                         f"tierkv-delivery: command=sync&run=1&host=a&applied={applied}\r\n\r\n".encode())
-            wait(lambda: self.reports("prefix=elder/"))
-            self.tierkv(0, "1 of 1 hosts", "import", file, "--into=elder/", "--wait",
-                        f"--step-timeout={bound_s(5)}s")
+        with ExitStack() as polls:
+            for prefix in ("elder/", ".rollout/elder/"):
+                poll = polls.enter_context(
+                    socket.create_connection((HOST, int(self.node.address.split(":")[1]))))
+                poll.sendall(f"GET /watch?prefix={prefix}&after={after}&wait=1m HTTP/1.1\r\nHost: {HOST}\r\n"
+                             f"Authorization: Bearer {ROOT_TOKEN}\r\nUser-Agent: tierkv/0.5.0\r\n"
+                             "tierkv-delivery: command=sync&run=1&host=a&rollout=1\r\n\r\n".encode())
+            self.await_hosts("elder", 2)
+            wait(lambda: "a" in [report["host"] for report in self.reports("prefix=elder/")])
+            for option in ("--rollout=1", "--hosts=h0", "--wait"):
+                self.tierkv(4, "^tierkv: a: its tierkv is too old[^\n]*\n[^\n]*nothing was written",
+                            "put", "elder/v", "new", option)
+        self.assertEqual(self.node.api("GET", "/watchers?key=x")["revision"], after)
+        self.assertEqual(host.values(), ["old"])
 
     def test_a_failure_names_its_cause_beside_other_writers(self) -> None:
         def named() -> list[int]:

@@ -40,8 +40,7 @@ static bool change_find(struct tierkv_client *client, const char *prefix, size_t
 /* Returns why a rollout was aborted, or "" if the cause is unknown. `end` is the deletion of the
  * plan key in the history, and `last` is the version before it.
  *
- * An explicit abort has its cause in the note of `end`. A note that both versions share is ignored,
- * because release 0.5.0 put the user's --note on both. A deletion that has a time but no note or
+ * An explicit abort has its cause in the note of `end`. A deletion that has a time but no note or
  * author means that the lease expired.
  */
 static const char *cause_of(const json_t *end, const json_t *last)
@@ -49,7 +48,7 @@ static const char *cause_of(const json_t *end, const json_t *last)
     const char *note = row_text(end, "note"), *value = row_text(last, "value");
     if (*note != '\0' || *row_text(end, "from") != '\0' || *row_text(end, "user") != '\0' ||
         *row_text(end, "time") == '\0') {
-        return row_says(last, "note", note) ? "" : note;
+        return note;
     }
     /* Parse the plan. The result may be NULL, because the server omits a value from the history if
      * the key is configured as secret. */

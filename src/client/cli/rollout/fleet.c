@@ -11,6 +11,7 @@
 
 #include "base/array.h"
 #include "base/number.h"
+#include "base/text.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
 
@@ -25,7 +26,8 @@
 #define LINE_BYTES 1024
 /* How long a host must be healthy again after a failed health check, if the rollout does not
  * specify this time (--bake). */
-#define STEADY_MS 60000
+#define STEADY_MS         60000
+#define PREVIEW_MINOR_MIN 6 /* The minor version of the first release that sends previews */
 
 static int hosts_compare(const void *a, const void *b)
 {
@@ -41,6 +43,14 @@ static bool host_add(struct fleet *fleet, const struct fleet_host *host)
     }
     fleet->hosts[fleet->n++] = *host;
     return true;
+}
+
+/* Whether a User-Agent such as "tierkv/0.5.0" names a release whose reports lack the preview. */
+static bool is_outdated(const char *client)
+{
+    static const char start[] = "tierkv/0.";
+    return text_begins(client, strlen(client), start) &&
+           strtoul(client + strlen(start), NULL, 10) < PREVIEW_MINOR_MIN;
 }
 
 #define TEXT_TAKE(member, object, name)                                                            \
@@ -64,13 +74,9 @@ static bool watcher_add(struct fleet *fleet, const json_t *watcher, bool has_lef
                               .hidden = row_number(rollout, "hidden"),
                               .away_ms = row_number(watcher, "idle_ms"),
                               .has_left = has_left,
+                              .is_outdated = is_outdated(row_text(watcher, "client")),
                               .is_exec = row_says(delivery, "command", "exec"),
                               .in_rollouts = rollout != NULL};
-    /* A host of release 0.4 does not report up to which revision it has read. Use the revision of
-     * its current poll: the host polls only after it has handled all earlier changes. */
-    if (host.read == 0 && json_object_get(watcher, "idle_ms") == NULL) {
-        host.read = row_number(watcher, "revision");
-    }
     TEXT_TAKE(host.name, delivery, "host");
     TEXT_TAKE(host.run, delivery, "run");
     TEXT_TAKE(host.failure, failure, "message");
@@ -308,4 +314,20 @@ void fleet_host_print(FILE *out, const struct fleet_host *host, const char *text
     fleet_host_describe(host, text, line, sizeof(line));
     cli_write_line(out, line, strlen(line), SIZE_MAX);
     fputc('\n', out);
+}
+
+int fleet_releases_check(const struct fleet *fleet)
+{
+    int code = CLI_OK;
+    for (const struct fleet_host *host = fleet->hosts; host < fleet->hosts + fleet->n; host++) {
+        if (host->is_outdated && !host->notes.is_bystander && !fleet_host_is_silent(host)) {
+            fputs("tierkv: ", stderr);
+            fleet_host_print(stderr, host, FLEET_OUTDATED);
+            code = CLI_REFUSED;
+        }
+    }
+    if (code != CLI_OK) {
+        fputs("tierkv: upgrade or stop these hosts; nothing was written\n", stderr);
+    }
+    return code;
 }

@@ -10,12 +10,14 @@
 
 #define FLEET_SILENCE_MS JUDGE_SILENCE_MS
 #define FLEET_FRESH_MS   JUDGE_FRESH_MS
+#define FLEET_OUTDATED   "its tierkv is too old to report how a change affects it"
 
 struct fleet_host {
     char name[HOST_STATUS_NAME_BYTES_MAX + 1], run[17];
     uint64_t serial, read, applied, failed, idle_ms, failed_checks, healthy_ms, hidden, away_ms;
     char failure[128];
     bool in_rollouts, is_unaffected, is_exec;
+    bool is_outdated; /* The host's tierkv reports too little for a rollout or --wait */
     /* The host has reported that it is exiting. Such a host stays in the list only if the caller
      * has set its `notes.is_followed`, or `lists_left` in struct fleet. */
     bool has_left;
@@ -80,5 +82,8 @@ void fleet_host_describe(const struct fleet_host *host, const char *text, char *
                          size_t size);
 /* Prints that line. Its parts may come from the host, so control characters are escaped. */
 void fleet_host_print(FILE *out, const struct fleet_host *host, const char *text);
+/* Names each running host that is outdated and no bystander. Returns CLI_REFUSED if there is one,
+ * and otherwise CLI_OK. */
+int fleet_releases_check(const struct fleet *fleet);
 
 #endif

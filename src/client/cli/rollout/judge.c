@@ -13,8 +13,8 @@
  * The step fails if more hosts have a fault than is tolerated (JUDGE_FAILED), or if too few hosts
  * remain to test the candidate (JUDGE_DESERTED).
  *
- * A "preview" is a host's advance report of how the candidate would change its output. Hosts of
- * release 0.5 send none.
+ * A "preview" is a host's advance report of how the candidate would change its output. A host
+ * sends it before it takes the candidate.
  */
 #include "client/cli/rollout/judge.h"
 
@@ -63,25 +63,12 @@ void judge_step_begin(struct judge *judge, struct judge_share share,
 /* ---- Updating the state of one host from its report ---- */
 
 /* Returns whether the candidate changes the host's output, as far as the reports show so far. */
-static enum judge_effect effect_of(const struct look *look, const struct judge_host *host)
+static enum judge_effect effect_of(const struct judge_host *host)
 {
-    const struct judge_report *report = &host->report;
-    if (!report->has_previewed &&
-        (!report->has_candidate || host->effect != JUDGE_EFFECT_UNKNOWN)) {
+    if (!host->report.has_previewed) {
         return host->effect;
     }
-    if (report->has_previewed || host->is_known) {
-        return report->is_unaffected ? JUDGE_EFFECT_NONE : JUDGE_EFFECT_CHANGED;
-    }
-    /* The host started with the candidate, so it had no old output to compare. If it has
-     * restarted, use the result of its earlier process, which has the same rank. */
-    for (size_t i = 0; i < look->n; i++) {
-        const struct judge_host *former = look->hosts[i];
-        if (former->report.rank == report->rank && former->effect != JUDGE_EFFECT_UNKNOWN) {
-            return former->effect;
-        }
-    }
-    return JUDGE_EFFECT_UNSURE;
+    return host->report.is_unaffected ? JUDGE_EFFECT_NONE : JUDGE_EFFECT_CHANGED;
 }
 
 /* Returns whether a host that exited while unhealthy may simply have been shut down. The reports
@@ -131,10 +118,9 @@ static enum judge_fault bake_judge(const struct look *look, struct judge_host *h
 {
     const struct judge *judge = look->judge;
     const struct judge_report *report = &host->report;
-    const bool is_up = report->has_candidate &&
+    const bool is_up = report->has_candidate && report->has_previewed &&
                        (report->health == JUDGE_UNCHECKED || report->health == JUDGE_PASSING),
                is_healthy = is_up && report->idle_ms < JUDGE_FRESH_MS;
-    host->serial = host->baked_ms < judge->bake_ms ? report->serial : host->serial;
     host->baked_ms += is_healthy && host->is_healthy ? look->ms : 0;
     host->waited_ms = is_up ? 0 : host->waited_ms + look->ms;
     host->is_healthy = is_healthy;
@@ -151,12 +137,9 @@ static enum judge_fault bake_judge(const struct look *look, struct judge_host *h
         return judge->now_ms >= host->steady_by_ms ? JUDGE_FLAPPING : JUDGE_NO_FAULT;
     }
     /* A host with --health becomes a witness only if a check has passed at the end of its bake
-     * time, because the interval between checks may exceed that time. A host of release 0.5 does
-     * not report how long it has been healthy. Only a change of its report's sequence number
-     * (`serial`) shows that a check has run. */
+     * time, because the interval between checks may exceed that time. */
     const bool is_checked = report->health == JUDGE_UNCHECKED || judge->bake_ms == 0 ||
-                            (report->has_previewed ? report->healthy_ms >= judge->bake_ms
-                                                   : report->serial != host->serial);
+                            report->healthy_ms >= judge->bake_ms;
     if (is_healthy && is_checked && host->baked_ms >= judge->bake_ms) {
         host->is_witness = host->effect == JUDGE_EFFECT_CHANGED;
         host->is_suspect = false;
@@ -171,7 +154,7 @@ static enum judge_fault bake_judge(const struct look *look, struct judge_host *h
 static enum judge_fault host_judge(const struct look *look, struct judge_host *host)
 {
     const struct judge_report *report = &host->report;
-    host->effect = effect_of(look, host);
+    host->effect = effect_of(host);
     host->silent_ms = host->is_known ? number_least(report->idle_ms, host->silent_ms + look->ms)
                                      : number_least(report->idle_ms, JUDGE_ABSENCE_MS);
     host->is_known = true;
@@ -228,7 +211,7 @@ static bool takes_part(const struct look *look, const struct judge_host *host)
  * known yet. */
 static bool may_become_witness(const struct judge_host *host)
 {
-    return host->effect == JUDGE_EFFECT_UNKNOWN || host->effect == JUDGE_EFFECT_CHANGED;
+    return host->effect != JUDGE_EFFECT_NONE;
 }
 
 /* Whether the host occupies one of the step's places. A failed host keeps its place, so that a
@@ -240,22 +223,17 @@ static bool has_place(const struct judge_host *host)
 }
 
 /* Returns how many hosts should run the candidate in this step. A percentage refers to the affected
- * hosts.
- *
- * A host without a preview shows whether it is affected only after it is chosen. Such hosts are
- * treated as a sample: those that turn out to be unaffected still use up a part of the percentage.
- */
+ * hosts. */
 static size_t places_count(const struct look *look)
 {
     struct judge *judge = look->judge;
     struct judge_step *step = &judge->step;
-    size_t pool = 0, n_unknown = 0, n_blank = 0;
+    size_t pool = 0, n_unknown = 0;
     for (size_t i = 0; i < look->n; i++) {
         const struct judge_host *host = look->hosts[i];
-        if (takes_part(look, host) && (may_become_witness(host) || !host->report.has_previewed)) {
+        if (takes_part(look, host) && may_become_witness(host)) {
             pool++;
             n_unknown += host->effect == JUDGE_EFFECT_UNKNOWN;
-            n_blank += !may_become_witness(host);
         }
     }
     if (!judge->is_surveyed || step->pool_max == 0) {
@@ -266,7 +244,7 @@ static size_t places_count(const struct look *look)
     judge->is_surveyed |= n_unknown == 0 || judge->now_ms >= SURVEY_MS;
     pool = judge->is_surveyed ? number_least(pool, step->pool_max) : pool - n_unknown;
     const size_t share = (pool * step->share.number + 99) / 100;
-    return !step->share.is_percent ? step->share.number : share > n_blank ? share - n_blank : 1;
+    return step->share.is_percent ? number_most(share, 1) : step->share.number;
 }
 
 /* Marks the eligible hosts with a rank up to the threshold as chosen. Returns how many places are

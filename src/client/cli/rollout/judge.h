@@ -29,30 +29,17 @@ struct judge_report {
     /* Time since the host last polled for changes; UINT64_MAX if no node knows the host. */
     uint64_t idle_ms;
     uint64_t away_ms; /* Time since the host exited */
-    uint64_t serial;
     enum judge_health health;
     bool has_candidate, has_rejected, has_left;
-    bool is_replaced; /* Another process now reports under the host's name */
-    bool is_busy;     /* The host runs the candidate of another rollout, so it sends no preview */
-    /* The candidate does not change the host's output. Valid only with `has_candidate` or
-     * `has_previewed`. */
-    bool is_unaffected;
-    /* The host has sent a preview. Hosts of release 0.5 never do, and do not report the next three
-     * fields either. */
-    bool has_previewed;
+    bool is_replaced;   /* Another process now reports under the host's name */
+    bool is_busy;       /* The host runs the candidate of another rollout, so it sends no preview */
+    bool has_previewed; /* The host has sent a preview. The next four fields need one */
+    bool is_unaffected; /* The candidate does not change the host's output */
     uint64_t failed_checks, healthy_ms;
     uint64_t hidden; /* Bit mask of the changed keys that do not affect the host's output */
 };
 
-enum judge_effect {
-    JUDGE_EFFECT_UNKNOWN,
-    JUDGE_EFFECT_NONE,
-    JUDGE_EFFECT_CHANGED,
-    /* The host runs release 0.5, and its process started when the candidate was already offered. It
-     * had no old output to compare with, so it cannot tell whether the candidate changes anything.
-     */
-    JUDGE_EFFECT_UNSURE
-};
+enum judge_effect { JUDGE_EFFECT_UNKNOWN, JUDGE_EFFECT_NONE, JUDGE_EFFECT_CHANGED };
 
 enum judge_fault {
     JUDGE_NO_FAULT,
@@ -85,7 +72,7 @@ struct judge_host {
     /* After a failed health check, the host has until this time to become stable. A check that
      * fails later sets `fault`. 0 if no check has failed in this step. */
     uint64_t steady_by_ms;
-    uint64_t failed_checks, serial;
+    uint64_t failed_checks;
 };
 
 struct judge_share {

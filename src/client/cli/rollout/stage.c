@@ -283,22 +283,20 @@ int stage_abort(struct tierkv_client *client, const char *prefix, const struct s
  * rollout began.
  *
  * `tierkv put` may start a rollout although the keys together already violate their schema. The
- * plan then has "fits":false, and the check is skipped. Plans of release 0.5 lack "fits", and are
- * refused only if the schema holds without the change.
+ * plan then has "fits":false, and the check is skipped.
  */
 static int recheck_schema(struct cli *cli, const struct stage *stage,
                           const struct change_set *changes)
 {
-    const json_t *fits = json_object_get(stage->plan, "fits");
     enum combined_check_verdict verdict = COMBINED_CHECK_FITS;
-    if (json_is_false(fits)) {
+    if (json_is_false(json_object_get(stage->plan, "fits"))) {
         return 0;
     }
     const int status = combined_check_judge(cli, NULL, changes, &verdict);
     if (status != 0) {
         return status;
     }
-    if (verdict >= (fits != NULL ? COMBINED_CHECK_STAYS_BROKEN : COMBINED_CHECK_BREAKS)) {
+    if (verdict != COMBINED_CHECK_FITS) {
         return call_fail(
             cli->client, TIERKV_REFUSED,
             "the change breaks a schema together with what was written since its start");

@@ -676,6 +676,10 @@ static int start_prepare(struct driver *driver, const char *into, const char *co
     if (code != CLI_OK) {
         return code;
     }
+    code = fleet_releases_check(&driver->fleet);
+    if (code != CLI_OK) {
+        return code;
+    }
     rivals->claimed = driver->prefix;
     const size_t n = folder_length(driver, common);
     if (n > strlen(driver->prefix) && (driver->subfolder = strndup(common, n)) == NULL) {

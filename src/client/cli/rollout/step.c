@@ -45,7 +45,6 @@ static struct judge_report report_of(const struct fleet_host *host, const json_t
                                  .idle_ms = host->idle_ms,
                                  .away_ms = host->away_ms,
                                  .hidden = has_previewed ? host->hidden : 0,
-                                 .serial = host->serial,
                                  .health =
                                      is_unchecked ? JUDGE_UNCHECKED : health_named(host->health),
                                  .has_candidate = has_candidate,
@@ -77,6 +76,9 @@ size_t driver_eligible_count(const struct driver *driver)
 static const char *lateness_text(const struct fleet_host *host)
 {
     const struct judge_report *report = &host->notes.judged.report;
+    if (host->is_outdated) {
+        return FLEET_OUTDATED;
+    }
     if (report->has_candidate) {
         return "--health has not succeeded within --step-timeout";
     }

@@ -198,6 +198,20 @@ static int bystanders_mark(struct fleet *fleet, const struct change_set *change_
     return code == CLI_NO ? CLI_OK : code;
 }
 
+/* Refuses the change unless a host follows `keys`, and all such hosts can report on it. */
+static int hosts_check(const struct fleet *fleet, const char *keys)
+{
+    for (size_t i = 0; i < fleet->n; i++) {
+        if (!fleet->hosts[i].notes.is_bystander && !fleet_host_is_silent(&fleet->hosts[i])) {
+            return fleet_releases_check(fleet);
+        }
+    }
+    (void)troubles_print(fleet);
+    fprintf(stderr, "tierkv: --wait: no sync, render or exec follows %s; nothing was written\n",
+            keys);
+    return CLI_REFUSED;
+}
+
 int rollout_wait(const struct change_set *change_set, const struct rollout_options *options,
                  const char *common)
 {
@@ -215,18 +229,12 @@ int rollout_wait(const struct change_set *change_set, const struct rollout_optio
     if (code != CLI_OK) {
         goto done;
     }
-    bool is_heard = false;
-    for (size_t i = 0; i < fleet.n; i++) {
-        is_heard |= !fleet.hosts[i].notes.is_bystander && !fleet_host_is_silent(&fleet.hosts[i]);
-    }
-    if (!is_heard) {
-        (void)troubles_print(&fleet);
-        fprintf(stderr, "tierkv: --wait: no sync, render or exec follows %s; nothing was written\n",
-                change_set_size(change_set) > 1 ? "the changed keys" : common);
+    code = hosts_check(&fleet, change_set_size(change_set) > 1 ? "the changed keys" : common);
+    if (code != CLI_OK) {
         /* Abort conflicting rollouts although nothing is written: a rollout that this import
          * reverts must stop in any case. */
         const int displaced = rivals_displace(&options->outset->rivals, change_set);
-        code = displaced != CLI_OK ? displaced : CLI_REFUSED;
+        code = displaced != CLI_OK ? displaced : code;
         goto done;
     }
     code = rivals_overrule(&options->outset->rivals, change_set);

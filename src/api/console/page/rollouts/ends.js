@@ -25,11 +25,11 @@ async function outcomeOf(prefix, revision, signal) {
 }
 
 /**
- * Returns why a rollout ended. An import of 0.5.0 gives all its writes the same note, so a repeated note is ignored.
- * @param {string} prefix @param {Version} end @param {Version} [last] write of the plan
+ * Returns why a rollout ended.
+ * @param {string} prefix @param {Version} end
  */
-async function causeOf(prefix, {revision, time, user, from, note = ''}, last) {
-  if (note || user || from || !time) return note === last?.note ? '' : note;
+async function causeOf(prefix, {revision, time, user, from, note = ''}) {
+  if (note || user || from || !time) return note;
   // The earlier plan may be secret, or gone from the history.
   const plan = await readPlan(prefix, revision - 1).catch(() => undefined);
   if (!plan) return 'its lease ran out: the import died, or --hold passed';
@@ -48,9 +48,7 @@ export async function loadEnds(below, known, signal) {
     const prefix = fieldOf(first).slice(STAGED.length);
     const same = known.find(({revision}) => revision === version.revision);
     if (same) return same;
-    const last = revisions.find(({revision, changes}) =>
-      revision < version.revision && changes.some(change => fieldOf(change) === STAGED + prefix));
     const outcome = await outcomeOf(prefix, version.revision, signal);
-    return {...version, prefix, outcome, cause: outcome === 'promoted' ? '' : await causeOf(prefix, version, last)};
+    return {...version, prefix, outcome, cause: outcome === 'promoted' ? '' : await causeOf(prefix, version)};
   }));
 }

@@ -38,8 +38,6 @@ enum churn { STEADY, AUTOSCALER, ROLLING_RESTART, SHUTDOWNS, LATE_RETURN, CHURNS
 enum defect {
     NO_DEFECT,
     UNAFFECTED_COUNT,
-    NEWCOMER_IS_BELIEVED,
-    FAILURE_ONLY_PAUSES,
     FAILURES_ARE_NOT_COUNTED,
     NO_CLOSING_CHECK,
     BAKE_RESTARTS_FOREVER,
@@ -65,7 +63,7 @@ enum defect {
 struct host {
     struct judge_host judged;
     struct judge_report own, sent;
-    bool is_old, is_affected, has_ended, has_baked;
+    bool is_affected, has_ended, has_baked;
     uint64_t down_ms; /* When its service was shut down */
     uint64_t born_ms, sent_ms, taken_ms, passing_ms;
     unsigned n_checks, n_failures;
@@ -76,11 +74,11 @@ struct world {
     enum defect defect;
     enum change change;
     enum churn churn;
-    uint64_t now_ms, looked_ms, interval_ms, onset_ms, outage_ms, old_percent, affected_percent;
+    uint64_t now_ms, looked_ms, interval_ms, onset_ms, outage_ms, affected_percent;
     struct judge judge;
     struct host *hosts;
     struct judge_host **ranked;
-    size_t n, n_first, n_restarted, n_old_left, n_shut_down;
+    size_t n, n_first, n_restarted, n_early_left, n_shut_down;
     bool has_two_keys; /* Most hosts hide the second one, and only that can do harm */
 };
 
@@ -100,11 +98,6 @@ static void host_send(const struct world *world, struct host *host)
 {
     host->sent = host->own;
     host->sent_ms = world->now_ms;
-    if (host->is_old) {
-        host->sent.has_previewed = false;
-        host->sent.failed_checks = host->sent.healthy_ms = 0;
-        host->sent.is_unaffected &= host->own.has_candidate && host->taken_ms != host->born_ms;
-    }
 }
 
 /* `former`: the process that it replaces; may be NULL. */
@@ -112,7 +105,6 @@ static void host_join(struct world *world, const struct host *former)
 {
     size_t at = world->n++;
     struct host *host = &world->hosts[at];
-    host->is_old = chance(world, world->old_percent) && (former == NULL || former->is_old);
     host->is_affected = former != NULL ? former->is_affected
                                        : chance(world, world->affected_percent) ||
                                              (at == 0 && world->affected_percent > 0);
@@ -140,7 +132,6 @@ static void host_leave(const struct world *world, struct host *host)
 static void host_check(const struct world *world, struct host *host, enum change change)
 {
     host->n_checks++;
-    host->own.serial++;
     const bool fails = (change == FLAPS && host->n_checks % 2 == 0) ||
                        (change == ONE_BLIP && host->n_checks == 2) ||
                        (change == SICKENS && host->passing_ms + host->n_failures > 0 &&
@@ -150,9 +141,6 @@ static void host_check(const struct world *world, struct host *host, enum change
     host->own.health = fails ? JUDGE_FAILING : JUDGE_PASSING;
     host->own.failed_checks += fails;
     host->own.healthy_ms = fails ? 0 : world->now_ms - host->passing_ms;
-    if (host->is_old && host->n_failures == 1) { /* A new host's alarm may as well get lost */
-        host_send(world, host);
-    }
 }
 
 static void host_run(struct world *world, struct host *host)
@@ -190,11 +178,11 @@ static void host_run(struct world *world, struct host *host)
     }
 }
 
-/* A host without a preview does not tell why it stops, so the judge lets only two of them go. */
+/* A host that stops before its first preview does not tell why, so the judge lets only two of them go. */
 static bool host_stop(struct world *world, struct host *host)
 {
     if (host->has_ended ||
-        (!host->sent.has_previewed && (host == world->hosts || ++world->n_old_left > 2))) {
+        (!host->sent.has_previewed && (host == world->hosts || ++world->n_early_left > 2))) {
         return false;
     }
     host_leave(world, host);
@@ -254,12 +242,9 @@ static void defect_plant(enum defect defect, struct judge *judge, struct judge_h
     report->is_unaffected &= defect != UNAFFECTED_COUNT;
     report->has_left &= defect != LEAVING_IS_SILENCE;
     report->has_previewed &= defect != NO_PREVIEW;
-    host->is_known |= defect == NEWCOMER_IS_BELIEVED;
     host->is_awaited |= defect == NEWCOMERS_ARE_AWAITED;
     judge->is_surveyed |= defect == NO_SURVEY;
-    if (defect == FAILURE_ONLY_PAUSES && report->health == JUDGE_FAILING) {
-        report->health = JUDGE_STARTING;
-    } else if (defect == FAILURES_ARE_NOT_COUNTED) {
+    if (defect == FAILURES_ARE_NOT_COUNTED) {
         report->healthy_ms = report->failed_checks > 0 ? BAKE_MS : report->healthy_ms;
         report->failed_checks = 0;
     } else if (defect == NO_CLOSING_CHECK) {
@@ -342,8 +327,7 @@ static const char *step_play(struct world *world, struct judge_share share,
                              enum judge_verdict *verdict)
 {
     const uint64_t began_ms = world->now_ms;
-    const bool is_new = world->old_percent == 0, is_exact = is_new || !share.is_percent,
-               is_steady = world->churn == STEADY;
+    const bool is_steady = world->churn == STEADY;
     struct truth truth = {0};
     size_t allowed = 0;
     judge_step_begin(&world->judge, share, world->ranked, world->n);
@@ -352,11 +336,10 @@ static const char *step_play(struct world *world, struct judge_share share,
         *verdict = look(world);
         truth = truth_of(world);
         allowed = share.is_percent ? (truth.n_affected * share.number + 99) / 100 : share.number;
-        const size_t harmed_max = !is_new                  ? 4 * allowed
-                                  : world->change == STOPS ? 2 * (allowed + world->has_two_keys) + 1
-                                                           : allowed;
-        if (is_exact && ((world->judge.threshold != threshold && truth.n_exposed > allowed) ||
-                         (is_steady && truth.n_harmed > harmed_max))) {
+        const size_t harmed_max =
+            world->change == STOPS ? 2 * (allowed + world->has_two_keys) + 1 : allowed;
+        if ((world->judge.threshold != threshold && truth.n_exposed > allowed) ||
+            (is_steady && truth.n_harmed > harmed_max)) {
             return "too many are exposed";
         }
         if (world->now_ms > began_ms + STORY_MS) {
@@ -373,15 +356,14 @@ static const char *step_play(struct world *world, struct judge_share share,
     if (truth.n_affected > 0 && world->change >= REJECTED) {
         return "a bad change passes";
     }
-    const size_t needed = is_steady && is_exact && world->change != HARMS_ONE ? allowed : 1;
+    const size_t needed = is_steady && world->change != HARMS_ONE ? allowed : 1;
     if (truth.n_baked < number_least(needed, truth.n_affected) ||
         (*verdict == JUDGE_PASSED) != (truth.n_affected > 0)) {
         return "too few have baked";
     }
-    return is_new && world->change == GOOD &&
-                   world->now_ms > began_ms + (!is_steady            ? 800000
-                                               : world->has_two_keys ? 200000
-                                                                     : 100000)
+    return world->change == GOOD && world->now_ms > began_ms + (!is_steady            ? 800000
+                                                                : world->has_two_keys ? 200000
+                                                                                      : 100000)
                ? "it is slow"
                : "";
 }
@@ -390,7 +372,6 @@ static void world_draw(struct world *world, bool is_large)
 {
     world->change = chance(world, 30) ? GOOD : (enum change)random_below(&world->random, CHANGES);
     world->affected_percent = chance(world, 5) ? 0 : one_of(world, 10, 50, 100);
-    world->old_percent = one_of(world, 0, 0, chance(world, 50) ? 50 : 100);
     world->churn = (enum churn)random_below(&world->random, CHURNS);
     if (is_large || world->change == ONE_BLIP || world->change == HARMS_ONE ||
         world->affected_percent == 0) {
@@ -403,15 +384,13 @@ static void world_draw(struct world *world, bool is_large)
     world->judge = (struct judge){
         .bake_ms = BAKE_MS, .timeout_ms = TIMEOUT_MS, .tolerated = {one_of(world, 0, 0, 1), false}};
     if (world->churn >= SHUTDOWNS) {
-        world->old_percent = 0;
         world->n_first++;
         world->outage_ms = UINT64_MAX;
     }
-    world->has_two_keys = world->old_percent == 0 && chance(world, 30);
+    world->has_two_keys = chance(world, 30);
     if (is_large) {
         world->n_first = 1000;
         world->affected_percent = 1;
-        world->old_percent = 0;
     }
 }
 
@@ -456,18 +435,50 @@ TEST(no_fleet_misleads_the_judge)
     }
 }
 
-/* Only one host sees the harmful key, and the change stops it. */
-TEST(a_key_whose_only_host_has_stopped_does_not_pass)
+/* Looks at the hosts until the step has a verdict. */
+static enum judge_verdict verdict_await(struct judge *judge, struct judge_host *const *hosts,
+                                        size_t n)
 {
-    assert_string_equal(story_play(59041, NO_DEFECT), ""); /* Before the judge has seen it */
-    assert_string_equal(story_play(81170, NO_DEFECT), ""); /* The other key's witness leaves too */
+    enum judge_verdict verdict = JUDGE_WAIT;
+    while (verdict == JUDGE_WAIT && judge->now_ms < STORY_MS) {
+        verdict = judge_look(judge, hosts, n, TICK_MS, false);
+    }
+    return verdict;
 }
 
-/* The change stops its hosts. Those of release 0.5 leave without a check, the others with a failed one. */
-TEST(departures_of_both_kinds_share_one_limit)
+/* Only one host sees the harmful key, and the change has stopped it before the judge sees it. The
+ * witness of the other key stays, or gives way to an unaffected host. */
+TEST(a_key_whose_only_host_has_stopped_does_not_pass)
 {
-    assert_string_equal(story_play(5382, NO_DEFECT), "");
-    assert_string_equal(story_play(5745, NO_DEFECT), "");
+    for (int witness_leaves = 0; witness_leaves <= 1; witness_leaves++) {
+        struct judge judge = {.bake_ms = BAKE_MS, .timeout_ms = TIMEOUT_MS};
+        struct judge_host hiding = {
+            .report = {.rank = 1, .has_candidate = true, .has_previewed = true, .hidden = 2}};
+        struct judge_host stopped = {
+            .report = {.rank = 2, .has_previewed = true, .has_left = true, .failed_checks = 1}};
+        struct judge_host unaffected = {
+            .report = {.rank = 3, .has_previewed = true, .is_unaffected = true}};
+        struct judge_host *const hosts[] = {&hiding, &stopped, &unaffected};
+        judge_step_begin(&judge, (struct judge_share){1, false}, hosts, 3);
+        while (!hiding.is_witness) {
+            assert_int_equal(judge_look(&judge, hosts, 3, TICK_MS, false), JUDGE_WAIT);
+        }
+        if (witness_leaves) {
+            hiding.report.has_left = true;
+            hiding.report.failed_checks = 1;
+        }
+        assert_int_equal(verdict_await(&judge, hosts, 3), JUDGE_DESERTED);
+    }
+}
+
+TEST(a_host_that_takes_the_candidate_without_a_preview_fails_the_step)
+{
+    struct judge judge = {.bake_ms = BAKE_MS, .timeout_ms = TIMEOUT_MS};
+    struct judge_host host = {.report = {.rank = 1, .has_candidate = true}};
+    struct judge_host *const hosts[] = {&host};
+    judge_step_begin(&judge, (struct judge_share){1, false}, hosts, 1);
+    assert_int_equal(verdict_await(&judge, hosts, 1), JUDGE_FAILED);
+    assert_int_equal(host.fault, JUDGE_LATE);
 }
 
 /* Seven healthy hosts have the candidate, beside an unaffected one. Then some of them stop, with this many failed checks. */
@@ -513,8 +524,6 @@ TEST(each_planted_defect_is_found)
 {
     static const char *const symptoms[] = {
         [UNAFFECTED_COUNT] = "a bad change passes",
-        [NEWCOMER_IS_BELIEVED] = "too few have baked",
-        [FAILURE_ONLY_PAUSES] = "a bad change passes",
         [FAILURES_ARE_NOT_COUNTED] = "a bad change passes",
         [NO_CLOSING_CHECK] = "a bad change passes",
         [BAKE_RESTARTS_FOREVER] = "it never ends",
@@ -523,7 +532,7 @@ TEST(each_planted_defect_is_found)
         [LEAVING_IS_SILENCE] = "a good change aborts",
         [LAST_CHECK_IS_IGNORED] = "too many are exposed",
         [CANARIES_ARE_REPLACED_FOREVER] = "too many are exposed",
-        [NO_PREVIEW] = "it is slow",
+        [NO_PREVIEW] = "a good change aborts",
         [NO_SURVEY] = "too many are exposed",
         [WIDENS_TOO_FAR] = "too many are exposed",
         [ONE_WITNESS_IS_ENOUGH] = "too few have baked",
