@@ -644,8 +644,8 @@ int cli_run_backup(struct cli *cli, char **arguments, int n)
     const char *slash = strrchr(arguments[0], '/');
     backup.folder = slash != NULL && slash[1] == '\0' ? arguments[0] : NULL;
     (void)n;
-    if (cli_backup_options.keep != 0 && (backup.folder == NULL || cli_backup_options.check)) {
-        return cli_usage_error("--keep is for a backup into a FOLDER/, with a slash at its end",
+    if (cli_backup_options.keep != 0 && backup.folder == NULL) {
+        return cli_usage_error("backup takes --keep only with a FOLDER/, which ends with a slash",
                                "");
     }
     if (cli_backup_options.check) {

@@ -71,7 +71,8 @@ int cli_run_diff(struct cli *cli, char **arguments, int n)
 {
     struct diff diff = {.cli = cli};
     if (n == 2 && (cli_import_options.into != NULL || cli->format != NULL)) {
-        return cli_usage_error("--into and --format need one file, not two prefixes", "");
+        return cli_usage_error(
+            "diff takes --into and --format only with a file, not with two prefixes", "");
     }
     if (n == 2) {
         return prefix_diff(cli, arguments[0], arguments[1]);
@@ -83,9 +84,6 @@ int cli_run_diff(struct cli *cli, char **arguments, int n)
         return cli_usage_error(
             "diff needs --revision with a prefix, or a second prefix; there is no file ",
             arguments[0]);
-    }
-    if (cli->revision != 0 && (cli_import_options.into != NULL || cli->format != NULL)) {
-        return cli_usage_error("--into and --format need a file, not --revision", "");
     }
     const struct revision_diff_range range = {
         .prefix = n > 0 ? arguments[0] : "", .revision = cli->revision, .masks = true};

@@ -111,7 +111,7 @@ int cli_run_history(struct cli *cli, char **arguments, int n)
     if (cli->limit > 1000) {
         return cli_usage_error("--limit must be a number from 1 to 1000", "");
     }
-    if (cli_item(cli, "prefix") != NULL) {
+    if (cli->prefix) {
         return prefix_history(cli, arguments[0]);
     }
     return key_history(cli, arguments[0]);

@@ -183,17 +183,11 @@ int cli_run_list(struct cli *cli, char **arguments, int n)
 
 int cli_run_export(struct cli *cli, char **arguments, int n)
 {
-    if (cli_list_options.only_permanent && cli->format == NULL && cli->to == NULL) {
-        return cli_usage_error("--only-permanent needs --format or --to", "");
-    }
     if (cli_item(cli, "dotted") != NULL &&
         (cli->format == NULL || format_named(cli->format) != format_named("properties"))) {
-        return cli_usage_error("--dotted needs --format properties", "");
+        return cli_usage_error("export takes --dotted only with --format properties", "");
     }
-    if (cli_copy_options.to_etcd != NULL || cli->follow || cli_copy_options.only != NULL ||
-        cli->delete || cli_copy_options.skip || cli_copy_options.overwrite || cli->force ||
-        cli->dry_run || cli_copy_options.etcd_user != NULL ||
-        cli_copy_options.etcd_password_file != NULL || cli_copy_options.source_gone) {
+    if (cli_copy_options.to_etcd != NULL) {
         return import_export_copy(cli, arguments, n);
     }
     if (cli->format != NULL || cli->to != NULL) {

@@ -5,6 +5,7 @@
 #include "base/progress.h"
 #include "client/cli/descriptors.h"
 #include "client/cli/identity.h"
+#include "client/cli/option_modes.h"
 #include "client/cli/options.h"
 #include "client/cli/output_filter.h"
 #include "client/library/call.h"
@@ -31,6 +32,7 @@ static void print_usage(FILE *out)
           out);
     cli_options_print(out, NULL);
     fputs("\n"
+          "A command refuses any other option that it would not use.\n"
           "Put -- before a key or value that begins with a hyphen.\n"
           "\n"
           "Exit codes:\n",
@@ -93,7 +95,6 @@ static int command_line_read(struct cli *cli, int argc, char **argv,
     }
     const struct cli_verb *verb = at < argc ? cli_verb_find(argv[at]) : NULL;
     bool all_read = at > 0 && strcmp(argv[at - 1], "--") == 0;
-    const size_t n_early = cli->n_items;
     *ret_verb = verb;
     *ret_first = at + 1;
     if (verb != NULL && !all_read) {
@@ -121,20 +122,11 @@ static int command_line_read(struct cli *cli, int argc, char **argv,
     if (verb == NULL) {
         return cli_usage_error("unknown command ", argv[at]);
     }
-    /* Check the options in cli->items (those without a field of their own) that stood before the
-     * verb. When they were parsed, the verb was not yet known. */
-    for (size_t i = 0; i < n_early; i++) {
-        const char *option = cli->items[i].option;
-        if (strcmp(option, "note") != 0 && strcmp(option, "by") != 0 &&
-            strcmp(verb->name, "user") != 0 && strcmp(verb->name, "role") != 0 &&
-            strcmp(verb->name, "rule") != 0 && strcmp(verb->name, "issuer") != 0) {
-            return cli_usage_error("only user and role take --", option);
-        }
-    }
-    if (!cli_options_hold(cli, verb)) {
+    const int n = argc - *ret_first;
+    if (cli_options_check_early(verb) != CLI_OK ||
+        option_modes_check(verb, n > 0 ? argv[*ret_first] : "") != CLI_OK) {
         return CLI_USAGE;
     }
-    int n = argc - *ret_first;
     if (n < verb->n_least || n > verb->n_most) {
         fprintf(stderr, "tierkv: wrong number of arguments; it is: tierkv %s %s\n", verb->name,
                 verb->arguments);

@@ -2,13 +2,12 @@
  * name, type, destination and help, and the verbs (subcommands) that accept it.
  *
  * The command line is parsed in two passes: first the options before the verb, while the verb is
- * still unknown, then those after it.
+ * still unknown, then those after it. option_modes.c then checks how the options fit together.
  */
 #include "client/cli/options.h"
 
 #include "base/duration.h"
 #include "base/form/form.h"
-#include "client/cli/abbreviation.h"
 #include "client/cli/formats/formats.h"
 #include "client/library/call.h"
 
@@ -23,8 +22,6 @@
 
 /* getopt_long() returns this number plus the row for a long option, and the letter for a short one. */
 #define LONG_BASE 256
-/* Further abbreviations in one command line work only if they are unique today. */
-#define ALIASES_MAX 64
 
 /* How the text of an option becomes its value. */
 enum kind {
@@ -103,8 +100,6 @@ static const struct cli_option options[] = {
     {"level", 'l', "LEVEL", KIND_LEVEL, AT(level), "get list history backup export diff",
      "default (the leader answers), consistent (never stale, but slower) or stale (any node "
      "answers)."},
-    /* Release 0.1 accepted --l as an abbreviation of --level. */
-    {"l", 0, "LEVEL", KIND_LEVEL, AT(level), NULL, NULL},
     {"stale", 0, NULL, KIND_STALE, AT(level), "get list history backup export diff",
      "The same as --level stale."},
     {"limit", 0, "N", KIND_NUMBER, AT(limit), "history",
@@ -123,9 +118,7 @@ static const struct cli_option options[] = {
      "The keys as they were at that revision, if the history still has them."},
     {"prefix", 0, NULL, KIND_FLAG, AT(prefix), "watch rollback del erase",
      "All keys that begin with KEY."},
-    /* Not cli->prefix, which is also set by a --prefix before the verb. Releases up to 0.6 ignore
-     * that one for history. */
-    {"prefix", 0, NULL, ITEM, "history",
+    {"prefix", 0, NULL, KIND_FLAG, AT(prefix), "history",
      "The revisions that changed any key that begins with KEY."},
     {"from-etcd", 0, "URL", KIND_TEXT, OWN(copy, from_etcd), "import",
      "Copy the keys of a running etcd: http://HOST:PORT, or several with commas between them."},
@@ -259,9 +252,9 @@ static const struct cli_option options[] = {
      FORMAT_NAMES ". Not needed if a file's name tells it."},
     {"dry-run", 0, NULL, KIND_FLAG, AT(dry_run), "import export rollback",
      "Print what would change, and write nothing. The server checks rights, limits and rules."},
-    {"context", 0, "LINES", KIND_COUNT, AT(items), "diff import export rollback",
+    {"context", 0, "LINES", KIND_COUNT, AT(items), "diff import rollback",
      "Of a value with several lines, print only the changed ones and so many around them, also in "
-     "a pipe."},
+     "a pipe. For diff and --dry-run."},
     {"need-write", 0, NULL, KIND_FLAG, AT(need_write), "import rollback",
      "With --dry-run: fail without the right write, instead of checking less."},
     {"keep-ttl", 0, NULL, KIND_FLAG, AT(keep_ttl), "import rollback",
@@ -274,7 +267,8 @@ static const struct cli_option options[] = {
     {"only-permanent", 0, NULL, KIND_FLAG, OWN(list, only_permanent), "export",
      "With --format or --to: leave out and name keys with a lease, a lock or a TTL."},
     {"show-secrets", 0, NULL, KIND_FLAG, AT(show_secrets), "import diff rollback history",
-     "Also print values that a rule marks as secret."},
+     "Also print values that a rule marks as secret. For diff, --dry-run and the history of one "
+     "key."},
     {"in-steps", 0, NULL, KIND_FLAG, OWN(import, in_steps), "import",
      "Allow several transactions. Readers then see a part of the changes."},
     {"to", 0, "DIR", KIND_TEXT, AT(to), "export",
@@ -315,7 +309,7 @@ static const struct cli_option options[] = {
     {"no-spread", 0, NULL, ITEM, "sync render exec",
      "With --follow: try the endpoints in the given order, not in a random one."},
     {"candidate-beside", 0, NULL, ITEM, "render",
-     "Put $TIERKV_CANDIDATE beside the file, for a check that cannot see $TMPDIR."},
+     "Put $TIERKV_CANDIDATE beside the file, for a --check that cannot see $TMPDIR."},
     {"signal", 0, "NAME", KIND_TEXT, OWN(delivery, signal), "exec",
      "With --follow: send this signal instead of restarting the command."},
     {"allow", 0, "NAME", ITEM, "render exec",
@@ -378,9 +372,9 @@ static const struct cli_option options[] = {
 
 #define OPTIONS_N (sizeof(options) / sizeof(options[0]))
 
-/* For each row of `options`: whether and where the option was given. This is global, like the state
- * of getopt_long(), because a process has only one command line. */
-static enum { GIVEN_NOT, GIVEN_AFTER_VERB, GIVEN_BEFORE_VERB } givens[OPTIONS_N];
+/* For each row of `options`: whether the option was given. This is global, like the state of
+ * getopt_long(), because a process has only one command line. */
+static bool givens[OPTIONS_N];
 
 int cli_usage_error(const char *what, const char *subject)
 {
@@ -509,10 +503,10 @@ static int option_take(struct cli *cli, const struct cli_option *option, const c
 
 /* ---- Parsing the command line, and checking which options the verb accepts ---- */
 
-static bool has_word(const char *words, const char *word)
+bool cli_words_have(const char *words, const char *word)
 {
-    size_t n = strlen(word);
-    for (const char *at = words; (at = strstr(at, word)) != NULL; at += n) {
+    const size_t n = strlen(word);
+    for (const char *at = words; n > 0 && (at = strstr(at, word)) != NULL; at += n) {
         if ((at == words || at[-1] == ' ') && (at[n] == ' ' || at[n] == '\0')) {
             return true;
         }
@@ -520,13 +514,14 @@ static bool has_word(const char *words, const char *word)
     return false;
 }
 
-/* Returns whether the verb accepts the option. Release 0.1 accepted the options in `former` with
- * every verb, so they stay accepted for compatibility. */
+static bool is_general(const struct cli_option *option)
+{
+    return *option->verbs == '\0';
+}
+
 static bool is_taken(const struct cli_option *option, const struct cli_verb *verb)
 {
-    static const char *const former = "level l limit before force";
-    return verb == NULL || option->verbs == NULL || *option->verbs == '\0' ||
-           has_word(former, option->name) || has_word(option->verbs, verb->name);
+    return verb == NULL || is_general(option) || cli_words_have(option->verbs, verb->name);
 }
 
 /* Ranks the rows that have one name. An option that all verbs accept wins before the verb. After
@@ -536,177 +531,115 @@ static int precedence_of(const struct cli_option *option, const struct cli_verb 
     if (!is_taken(option, verb)) {
         return 0;
     }
-    const bool is_general = option->verbs == NULL || *option->verbs == '\0';
-    return is_general == (verb == NULL) ? 2 : 1;
+    return is_general(option) == (verb == NULL) ? 2 : 1;
 }
 
-/* Returns whether to hide this row from getopt_long(), because another row with the same name
- * applies to the verb. An option whose meaning depends on the verb has several rows, and
- * getopt_long() would always find the first. */
-static bool is_hidden(size_t row, const struct cli_verb *verb)
+/* Returns the row that has the name of `option`, and fits the verb best. An option whose meaning
+ * depends on the verb has several rows. */
+static const struct cli_option *row_for(const struct cli_option *option,
+                                        const struct cli_verb *verb)
 {
-    for (size_t i = 0; i < OPTIONS_N; i++) {
-        if (strcmp(options[i].name, options[row].name) == 0 &&
-            precedence_of(&options[i], verb) > precedence_of(&options[row], verb)) {
-            return true;
+    const struct cli_option *best = NULL;
+    for (const struct cli_option *row = options; row < options + OPTIONS_N; row++) {
+        if (strcmp(row->name, option->name) == 0 &&
+            (best == NULL || precedence_of(row, verb) > precedence_of(best, verb))) {
+            best = row;
         }
     }
-    return false;
+    return best;
 }
 
-static bool option_refuse(const struct cli_option *option, const struct cli_verb *verb)
+int cli_option_refuse(const char *verb, const char *mode, const char *option)
 {
-    fprintf(stderr, "tierkv: %s takes no --%s; see tierkv %s --help\n", verb->name, option->name,
-            verb->name);
-    return false;
+    fprintf(stderr, "tierkv: %s%s%s takes no --%s; see tierkv %s --help\n", verb,
+            *mode != '\0' ? " " : "", mode, option, verb);
+    return CLI_USAGE;
 }
 
-static bool taken_check(const struct cli_option *option, const struct cli_verb *verb)
-{
-    return is_taken(option, verb) || option_refuse(option, verb);
-}
-
-/* Checks an option that stood before the verb. It was parsed by the first row with its name, so the
- * verb's own row must have the same type and destination. Prints an error and returns false if the
- * option is not allowed there. */
-static bool check_option_before_verb(const struct cli_option *option, const struct cli_verb *verb)
+const char *cli_option_given(size_t index)
 {
     for (size_t i = 0; i < OPTIONS_N; i++) {
-        const struct cli_option *row = &options[i];
-        if (strcmp(row->name, option->name) != 0 || !is_taken(row, verb)) {
-            continue;
-        }
-        if (row->kind == option->kind && row->own == option->own && row->at == option->at) {
-            return true;
-        }
-        fprintf(stderr, "tierkv: --%s must stand after %s\n", option->name, verb->name);
-        return false;
-    }
-    /* Accept the options in `harmless` even if the verb does not use them, because wrapper scripts
-     * pass them to every command. Ignoring them is safe: unlike --dry-run, they are not expected to
-     * prevent a write. */
-    static const char *const harmless = "stale node folder days format in-steps allow-empty "
-                                        "show-secrets etcd-user etcd-password-file settle cache";
-    return has_word(harmless, option->name) || option_refuse(option, verb);
-}
-
-bool cli_options_hold(const struct cli *cli, const struct cli_verb *verb)
-{
-    static const char *const readers =
-        "get list watch history diff status health tiers top login whoami complete";
-    if (has_word(readers, verb->name) ||
-        (strcmp(verb->name, "export") == 0 && cli_copy_options.to_etcd == NULL)) {
-        return true;
-    }
-    /* Refuse --limit and --before for commands that change many keys, because these options would
-     * not limit the change. Release 0.1 had no such command, so compatibility does not require
-     * them. */
-    const bool changes_many = cli->prefix || has_word("rollback import erase", verb->name);
-    for (size_t i = 0; i < OPTIONS_N; i++) {
-        if (givens[i] == GIVEN_BEFORE_VERB && !check_option_before_verb(&options[i], verb)) {
-            return false;
-        }
-        if (givens[i] != GIVEN_NOT && changes_many && has_word("limit before", options[i].name)) {
-            return option_refuse(&options[i], verb);
-        }
-    }
-    return true;
-}
-
-/* Returns the row that defines the option `name` for the verb, or NULL. */
-static const struct cli_option *option_named(const char *name, const struct cli_verb *verb)
-{
-    for (size_t i = 0; i < OPTIONS_N; i++) {
-        if (strcmp(options[i].name, name) == 0 && !is_hidden(i, verb)) {
-            return &options[i];
+        if (givens[i] && !is_general(&options[i]) && index-- == 0) {
+            return options[i].name;
         }
     }
     return NULL;
 }
 
-/* Returns the option that `word` abbreviated in an earlier release, or NULL. If `word` is also the
- * whole name of an option, the abbreviation counts only where the verb would refuse that option. */
-static const struct cli_option *option_abbreviated(const char *word, const struct cli_verb *verb)
+/* An option before the verb was parsed by the first row with its name, so the verb's own row must
+ * have the same type and destination. */
+int cli_options_check_early(const struct cli_verb *verb)
 {
-    char name[ABBREVIATION_NAME_BYTES];
-    if (!abbreviation_expand(word, verb != NULL ? verb->name : NULL, name)) {
-        return NULL;
-    }
-    const struct cli_option *meant = option_named(name, verb), *whole = option_named(word, verb);
-    if (meant == NULL || (whole != NULL && (is_taken(whole, verb) || !is_taken(meant, verb)))) {
-        return NULL;
-    }
-    return meant;
-}
-
-static struct option getopt_entry(const char *name, const struct cli_option *option)
-{
-    return (struct option){name, option->argument != NULL ? required_argument : no_argument, NULL,
-                           LONG_BASE + (int)(option - options)};
-}
-
-/* Gives each abbreviation in `argv` an entry of its own in `list`, which getopt_long() prefers to
- * the longer names. `words` receives the names of the entries. Returns their number. */
-static size_t aliases_list(int argc, char **argv, const struct cli_verb *verb,
-                           char words[static ALIASES_MAX][ABBREVIATION_NAME_BYTES],
-                           struct option *list)
-{
-    size_t n = 0;
-
-    for (int i = 1; i < argc && n < ALIASES_MAX; i++) {
-        if (strncmp(argv[i], "--", 2) != 0) {
+    for (size_t i = 0; i < OPTIONS_N; i++) {
+        const struct cli_option *option = &options[i];
+        if (!givens[i] || is_taken(option, verb)) {
             continue;
         }
-        const char *word = argv[i] + 2;
-        snprintf(words[n], sizeof(words[n]), "%.*s", (int)strcspn(word, "="), word);
-        const struct cli_option *option = option_abbreviated(words[n], verb);
-        if (option != NULL) {
-            list[n] = getopt_entry(words[n], option);
-            n++;
+        const struct cli_option *own = row_for(option, verb);
+        if (!is_taken(own, verb)) {
+            return cli_option_refuse(verb->name, "", option->name);
+        }
+        if (own->kind != option->kind || own->own != option->own || own->at != option->at ||
+            (own->argument == NULL) != (option->argument == NULL)) {
+            fprintf(stderr, "tierkv: --%s must stand after %s\n", option->name, verb->name);
+            return CLI_USAGE;
         }
     }
-    return n;
+    return CLI_OK;
+}
+
+/* Returns the row for a result of getopt_long(), or NULL if that has reported an error. */
+static const struct cli_option *row_found(int found, const struct cli_verb *verb)
+{
+    if (found >= LONG_BASE) {
+        return &options[found - LONG_BASE];
+    }
+    for (size_t i = 0; i < OPTIONS_N; i++) {
+        if (options[i].letter == found) {
+            return row_for(&options[i], verb);
+        }
+    }
+    return NULL;
 }
 
 int cli_options_read(struct cli *cli, int argc, char **argv, const struct cli_verb *verb,
                      bool first_only)
 {
-    struct option list[ALIASES_MAX + OPTIONS_N + 1] = {0};
-    char aliases[ALIASES_MAX][ABBREVIATION_NAME_BYTES];
-    const size_t n_aliases = aliases_list(argc, argv, verb, aliases, list);
+    struct option list[OPTIONS_N + 1] = {0};
     char letters[2 * OPTIONS_N + 2] = "+";
-    size_t n = first_only ? 1 : 0;
+    size_t n_listed = 0, n_letters = first_only ? 1 : 0;
 
     for (size_t i = 0; i < OPTIONS_N; i++) {
-        const char *name = is_hidden(i, verb) ? "" : options[i].name;
-        list[n_aliases + i] = getopt_entry(name, &options[i]);
-        if (options[i].letter != 0) {
-            letters[n++] = (char)options[i].letter;
-            letters[n++] = ':';
-            n -= options[i].argument == NULL;
+        const struct cli_option *option = &options[i];
+        if (row_for(option, verb) != option) {
+            continue;
+        }
+        const int has_argument = option->argument != NULL ? required_argument : no_argument;
+        list[n_listed++] = (struct option){option->name, has_argument, NULL, LONG_BASE + (int)i};
+        if (option->letter != 0) {
+            letters[n_letters++] = (char)option->letter;
+        }
+        if (option->letter != 0 && option->argument != NULL) {
+            letters[n_letters++] = ':';
         }
     }
-    letters[n] = '\0';
+    letters[n_letters] = '\0';
     optind = 0;
-    for (;;) {
-        int found = getopt_long(argc, argv, letters, list, NULL);
-        if (found == -1) {
-            return optind;
-        }
-        size_t i = found >= LONG_BASE ? (size_t)found - LONG_BASE : 0;
-        while (found < LONG_BASE && i < OPTIONS_N && options[i].letter != found) {
-            i++;
-        }
-        if (i == OPTIONS_N) { /* getopt_long() has printed the error */
+    for (int found; (found = getopt_long(argc, argv, letters, list, NULL)) != -1;) {
+        const struct cli_option *option = row_found(found, verb);
+        if (option == NULL) {
             return -1;
         }
-        if (!taken_check(&options[i], verb) || option_take(cli, &options[i], optarg) != 0) {
+        if (!is_taken(option, verb)) {
+            (void)cli_option_refuse(verb->name, "", option->name);
             return -1;
         }
-        if (givens[i] != GIVEN_BEFORE_VERB) {
-            givens[i] = verb == NULL ? GIVEN_BEFORE_VERB : GIVEN_AFTER_VERB;
+        if (option_take(cli, option, optarg) != 0) {
+            return -1;
         }
+        givens[option - options] = true;
     }
+    return optind;
 }
 
 /* ---- Printing help and completions ---- */
@@ -738,8 +671,7 @@ void cli_options_print(FILE *out, const struct cli_verb *verb)
 {
     for (size_t i = 0; i < OPTIONS_N; i++) {
         const struct cli_option *option = &options[i];
-        if (option->help == NULL ||
-            (verb == NULL ? *option->verbs != '\0' : !has_word(option->verbs, verb->name))) {
+        if (verb == NULL ? !is_general(option) : !cli_words_have(option->verbs, verb->name)) {
             continue;
         }
         char name[64];
@@ -767,8 +699,8 @@ void cli_options_list(FILE *out, const struct cli_verb *verb, const char *beginn
         const struct cli_option *option = &options[i];
         char name[64];
         snprintf(name, sizeof(name), "--%s", option->name);
-        if (option->help != NULL && strncmp(name, beginning, strlen(beginning)) == 0 &&
-            (*option->verbs == '\0' || (verb != NULL && has_word(option->verbs, verb->name)))) {
+        if (strncmp(name, beginning, strlen(beginning)) == 0 &&
+            (is_general(option) || (verb != NULL && is_taken(option, verb)))) {
             fprintf(out, "%s\n", name);
         }
     }

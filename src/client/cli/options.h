@@ -11,9 +11,20 @@
 int cli_options_read(struct cli *cli, int argc, char **argv, const struct cli_verb *verb,
                      bool first_only);
 
-/* Checks the parsed options once the verb is known. Prints an error and returns false if the verb
- * writes or deletes, and would silently ignore one of the options. */
-bool cli_options_hold(const struct cli *cli, const struct cli_verb *verb);
+/* Checks that the verb accepts the options that stood before it. Returns CLI_OK, or CLI_USAGE after
+ * printing an error. */
+int cli_options_check_early(const struct cli_verb *verb);
+
+/* Returns the name of the option number `index`, from 0, of those that the command line has. Returns
+ * NULL after the last one. Leaves out the options that all verbs accept. */
+const char *cli_option_given(size_t index);
+
+/* Prints that the verb does not use the option. `mode` is an action of the verb, another option
+ * with its hyphens, or "". Returns CLI_USAGE. */
+int cli_option_refuse(const char *verb, const char *mode, const char *option);
+
+/* Whether `word` is one of the space-separated `words`. */
+bool cli_words_have(const char *words, const char *word);
 
 /* Prints the help for the verb's own options. If `verb` is NULL, prints the help for the options
  * that all verbs accept. */

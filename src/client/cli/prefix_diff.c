@@ -160,7 +160,7 @@ static int side_begin(struct cli *cli, struct side *side, const struct side *oth
         folder_write(side->folder);
         fputc('\n', stderr);
     }
-    rows_open_all(&side->rows, cli, side->folder, revision);
+    rows_open(&side->rows, cli, side->folder, strlen(side->folder), revision);
     side->rows.silent = true;
     const int code = side_next(side);
     if (code == CLI_OK && side->row == NULL) {

@@ -172,8 +172,8 @@ static int lists_compare(const struct past *past)
     const struct revision_diff_range *range = past->range;
     const struct tierkv_row *before = NULL, *after = NULL;
     struct rows then, now;
-    rows_open_all(&then, past->cli, range->prefix, range->revision);
-    rows_open_all(&now, past->cli, range->prefix, past->upto);
+    rows_open(&then, past->cli, range->prefix, strlen(range->prefix), range->revision);
+    rows_open(&now, past->cli, range->prefix, strlen(range->prefix), past->upto);
     now.options.keys_only = range->keys_only;
     int code = rows_next(&then, &before);
     if (code != CLI_OK) {

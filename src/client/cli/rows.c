@@ -42,20 +42,11 @@ void rows_open(struct rows *rows, struct cli *cli, const char *prefix, size_t pr
                           .options = {.prefix = prefix,
                                       .prefix_len = prefix_len,
                                       .level = cli->level,
-                                      .limit = (unsigned)cli->limit,
                                       .keys_only = cli->keys || cli_list_options.details,
                                       .details = cli_list_options.details,
                                       .delimiter = cli_list_options.delimiter,
                                       .revision = revision,
                                       .peek = 1}};
-}
-
-void rows_open_all(struct rows *rows, struct cli *cli, const char *prefix, uint64_t revision)
-{
-    rows_open(rows, cli, prefix, strlen(prefix), revision);
-    rows->options.keys_only = 0;
-    rows->options.delimiter = NULL;
-    rows->options.limit = 0;
 }
 
 void rows_close(struct rows *rows)

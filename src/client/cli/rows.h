@@ -38,9 +38,6 @@ struct rows {
  * them count. */
 void rows_open(struct rows *rows, struct cli *cli, const char *prefix, size_t prefix_len,
                uint64_t revision);
-/* Like rows_open(), but yields all keys with their values, even if the command line has options of
- * `tierkv list`, such as --keys or --delimiter. */
-void rows_open_all(struct rows *rows, struct cli *cli, const char *prefix, uint64_t revision);
 void rows_close(struct rows *rows);
 
 /* Sets *ret_row to the next row, or to NULL at the end. The row is valid until the next call.

@@ -135,7 +135,8 @@ TEST_WITH(nobody_gets_the_name_of_another_node_or_of_the_authority, set_up, temp
 TEST_WITH(only_renew_replaces_files_and_never_the_authority, set_up, temp_folder_tear_down)
 {
     char *authority = whole_file_read("certificates/ca.key", NULL);
-    MAKE(1, "never replaced", "init", "--renew");
+    MAKE(1, "never replaced", "init");
+    MAKE(2, "init takes no --renew", "init", "--renew");
     MAKE(0, "10.0.0.1", "node", "n1", "10.0.0.1");
     MAKE(1, "--renew", "node", "n1");
     MAKE(1, "belongs to a node", "client", "n1", "--renew");

@@ -308,9 +308,8 @@ TEST(no_write_ignores_an_option)
            "'--revision 3 render o/ --to o.json' \"rollback --prefix '' $(<first)\"; do "
            "eval t $line && exit 9 || test $? = 2; done; t export | diff - before",
            0, "del takes no --revision");
-    expect("t --ttl 1h --level stale put o/b 1; t --into o/ import o.env; t --ttl 1h get o/A;"
-           "t --stale put o/c 1; t --stale --in-steps rollback o/a $(<first); t --keys export o/;"
-           "t --prefix del o/",
+    expect("t --ttl 1h put o/b 1; t --into o/ import o.env; t --stale get o/A;"
+           "t --prefix history o/; t -f --prefix del o/",
            0, "");
 }
 
@@ -349,6 +348,6 @@ TEST(a_file_takes_no_option_of_a_move)
            "replace-transient; do "
            "t import move.env --into move --$o && exit 9; test $? = 2; done; test -z \"$(t list "
            "move/)\"",
-           0, "are not for a file");
+           0, "import takes --replace-transient only with --from-etcd or --from-consul");
     expect("t export --source-gone", 2, "--to-etcd");
 }

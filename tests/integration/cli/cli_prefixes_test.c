@@ -124,7 +124,6 @@ TEST(a_history_of_a_key_stays_one)
 {
     run("t put k/ marker; t put k/a 1; t put m/a 1");
     expect("t history k/", 0, "  marker\n");
-    expect("t --prefix history k/", 0, "  marker\n");
     expect("t history m/", 1, "use history --prefix");
 }
 
@@ -146,7 +145,6 @@ TEST(keys_are_compared_by_their_names)
         "- stage/gone\t1\n- stage/host\ta\n+ prod/host\tb\n+ prod/new\t2\n- stage/z\t1\n";
     expect_only("t diff stage/ prod/", 1, differences);
     expect_only("t diff stage prod", 1, differences);
-    expect_only("t --keys --delimiter o diff stage prod --limit 1", 1, differences);
     expect("t diff prod stage", 1, "- prod/new\t2\n+ stage/z\t1\n");
     expect_only("t diff prod prod/", 0, "");
 }
@@ -187,7 +185,7 @@ TEST(a_mistake_is_neither_equal_nor_different)
     expect_only("t diff typo e", 2, "tierkv: there is no key below \"typo/\"\n");
     expect("t diff typo typo", 2, "no key below");
     expect("t diff e.yaml e/", 2, "diff FILE --into PREFIX");
-    expect("t diff e e --into e", 2, "not two prefixes");
+    expect("t diff e e --into e", 2, "not with two prefixes");
     expect("t diff e/", 2, "or a second prefix");
 }
 

@@ -137,6 +137,7 @@ TEST(nested_names_become_dotted_properties)
            0, "warned 1\n");
     expect("t put j/server.port 4; t render j --dotted --to j.properties", 1,
            "both become server.port");
-    expect("t render j --dotted --to j.yaml", 2, "--dotted needs");
-    expect("t export j --dotted", 2, "--dotted needs");
+    expect("t render j --dotted --to j.yaml", 2, "takes --dotted only with");
+    expect("t render j --keep-case --to j.yaml", 2, "--keep-case only with the format env");
+    expect("t export j --dotted", 2, "takes --dotted only with");
 }

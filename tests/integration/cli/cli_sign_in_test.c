@@ -185,7 +185,7 @@ TEST(mistakes_are_explained)
     expect("root role trust shop --claim a=b", 2, "needs --issuer");
     expect("root role trust shop --issuer ci --claim team", 2, "NAME=VALUE");
     expect("root role trust shop --issuer ci --claim a=b --claim a=c", 2, "one value");
-    expect("root user add bob --no-password --ttl 1h", 2, "it is: tierkv user add");
+    expect("root user add bob --no-password --ttl 1h", 2, "user add takes no --ttl");
     expect("root --id-token-file job.jwt get a", 2, "excludes");
     token_write("job", "shop", VALID_S);
     expect("t --id-token-file \"$(cat job.jwt)\" get a", 6, "the file of the ID token");

@@ -101,10 +101,11 @@ TEST(mistakes_are_explained)
     RUN(2, "RIGHTS are", "role", "grant", "app", "reed", "--prefix", "a");
     RUN(2, "must follow a --from", "role", "grant", "app", "read", "--to", "a");
     RUN(2, "name only the range", "role", "revoke", "app", "write", "--prefix", "app/");
-    RUN(2, "it is: tierkv user token NAME", "user", "token", "ann", "--role", "app");
+    RUN(2, "user token takes no --role", "user", "token", "ann", "--role", "app");
     RUN(2, "it is: tierkv user add NAME", "user", "add", "ann", "a password");
     RUN(2, "no action", "user", "delete", "ann");
-    RUN(2, "only user and role", "--role", "app", "get", "a");
+    RUN(2, "rule list takes no --force", "rule", "list", "--force");
+    RUN(2, "get takes no --role", "--role", "app", "get", "a");
     RUN(2, "--password-stdin or --no-password", "user", "add", "ann");
     RUN(6, "the line is empty", "user", "add", "ann", "--password-stdin");
     RUN(2, "TIERKV_PASSWORD", "-u", "ann", "get", "a");

@@ -198,7 +198,7 @@ TEST_WITH(an_export_copies_what_etcd_can_hold_and_names_the_rest, set_up, tear_d
     expect(AT(etcd.address), "POST /v3/kv/range {'key':'%s'}", 200,
            "~'lease':", coded("timed").text);
     EXPORT(0, "0 keys set, 0 deleted, 303 were equal, 2 skipped", "--skip", NULL);
-    RUN(CLI_USAGE, "are for --to-etcd", "export", "--follow", NULL);
+    RUN(CLI_USAGE, "--follow only with --to-etcd", "export", "--follow", NULL);
 }
 
 TEST_WITH(no_watcher_that_returns_is_silent, set_up, tear_down)

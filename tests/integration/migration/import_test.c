@@ -340,8 +340,9 @@ TEST_WITH(the_cluster_follows_a_consul_but_not_into_emptiness, set_up, tear_down
     assert_int_equal(process_wait(import, WAIT_MS_MAX), CLI_REFUSED);
     IMPORT(0, "3 deleted", "--from-consul", source, "--delete", "--force");
 
-    IMPORT(CLI_USAGE, "are for --from-etcd", "--from-consul", source, "--etcd-user", "a");
-    IMPORT(CLI_USAGE, "are not for a file", output, "--prefix", "a");
+    IMPORT(CLI_USAGE, "--etcd-user only with --from-etcd", "--from-consul", source, "--etcd-user",
+           "a");
+    IMPORT(CLI_USAGE, "--prefix only with --from-etcd", output, "--prefix", "a");
     result_expect(
         0, "--from-consul",
         process_run_list(60000, TIERKV_PATH, "complete", "2", "tierkv", "import", "--from", NULL));

@@ -952,9 +952,9 @@ class Rollouts(Fixture):
         for code, pattern, *options in (
                 (2, "growing", "--rollout=50%,10%"), (2, "growing", "--rollout=0"),
                 (2, "growing", "--rollout=101%"),
-                (2, "growing", "--rollout=1,"), (2, "need --rollout", "--bake=5m"),
+                (2, "growing", "--rollout=1,"), (2, "only with --rollout", "--bake=5m"),
                 (2, "only one", "--rollout=1", "--wait"),
-                (2, "--bake must", "--rollout=1", "--bake=soon"), (2, "needs --hosts", "--hold=1h"),
+                (2, "--bake must", "--rollout=1", "--bake=soon"), (2, "only with --hosts", "--hold=1h"),
                 (2, "--tolerate", "--rollout=1", "--tolerate=some"), (2, "--ttl", "--rollout=1", "--ttl=1h"),
                 (2, "--gate needs a command", "--rollout=1", "--bake=0", "--gate="),
                 (4, "no healthy host called h9", "--hosts=h0,h9")):
@@ -965,7 +965,7 @@ class Rollouts(Fixture):
         self.tierkv(0, "1 host takes part", "import", self.stage.write("a.env", "v=new\n"), "--into=wrong/",
                     "--rollout=1",
                     "--dry-run")
-        self.tierkv(2, "needs --follow", "render", "wrong/", "--to=a.json", "--rollout")
+        self.tierkv(2, "only with --follow", "render", "wrong/", "--to=a.json", "--rollout")
         self.assertEqual(self.node.api("GET", "/watchers?key=x")["revision"], revision)
         self.tierkv(2, "--health needs a command", "exec", "none/", "--follow", "--rollout", "--health= ",
                     "--", "true")

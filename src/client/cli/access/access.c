@@ -239,22 +239,14 @@ static bool usage_has(const char *usage, const char *option)
     return false;
 }
 
-static bool action_fits(const struct cli *cli, const struct access_action *action, char **arguments,
-                        int n)
+static bool arguments_fit(const struct access_action *action, char **arguments, int n)
 {
-    if (n < action->n_least || n > action->n_most ||
-        (cli->dry_run && !usage_has(action->usage, "dry-run")) ||
-        (cli->ttl_ms != 0 && !usage_has(action->usage, "ttl"))) {
+    if (n < action->n_least || n > action->n_most) {
         return false;
     }
     const bool may_be_empty = strncmp(action->usage, "PREFIX", strlen("PREFIX")) == 0;
     for (int i = 0; i < n; i++) {
         if (!may_be_empty && *arguments[i] == '\0') {
-            return false;
-        }
-    }
-    for (size_t i = 0; i < cli->n_items; i++) {
-        if (!usage_has(action->usage, cli->items[i].option)) {
             return false;
         }
     }
@@ -273,7 +265,13 @@ int access_run(struct cli *cli, const char *verb, const struct access_action *ac
                 verb);
         return CLI_USAGE;
     }
-    if (!action_fits(cli, action, arguments + 1, n - 1)) {
+    const char *option;
+    for (size_t i = 0; (option = cli_option_given(i)) != NULL; i++) {
+        if (!usage_has(action->usage, option)) {
+            return cli_option_refuse(verb, action->name, option);
+        }
+    }
+    if (!arguments_fit(action, arguments + 1, n - 1)) {
         fprintf(stderr, "tierkv: it is: tierkv %s %s %s\n", verb, action->name, action->usage);
         return CLI_USAGE;
     }

@@ -437,9 +437,6 @@ int cli_run_certificates(struct cli *cli, char **arguments, int n)
 {
     struct job job = {.cli = cli, .order.days = HOLDER_DAYS};
     const bool revokes = strcmp(arguments[0], "revoke") == 0;
-    if (revokes && (cli_certificates_options.renew || cli_certificates_options.days != 0)) {
-        return cli_usage_error("revoke takes neither --renew nor --days", "");
-    }
     if (strcmp(arguments[0], "init") == 0 && n == 1) {
         job.order = (struct issue_order){.kind = ISSUE_AUTHORITY, .days = AUTHORITY_DAYS};
     } else if (strcmp(arguments[0], "node") == 0 && n >= 2) {

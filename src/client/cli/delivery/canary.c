@@ -47,14 +47,6 @@ static int health_options_read(struct canary *canary)
     canary->health_url = cli_item(canary->cli, "health-url");
     canary->health_interval_ms = HEALTH_INTERVAL_MS;
     canary->health_start_ms = HEALTH_START_MS;
-    if (has_health_check(canary) && !canary->is_on) {
-        return cli_usage_error(canary->health != NULL ? "--health" : "--health-url",
-                               " needs --rollout");
-    }
-    if (!has_health_check(canary) && (interval != NULL || start != NULL)) {
-        return cli_usage_error("--health-interval and --health-start need --health or --health-url",
-                               "");
-    }
     if (rollout_command_check(canary->cli, "health") != CLI_OK) {
         return CLI_USAGE;
     }
@@ -74,9 +66,6 @@ static int health_options_read(struct canary *canary)
 int canary_open(struct canary *canary, const struct delivery_output *output)
 {
     canary->is_on = canary->host_status->in_rollouts = cli_item(canary->cli, "rollout") != NULL;
-    if (canary->is_on && !canary->cli->follow) {
-        return cli_usage_error("--rollout needs --follow", "");
-    }
     if (canary->is_on && cli_delivery_options.signal != NULL) {
         return cli_usage_error("--rollout takes no --signal: the command would keep its variables, "
                                "and never test a change",

@@ -822,9 +822,6 @@ static int cache_options_read(struct delivery *delivery)
     delivery->cache = (struct cache){.path = cli_delivery_options.cache,
                                      .prefixes = &delivery->prefixes,
                                      .trial_ms = has_trial ? MIN_UPTIME_MS : 0};
-    if (uptime != NULL && !has_trial) {
-        return cli_usage_error("--min-uptime needs --follow and --cache", "");
-    }
     if (uptime != NULL && strcmp(uptime, "0") == 0) {
         delivery->cache.trial_ms = 0;
     } else if (uptime != NULL && !cli_time_read(uptime, CLI_DAY_MS, &delivery->cache.trial_ms)) {

@@ -169,13 +169,6 @@ int cli_run_exec(struct cli *cli, char **arguments, int n)
         return cli_usage_error("--signal must be a name such as HUP, not ",
                                cli_delivery_options.signal);
     }
-    if (!cli->follow &&
-        (cli_delivery_options.signal != NULL || cli_delivery_options.reload != NULL)) {
-        return cli_usage_error("exec takes --signal and --reload only with --follow", "");
-    }
-    if (!cli->follow && cli_item(cli, "reload-url") != NULL) {
-        return cli_usage_error("exec takes --reload-url only with --follow", "");
-    }
     const int code = delivery_run(&exec.output, arguments, (size_t)n_prefixes);
     if (code == CLI_OK && !cli->follow) {
         tierkv_client_close(cli->client);

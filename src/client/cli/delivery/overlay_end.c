@@ -35,7 +35,7 @@ static int keys_count(const struct inquiry *inquiry, uint64_t revision, struct k
     const size_t skip = strlen(inquiry->prefix);
     const struct tierkv_row *row = NULL;
     struct rows rows;
-    rows_open_all(&rows, inquiry->cli, inquiry->prefix, revision);
+    rows_open(&rows, inquiry->cli, inquiry->prefix, strlen(inquiry->prefix), revision);
     rows.options.keys_only = 1;
     rows.silent = true;
     while (rows_next(&rows, &row) == CLI_OK && row != NULL) {

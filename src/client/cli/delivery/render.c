@@ -333,7 +333,11 @@ int cli_run_render(struct cli *cli, char **arguments, int n)
         return cli_usage_error("render needs either --template FILE or --format ", FORMAT_NAMES);
     }
     if (cli_item(cli, "dotted") != NULL && render.format != format_named("properties")) {
-        return cli_usage_error("--dotted needs the format properties", "");
+        return cli_usage_error("render takes --dotted only with the format properties", "");
+    }
+    if ((cli_item(cli, "allow") != NULL || cli_item(cli, "keep-case") != NULL) &&
+        render.format != format_named("env")) {
+        return cli_usage_error("render takes --allow and --keep-case only with the format env", "");
     }
     if (render.output.has_state && !S_ISREG(status.st_mode)) {
         return cli_usage_error("--to replaces a regular file, not a link, folder or device: ",

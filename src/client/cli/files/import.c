@@ -447,44 +447,21 @@ int cli_run_import(struct cli *cli, char **arguments, int n)
     const int n_sources =
         n + (cli_copy_options.from_etcd != NULL) + (cli_copy_options.from_consul != NULL);
     if (cli_copy_options.abort) {
-        if (n_sources != 0 || cli->dry_run) {
-            return cli_usage_error("--abort takes no source, and has no dry run", "");
+        if (n > 0) {
+            return cli_usage_error("import --abort takes no file", "");
         }
         return revisions_abort(cli);
     }
-    if (cli_copy_options.revisions != NULL &&
-        (cli_copy_options.from_etcd == NULL ||
-         (strcmp(cli_copy_options.revisions, "keep") != 0 &&
-          strcmp(cli_copy_options.revisions, "raise") != 0))) {
-        return cli_usage_error("--revisions is keep or raise, and is for --from-etcd", "");
+    const char *revisions = cli_copy_options.revisions;
+    if (revisions != NULL && strcmp(revisions, "keep") != 0 && strcmp(revisions, "raise") != 0) {
+        return cli_usage_error("--revisions is keep or raise, not ", revisions);
     }
     if (n_sources != 1) {
         return cli_usage_error("import needs one of FILE, --from-etcd and --from-consul", "");
     }
-    if (cli_copy_options.from_etcd == NULL &&
-        (cli_copy_options.etcd_user != NULL || cli_copy_options.etcd_password_file != NULL)) {
-        return cli_usage_error("--etcd-user and --etcd-password-file are for --from-etcd", "");
-    }
-    if (n == 0 && (cli_import_options.into != NULL || cli->format != NULL ||
-                   cli_import_options.in_steps || cli->allow_empty)) {
-        return cli_usage_error("--into, --format, --in-steps and --allow-empty need a file", "");
-    }
-    if (n > 0 && (cli->follow || cli_copy_options.skip || cli_copy_options.overwrite ||
-                  cli_copy_options.only != NULL)) {
-        return cli_usage_error("--follow, --skip, --overwrite and --prefix are not for a file", "");
-    }
-    if (n > 0 && (cli_copy_options.source_gone || cli_copy_options.no_raise ||
-                  cli_copy_options.no_ephemeral || cli_copy_options.keys_only ||
-                  cli_copy_options.replace_transient)) {
-        return cli_usage_error("--source-gone, --no-raise, --no-ephemeral, --keys-only and "
-                               "--replace-transient are not for a file",
-                               "");
-    }
-    if (n == 0 && (cli->keep_ttl || cli->include_transient || cli->need_write)) {
-        return cli_usage_error("--keep-ttl, --include-transient and --need-write need a file", "");
-    }
-    if (n == 0 && rollout_is_asked(cli)) {
-        return cli_usage_error("a rollout and --wait need a file", "");
+    if (n == 0 && cli->force && !cli->follow && !cli->delete) {
+        return cli_usage_error(
+            "import from etcd or Consul takes --force only with --follow or --delete", "");
     }
     if (transients_options_check(cli) != CLI_OK ||
         rollout_options_read(cli, &(struct rollout_options){0}) != CLI_OK) {

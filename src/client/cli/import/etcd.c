@@ -294,9 +294,6 @@ static int password_read(struct etcd *etcd)
     etcd->user = cli_copy_options.etcd_user;
     etcd->password_file = cli_copy_options.etcd_password_file;
     if (cli_copy_options.etcd_user == NULL) {
-        if (cli_copy_options.etcd_password_file != NULL) {
-            return source_open_fail("--etcd-password-file", "needs --etcd-user");
-        }
         return CLI_OK;
     }
     if (strchr(cli_copy_options.etcd_user, ':') != NULL) {

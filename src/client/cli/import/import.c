@@ -635,16 +635,8 @@ done:
 
 int import_export_copy(struct cli *cli, char **arguments, int n)
 {
-    if (cli_copy_options.to_etcd == NULL) {
-        return cli_usage_error(
-            "--follow, --prefix, --delete, --skip, --force, --overwrite, --dry-run and the "
-            "user of etcd are for --to-etcd",
-            "");
-    }
-    if (cli->format != NULL || cli->to != NULL || cli->revision != 0 ||
-        (n > 0 && cli_copy_options.only != NULL)) {
-        return cli_usage_error("--to-etcd takes one prefix, and no --format, --to or --revision",
-                               "");
+    if (n > 0 && cli_copy_options.only != NULL) {
+        return cli_usage_error("export takes PREFIX or --prefix, not both", "");
     }
     cli_copy_options.only = n > 0 ? arguments[0] : cli_copy_options.only;
     return import_copy(cli);

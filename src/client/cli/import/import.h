@@ -8,8 +8,7 @@
 /* Copies the keys of etcd or Consul into the cluster, and with --follow also their later changes.
  * Returns an exit code. */
 int import_copy(struct cli *cli);
-/* Validates the options of an export, and copies the cluster's keys into etcd. Returns an exit
- * code. */
+/* Runs `tierkv export --to-etcd`, which copies the cluster's keys. Returns an exit code. */
 int import_export_copy(struct cli *cli, char **arguments, int n);
 
 #endif

@@ -17,13 +17,7 @@
 
 bool rollout_is_asked(const struct cli *cli)
 {
-    static const char *const names[] = {"rollout",  "hosts", "bake",        "gate",
-                                        "tolerate", "hold",  "step-timeout"};
-    bool is_asked = cli->wait;
-    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-        is_asked |= cli_item(cli, names[i]) != NULL;
-    }
-    return is_asked;
+    return cli->wait || cli_item(cli, "rollout") != NULL || cli_item(cli, "hosts") != NULL;
 }
 
 /* Parses a number or percentage of hosts, such as "3" or "10%". Returns the rest of `text`, or NULL
@@ -99,15 +93,6 @@ int rollout_options_read(const struct cli *cli, struct rollout_options *ret_opti
     const bool has_steps = options.steps_text != NULL, has_hosts = options.hosts != NULL;
     if (has_steps + has_hosts + cli->wait > 1) {
         return cli_usage_error("give only one of --rollout, --hosts and --wait", "");
-    }
-    if (!has_steps && (options.gate != NULL || tolerate != NULL || cli_item(cli, "bake") != NULL)) {
-        return cli_usage_error("--bake, --gate and --tolerate need --rollout", "");
-    }
-    if (cli_item(cli, "hold") != NULL && !has_hosts) {
-        return cli_usage_error("--hold needs --hosts", "");
-    }
-    if (cli_item(cli, "step-timeout") != NULL && !has_steps && !cli->wait) {
-        return cli_usage_error("--step-timeout needs --rollout or --wait", "");
     }
     if ((has_steps || has_hosts) &&
         (cli_import_options.in_steps || cli->ttl_ms != 0 || cli_key_options.lease != 0)) {

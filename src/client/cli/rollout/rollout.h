@@ -35,7 +35,7 @@ struct rollout_options {
     uint64_t bake_ms, step_timeout_ms, hold_ms;
 };
 
-/* Whether the command line has any option of a rollout, or --wait. */
+/* Whether the command line has --rollout, --hosts or --wait. */
 bool rollout_is_asked(const struct cli *cli);
 int rollout_options_read(const struct cli *cli, struct rollout_options *ret_options);
 /* Returns CLI_USAGE if the shell command in `option` is blank, as happens with an unset variable. A

@@ -80,7 +80,6 @@ static int rows_count(struct cli *cli, const json_t *rule, struct stock *stock)
     const struct tierkv_row *row = NULL;
     struct rows rows;
     rows_open(&rows, cli, prefix, strlen(prefix), 0);
-    rows.options.limit = 0;
     rows.options.keys_only = rows.options.details = stock->form.syntax == FORM_NONE;
     int code = rows_next(&rows, &row);
     while (code == CLI_OK && row != NULL) {
