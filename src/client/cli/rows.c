@@ -318,7 +318,8 @@ int cli_file_read_text(const char *path, size_t bytes_max, char **ret_text, size
     free(bytes);
     if (!is_decoded) {
         free(text.bytes);
-        return cli_file_fail(path, "%s", error.message);
+        char description[SYNTAX_DESCRIPTION_BYTES];
+        return cli_file_fail(path, "%s", syntax_error_describe(&error, description));
     }
     *ret_text = text.bytes;
     *ret_n = text.n;

@@ -371,8 +371,8 @@ TEST(files_of_other_editors_are_imported_or_explained)
     EXPECT("1 key, ", 0, "\xef\xbb\xbf{\"keys\":[\r\n{\"key\":\"bom\",\"value\":\"1\"}]}\r\n",
            "import", "-");
     EXPECT("1", 0, "", "get", "bom");
-    expect_error(wide, sizeof(wide) - 1, "has no keys");
-    expect_error(cut, sizeof(cut) - 1, "line 2");
+    expect_error(wide, sizeof(wide) - 1, "line 1, column 1: this is not UTF-8");
+    expect_error(cut, sizeof(cut) - 1, "line 2, column 8");
 }
 
 /* More than one answer of the server has. */

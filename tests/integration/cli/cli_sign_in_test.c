@@ -161,16 +161,19 @@ TEST(options_are_listed_and_a_wide_trust_gets_a_warning)
     expect("issue --longest-session 31d", 2, "from 1s to 30d");
 }
 
-TEST(files_from_windows_are_read)
+TEST(files_must_be_utf8)
 {
     token_write("windows", "shop", VALID_S);
     expect("{ printf '\\357\\273\\277'; cat keys.json; } | issue --keys -", 0, "");
-    expect("iconv -t UTF-16 keys.json | issue --keys -", 0, "");
-    expect("iconv -t UTF-16 windows.jwt >wide.jwt && t --id-token-file wide.jwt whoami", 0,
-           "ci:windows");
-    expect("echo {} | iconv -t UTF-16 >wide.json && root rule set wide/ --format json --schema "
+    expect("! iconv -t UTF-16 keys.json | issue --keys -", 0,
+           "line 1, column 1: this is not UTF-8");
+    expect("iconv -t UTF-16LE windows.jwt >wide.jwt && ! t --id-token-file wide.jwt whoami", 0,
+           "line 1, column 2: this is not UTF-8");
+    expect("echo secret | iconv -t UTF-16 >wide.txt && ! t --token-file wide.txt whoami", 0,
+           "line 1, column 1: this is not UTF-8");
+    expect("echo {} | iconv -t UTF-16 >wide.json && ! root rule set wide/ --format json --schema "
            "wide.json --dry-run",
-           0, "");
+           0, "line 1, column 1: this is not UTF-8");
     expect("printf '{\\n\"keys\" []}' >bad.json && ! issue --keys bad.json", 0, "line 2, column 8");
 }
 

@@ -53,10 +53,8 @@ void input_free(struct input *input)
 
 static int format_fail(const char *path, const struct settings_format_error *error)
 {
-    if (error->line == 0) {
-        return cli_file_fail(path, "%s", error->message);
-    }
-    return cli_file_fail(path, "line %zu: %s", error->line, error->message);
+    char description[SYNTAX_DESCRIPTION_BYTES];
+    return cli_file_fail(path, "%s", syntax_error_describe(error, description));
 }
 
 void input_warn(const char *path, size_t line, const char *name, const char *loss,
@@ -166,7 +164,7 @@ static int format_guess(const char *path, const char *bytes, size_t n,
     return CLI_OK;
 }
 
-/* Whether the bytes are an HTML page, in any supported text encoding. */
+/* Whether the bytes are an HTML page. */
 static bool is_web_page(const char *bytes, size_t n)
 {
     struct text text = {0};

@@ -15,7 +15,7 @@ struct format;
 const struct format *format_named(const char *name);
 const struct format *format_of_path(const char *path);
 
-/* Turns the bytes of a text file into UTF-8 without a byte-order mark. *ret_text comes from malloc,
+/* Checks that a file is UTF-8, and copies it without its byte-order mark. *ret_text comes from malloc,
  * and a NUL follows it. */
 bool format_decode(const char *bytes, size_t n, char **ret_text, size_t *ret_n,
                    struct settings_format_error *ret_error);

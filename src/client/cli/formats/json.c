@@ -4,16 +4,19 @@
 #include "base/syntax/unicode.h"
 #include "client/cli/formats/parse_tree.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 static bool expected(const struct syntax_cursor *cursor, const char *what)
 {
-    return syntax_check_debris(cursor) &&
-           syntax_fail(cursor->error, cursor->line, "expected %s%s", what,
-                       *cursor->at == '\0'                 ? ", but the file ends"
-                       : strncmp(cursor->at, "/*", 2) == 0 ? ", but a comment is never closed"
-                                                           : "");
+    char message[160];
+
+    snprintf(message, sizeof(message), "expected %s%s", what,
+             *cursor->at == '\0'                 ? ", but the file ends"
+             : strncmp(cursor->at, "/*", 2) == 0 ? ", but a comment is never closed"
+                                                 : "");
+    return syntax_fail_at(cursor, message);
 }
 
 static void space_skip(struct syntax_cursor *cursor)
@@ -48,8 +51,7 @@ static bool characters_read(struct syntax_cursor *cursor, struct text *out)
             text_add(out, &meanings[letter - letters], 1);
             cursor->at++;
         } else if (!syntax_take(cursor, "u")) {
-            return syntax_fail(cursor->error, cursor->line,
-                               "unknown escape; write a backslash as \\\\");
+            return syntax_fail_at(cursor, "unknown escape; write a backslash as \\\\");
         } else if (!unicode_unescape(cursor, out)) {
             return false;
         }

@@ -381,7 +381,7 @@ static int token_read(struct consul *consul)
     size_t n;
     int code = CLI_OK;
     if (path != NULL) {
-        code = cli_file_read(path, sizeof(consul->token), &text, &n);
+        code = cli_file_read_text(path, sizeof(consul->token), &text, &n);
     }
     const char *token = text != NULL ? text : source_variable("CONSUL_HTTP_TOKEN");
     if (code == CLI_OK && token != NULL &&

@@ -301,8 +301,8 @@ static int password_read(struct etcd *etcd)
                                                "the environment variable " PASSWORD_VARIABLE);
     }
     if (cli_copy_options.etcd_password_file != NULL) {
-        int code = cli_file_read(cli_copy_options.etcd_password_file, PASSWORD_BYTES_MAX,
-                                 &etcd->password, &n);
+        int code = cli_file_read_text(cli_copy_options.etcd_password_file, PASSWORD_BYTES_MAX,
+                                      &etcd->password, &n);
         if (code == CLI_OK) {
             etcd->password[strcspn(etcd->password, "\r\n")] = '\0';
         }

@@ -105,21 +105,26 @@ TEST(the_file_name_tells_the_format)
     assert_null(format_of_path("app.toml"));
 }
 
-TEST(encodings_and_line_endings_change_nothing)
+TEST(a_leading_mark_and_line_endings_change_nothing)
 {
-    static const uint16_t utf16[] = u"\ufeffa: é😀\r\n";
-    static const uint32_t utf32[] = U"\ufeffa: é😀\r\n";
+    reads("env", "\ufeffa='1\r\n2'\r\nb=2\rc=3", "a=1\n2|b=2|c=3|");
+    reads("yaml", "\ufeffa: é😀\r\n", "a=é😀|");
+    refuses("env", "a=1\n\ufeffb=2", 2, "U+FEFF");
+}
 
-    reads_bytes("yaml", utf16, sizeof(utf16) - 2, "a=é😀|");
-    reads_bytes("yaml", utf16 + 1, sizeof(utf16) - 4, "a=é😀|");
-    reads_bytes("yaml", utf32, sizeof(utf32) - 4, "a=é😀|");
-    reads_bytes("env", "\xfe\xff\0a\0=\0b", 8, "a=b|");
-    reads("env", "\ufeffa='1\r\n2'\r\n\ufeffb=2\rc=3\x1a", "a=1\n2|b=2|c=3|");
+TEST(only_properties_may_have_another_encoding_than_utf8)
+{
+    static const char *const formats[] = {"json", "yaml", "env", "properties"};
+    static const uint16_t utf16[] = u"\ufeffa: é😀\r\n";
+
     reads("properties", "a=\xe9 \x80 \x9f", "a=é € Ÿ|");
-    refuses("properties", "a=é\nb=\xe9", 2, "0xE9 is not UTF-8");
-    refuses("env", "a=1\nb=\xe9", 2, "0xE9 is not UTF-8");
-    refuses_bytes("yaml", utf16, sizeof(utf16) - 1, 2, "UTF-16");
+    refuses("properties", "a=é\nb=\xe9", 2, "not UTF-8");
+    refuses("env", "a=1\nb=\xe9", 2, "not UTF-8");
     refuses_bytes("env", "a=1\nb\0=\0", 8, 2, "NUL");
+    for (size_t i = 0; i < sizeof(formats) / sizeof(formats[0]); i++) {
+        refuses_bytes(formats[i], utf16, sizeof(utf16) - 2, 1, "not UTF-8");
+        refuses_bytes(formats[i], utf16 + 1, sizeof(utf16) - 4, 1, "not UTF-8");
+    }
 }
 
 TEST(env_is_read_as_people_write_it)
@@ -177,13 +182,13 @@ TEST(yaml_scalars_stay_as_typed)
           "a=[1.10,\"1\",\"2\",\"007\" ,\"no\" ,true,null]|");
     reads("yaml", "# c", "");
     refuses("yaml", "a: {b: 1}\na: {c: 1}", 2, "duplicate name");
-    refuses("yaml", "a:\n\tb: 1", 2, "tab");
-    refuses("yaml", "a: 1\nb: c: d", 2, "quote the value");
+    refuses("yaml", "a:\n\tb: 1", 2, "U+0009");
+    refuses("yaml", "a: 1\nb: c: d", 2, "mapping values are not allowed");
     reads("yaml", "a: 1\n---\n---\na: 2", "---2/a=2|a=1|");
     refuses("yaml", "a: 1\n---\n- 2", 3, "an array");
     refuses("yaml", "a: 1\n'---2': 2", 2, "reserved");
     reads("yaml", "a: !!float 1", "a=1|");
-    refuses("yaml", "a: @version@", 1, "begins with @");
+    refuses("yaml", "a: @version@", 1, "(at '@')");
     refuses("yaml", "a:1", 1, "needs a space");
     refuses("yaml", "a: !vault x", 1, "tag");
     refuses("yaml", "a: {{ b }}", 1, "{{");
@@ -208,8 +213,8 @@ TEST(what_pasting_leaves_behind_is_named)
     refuses("properties", "a=\u00a0x", 1, "no-break space");
     refuses("yaml", "a:\n\u00a0 b: x", 2, "no-break space");
     refuses("yaml", "a:\n b:\u00a0x", 2, "no-break space");
-    refuses("yaml", "```yaml\na: 1\n```", 1, "Markdown");
-    refuses("json", "```json\n{}\n```", 1, "Markdown");
+    refuses("yaml", "```yaml\na: 1\n```", 1, "(at '`')");
+    refuses("json", "```json\n{}\n```", 1, "(at '`')");
     writes("properties", "```=<<<<<<< x|a=\u00a0|b:```=1|", NULL);
 }
 
