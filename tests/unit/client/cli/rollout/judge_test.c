@@ -63,6 +63,7 @@ enum defect {
 struct host {
     struct judge_host judged;
     struct judge_report own, sent;
+    bool is_exec; /* It has no last check when it stops */
     bool is_affected, has_ended, has_baked;
     uint64_t down_ms; /* When its service was shut down */
     uint64_t born_ms, sent_ms, taken_ms, passing_ms;
@@ -74,11 +75,11 @@ struct world {
     enum defect defect;
     enum change change;
     enum churn churn;
-    uint64_t now_ms, looked_ms, interval_ms, onset_ms, outage_ms, affected_percent;
+    uint64_t now_ms, looked_ms, interval_ms, onset_ms, outage_ms, exec_percent, affected_percent;
     struct judge judge;
     struct host *hosts;
     struct judge_host **ranked;
-    size_t n, n_first, n_restarted, n_early_left, n_shut_down;
+    size_t n, n_first, n_restarted, n_unchecked_left, n_shut_down;
     bool has_two_keys; /* Most hosts hide the second one, and only that can do harm */
 };
 
@@ -105,6 +106,7 @@ static void host_join(struct world *world, const struct host *former)
 {
     size_t at = world->n++;
     struct host *host = &world->hosts[at];
+    host->is_exec = former != NULL ? former->is_exec : chance(world, world->exec_percent);
     host->is_affected = former != NULL ? former->is_affected
                                        : chance(world, world->affected_percent) ||
                                              (at == 0 && world->affected_percent > 0);
@@ -126,6 +128,7 @@ static void host_leave(const struct world *world, struct host *host)
 {
     host->has_ended = host->own.has_left = true;
     host->own.has_candidate = false;
+    host->own.health = host->is_exec ? JUDGE_UNCHECKED : host->own.health;
     host_send(world, host);
 }
 
@@ -161,7 +164,7 @@ static void host_run(struct world *world, struct host *host)
     } else if (own->has_candidate && change >= KILLS && age_ms >= world->onset_ms) {
         host->has_ended = true;
         if (change == STOPS) {
-            own->failed_checks++;
+            own->failed_checks += !host->is_exec;
             host_leave(world, host);
         }
     } else if (own->has_candidate && change != NEVER_STARTS && age_ms % world->interval_ms == 0) {
@@ -178,11 +181,12 @@ static void host_run(struct world *world, struct host *host)
     }
 }
 
-/* A host that stops before its first preview does not tell why, so the judge lets only two of them go. */
+/* A host of exec, or one without a preview, does not tell why it stops, so the judge lets only two of them go. */
 static bool host_stop(struct world *world, struct host *host)
 {
+    const bool is_unchecked = host->is_exec || !host->sent.has_previewed;
     if (host->has_ended ||
-        (!host->sent.has_previewed && (host == world->hosts || ++world->n_early_left > 2))) {
+        (is_unchecked && (host == world->hosts || ++world->n_unchecked_left > 2))) {
         return false;
     }
     host_leave(world, host);
@@ -336,8 +340,9 @@ static const char *step_play(struct world *world, struct judge_share share,
         *verdict = look(world);
         truth = truth_of(world);
         allowed = share.is_percent ? (truth.n_affected * share.number + 99) / 100 : share.number;
-        const size_t harmed_max =
-            world->change == STOPS ? 2 * (allowed + world->has_two_keys) + 1 : allowed;
+        const size_t harmed_max = world->exec_percent > 0  ? 4 * allowed
+                                  : world->change == STOPS ? 2 * (allowed + world->has_two_keys) + 1
+                                                           : allowed;
         if ((world->judge.threshold != threshold && truth.n_exposed > allowed) ||
             (is_steady && truth.n_harmed > harmed_max)) {
             return "too many are exposed";
@@ -372,6 +377,7 @@ static void world_draw(struct world *world, bool is_large)
 {
     world->change = chance(world, 30) ? GOOD : (enum change)random_below(&world->random, CHANGES);
     world->affected_percent = chance(world, 5) ? 0 : one_of(world, 10, 50, 100);
+    world->exec_percent = one_of(world, 0, 0, chance(world, 50) ? 50 : 100);
     world->churn = (enum churn)random_below(&world->random, CHURNS);
     if (is_large || world->change == ONE_BLIP || world->change == HARMS_ONE ||
         world->affected_percent == 0) {
@@ -384,10 +390,11 @@ static void world_draw(struct world *world, bool is_large)
     world->judge = (struct judge){
         .bake_ms = BAKE_MS, .timeout_ms = TIMEOUT_MS, .tolerated = {one_of(world, 0, 0, 1), false}};
     if (world->churn >= SHUTDOWNS) {
+        world->exec_percent = 0;
         world->n_first++;
         world->outage_ms = UINT64_MAX;
     }
-    world->has_two_keys = chance(world, 30);
+    world->has_two_keys = world->exec_percent == 0 && chance(world, 30);
     if (is_large) {
         world->n_first = 1000;
         world->affected_percent = 1;
