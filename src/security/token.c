@@ -3,7 +3,6 @@
 
 #include "base/base64.h"
 #include "base/bytes.h"
-#include "base/cluster_version_table.h"
 #include "base/number.h"
 #include "runtime/expiry_time.h"
 
@@ -82,16 +81,11 @@ static bool login_write(const struct grants_user *user, struct lifetime lifetime
     size_t n = TIME_BYTES + strlen(user->item.name);
     bytes_little_endian_put(login, lifetime.until_ms, TIME_BYTES);
     memcpy(login + TIME_BYTES, user->item.name, n - TIME_BYTES);
-    const bool is_numbered = lifetime.session != SESSION_UNNUMBERED;
     login[n++] = '\0';
-    if (lifetime.last_ms != 0 || is_numbered) {
-        bytes_little_endian_put(login + n, lifetime.last_ms, TIME_BYTES);
-        n += TIME_BYTES;
-    }
-    if (is_numbered) {
-        bytes_little_endian_put(login + n, lifetime.session, NUMBER_BYTES);
-        n += NUMBER_BYTES;
-    }
+    bytes_little_endian_put(login + n, lifetime.last_ms, TIME_BYTES);
+    n += TIME_BYTES;
+    bytes_little_endian_put(login + n, lifetime.session, NUMBER_BYTES);
+    n += NUMBER_BYTES;
     if (!login_sign(user->password, login, n, login + n)) {
         return false;
     }
@@ -106,16 +100,14 @@ uint64_t token_make_login(const struct grants *grants, const struct grants_user 
     if (longest_ms == 0) {
         longest_ms = number_most(terms.ttl_ms, RENEWALS_MS);
     }
-    struct lifetime lifetime = {.until_ms = terms.now_ms + number_least(terms.ttl_ms, longest_ms),
-                                .last_ms = terms.slides ? 0 : terms.now_ms + longest_ms,
-                                .session = SESSION_UNNUMBERED};
-    if (terms.cluster_version >= CLUSTER_VERSION_OF_SIGN_OUT) {
-        uint32_t random;
-        if (RAND_bytes((unsigned char *)&random, sizeof(random)) != 1) {
-            return 0;
-        }
-        lifetime.session = grants_user_session_number(grants_user(grants, user->item.name), random);
+    uint32_t random;
+    if (RAND_bytes((unsigned char *)&random, sizeof(random)) != 1) {
+        return 0;
     }
+    const struct lifetime lifetime = {
+        .until_ms = terms.now_ms + number_least(terms.ttl_ms, longest_ms),
+        .last_ms = terms.slides ? 0 : terms.now_ms + longest_ms,
+        .session = grants_user_session_number(grants_user(grants, user->item.name), random)};
     return login_write(user, lifetime, ret_login) ? lifetime.until_ms : 0;
 }
 

@@ -10,8 +10,8 @@
  * the session's number. The time is 0 in a sliding login, which each use extends. Renewals keep the
  * number, so a sign-out ends them too.
  *
- * Before cluster version 6, a login has no number, and a sliding one ends after the NUL. The first
- * login of a session from an earlier release ends after the name.
+ * A login that a release before 0.8 has issued is still read. It has no number, and may end after
+ * the NUL if it slides, or else after the name.
  */
 #ifndef TIERKV_SECURITY_TOKEN_H
 #define TIERKV_SECURITY_TOKEN_H
@@ -34,7 +34,6 @@ struct token_terms {
     uint64_t ttl_ms;     /* The life of each of its tokens */
     uint64_t longest_ms; /* No token outlasts this. 0 means 12 hours, or `ttl_ms` if that is more */
     bool slides;         /* Each use extends the token, without a limit: see login_term.h */
-    uint64_t cluster_version;
 };
 /* Begins a session, and creates its first token. `user` must have a password, and may be one of the
  * role sets in `grants`. Returns the token's expiry, or 0 if memory or random numbers run out. */

@@ -1,5 +1,5 @@
 /* The first line is a schema, and the rest a value in each of the four formats. jansson must agree on what is JSON.
- * No value, as it is written, fits both a schema and its negation. */
+ * No JSON value fits both a schema and its negation. */
 #include "base/form/rule.h"
 #include "base/text.h"
 #include "base/utf8.h"
@@ -78,10 +78,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                                      .value = newline + 1,
                                      .value_len = n,
                                      .flags = FORM_HINT_WIDE};
-        (void)fits(form_check(syntax, schema, newline + 1, n, &fault), &fault);
         (void)fits(form_rule_check(&rule, &key, &fault), &fault);
-        rule.is_former = true;
-        if (fits(form_rule_check(&rule, &key, &fault), &fault) && negation != NULL) {
+        if (fits(form_check(syntax, schema, newline + 1, n, &fault), &fault) &&
+            syntax == FORM_JSON && negation != NULL) {
             const enum form_result result = form_check(syntax, negation, newline + 1, n, &fault);
             assert(result != FORM_FITS);
         }

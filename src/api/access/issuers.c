@@ -206,8 +206,8 @@ static const char *json_text(h2o_req_t *req, struct loop *loop, const json_t *js
     return kept;
 }
 
-/* A body that names a nested claim may say "nested":true. A node of 0.7.0 refuses that member, and
- * so cannot take the pointer for a plain name. Returns false if it has sent an error response. */
+/* A body may say "nested":true only if it names a nested claim. Returns false if it has sent an
+ * error response. */
 static bool nested_check(h2o_req_t *req, struct loop *loop, const json_t *body, bool is_nested)
 {
     const json_t *nested = json_object_get(body, "nested");

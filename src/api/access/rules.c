@@ -29,12 +29,6 @@ _Static_assert(RULE_ROLE_BYTES_MAX == GRANTS_NAME_BYTES_MAX, "a team is named by
 
 static const struct grants_scope whole_cluster = {.shape = GRANTS_SCOPE_CLUSTER};
 
-static uint64_t cluster_version(struct loop *loop)
-{
-    loop_view_renew(loop);
-    return loop->view.cluster_version;
-}
-
 /* The usual text of RULES_OF_ADMIN advises another name, which does not help a DELETE. */
 static const char *refusal_text(const h2o_req_t *req, enum rules_refusal refusal)
 {
@@ -52,8 +46,6 @@ static void refuse(h2o_req_t *req, struct loop *loop, enum rules_refusal refusal
         respond_error(req, loop, 404, "no_rule", text, RESPOND_OUTCOME_NOT_APPLIED);
     } else if (refusal == RULES_MISMATCH || refusal == RULES_EXISTS) {
         respond_error(req, loop, 412, "changed", text, RESPOND_OUTCOME_NOT_APPLIED);
-    } else if (refusal == RULES_TOO_MANY && cluster_version(loop) < CLUSTER_VERSION_OF_MANY_RULES) {
-        respond_replica_status(req, loop, REPLICA_TOO_EARLY, true);
     } else if (refusal == RULES_TOO_MANY || refusal == RULES_SHARE_FULL) {
         respond_error(req, loop, 409, "too_many", text, RESPOND_OUTCOME_NOT_APPLIED);
     } else if (refusal == RULES_OF_ADMIN || refusal == RULES_OUTSIDE_GRANT ||
@@ -268,12 +260,9 @@ static void dry_answer(h2o_req_t *req, struct loop *loop, const struct rules_cha
 {
     const struct rules *rules = loop_rules(loop);
     const struct rules *after = NULL;
-    const uint64_t version = cluster_version(loop);
-    const int refusal = rules_change_apply(rules, change, version, &after);
+    const int refusal = rules_change_apply(rules, change, CLUSTER_VERSION_NOW, &after);
     rules_release(after);
-    if (version < CLUSTER_VERSION_OF_RULES) {
-        respond_replica_status(req, loop, REPLICA_TOO_EARLY, true);
-    } else if (refusal == RULES_NO_MEMORY) {
+    if (refusal == RULES_NO_MEMORY) {
         respond_unavailable(req, loop, "out_of_memory", "out of memory",
                             RESPOND_OUTCOME_NOT_APPLIED);
     } else if (refusal != RULES_ACCEPTED) {

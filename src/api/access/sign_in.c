@@ -17,7 +17,6 @@
 #include "api/access/access.h"
 #include "api/access/submit.h"
 #include "base/clock.h"
-#include "base/cluster_version_table.h"
 #include "base/text.h"
 #include "front/http/call_error.h"
 #include "front/loop/id_tokens.h"
@@ -125,11 +124,6 @@ static void leaver_remove(struct signing *signing)
     runner_run(&signing->runner);
 }
 
-static bool has_sign_out_version(const struct signing *signing)
-{
-    return signing->runner.loop->view.cluster_version >= CLUSTER_VERSION_OF_SIGN_OUT;
-}
-
 /* Tells the cluster that a user who may soon be evicted is still in use. The sign-in does not wait
  * for that, so it succeeds without a leader too. */
 static void user_keep(const struct signing *signing)
@@ -150,8 +144,7 @@ static void session_answer(struct signing *signing, const struct grants *grants,
     struct request *request = signing->runner.request;
     const struct token_terms terms = {.now_ms = clock_wall_ms(),
                                       .ttl_ms = loop->server->options.login_ttl_ms,
-                                      .longest_ms = issuer->longest_session_ms,
-                                      .cluster_version = loop->view.cluster_version};
+                                      .longest_ms = issuer->longest_session_ms};
     char login[TOKEN_TEXT_BYTES];
     json_t *answer = NULL;
     const uint64_t until_ms = token_make_login(grants, set, terms, login);
@@ -159,7 +152,7 @@ static void session_answer(struct signing *signing, const struct grants *grants,
         answer = json_pack("{ss sI ss}", "token", login, "ttl_ms",
                            (json_int_t)(until_ms - terms.now_ms), "user", signing->user);
     }
-    if (has_sign_out_version(signing) && issuer_user_is_at_risk(grants, issuer, set)) {
+    if (issuer_user_is_at_risk(grants, issuer, set)) {
         user_keep(signing);
     }
     metrics_add(METRIC_LOGINS_OK, 1);
@@ -181,9 +174,7 @@ static void user_submit(struct signing *signing, const struct grants_issuer *iss
                                    .n_roles = roles->n,
                                    .password = secret,
                                    .issuer_version = issuer->version};
-    if (has_sign_out_version(signing)) {
-        change.signer = signing->is_person ? GRANTS_SIGNER_PERSON : GRANTS_SIGNER_MACHINE;
-    }
+    change.signer = signing->is_person ? GRANTS_SIGNER_PERSON : GRANTS_SIGNER_MACHINE;
     signing->n_rounds++;
     kv_operate(&signing->runner.call, replica_grant_new(&change));
     runner_run(&signing->runner);

@@ -70,9 +70,7 @@ void answer_tiers_error(h2o_req_t *req, struct loop *loop, int error)
 }
 
 /* Sends the response for a REPLICA_* error of the Raft layer. "Not the leader" is reported as "no
- * leader" instead of as a redirect, because Consul's clients follow no redirects. "Not the leader"
- * occurs only while some cluster member runs an old release, so that requests cannot be forwarded
- * to the leader. */
+ * leader" instead of as a redirect, because Consul's clients follow no redirects. */
 void answer_replica_error(struct request *request, int error)
 {
     respond_replica_error(request, error == REPLICA_NOT_LEADER ? REPLICA_NO_LEADER : error, true);

@@ -118,9 +118,6 @@ static enum kv_error decide(struct kv_call *call)
      * command has only guards, so it wakes no blocking query. */
     txn->writes = !lock_overwrites_data(put) && (locks || !put->is_equal);
     txn->is_final = put->has_cas;
-    /* While some cluster member runs release 0.1, fall back to a simple put without guards. Such a
-     * put would detach the key from its lease, but such a cluster has no leases. */
-    txn->is_plain = txn->is_too_early && change->type == KV_CHANGE_PUT && !put->has_cas;
     return KV_OK;
 }
 
@@ -131,7 +128,7 @@ static enum kv_error command(struct kv_call *call)
 
     if (put->has_cas) {
         kv_txn_guard(call, &(struct kv_guard){change.key, KV_COMPARE_MOD, KV_EQUAL, put->cas});
-    } else if (put->read != NULL && !put->read->is_unreadable && !call->txn.is_plain &&
+    } else if (put->read != NULL && !put->read->is_unreadable &&
                (change.type == KV_CHANGE_PUT || put->is_equal || put->only_locks)) {
         kv_txn_guard_read(call, put->read);
     }
@@ -139,7 +136,7 @@ static enum kv_error command(struct kv_call *call)
         kv_txn_guard(call,
                      &(struct kv_guard){change.key, KV_COMPARE_HOLDER, KV_EQUAL, change.lease});
     } else {
-        change.keeps_lease = change.type == KV_CHANGE_PUT && !call->txn.is_plain;
+        change.keeps_lease = change.type == KV_CHANGE_PUT;
         (void)kv_txn_change(call, &change);
     }
     return KV_OK;

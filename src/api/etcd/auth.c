@@ -302,8 +302,6 @@ static enum kv_step change_replied(struct kv_call *call)
     case 0:
         call->revision = kv_applied(call);
         return KV_STEP_DONE;
-    case REPLICA_TOO_EARLY:
-        return kv_too_early(call, change_send);
     case REPLICA_REFUSED:
         return etcd_call_fail(call, refusal_error(call, call->reply->present));
     default:

@@ -29,7 +29,6 @@ void etcd_call_compacted(void *context, uint64_t revision)
 
 void etcd_call_open(struct kv_call *call)
 {
-    call->awaits_upgrade = true;
     call->floor = &compacted;
 }
 
@@ -68,8 +67,6 @@ enum etcd_error etcd_call_error_of_replica(int status)
         return ETCD_LEASE_NOT_FOUND;
     case REPLICA_LEASE_EXISTS:
         return ETCD_LEASE_EXISTS;
-    case REPLICA_KEY_TOO_EARLY:
-        return ETCD_KEY_TOO_EARLY;
     case REPLICA_TOO_MANY_KEYS:
         return ETCD_TOO_MANY_KEYS;
     case REPLICA_BREAKS_RULE:
@@ -219,13 +216,8 @@ void etcd_call_txn(struct kv_call *call, const struct kv_branch *request)
 
 /* ---- Compaction ---- */
 
-static enum kv_step compact_begin(struct kv_call *call);
-
 static enum kv_step compact_replied(struct kv_call *call)
 {
-    if (call->status == REPLICA_TOO_EARLY) {
-        return kv_too_early(call, compact_begin);
-    }
     if (call->status != 0) {
         return kv_fail_with(call, call->status == REPLICA_REFUSED ? KV_COMPACTED : KV_REPLICA,
                             call->status);

@@ -18,8 +18,6 @@
     X(ETCD_INVALID_COMPARE, 3, "etcdserver: invalid comparison")                                   \
     X(ETCD_TOO_LARGE, 3, "etcdserver: request is too large")                                       \
     X(ETCD_KEY_TOO_LONG, 3, "etcdserver: key is longer than 2048 bytes")                           \
-    X(ETCD_KEY_TOO_EARLY, 9,                                                                       \
-      "etcdserver: keys of more than 511 bytes need TierKV 0.3 on all members")                    \
     X(ETCD_TOO_MANY_KEYS, 3,                                                                       \
       "etcdserver: the range has more than 65536 keys, or 16 MiB of keys: delete it in parts")     \
     X(ETCD_NESTED, 3, "etcdserver: transactions are nested more than 32 deep")                     \

@@ -11,7 +11,6 @@
 #include "api/native/keys.h"
 #include "api/native/short_path.h"
 #include "base/clock.h"
-#include "base/cluster_version_table.h"
 #include "base/json/text.h"
 #include "front/http/respond.h"
 #include "front/loop/write_gate.h"
@@ -235,7 +234,6 @@ static void rollback_prepare(struct put *put, const struct kv_row *former)
 {
     struct write_query *query = &put->change.query;
     struct kv_write *write = &put->change.write;
-    struct replica_status status;
     const bool had_end = (former->expires_ms | former->claims.lease | former->claims.holder) != 0;
     const bool may_extend = !query->keep && !put->present.is_owned;
 
@@ -248,12 +246,10 @@ static void rollback_prepare(struct put *put, const struct kv_row *former)
     const bool names_end = query->ttl_ms != 0 || query->lease != 0;
     put->may_revive = query->keep && !names_end && !query->force && had_end;
 
-    replica_status(put->runner.loop->server->options.replica, &status);
     put->op.value = former->value;
     put->op.flags = former->flags;
-    put->op.keeps_lease = !names_end && status.cluster_version >= CLUSTER_VERSION_OF_TXN;
-    put->op.keeps_expiry = !names_end && (former->expires_ms != 0 || !may_extend) &&
-                           status.cluster_version >= CLUSTER_VERSION_OF_KEEP_EXPIRY;
+    put->op.keeps_lease = !names_end;
+    put->op.keeps_expiry = !names_end && (former->expires_ms != 0 || !may_extend);
     if (put->may_revive) {
         /* Require that the key exists. This guard goes first, so that an absent key fails it before
          * any other. */

@@ -170,8 +170,7 @@ static bool body_read(h2o_req_t *req, struct loop *loop, struct kv_lock *lock)
 }
 
 /* Parses the header tierkv-waited, in which a retry says how long the client has waited already.
- * This is a header because earlier releases refuse unknown fields in the body. If it is invalid,
- * sends 400 and returns false. */
+ * If it is invalid, sends 400 and returns false. */
 static bool waited_read(h2o_req_t *req, struct loop *loop, struct kv_lock *lock)
 {
     const ssize_t at = h2o_find_header_by_str(&req->headers, H2O_STRLIT("tierkv-waited"), -1);

@@ -6,7 +6,6 @@
 #include "api/native/keys.h"
 #include "api/native/row.h"
 #include "api/native/txn_body.h"
-#include "base/cluster_version_table.h"
 #include "base/json/text.h"
 #include "base/json/writer.h"
 #include "front/http/respond.h"
@@ -168,11 +167,6 @@ static void run_new(const struct write_request *write, enum mode mode)
         respond_error_with(request_take(run->runner.request), loop, error.status, error.code,
                            error.message, RESPOND_OUTCOME_NOT_APPLIED,
                            *error.place != '\0' ? field : "");
-        return;
-    }
-    if (!options.is_direct && call->request_id.n > 0 &&
-        loop->view.cluster_version < CLUSTER_VERSION_OF_ALL_IDS) {
-        respond_replica_error(run->runner.request, REPLICA_TOO_EARLY, true);
         return;
     }
     if (mode == MODE_DRY_RUN) {

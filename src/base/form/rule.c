@@ -52,8 +52,7 @@ static bool start_check(struct tree *tree, const struct form_key *key)
 static bool document_fits(const struct form_rule *rule, const struct form_key *key,
                           struct tree *tree)
 {
-    return (rule->is_former || start_check(tree, key)) &&
-           tree_read_text(tree, key->value, key->value_len) &&
+    return start_check(tree, key) && tree_read_text(tree, key->value, key->value_len) &&
            (rule->schema == NULL || schema_validate(rule->schema, tree));
 }
 
@@ -392,7 +391,7 @@ static enum claim classify_key(const struct form_rule *rule, const struct form_k
     struct tree_node path;
     const bool is_for_files = *rule->suffix != '\0', has_hint = form_key_has_hint(key);
 
-    if (rule->schema == NULL || rule->is_former || (is_for_files && has_suffix(rule, key)) ||
+    if (rule->schema == NULL || (is_for_files && has_suffix(rule, key)) ||
         (rule->takes_files && !has_hint) || form_key_is_marker(key) ||
         !path_find(rule, key, &path)) {
         return CLAIM_FILE;
@@ -788,7 +787,7 @@ struct form_reading form_rule_reading(const struct form_rule *rule, const struct
 enum form_result form_rule_check(const struct form_rule *rule, const struct form_key *key,
                                  struct form_fault *ret_fault)
 {
-    struct tree tree = {.fault = ret_fault, .syntax = rule->syntax, .is_former = rule->is_former};
+    struct tree tree = {.fault = ret_fault, .syntax = rule->syntax};
     struct walk walk = {.tree = &tree};
     const enum claim claim = classify_key(rule, key);
     bool fits = claim != CLAIM_FILE && setting_fits(rule, key, &walk, NULL);
@@ -805,8 +804,8 @@ enum form_result form_rule_check(const struct form_rule *rule, const struct form
     }
     /* A single value that has failed as a document was probably meant as a field. Say so in the
      * message. */
-    if (!fits && is_file && *rule->suffix == '\0' && !rule->is_former && !rule->takes_files &&
-        rule->schema != NULL && is_plain_value(rule, key)) {
+    if (!fits && is_file && *rule->suffix == '\0' && !rule->takes_files && rule->schema != NULL &&
+        is_plain_value(rule, key)) {
         const struct form_fault cause = *ret_fault;
         snprintf(ret_fault->message, sizeof(ret_fault->message),
                  "the schema names no such setting, so the value counts as a document: %.180s",

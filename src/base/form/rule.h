@@ -25,9 +25,6 @@ struct form_rule {
     struct form_schema *schema; /* NULL if the rule demands only the format */
     /* The rule applies to keys with this prefix and suffix; either may be empty. */
     const char *prefix, *suffix;
-    /* If true, keys are checked as release 0.4 checks them, because a member of the cluster may
-     * still run that release. */
-    bool is_former;
     bool takes_files; /* The client has declared that each value without format flags is a file */
     /* A callback that examines keys that are already stored, to help decide whether `key` is a file
      * or a field. It is called only if the result of the check depends on that.

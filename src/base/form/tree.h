@@ -63,9 +63,6 @@ struct tree {
     struct form_fault *fault;
     bool is_out_of_memory;
     enum form_syntax syntax;
-    /* If true, the tree is validated as release 0.4 validates it, because a member of the cluster
-     * may still run that release. */
-    bool is_former;
     form_tell *tell; /* Receives warnings about syntax that some parsers reject. May be NULL */
     /* The stack of values that have no parent yet. After parsing, it holds the root of each
      * document. */

@@ -827,7 +827,7 @@ static bool document_fits(struct walk *walk, const struct schema *schema,
 
 bool schema_validate(const struct form_schema *schema, struct tree *tree)
 {
-    struct walk walk = {.tree = tree, .is_strict = tree->is_former};
+    struct walk walk = {.tree = tree};
     size_t i = 0;
 
     while (i < tree->n_open && document_fits(&walk, schema->root, &tree->open[i])) {

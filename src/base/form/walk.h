@@ -33,8 +33,8 @@ struct walk {
     bool is_stopped;
     bool is_overlay; /* The document is merged into another, so it may lack required properties */
     /* If true, values are validated exactly as written. For example, a placeholder such as
-     * ${PORT:8080} counts as a plain string, and is not replaced by its default. This is set, among
-     * other cases, while the keywords `if` and `not` are evaluated. */
+     * ${PORT:8080} counts as a plain string, and is not replaced by its default. This is set
+     * while the keywords `if` and `not` are evaluated. */
     bool is_strict;
     bool is_dotted; /* The walk is within an object built from dotted names such as server.port */
     /* A count that grows whenever a text is valid only if reinterpreted, such as "80" as a number.

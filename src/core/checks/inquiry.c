@@ -276,9 +276,7 @@ void inquiries_take(struct inquiries *inquiries, const struct replica_operation 
         return;
     }
     inquiries->seats[seat].is_asked = false;
-    if (question->status == REPLICA_TOO_EARLY) {
-        seat_votes_set(inquiries, seat, WITNESS_ABSTAINS);
-    } else if (question->status == 0) {
+    if (question->status == 0) {
         json_t *answer = json_loadb(question->message, question->message_bytes, 0, NULL);
         if (json_is_array(answer)) {
             answer_take(inquiries, seat, answer);

@@ -9,9 +9,6 @@
 #include <assert.h>
 #include <stdatomic.h>
 
-/* Most retries of a command that is refused because not all members are known to support it
- * (REPLICA_TOO_EARLY). The call pauses before each retry. */
-#define WAITS_MAX 30
 /* A conflict means that a concurrent write made the call's command fail. After this many conflicts
  * in a row, the call asks the leader to hold back other writes of its keys. Most calls end sooner:
  * on the retry they find their condition false, and write nothing. */
@@ -167,14 +164,6 @@ enum kv_step kv_submit(struct kv_call *call, struct replica_operation *operation
     }
     call->operation = operation;
     return kv_go(call, replied, KV_STEP_SUBMIT);
-}
-
-enum kv_step kv_too_early(struct kv_call *call, kv_resume *again)
-{
-    if (call->awaits_upgrade && call->waits++ < WAITS_MAX) {
-        return kv_go(call, again, KV_STEP_WAIT);
-    }
-    return kv_fail_with(call, KV_REPLICA, REPLICA_TOO_EARLY);
 }
 
 static enum kv_step confirmed(struct kv_call *call)

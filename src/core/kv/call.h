@@ -74,9 +74,6 @@ struct kv_call {
     struct kv_freshness freshness;
     bool redirects; /* Fail with REPLICA_NOT_LEADER instead of forwarding to the leader */
     bool peeks;     /* Reads do not count as accesses, and move no value between tiers */
-    /* Retry for a few seconds if not all members are known to support the command
-     * (REPLICA_TOO_EARLY). */
-    bool awaits_upgrade;
     /* Never ask the leader to hold back other writes of this call's keys, even after repeated
      * conflicts with them. Set for a transaction that retries without conditions, and so need not
      * block other writers. */
@@ -139,7 +136,7 @@ struct kv_call {
     /* The call has checked whether an earlier request with the same request id left a saved result,
      * and has found none; see saved_result.h. */
     bool has_no_result;
-    unsigned waits, losses;
+    unsigned losses;
     unsigned conflicts; /* Consecutive commands that were refused because of concurrent writes */
     /* Random id that marks this call's writes after repeated conflicts; otherwise 0. If a marked
      * write is refused, the leader briefly holds back other writes of its keys, so that the retry
@@ -200,10 +197,6 @@ enum kv_step kv_fresh(struct kv_call *call, kv_resume *then);
  * call->status. If `operation` is NULL, the call fails with REPLICA_TOO_LARGE. */
 enum kv_step kv_submit(struct kv_call *call, struct replica_operation *operation,
                        kv_resume *replied);
-/* Handles REPLICA_TOO_EARLY, with which a cluster refuses a command until all members are known to
- * support it. With call->awaits_upgrade, retries `again` for a few seconds. Otherwise the call
- * fails. */
-enum kv_step kv_too_early(struct kv_call *call, kv_resume *again);
 uint64_t kv_applied(const struct kv_call *call);
 uint64_t kv_floor(const struct kv_call *call);
 

@@ -174,23 +174,13 @@ void kv_lease_find(struct kv_call *call, uint64_t id)
 
 /* ---- Grant and revoke ---- */
 
-static enum kv_step written(struct kv_call *call, kv_resume *again)
+static enum kv_step written(struct kv_call *call)
 {
-    if (call->status == REPLICA_TOO_EARLY) {
-        return kv_too_early(call, again);
-    }
     if (call->status != 0) {
         return kv_fail_with(call, KV_REPLICA, call->status);
     }
     call->revision = call->reply->revision;
     return KV_STEP_DONE;
-}
-
-static enum kv_step grant_send(struct kv_call *call);
-
-static enum kv_step granted(struct kv_call *call)
-{
-    return written(call, grant_send);
 }
 
 static enum kv_step grant_send(struct kv_call *call)
@@ -228,7 +218,7 @@ static enum kv_step grant_send(struct kv_call *call)
                           ? 0
                           : COMMAND_LEASE_SESSION | (grant->deletes ? COMMAND_LEASE_DELETES : 0) |
                                 grant->delay_ms << COMMAND_LEASE_DELAY_SHIFT};
-    return kv_submit(call, replica_command_new(COMMAND_LEASE_SET, &op, 1), granted);
+    return kv_submit(call, replica_command_new(COMMAND_LEASE_SET, &op, 1), written);
 }
 
 uint64_t kv_lease_id_new(void)
@@ -266,16 +256,9 @@ static enum kv_step use_permit(struct kv_call *call, kv_resume *then)
     return lease_permit(call, &call->leasing->one, 1, then);
 }
 
-static enum kv_step revoke_send(struct kv_call *call);
-
-static enum kv_step revoked(struct kv_call *call)
-{
-    return written(call, revoke_send);
-}
-
 static enum kv_step revoke_send(struct kv_call *call)
 {
-    return kv_submit(call, replica_lease_end_new(call->lease.id), revoked);
+    return kv_submit(call, replica_lease_end_new(call->lease.id), written);
 }
 
 static enum kv_step revoke_confirmed(struct kv_call *call)

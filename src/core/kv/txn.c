@@ -493,16 +493,6 @@ static enum kv_step command_replied(struct kv_call *call)
         call->contender = 0;
         return command_committed(call);
     }
-    if (call->status == REPLICA_TOO_EARLY) {
-        const bool was_too_early = txn->is_too_early;
-        /* Tell the plan that not all members are known to support its command. In the next attempt,
-         * it may choose one that older members support. */
-        txn->is_too_early = true;
-        if (was_too_early) {
-            return kv_too_early(call, attempt_begin);
-        }
-        return attempt_begin(call);
-    }
     if (call->status != REPLICA_REFUSED && call->status != REPLICA_NO_LEASE) {
         return kv_fail_with(call, KV_REPLICA, call->status);
     }
@@ -589,8 +579,7 @@ static enum kv_step command_send(struct kv_call *call)
     if (error != KV_OK) {
         return plan_failed(call, error);
     }
-    struct replica_operation *operation =
-        replica_command_new(txn->is_plain ? COMMAND_WRITE : COMMAND_TXN, txn->ops, txn->n_ops);
+    struct replica_operation *operation = replica_command_new(COMMAND_TXN, txn->ops, txn->n_ops);
     if (operation != NULL) {
         operation->is_dry = txn->options.is_dry;
     }
@@ -677,7 +666,7 @@ static enum kv_step decide(struct kv_call *call)
     for (size_t i = 0; i < txn->n_reads; i++) {
         txn->reads[i]->is_shown = false;
     }
-    txn->is_undecided = txn->writes = txn->is_final = txn->is_plain = false;
+    txn->is_undecided = txn->writes = txn->is_final = false;
     const enum kv_error error = txn->plan->decide(call);
     if (error != KV_OK) {
         return plan_failed(call, error);

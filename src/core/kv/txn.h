@@ -85,16 +85,11 @@ struct kv_txn {
      * this flag, a failed guard is retried, and so is a refused change if the request has an id. A
      * missing lease is never retried. */
     bool is_final;
-    /* The command has only puts and deletes without options, so release 0.1 can apply it. */
-    bool is_plain;
 
     /* Fields that the plan may read. */
     /* An earlier attempt lost to a concurrent write, and the history can bring reads up to date. So
      * reads that only go into the response, and do not affect the decision, need no guard. */
     bool is_contended;
-    /* An earlier attempt got REPLICA_TOO_EARLY: not all members are known to support its command.
-     */
-    bool is_too_early;
     bool is_committed;
     uint64_t before; /* The revision just before the transaction's changes */
     /* After the commit, the number of keys that each change has deleted; NULL if none were. */

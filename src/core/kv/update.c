@@ -29,9 +29,6 @@ static enum kv_step update_replied(struct kv_call *call)
     const size_t first = kv_write_first(&update->write.origin);
     const size_t unchanged = first + update->write.n_guards;
 
-    if (call->status == REPLICA_TOO_EARLY) {
-        return kv_too_early(call, update_attempt);
-    }
     if (call->status != 0 && call->status != REPLICA_REFUSED) {
         return kv_fail_with(call, KV_REPLICA, call->status);
     }
@@ -76,11 +73,9 @@ static struct replica_operation *update_operation(const struct kv_update *update
         ops[n++] = revision_guard(row, i < outcome ? KV_EQUAL : KV_NOT_EQUAL);
     }
     if (outcome == KV_UPDATE_DONE) {
-        /* Release 0.2 does not support keeps_expiry, so set it only for a key that has an expiry
-         * time. */
         ops[n++] = write_change(&(struct kv_change){.key = row->key,
                                                     .value = row->value,
-                                                    .keeps_expiry = row->expires_ms != 0,
+                                                    .keeps_expiry = true,
                                                     /* The rules for the key's prefix check the
                                                      * flags, so pass the old flags explicitly. */
                                                     .flags = row->flags,

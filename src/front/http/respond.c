@@ -538,7 +538,6 @@ void respond_replica_status(h2o_req_t *req, struct loop *loop, int error, bool w
         respond_error(req, loop, 429, "too_many_erasures", replica_strerror(error), not_applied);
         break;
     case REPLICA_TOO_EARLY:
-    case REPLICA_KEY_TOO_EARLY:
         respond_error(req, loop, 501, "old_member", replica_strerror(error), not_applied);
         break;
     case REPLICA_NO_SPACE:

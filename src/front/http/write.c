@@ -4,7 +4,6 @@
  * Idempotency-Key, so that a retried write is applied only once. */
 #include "front/http/write.h"
 
-#include "base/cluster_version_table.h"
 #include "base/utf8.h"
 #include "front/http/forward.h"
 #include "front/http/respond.h"
@@ -232,12 +231,7 @@ void write_dispatch(h2o_req_t *req, struct loop *loop, const struct route *route
     /* A dry run gets no request id, so that a repeated dry run is evaluated again instead of being
      * treated as a retry. */
     if (found.id.len > 0 && !write.query.dry_run) {
-        loop_view_renew(loop);
-        /* In older clusters, only the routes with the flag ROUTE_HEADER_ORIGIN take a request
-         * id. */
-        if (has_origin || loop->view.cluster_version >= CLUSTER_VERSION_OF_ALL_IDS) {
-            request_id_make(req, loop, &found);
-        }
+        request_id_make(req, loop, &found);
     }
     route->write(&write);
 }

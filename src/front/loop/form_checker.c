@@ -90,7 +90,6 @@ static struct form_rule form_of(const struct form_job *job, const struct rule *r
     return (struct form_rule){.syntax = rule->syntax,
                               .prefix = rule->prefix,
                               .suffix = rule->suffix,
-                              .is_former = job->is_former,
                               .takes_files = job->takes_files};
 }
 
@@ -123,7 +122,7 @@ static bool rule_applies(const struct form_job *job, const struct rule *rule,
 static size_t rules_of(const struct form_job *job, const struct command_op *put, bool is_survey,
                        const struct rule *ret_rules[static RULES_MAX])
 {
-    const unsigned kinds = job->is_former ? RULE_FORM : RULE_FORM | RULE_SETTINGS;
+    const unsigned kinds = RULE_FORM | RULE_SETTINGS;
     const size_t n_matches = rules_match(job->rules, kinds, put->key, put->key_len, ret_rules);
     const struct form_key key = key_of(put);
     size_t n = 0;

@@ -23,10 +23,9 @@ struct form_job {
     struct replica_operation *operation;
     const struct rules *rules; /* The rules to check against; borrowed */
     uint64_t until_ms;         /* Deadline of the check, on the monotonic clock */
-    /* `is_former`: validate values as release 0.4 does, because a cluster member may still run that
-     * release. `takes_files`: the client has declared that each value is a whole document rather
+    /* The client has declared that each value is a whole document rather
      * than one field of a document, unless the key's flags say which it is. */
-    bool is_former, takes_files;
+    bool takes_files;
 
     /* The submitter may set this at any time. The checker then begins no further turn, and returns
      * the write with REPLICA_BUSY. */

@@ -22,7 +22,6 @@ __attribute__((noinline)) static void view_read(struct loop *loop)
     loop->view.known = true;
     loop->view.version = status.version;
     loop->view.role = status.role;
-    loop->view.cluster_version = status.cluster_version;
     loop->view.is_removed = replica_is_held_up(&status, REPLICA_OBSTACLE_REMOVED);
     loop->view.leader_len = (size_t)snprintf(loop->view.leader, sizeof(loop->view.leader), "%s",
                                              status.leader_http_address);

@@ -245,7 +245,6 @@ struct loop {
         char term[24];
         size_t term_len;
         enum replica_role role;
-        uint64_t cluster_version;
         bool is_removed; /* This node has been removed from the cluster */
     } view;
     /* How far this node's data may lag behind the cluster, for reads that accept stale data. The

@@ -117,14 +117,11 @@ bool password_login(struct loop *loop, const struct grants_identity *identity, b
                     char ret_login[static PASSWORD_LOGIN_BYTES])
 {
     _Static_assert(PASSWORD_LOGIN_BYTES == TOKEN_TEXT_BYTES, "a login fits");
-    loop_view_renew(loop);
     const struct grants *grants = loop_grants(loop);
     if (identity->kind != GRANTS_IDENTITY_PASSWORD || !grants_identity_holds(grants, identity)) {
         return false;
     }
-    const struct token_terms terms = {.now_ms = clock_wall_ms(),
-                                      .ttl_ms = loop->server->options.login_ttl_ms,
-                                      .slides = slides,
-                                      .cluster_version = loop->view.cluster_version};
+    const struct token_terms terms = {
+        .now_ms = clock_wall_ms(), .ttl_ms = loop->server->options.login_ttl_ms, .slides = slides};
     return token_make_login(grants, grants_identity_user(grants, identity), terms, ret_login) != 0;
 }

@@ -4,7 +4,6 @@
 #include "front/loop/waiting_client.h"
 
 #include "base/clock.h"
-#include "base/cluster_version_table.h"
 #include "front/loop/buffers.h"
 #include "front/loop/watching_private.h"
 #include "runtime/metrics.h"
@@ -103,10 +102,6 @@ static const struct watching *refresh_cut_off(const struct loop *loop, uint64_t 
     if (now_ms >= watching->cut_off_look_ms) {
         replica_status(loop->server->options.replica, &status);
         const uint64_t age_ms = status.caught_up ? status.state_age_ms : status.adrift_ms;
-        /* Below CLUSTER_VERSION_OF_PULSES, the leader does not confirm that it receives a member's
-         * messages. The only sign that this node's messages are lost is then that it lags. */
-        const bool is_unheard =
-            status.unheard || (status.lags && status.cluster_version < CLUSTER_VERSION_OF_PULSES);
         /* The time after which this node counts as cut off. It is a third shorter if a leader
          * exists but does not receive this node's messages, because there is then no election to
          * wait for. */
@@ -114,7 +109,7 @@ static const struct watching *refresh_cut_off(const struct loop *loop, uint64_t 
             (uint64_t)loop->server->options.leaderless_ms_max * (status.unheard ? 2 : 3) / 3;
         watching->is_cut_off =
             age_ms >= patience_ms && age_ms >= CUT_OFF_MS_LEAST &&
-            (status.leader_id == 0 || is_unheard || status.disk_hangs || status.raft_silent);
+            (status.leader_id == 0 || status.unheard || status.disk_hangs || status.raft_silent);
         watching->is_hopeless = watching->is_cut_off && !waiting_has_leader(loop);
         watching->cut_off_look_ms = now_ms + (watching->is_cut_off ? 1 : LEADER_CHECK_MS);
     }

@@ -20,7 +20,6 @@
 #include "front/loop/write_gate.h"
 
 #include "base/clock.h"
-#include "base/cluster_version_table.h"
 #include "base/utf8.h"
 #include "front/loop/caller.h"
 #include "front/loop/form_checker.h"
@@ -294,9 +293,6 @@ int write_gate_submit(struct request *request, struct replica_operation *operati
 
     if (!operation->only_repeats &&
         (job.rules->kinds & (operation->is_dry ? RULE_FORM | RULE_ROOM : RULE_FORM)) != 0) {
-        loop_view_renew(request->loop);
-        /* All members must validate alike, so an older cluster does it as release 0.4 does. */
-        job.is_former = request->loop->view.cluster_version < CLUSTER_VERSION_OF_RULE_SETTINGS;
         form_checker_survey(&job);
         if (job.rule != NULL && job.is_light) {
             operation->status = form_checker_check_now(&job);

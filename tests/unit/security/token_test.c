@@ -1,8 +1,11 @@
 /* Tokens and logins. */
 #include "security/token.h"
 
-#include "base/cluster_version_table.h"
+#include "base/base64.h"
+#include "base/bytes.h"
 #include "unit/state/grants/story.h"
+
+#include <openssl/hmac.h>
 
 static enum grants_identity_kind kind_of(const char *text, uint64_t now_ms)
 {
@@ -14,8 +17,6 @@ static enum grants_identity_kind kind_of(const char *text, uint64_t now_ms)
 
 static uint64_t login_make(struct token_terms terms, char ret_login[static TOKEN_TEXT_BYTES])
 {
-    terms.cluster_version =
-        terms.cluster_version != 0 ? terms.cluster_version : CLUSTER_VERSION_NOW;
     const uint64_t until_ms =
         token_make_login(present, grants_user(present, "ann"), terms, ret_login);
     assert_int_not_equal(until_ms, 0);
@@ -149,12 +150,26 @@ STORY(a_sign_out_ends_one_session_with_its_renewals)
     }
 }
 
+/* Makes a login as releases before 0.8 did. */
+static void unnumbered_login_make(uint64_t until_ms, char ret_login[static TOKEN_TEXT_BYTES])
+{
+    enum { FIELDS_BYTES = 20, MAC_BYTES = 32 };
+    unsigned char login[FIELDS_BYTES + MAC_BYTES];
+    const char *key = grants_user(present, "ann")->password;
+    bytes_little_endian_put(login, until_ms, 8);
+    memcpy(login + 8, "ann", 4);
+    bytes_little_endian_put(login + 12, 100 * until_ms, 8);
+    HMAC(EVP_sha256(), key, (int)strlen(key), login, FIELDS_BYTES, login + FIELDS_BYTES, NULL);
+    memset(ret_login, 0, TOKEN_TEXT_BYTES);
+    memcpy(ret_login, "tkl.", 5);
+    base64_encode_url(ret_login + 4, login, sizeof(login));
+}
+
 STORY(sessions_from_before_the_upgrade_sign_out_together)
 {
-    const struct token_terms old = {.ttl_ms = 1000, .cluster_version = CLUSTER_VERSION_OF_ISSUERS};
     char first[TOKEN_TEXT_BYTES], second[TOKEN_TEXT_BYTES], later[TOKEN_TEXT_BYTES];
     CHANGE(GRANTS_USER_ADD, "ann", .password = "first");
-    login_make(old, first);
+    unnumbered_login_make(1000, first);
     assert_int_equal(renew(first, 500, second), 1500);
     login_make((struct token_terms){.ttl_ms = 1000}, later);
     sign_out(first);

@@ -2,7 +2,6 @@
  * named after the client's address. */
 #include "api/consul/naming/agent.h"
 
-#include "base/cluster_version_table.h"
 #include "runtime/address.h"
 #include "runtime/networks.h"
 #include "state/naming/registry.h"
@@ -57,11 +56,6 @@ const char *naming_agent(h2o_req_t *req, const struct loop *loop)
         return address;
     }
     replica_status(loop->server->options.replica, &status);
-    if (status.cluster_version == CLUSTER_VERSION_OF_AGENT_HOSTS - 1) {
-        /* A member may still run release 0.2. Name the catalog node after the loopback address, as
-         * that release does. */
-        return address;
-    }
     if (!address_parse(status.raft_address, &here) || networks_is_loopback(here.host)) {
         return address;
     }

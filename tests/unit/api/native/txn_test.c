@@ -105,13 +105,6 @@ TEST_WITH(a_repeated_request_is_carried_out_once, set_up, tear_down)
     expect_with(f, "GET", "/key/a", NULL, NULL, 200, "\"y\"");
 }
 
-/* The fixture's cluster has an old version, whose results do not tell a repetition. */
-TEST_WITH(an_old_cluster_refuses_the_id_of_a_transaction_that_reads, set_up, tear_down)
-{
-    expect_with(start(test_state), "POST", "/txn", "Idempotency-Key: first",
-                "{\"then\":[{\"get\":\"a\"},{\"put\":\"a\",\"value\":1}]}", 501, "old_member");
-}
-
 TEST_WITH(a_repetition_gets_its_answer_whatever_its_author_and_note, set_up, tear_down)
 {
     static const struct {

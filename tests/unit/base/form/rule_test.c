@@ -192,15 +192,6 @@ TEST(the_store_decides_only_what_is_in_doubt)
     breaks("web/name", "htt", "", "type object");
 }
 
-TEST(a_mixed_cluster_judges_as_the_former_release)
-{
-    rule_set(FORM_YAML, ".yaml", WEB);
-    rule.is_former = true;
-    fits("web/http/port", "forever");
-    fits("web/a.yaml", "\xef\xbb\xbfhttp.port: x\nhttp: {port: 1, tls: true}");
-    breaks("web/a.yaml", "http: {port: '${P:1}', tls: true}", "/http/port", "integer");
-}
-
 TEST(dotted_names_and_placeholders_are_read_as_spring_does)
 {
     rule_set(FORM_YAML, ".yaml", WEB);

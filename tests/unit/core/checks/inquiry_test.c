@@ -147,9 +147,9 @@ TEST_WITH(the_voter_that_saw_the_service_last_gets_its_time, set_up, tear_down)
     assert_int_equal(verdict_after(0, 0xf), INQUIRY_FAILED);
 }
 
-TEST_WITH(nobody_waits_for_old_silent_or_lagging_voters, set_up, tear_down)
+TEST_WITH(nobody_waits_for_abstaining_silent_or_lagging_voters, set_up, tear_down)
 {
-    answer(0, WITNESS_PASSING, REPLICA_TOO_EARLY);
+    answer(0, WITNESS_ABSTAINS, 0);
     answer(1, WITNESS_PASSING, REPLICA_UNREACHABLE);
     answer(2, WITNESS_ABSTAINS, 0);
     answer(3, WITNESS_UNKNOWN, 0);
