@@ -180,11 +180,11 @@ target_link_options(cluster_replica_health_agreement_test PRIVATE
                     LINKER:--wrap=replica_loop_wake,--wrap=tiers_position_applied)
 target_link_options(tiers_mover_look_ups_test PRIVATE LINKER:--wrap=warm_find_entry)
 target_link_options(tiers_warm_moves_test PRIVATE LINKER:--wrap=mdb_txn_id)
-target_link_options(cluster_replica_preload_test PRIVATE LINKER:--wrap=ZSTD_decompressDCtx)
+target_link_options(cluster_replica_preload_test PRIVATE LINKER:--wrap=LZ4_decompress_safe)
 target_link_options(cluster_history_scheduler_test PRIVATE LINKER:--wrap=kept_fetch_step)
 target_link_options(cluster_replica_limit_test PRIVATE LINKER:--wrap=quota_counter_turn)
 target_link_options(cluster_replica_history_sharing_test PRIVATE LINKER:--wrap=forward_batch_send,--wrap=replica_loop_wake
-                    LINKER:--wrap=state_cluster_version,--wrap=tiers_position_applied,--wrap=history_status,--wrap=history_submit)
+                    LINKER:--wrap=tiers_position_applied,--wrap=history_status,--wrap=history_submit)
 target_link_options(front_loop_write_gate_test PRIVATE LINKER:--wrap=form_rule_check,--wrap=form_schema_new
                     LINKER:--wrap=form_schema_bytes,--wrap=form_schema_free,--wrap=write_gate_submit)
 target_link_options(core_kv_call_test PRIVATE LINKER:--wrap=budget_account_reserve
@@ -290,7 +290,7 @@ target_link_options(simulation_of_nodes INTERFACE
                     LINKER:--wrap=driver_init,--wrap=driver_read_witnessed,--wrap=driver_submit,--wrap=driver_confirm
                     LINKER:--wrap=state_apply_entry,--wrap=state_apply_empty
                     LINKER:--wrap=command_view_next,--wrap=saved_results_find,--wrap=store_look,--wrap=store_delete
-                    LINKER:--wrap=cluster_version_check,--wrap=warm_resident,--wrap=reader_pool_submit
+                    LINKER:--wrap=command_cluster_version,--wrap=warm_resident,--wrap=reader_pool_submit
                     LINKER:--wrap=history_operation_take,--wrap=history_feed_status
                     LINKER:--wrap=tiers_reader_peek,--wrap=tiers_repair_put,--wrap=record_new
                     LINKER:--wrap=kv_next,--wrap=kv_txn_guard_read,--wrap=rebase_begin

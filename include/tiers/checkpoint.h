@@ -160,7 +160,6 @@ int tiers_checkpoint_install(const char *warm_dir, const char *cold_dir,
                              const struct tiers_checkpoint_choices *choices,
                              struct tiers_position *ret_position, char *error_text,
                              size_t error_text_size);
-#define tiers_checkpoint_install_as tiers_checkpoint_install
 /* Gets the place at which an unfinished installation can resume; all zeros if it cannot. */
 void tiers_checkpoint_installed(const char *warm_dir, struct tiers_checkpoint_place *ret_place);
 

@@ -20,6 +20,7 @@
 #include "base/disk.h"
 #include "base/file.h"
 #include "base/named_files.h"
+#include "base/number.h"
 #include "cluster/replica/replica.h"
 #include "node/datadir_private.h"
 #include "node/directory_pairing.h"
@@ -43,10 +44,11 @@
 #include <unistd.h>
 
 #define CURRENT_MAGIC "tierkv-state "
-/* Format versions of the file CURRENT. From version 2 on, the file has the state's number twice.
- * From version 3 on, it also repeats the version at its end. datadir_upgrade keeps the version one
- * above the cluster version. */
-#define CURRENT_VERSION     2
+/* Format versions of the file CURRENT. Version 1 has the state's number once, and version 2 twice.
+ * Later versions also repeat the version at the end. datadir_upgrade keeps the version one above
+ * the cluster version. */
+#define CURRENT_VERSION_MIN (CLUSTER_VERSION_OF_FILE_FORMATS + 1) /* The lowest that is written */
+#define CURRENT_VERSION_NEW (CLUSTER_VERSION_OLDEST + 1)
 #define CURRENT_VERSION_MAX (CLUSTER_VERSION_NOW + 1)
 
 #define CURRENT_NAMES "CURRENT(\\.new)?"
@@ -172,11 +174,10 @@ static int current_parse(struct datadir_opening *opening, const char *text)
     }
     uint64_t state;
     uint64_t again;
-    opening->datadir.version = version > CURRENT_VERSION ? (unsigned)version : CURRENT_VERSION;
+    opening->datadir.version = (unsigned)version;
     if (!number_read(&at, &state) || state == 0 ||
         (version > 1 && (!number_read(&at, &again) || again != state)) ||
-        (version > CURRENT_VERSION && (!number_read(&at, &again) || again != version)) ||
-        *at != '\0') {
+        (version > 2 && (!number_read(&at, &again) || again != version)) || *at != '\0') {
         return fail(opening, "%s is damaged", opening->current_path);
     }
     opening->datadir.state = state;
@@ -197,11 +198,9 @@ static int current_write(const struct datadir *datadir, uint64_t state, char *er
 {
     char path[PATH_MAX], text[128];
     snprintf(path, sizeof(path), "%s/CURRENT", datadir->state_directory);
-    int n = snprintf(text, sizeof(text), CURRENT_MAGIC "%u\n%" PRIu64 "\n%" PRIu64 "\n",
-                     datadir->version, state, state);
-    if (datadir->version > CURRENT_VERSION) {
-        n += snprintf(text + n, sizeof(text) - (size_t)n, "%u\n", datadir->version);
-    }
+    const unsigned version = number_most(datadir->version, CURRENT_VERSION_MIN);
+    const int n = snprintf(text, sizeof(text), CURRENT_MAGIC "%u\n%" PRIu64 "\n%" PRIu64 "\n%u\n",
+                           version, state, state, version);
     if (file_replace(path, text, (size_t)n) != 0) {
         return file_explain("write", path, error_text, error_text_size);
     }
@@ -336,7 +335,7 @@ int datadir_state_create(struct datadir_opening *opening, uint64_t state)
 {
     struct datadir *datadir = &opening->datadir;
     datadir->state = state;
-    datadir->version = CURRENT_VERSION;
+    datadir->version = CURRENT_VERSION_NEW;
     if (owners_write(datadir, &opening->own, true) != 0) {
         return -1;
     }
@@ -704,6 +703,11 @@ int datadir_next_commit(const struct datadir *datadir, char *error_text, size_t 
 {
     assert(datadir->next > datadir->state);
     return current_write(datadir, datadir->next, error_text, error_text_size);
+}
+
+bool datadir_is_old(const struct datadir *datadir)
+{
+    return datadir->version < CURRENT_VERSION_NEW;
 }
 
 int datadir_upgrade(struct datadir *datadir, unsigned cluster_version, char *error_text,

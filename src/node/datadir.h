@@ -13,8 +13,8 @@
  *   DIR/log/               the Raft log
  *   DIR/raft/              the log of release 0.1, until the replica has taken it over
  *   DIR/cold/              serves as COLD_DIR unless cold_dir is set
- *   DIR/state/CURRENT      names the live state N: "tierkv-state 2\nN\nN\n"
- *                          or "tierkv-state 3\nN\nN\n3\n"
+ *   DIR/state/CURRENT      has the directory's format version V, and names the live state N:
+ *                          "tierkv-state V\nN\nN\nV\n"
  *   DIR/state/N/warm/      the warm tier
  *   DIR/state/N/manifest   describes a copied state (src/cluster/replica/transfer/manifest.h)
  *   DIR/state/N/damaged    says why this state has to be checked (damage_note.h)
@@ -112,6 +112,8 @@ void datadir_next_free(struct datadir_next *next);
 /* Makes the next state the live one from the next datadir_open() on, by one atomic rename. The
  * state must be complete and durable. */
 int datadir_next_commit(const struct datadir *datadir, char *error_text, size_t error_text_size);
+/* Whether the directory was last used in a cluster below CLUSTER_VERSION_OLDEST. */
+bool datadir_is_old(const struct datadir *datadir);
 /* Raises the directory's format version, so that releases older than `cluster_version` refuse to
  * open it. They would otherwise report its index as damaged. Must not be called during or after
  * datadir_next_commit(). Returns 0, or -1 with error_text. */

@@ -12,8 +12,10 @@
  */
 #include "node/joiner.h"
 
+#include "base/cluster_version_table.h"
 #include "base/thread.h"
 #include "client/library/join.h"
+#include "cluster/replica/members/cluster_version.h"
 #include "node/discovery.h"
 #include "node/membership_probe.h"
 #include "runtime/log.h"
@@ -23,7 +25,7 @@
 #include <string.h>
 
 #define REQUEST_TIMEOUT_MS 5000
-#define COPY_TIMEOUT_MS    1000
+#define STATUS_TIMEOUT_MS  1000
 #define WATCH_MS           1000
 /* After this many checks in a row without a leader, the node asks the others whether it is still a
  * member. */
@@ -64,7 +66,7 @@ static bool copy_runs(const struct joiner *joiner, const char *address)
     const struct tierkv_node *node = &joiner->options.node;
     struct remote_status neighbour;
     return *address != '\0' && strcmp(address, node->http_address) != 0 &&
-           remote_status_ask(joiner->options.node_client, address, COPY_TIMEOUT_MS, &neighbour) ==
+           remote_status_ask(joiner->options.node_client, address, STATUS_TIMEOUT_MS, &neighbour) ==
                NODE_CLIENT_ANSWERED &&
            neighbour.incarnation == node->incarnation && neighbour.run != joiner->options.run;
 }
@@ -127,6 +129,31 @@ static void report_refusal(const struct joiner *joiner, bool is_refused)
     }
 }
 
+/* Whether the cluster to join is too old for this release. The first member that answers decides.
+ * If so, joiner->reason says it. */
+static bool finds_old_cluster(struct joiner *joiner)
+{
+    const char *list = joiner->endpoints;
+    char address[256];
+    while (!joiner->thread.stopping && remote_status_list_next(&list, address, sizeof(address))) {
+        struct remote_status member;
+        const enum node_client_result result =
+            remote_status_ask(joiner->options.node_client, address, STATUS_TIMEOUT_MS, &member);
+        if (result != NODE_CLIENT_ANSWERED || member.empty) {
+            continue;
+        }
+        if (member.is_too_old) {
+            snprintf(joiner->reason, sizeof(joiner->reason),
+                     "the cluster of %s is too old for this release: first run %s on every member, "
+                     "until cluster_version is %d",
+                     address, cluster_version_first_release(CLUSTER_VERSION_OLDEST),
+                     CLUSTER_VERSION_OLDEST);
+        }
+        return member.is_too_old;
+    }
+    return false;
+}
+
 /* Sends one join request. After a failure, joiner->reason says why.
  *
  * Pass `if_member` if the leader has just listed this node. The request then only updates an
@@ -138,8 +165,10 @@ static enum outcome joining_request(struct joiner *joiner, bool if_member)
     const struct client_join join = {.etcd_address = options->etcd_address,
                                      .observer = options->observer,
                                      .if_member = if_member};
-    /* For an observer (a member without a vote), the request has a separate URL path. Release 0.1
-     * lacks that path, so it refuses the request instead of adding the node as a voter. */
+    if (own_cluster(joiner) == 0 && finds_old_cluster(joiner)) {
+        report_refusal(joiner, true);
+        return OUTCOME_AGAIN;
+    }
     const int error = client_join(joiner->client, &options->node, join);
     if (error == 0) {
         return OUTCOME_JOINED;
@@ -153,9 +182,7 @@ static enum outcome joining_request(struct joiner *joiner, bool if_member)
         return OUTCOME_AGAIN;
     }
     snprintf(joiner->reason, sizeof(joiner->reason), "%s",
-             error == TIERKV_NOT_FOUND && options->observer && !if_member
-                 ? "the cluster takes no observers before all its nodes have version 0.2.0"
-                 : tierkv_client_error_text(joiner->client));
+             tierkv_client_error_text(joiner->client));
     const bool conflicts = tierkv_client_status(joiner->client) == 409;
     if (conflicts) {
         remove_old_member(joiner);

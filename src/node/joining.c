@@ -168,9 +168,8 @@ static bool is_registered(void *context)
     return status.registered;
 }
 
-/* Whether this node's entry in the member table has outdated addresses or an outdated version. That
- * has two causes. A leader of version 0.1.0 omits the gRPC address. And a node that was stopped
- * right after joining restarts without knowing whom to tell about changes. */
+/* Whether this node's entry in the member table has outdated addresses or an outdated version. A node
+ * that was stopped right after joining restarts without knowing whom to tell about changes. */
 static bool is_outdated(void *context)
 {
     const struct joining *joining = context;

@@ -46,39 +46,24 @@ static void members_read(const char *text, const char *name, struct membership *
     }
 }
 
-/* How far this node trusts the member list that another node has sent. */
-enum trust {
-    TRUST_NONE,
-    /* The answer is from an old release that does not report its cluster ID, so it may come from
-     * another cluster. Believe a member list that contains this node, but never conclude from the
-     * list that this node was removed. (The node also recognises itself by its incarnation, the ID
-     * of its data directory.) */
-    TRUST_GOOD_NEWS,
-    TRUST_FULL
-};
-
-/* Asks the node at `address` for its cluster ID, and returns how far its member list can be
- * trusted. */
-static enum trust trust_find(const struct membership_probe_options *options, const char *address,
-                             struct membership *membership)
+/* Asks the node at `address` whether it belongs to this node's cluster. */
+static bool is_of_own_cluster(const struct membership_probe_options *options, const char *address,
+                              struct membership *membership)
 {
     struct remote_status neighbour;
     const enum node_client_result result =
         remote_status_ask(options->node_client, address, ASK_TIMEOUT_MS, &neighbour);
     membership->barred |= result == NODE_CLIENT_BARRED;
-    if (result != NODE_CLIENT_ANSWERED) {
-        return TRUST_NONE;
-    }
-    if (neighbour.cluster_id == 0) {
-        return neighbour.run == 0 ? TRUST_GOOD_NEWS : TRUST_NONE;
+    if (result != NODE_CLIENT_ANSWERED || neighbour.cluster_id == 0) {
+        return false;
     }
     if (neighbour.cluster_id == options->cluster_id) {
-        return TRUST_FULL;
+        return true;
     }
     if (*membership->stranger == '\0') {
         snprintf(membership->stranger, sizeof(membership->stranger), "%s", address);
     }
-    return TRUST_NONE;
+    return false;
 }
 
 /* Asks the node at `address` for its member list. The membership stays unknown unless that node
@@ -87,18 +72,14 @@ static void node_ask(const struct membership_probe_options *options, const char 
                      struct membership *membership)
 {
     *membership->leader = '\0';
-    const enum trust trust = trust_find(options, address, membership);
     struct tierkv_client *client;
-    if (trust == TRUST_NONE ||
+    if (!is_of_own_cluster(options, address, membership) ||
         node_client_open(options->node_client, address, ASK_TIMEOUT_MS, &client) != 0) {
         return;
     }
     char *text = NULL;
     if (tierkv_members(client, &text) == 0) {
         members_read(text, options->name, membership);
-    }
-    if (membership->type == MEMBERSHIP_NONE && trust == TRUST_GOOD_NEWS) {
-        membership->type = MEMBERSHIP_UNKNOWN;
     }
     if (membership->type != MEMBERSHIP_UNKNOWN) {
         snprintf(membership->leader, sizeof(membership->leader), "%s", address);

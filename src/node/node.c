@@ -2,7 +2,9 @@
  * callbacks of the engine and the replica. */
 #include "node/node.h"
 
+#include "base/cluster_version_table.h"
 #include "base/number.h"
+#include "cluster/replica/members/old_members.h"
 #include "cluster/replica/rebuild.h"
 #include "core/storage/salvage.h"
 #include "node/boot_id.h"
@@ -244,6 +246,7 @@ struct replica_options node_replica_options(struct node *node)
         .raft_listen = node->addresses.raft.listen,
         .http_address = node->addresses.http_told,
         .version = TIERKV_VERSION,
+        .has_old_directory = datadir_is_old(&node->datadir),
         .bootstrap = joining_bootstraps(&node->joining),
         .founder = node->joining.founder,
         .initial_voters = node->joining.initial_voters,
@@ -308,6 +311,22 @@ int node_protection_open(struct node *node)
     return 0;
 }
 
+/* Takes over a directory from a cluster of an old release, which must be upgraded as a whole. While
+ * a member still runs such a release, fails and leaves the data as it is. Otherwise marks the
+ * directory, so that no release opens it that would take the new files for damage. */
+static int old_directory_take(struct node *node, const struct replica_options *options)
+{
+    char error_text[ERROR_TEXT_BYTES] = "";
+    if (old_members_find(options, error_text, sizeof(error_text))) {
+        return node_fail("cluster not upgraded", error_text);
+    }
+    if (datadir_upgrade(&node->datadir, CLUSTER_VERSION_OF_FILE_FORMATS, error_text,
+                        sizeof(error_text)) != 0) {
+        return node_fail("data directory not opened", error_text);
+    }
+    return 0;
+}
+
 /* Restores a backup if the settings name one, and opens the data directory. Fails if the node's
  * identity file is needed but missing. */
 static int directory_open(struct node *node)
@@ -339,6 +358,9 @@ static int directory_open(struct node *node)
             "or put that file back. If it is lost, --rejoin gets all data from the other nodes",
             options.identity_path);
         return node_fail("data directory not opened", error_text);
+    }
+    if (options.has_old_directory && old_directory_take(node, &options) != 0) {
+        return -1;
     }
     return 0;
 }

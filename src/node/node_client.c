@@ -249,9 +249,7 @@ int node_client_leave(const struct node_client *node_client, const char *endpoin
     }
     error = client_leave(client, node);
     if (error != 0 && !node_client_explain(node_client, client, error, ret_reason, size)) {
-        snprintf(ret_reason, size, "%s",
-                 error == TIERKV_NOT_FOUND ? "the leader runs a version before 0.3.0"
-                                           : tierkv_client_error_text(client));
+        snprintf(ret_reason, size, "%s", tierkv_client_error_text(client));
     }
     tierkv_client_close(client);
     return error != 0 ? -1 : 0;

@@ -2,7 +2,9 @@
  * these functions. */
 #include "node/remote_status.h"
 
+#include "base/cluster_version_table.h"
 #include "client/library/call.h"
+#include "cluster/replica/members/cluster_version.h"
 #include "tierkv/client.h"
 
 #include <jansson.h>
@@ -27,6 +29,14 @@ static uint64_t tiers_number_get(const json_t *status, const char *name)
     return (uint64_t)json_integer_value(json_object_get(json_object_get(status, "tiers"), name));
 }
 
+static bool is_too_old(const json_t *status)
+{
+    char release[32];
+    status_text_get(status, "version", release, sizeof(release));
+    return cluster_version_of_release(release) < CLUSTER_VERSION_NOW &&
+           json_integer_value(json_object_get(status, "cluster_version")) < CLUSTER_VERSION_OLDEST;
+}
+
 static bool status_parse(const char *text, struct remote_status *ret_neighbour)
 {
     json_t *status = json_loads(text, 0, NULL);
@@ -40,6 +50,7 @@ static bool status_parse(const char *text, struct remote_status *ret_neighbour)
                                    .empty = json_is_true(json_object_get(status, "empty"))};
         ret_neighbour->joins_as_observer =
             json_is_true(json_object_get(status, "joins_as_observer"));
+        ret_neighbour->is_too_old = is_too_old(status);
         ret_neighbour->warm_bytes = tiers_number_get(status, "warm_stored_bytes");
         ret_neighbour->cold_bytes = tiers_number_get(status, "cold_live_bytes");
         char reason[32];

@@ -8,8 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The status of another node. Older releases report only the first three fields; the others are
- * then empty or false. */
+/* The status of another node. */
 struct remote_status {
     char name[65];
     uint64_t incarnation; /* The random ID of the node's data directory */
@@ -25,6 +24,8 @@ struct remote_status {
     uint64_t run; /* Identifies the node's current process; changes when the process restarts */
     bool empty;   /* The node has no data, and waits to join a cluster */
     bool joins_as_observer;
+    /* The node's cluster is below CLUSTER_VERSION_OLDEST, and its release does not raise that. */
+    bool is_too_old;
     /* The least disk space that a copy of the node's state needs in each tier. */
     uint64_t warm_bytes, cold_bytes;
     char raft_address[256];

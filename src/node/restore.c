@@ -225,8 +225,8 @@ static int state_install(struct restore *restore, const struct datadir_next *nex
                                                      .takes_damage = restore->takes_damage,
                                                      .warm_map_bytes = restore->map_bytes};
     const int error =
-        tiers_checkpoint_install_as(next->warm_path, next->cold_path, state_read, restore, &choices,
-                                    &position, reason, sizeof(reason));
+        tiers_checkpoint_install(next->warm_path, next->cold_path, state_read, restore, &choices,
+                                 &position, reason, sizeof(reason));
     if (error == SOURCE_STOPPED) {
         return fail(restore, "the restore was stopped by a signal");
     }

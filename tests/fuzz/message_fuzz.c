@@ -1,10 +1,11 @@
 /* Any bytes from a peer either are refused or decode to messages. These encode to bytes that decode
  * to the same again. The first byte chooses the size of the pieces in which the bytes arrive.
  *
- * A fuzzer does not guess checksums. So each decoded message is also sent as a peer sends it, in slices. It must arrive, and
+ * A fuzzer does not guess checksums. So they are forged for its bytes. Each decoded message is also sent as a peer sends it, in slices. It must arrive, and
  * must not after one bit is flipped. */
 #include "cluster/peer/send_item.h"
 #include "cluster/peer/slices.h"
+#include "unit/cluster/peer/forged_checksums.h"
 
 #include <assert.h>
 #include <stdint.h>
@@ -27,6 +28,7 @@ static void encode_again(const struct raft_message *message)
         unsigned char *room = message_decoder_room(&decoder, &head_bytes);
         int error;
         memcpy(room, head + at, head_bytes);
+        checksums_forge(&decoder, head_bytes);
         error = message_decoder_filled(&decoder, head_bytes, &complete, &again);
         assert(error == 0);
     }
@@ -34,7 +36,6 @@ static void encode_again(const struct raft_message *message)
         unsigned char *second = malloc(bytes);
         assert(second != NULL && message_head_bytes(&again) == bytes);
         message_head_write(&again, second);
-        second[2] = head[2]; /* The version 0 means: the one that the size tells */
         assert(memcmp(head, second, bytes) == 0);
         free(second);
         message_free(&again);
@@ -44,10 +45,10 @@ static void encode_again(const struct raft_message *message)
 }
 
 /* Returns the number of messages. `each` may be NULL. */
-static size_t decode(const uint8_t *data, size_t size, size_t piece_max, bool is_sealed,
+static size_t decode(const uint8_t *data, size_t size, size_t piece_max, bool forges,
                      void (*each)(const struct raft_message *message, size_t piece_max))
 {
-    struct slices_decoder decoder = {.whole.is_sealed = is_sealed};
+    struct slices_decoder decoder = {0};
     size_t n = 0;
     int error = 0;
 
@@ -60,6 +61,9 @@ static size_t decode(const uint8_t *data, size_t size, size_t piece_max, bool is
         piece = piece < size - at ? piece : size - at;
         memcpy(room, data + at, piece);
         at += piece;
+        if (forges) {
+            checksums_forge(decoder.left_bytes > 0 ? &decoder.sliced : &decoder.whole, piece);
+        }
         error = slices_decoder_filled(&decoder, piece, &complete, &message);
         if (complete && each != NULL) {
             each(&message, piece_max);
@@ -93,9 +97,9 @@ static void send_again(const struct raft_message *message, size_t piece_max)
         left -= part;
         send_item_end(slice);
     }
-    const size_t n_whole = decode(bytes, size, SIZE_MAX, true, NULL);
+    const size_t n_whole = decode(bytes, size, SIZE_MAX, false, NULL);
     bytes[piece_max % size] ^= 1u << size % 8;
-    const size_t n_damaged = decode(bytes, size, SIZE_MAX, true, NULL);
+    const size_t n_damaged = decode(bytes, size, SIZE_MAX, false, NULL);
     assert(n_whole == 1 && n_damaged == 0);
     free(bytes);
 }
@@ -103,7 +107,7 @@ static void send_again(const struct raft_message *message, size_t piece_max)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     if (size > 0) {
-        decode(data + 1, size - 1, 1 + (size_t)data[0] * data[0], false, send_again);
+        decode(data + 1, size - 1, 1 + (size_t)data[0] * data[0], true, send_again);
     }
     return 0;
 }

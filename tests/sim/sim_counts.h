@@ -81,7 +81,7 @@
     X(ADDRESSES_CHANGED, "addresses changed")                                                      \
     X(OBSERVED, "members made observers")                                                          \
     X(PROMOTED, "observers given a vote")                                                          \
-    X(UPGRADES, "members upgraded from release 0.1")                                               \
+    X(UPGRADES, "members upgraded from the previous release")                                      \
     X(HANDOVERS, "leadership transfers")                                                           \
     X(SUCCESSIONS_SHORT, "successors of a leader whose disk was short")                            \
     X(SUCCESSIONS_HANG, "successors of a leader whose disk hung")                                  \

@@ -227,7 +227,7 @@ void sim_damage_turn(struct sim_damage *damage)
     }
     (void)node_probe(damage, node);
     sim_node_status(node, &status);
-    if (world->disturb_due_ms == SIM_NEVER || status.cluster_version < CLUSTER_VERSION_OF_REPAIR) {
+    if (world->disturb_due_ms == SIM_NEVER || status.cluster_version < CLUSTER_VERSION_OLDEST) {
         return;
     }
     const size_t cold = random_below(&damage->random, 2) == 0 ? cold_key(node) : SIM_KEYS_MAX;

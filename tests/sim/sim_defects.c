@@ -1,5 +1,6 @@
 /* Plants defects into the tested code, of the kinds that the simulation has to find. The linker
  * uses these functions instead of the real ones. */
+#include "base/cluster_version_table.h"
 #include "cluster/replica/quota/verdict.h"
 #include "cluster/replica/replica_private.h"
 #include "cluster/replica/transfer/download.h"
@@ -68,14 +69,9 @@ int apply_maybe(struct state *state, uint64_t index, const void *entry, size_t b
         memcpy(last_entry, entry, bytes);
         last_bytes = bytes;
     }
-    int rv;
-    if (sim_node_current->old &&
-        sim_release_apply(sim_node_current, index, entry, bytes, results, n_results, &rv)) {
-        *ret_effects = (struct state_effects){0};
-        return rv;
-    }
+    sim_release_check(sim_node_current, entry, bytes);
     applies = true;
-    rv = apply_really(state, index, entry, bytes, results, n_results, ret_effects);
+    const int rv = apply_really(state, index, entry, bytes, results, n_results, ret_effects);
     applies = false;
     return rv;
 }
@@ -109,15 +105,15 @@ int delete_really(struct store *store, const void *key, size_t key_len,
 int delete_maybe(struct store *store, const void *key, size_t key_len,
                  bool *ret_existed) __asm__("__wrap_store_delete");
 
-int check_really(const struct replica *replica,
-                 const struct replica_operation *write) __asm__("__real_cluster_version_check");
-int check_maybe(const struct replica *replica,
-                const struct replica_operation *write) __asm__("__wrap_cluster_version_check");
+void *raise_really(uint64_t version, uint64_t time_ms,
+                   size_t *ret_bytes) __asm__("__real_command_cluster_version");
+void *raise_maybe(uint64_t version, uint64_t time_ms,
+                  size_t *ret_bytes) __asm__("__wrap_command_cluster_version");
 
-int check_maybe(const struct replica *replica, const struct replica_operation *write)
+void *raise_maybe(uint64_t version, uint64_t time_ms, size_t *ret_bytes)
 {
-    return sim_world->story->defect == SIM_DEFECT_VERSION_IGNORED ? 0
-                                                                  : check_really(replica, write);
+    const bool is_hasty = sim_world->story->defect == SIM_DEFECT_VERSION_IGNORED;
+    return raise_really(is_hasty ? CLUSTER_VERSION_NOW : version, time_ms, ret_bytes);
 }
 
 void next_maybe(struct command_view *view, struct command_op *ret_op)

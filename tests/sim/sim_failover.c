@@ -191,8 +191,8 @@ static bool is_settled(const struct sim_failover *trial, uint64_t index)
         }
         sim_node_status(node, &status);
         if (status.term != trial->term || status.leader_id != trial->leader->endpoint.id ||
-            status.applied_index < index ||
-            status.cluster_version < CLUSTER_VERSION_OF_FAST_FAILOVER || !status.registered) {
+            status.applied_index < index || status.cluster_version < CLUSTER_VERSION_OLDEST ||
+            !status.registered) {
             return false;
         }
     }

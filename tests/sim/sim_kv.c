@@ -271,7 +271,7 @@ static void request_begin(struct kv_client *client)
     for (size_t i = 0; i < world->n && !node->running; i++) {
         node = world->nodes[(node->place + 1) % world->n];
     }
-    if (!node->running || node->failed || node->old || sim_model_revision(world->model) == 0) {
+    if (!node->running || node->failed || sim_model_revision(world->model) == 0) {
         return;
     }
     struct kv_call *call = sim_call_open(node, PATIENCE_MS, answered, client);

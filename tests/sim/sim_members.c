@@ -243,7 +243,7 @@ static void address_change(struct sim_members *members, struct sim_node *node)
     rest(members);
 }
 
-/* The node starts with this program on the data of release 0.1. */
+/* The node starts with this program on the data of the previous release. */
 static void upgrade(struct sim_members *members, struct sim_node *node)
 {
     sim_count(SIM_COUNT_UPGRADES);

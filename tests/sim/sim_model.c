@@ -1,6 +1,7 @@
 /* See sim_model.h. */
 #include "sim/sim_model.h"
 
+#include "base/cluster_version_table.h"
 #include "sim/sim_checks_private.h"
 #include "sim/sim_world.h"
 #include "state/command/codec.h"
@@ -559,13 +560,10 @@ static void command_apply(struct sim_model *model, struct command_view *command)
         uint64_t cluster_version = command_id_decode(op.key);
         model->cluster_version =
             cluster_version > model->cluster_version ? cluster_version : model->cluster_version;
-    } else if (command->type == COMMAND_WRITE && model->cluster_version == 0) {
-        (void)revision_take(model); /* As release 0.1 does */
-        simple_apply(model, command);
+    } else if (model->cluster_version < CLUSTER_VERSION_OLDEST) {
+        sim_fail("command %d comes before the cluster has its version", command->type);
     } else if (command->type > COMMAND_WRITE && command->type < COMMAND_CLUSTER_VERSION) {
         members_apply(model, command);
-    } else if (command->type > COMMAND_CLUSTER_VERSION && model->cluster_version == 0) {
-        return;
     } else if (command->type == COMMAND_TXN) {
         txn_apply(model, *command);
     } else if (command->type == COMMAND_RULE || command->type == COMMAND_ERASE) {

@@ -1,6 +1,7 @@
 /* See sim_network.h. */
 #include "sim/sim_network.h"
 
+#include "base/cluster_version_table.h"
 #include "cluster/replica/forward/transport.h"
 
 #include "cluster/peer/messages.h"
@@ -145,8 +146,10 @@ static void message_send(struct sim_network *network, const struct sim_endpoint 
                                  .due_ms = *network->now_ms + sim_network_delay_ms(network),
                                  .serial = ++network->serial};
     sim_message_copy(message, &sent->message);
-    sent->preamble = (struct preamble){
-        .kind = PREAMBLE_RAFT, .source = from->id, .destination = message->server_id};
+    sent->preamble = (struct preamble){.kind = PREAMBLE_RAFT,
+                                       .source = from->id,
+                                       .destination = message->server_id,
+                                       .cluster_version = from->is_old ? 0 : CLUSTER_VERSION_NOW};
     memcpy(sent->preamble.address, from->address, sizeof(from->address));
     if (from->introduce != NULL) {
         from->introduce(from->context, message->server_id, &sent->preamble);
@@ -235,6 +238,7 @@ static void message_deliver(struct sim_network *network, struct sim_message *mes
         sim_count(SIM_COUNT_MESSAGES_CUT);
     }
     if (!to->up || network->cut[message->from][message->to] ||
+        (to->is_old && message->preamble.excludes_previous) ||
         (to->admit != NULL && !to->admit(to->context, &message->preamble))) {
         message_free(&message->message);
         return;

@@ -28,6 +28,7 @@ struct sim_endpoint {
     char address[SIM_ADDRESS_BYTES];
     raft_id id;
     bool up;
+    bool is_old; /* Its preambles are those of the previous release */
     /* If NULL, messages have no preamble, and all are admitted. */
     void (*introduce)(void *context, raft_id destination, struct preamble *preamble);
     bool (*admit)(void *context, const struct preamble *preamble);

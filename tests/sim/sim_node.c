@@ -1,7 +1,9 @@
 /* See sim_node.h. */
 #include "sim/sim_node.h"
 
+#include "base/cluster_version_table.h"
 #include "cluster/peer/identity.h"
+#include "cluster/replica/members/cluster_version.h"
 #include "cluster/replica/rebuild.h"
 #include "engine.h"
 #include "lib/faults/libc_faults.h"
@@ -333,7 +335,7 @@ static int tiers_start(struct sim_node *node, char *error, size_t error_size)
 
 const char *sim_node_version(const struct sim_node *node)
 {
-    return node->old ? "0.1.0" : TIERKV_VERSION;
+    return node->old ? cluster_version_first_release(CLUSTER_VERSION_OLDEST) : TIERKV_VERSION;
 }
 
 static struct replica_options options_of(struct sim_node *node, bool bootstrap)
@@ -467,6 +469,7 @@ static void node_open(struct sim_node *node, bool bootstrap)
 
 void sim_node_start(struct sim_node *node, bool bootstrap)
 {
+    node->endpoint.is_old = node->old;
     struct sim_node *before = enter(node);
 
     assert(!sim_node_is_up(node));

@@ -66,7 +66,7 @@ struct sim_node {
     bool founded;  /* It should run: true from its first start until its final removal */
     bool joins;    /* Asks to join until it is a member, like node/joiner.c */
     unsigned lives;
-    bool old; /* It runs release 0.1, and gets this one at upgrade_ms or later */
+    bool old; /* It runs the previous release, and gets this one at upgrade_ms or later */
     uint64_t upgrade_ms;
     uint64_t history_oldest; /* See sim_history.c. 0: it keeps none */
     struct tiers *tiers;

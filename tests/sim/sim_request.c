@@ -9,7 +9,7 @@ struct sim_node *sim_request_node(const struct sim_world *world, struct random *
 
     for (size_t i = 0; i < world->n; i++) {
         struct sim_node *node = world->nodes[(first + i) % world->n];
-        if (node->running && !node->failed && !node->old) {
+        if (node->running && !node->failed) {
             return node;
         }
     }

@@ -61,7 +61,7 @@ static bool is_settled(const struct sim_world *world)
         sim_node_status(node, &status);
         if (status.applied_index != sim_checks_committed(world->checks) ||
             status.applied_index != node->disk.last || status.last_log_index != node->disk.last ||
-            status.cluster_version < CLUSTER_VERSION_OF_REPAIR) {
+            status.cluster_version < CLUSTER_VERSION_OLDEST) {
             return false;
         }
     }

@@ -129,7 +129,7 @@ static bool may_damage(const struct sim_storage *storage, const struct sim_node 
     }
     sim_node_status(node, &status);
     return status.applied_index == sim_checks_committed(world->checks) &&
-           status.cluster_version >= CLUSTER_VERSION_OF_REPAIR;
+           status.cluster_version >= CLUSTER_VERSION_OLDEST;
 }
 
 static void damage_turn(struct sim_storage *storage)

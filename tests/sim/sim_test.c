@@ -128,9 +128,9 @@ TEST(a_revision_for_the_delete_of_an_absent_key_is_found)
     is_found(SIM_DEFECT_DELETE_OF_NOTHING, SIM_MOOD_ANY, 100, "is not that of others");
 }
 
-TEST(a_command_that_a_former_release_does_not_know_is_found)
+TEST(a_version_that_the_previous_release_does_not_know_is_found)
 {
-    is_found(SIM_DEFECT_VERSION_IGNORED, SIM_MOOD_ANY, 50, "which that does not know");
+    is_found(SIM_DEFECT_VERSION_IGNORED, SIM_MOOD_ANY, 50, "a version that it does not know");
 }
 
 TEST(a_watcher_that_misses_a_change_is_found)

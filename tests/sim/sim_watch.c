@@ -233,7 +233,7 @@ static void follower_turn(struct follower *follower)
         return;
     }
     struct port *port = &all->ports[random_below(&all->random, all->world->n)];
-    if (port->node == NULL || !port->node->running || port->node->failed || port->node->old) {
+    if (port->node == NULL || !port->node->running || port->node->failed) {
         return;
     }
     follower->port = port;

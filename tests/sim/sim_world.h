@@ -32,7 +32,7 @@ enum sim_defect {
     SIM_DEFECT_REQUEST_FORGOTTEN,    /* A request that is sent again is carried out again */
     SIM_DEFECT_LOCK_GRANTED_TWICE,   /* A lock is granted although another lease holds it */
     SIM_DEFECT_DELETE_OF_NOTHING,    /* On one node, the delete of an absent key takes a revision */
-    SIM_DEFECT_VERSION_IGNORED,      /* Nodes of release 0.1 get commands that they do not know */
+    SIM_DEFECT_VERSION_IGNORED,      /* The cluster version rises beside an old member */
     SIM_DEFECT_WATCH_MISSES,         /* A watcher misses a change between history and feed */
     SIM_DEFECT_WATCH_REPEATS,        /* A watcher gets such a change twice */
     SIM_DEFECT_COPY_NOT_VERIFIED, /* A repair stores other bytes than those that fit the digest */

@@ -28,14 +28,13 @@
 #include <limits.h>
 
 #define COPY_MAGIC UINT64_C(0x5950434854564b54) /* "TKVTHCPY" */
-/* The versions of a piece. The second differs only in that its entries may be compressed with
- * LZ4. */
-#define COPY_VERSION     1
-#define COPY_VERSION_LZ4 2
+/* The version of a piece. Version 1, which old backups have, differs only in that no entry is
+ * compressed with LZ4. */
+#define COPY_VERSION 2
 
 static inline bool copy_version_is_known(uint64_t version)
 {
-    return version == COPY_VERSION || version == COPY_VERSION_LZ4;
+    return version == 1 || version == COPY_VERSION;
 }
 
 enum copy_record { COPY_RUN = 1, COPY_ENTRY, COPY_VOLUME, COPY_PART, COPY_END, COPY_ENDS };

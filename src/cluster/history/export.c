@@ -73,8 +73,7 @@ static int record_put(struct piece *piece, enum copy_record kind, uint64_t first
     struct bytes_writer out = bytes_writer_of(copy->bytes + copy->n, room);
     if (copy->n == 0) {
         bytes_put(&out, COPY_MAGIC, 8);
-        const bool has_lz4 = volume_series_allows_lz4(&piece->present->journal.options);
-        bytes_put(&out, has_lz4 ? COPY_VERSION_LZ4 : COPY_VERSION, 1);
+        bytes_put(&out, COPY_VERSION, 1);
     }
     bytes_put(&out, kind, 1);
     bytes_put_varint(&out, first);

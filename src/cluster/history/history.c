@@ -261,16 +261,6 @@ void history_copy_end(struct history *history, uint64_t wanted)
     thread_unlock(&history->thread);
 }
 
-void history_inventory_begin(struct history *history)
-{
-    atomic_store(&history->has_inventory, true);
-}
-
-void history_lz4_begin(struct history *history)
-{
-    atomic_store_explicit(&history->allows_lz4, true, memory_order_relaxed);
-}
-
 void history_copy_again(struct history *history)
 {
     thread_lock(&history->thread);

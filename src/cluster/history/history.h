@@ -185,12 +185,6 @@ void history_copy_end(struct history *history, uint64_t wanted);
  * current files aside as a part that gets no new entries (period_list.h), and sets
  * history_status.wanted. */
 void history_copy_again(struct history *history);
-/* Makes the history keep an inventory of its files (inventory.h). Call it only once no downgrade is
- * possible: releases before 0.5.0 would remove files without updating the inventory. */
-void history_inventory_begin(struct history *history);
-/* Lets the history compress with LZ4. Call it only from cluster version 5 on, because members copy
- * the history, and earlier releases cannot read such entries. */
-void history_lz4_begin(struct history *history);
 /* Announces that a piece of a history copy was requested from a member, or that no more will be.
  * The removal of erased values waits a while for an expected piece, so that it cleans that piece
  * too. */

@@ -227,9 +227,6 @@ struct history {
     struct period period;      /* The present period, which links to the closed ones */
     uint64_t n_rearrangements; /* See volume_series_options */
     struct inventory inventory;
-    /* The history keeps a list of its files on disk, to detect missing ones (inventory.h). */
-    atomic_bool has_inventory;
-    atomic_bool allows_lz4; /* history_lz4_begin was called */
     /* Reads keys' present metadata from the storage engine. Opened on demand, and closed whenever
      * the files are trimmed. */
     struct tiers_reader *engine_reader;

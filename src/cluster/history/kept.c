@@ -382,9 +382,7 @@ static void version_take(void *context, size_t i, int status, const struct tiers
         kept->until = 0;
     } else if (fate != FATE_NEEDLESS) {
         struct volume_series_change version = replaced_change(kept, record);
-        if (volume_series_allows_lz4(&round->period->journal.options)) {
-            version.packed = packed;
-        }
+        version.packed = packed;
         if (fate == FATE_REPLACED) {
             round->error = period_keep_replaced(period_of(round->period, kept), &version);
         }

@@ -162,9 +162,6 @@ static int accounts_update(struct history *history)
     if (error != 0) {
         return error;
     }
-    if (!atomic_load(&history->has_inventory)) {
-        return 0;
-    }
     return inventory_store(&history->inventory, &history->period);
 }
 
@@ -503,7 +500,6 @@ void history_files_open(struct history *history)
         .log_free_bytes_min = options->log_free_bytes_min,
         .memory_bytes = options->memory_bytes,
         .command_type = options->command_type,
-        .allows_lz4 = &history->allows_lz4,
         .erasures = &history->erase.state.waiting,
         .inventory = &history->inventory,
         .n_rearrangements = &history->n_rearrangements};

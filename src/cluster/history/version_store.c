@@ -108,9 +108,6 @@ static void entry_compress(struct version_store *store, struct log_entry *entry)
     if (store->is_dense) {
         command_compressor_resume(store->compressor);
     }
-    if (volume_series_allows_lz4(&store->options)) {
-        command_compressor_use_lz4(store->compressor);
-    }
     const void *compressed;
     const size_t bytes =
         command_entry_compress(store->compressor, entry->payload, entry->bytes, &compressed);

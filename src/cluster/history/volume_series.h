@@ -37,9 +37,6 @@ struct volume_series_options {
     uint64_t memory_bytes;
     uint8_t command_type; /* The type of the log entries that hold commands */
     bool is_version_store;
-    /* Points to whether a version store may have LZ4 and packed entries (packed_entry.h), which
-     * earlier releases cannot read. NULL means no. */
-    const atomic_bool *allows_lz4;
     /* Pending requests to erase keys from the history; may be NULL. */
     const struct erasures *erasures;
     /* The list of files that the history must have (inventory.h), if it includes this series;
@@ -49,11 +46,6 @@ struct volume_series_options {
      * that has paused must then begin again. May be NULL. */
     uint64_t *n_rearrangements;
 };
-
-static inline bool volume_series_allows_lz4(const struct volume_series_options *options)
-{
-    return options->allows_lz4 != NULL && atomic_load(options->allows_lz4);
-}
 
 struct volume_series {
     struct volume_series_options options;

@@ -102,12 +102,6 @@ static struct send_item *slice_open(struct backlog *backlog, struct send_item *w
 struct send_item *backlog_next(struct backlog *backlog, uint64_t now_ms)
 {
     struct send_item *first = backlog->first;
-    if (backlog->peer != BACKLOG_PEER_SLICES) {
-        if (first != NULL && backlog->peer == BACKLOG_PEER_EARLIER) {
-            return pop(backlog);
-        }
-        return NULL;
-    }
     if (first == NULL && backlog->whole_bytes < WINDOW_BYTES_MIN / SLICES_PER_WINDOW) {
         return NULL;
     }
@@ -126,14 +120,13 @@ struct send_item *backlog_next(struct backlog *backlog, uint64_t now_ms)
     return slice_open(backlog, first, first->bytes < most ? first->bytes : most, now_ms);
 }
 
-/* Handles one receipt. The first only announces that the peer supports slices; each later receipt
+/* Handles one receipt. The first only says that the peer accepts the connection; each later receipt
  * acknowledges the oldest open slice. Returns false if no slice is open. */
 static bool receipt_take(struct backlog *backlog, uint64_t now_ms)
 {
     backlog->passed_bytes = 0;
-    if (backlog->peer != BACKLOG_PEER_SLICES) {
-        backlog->peer = BACKLOG_PEER_SLICES;
-        backlog->whole_bytes = 0;
+    if (!backlog->is_accepted) {
+        backlog->is_accepted = true;
         return true;
     }
     if (backlog->n_open == 0) {

@@ -17,17 +17,9 @@
 #include "cluster/peer/slices.h"
 #include "cluster/peer/window.h"
 
-/* Whether the peer supports slices. */
-enum backlog_peer {
-    BACKLOG_PEER_UNKNOWN, /* No receipt has come yet. Large messages wait */
-    BACKLOG_PEER_SLICES,
-    /* No receipt came in time, so the peer is assumed to run an older release without slices.
-     * Messages are sent whole. */
-    BACKLOG_PEER_EARLIER,
-};
-
 struct backlog {
-    enum backlog_peer peer;
+    /* The first receipt has come, which says that the peer has accepted the connection. */
+    bool is_accepted;
     struct send_item *first, *last;
     struct window window;
     struct {

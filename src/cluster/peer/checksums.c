@@ -50,6 +50,11 @@ void checksum_put_prefix(unsigned char *prefix)
     prefix[3] = (unsigned char)(check >> 8);
 }
 
+void checksum_put_head(unsigned char *prefix, const unsigned char *head)
+{
+    bytes_little_endian_put(prefix + 4, head_check(prefix, head), 4);
+}
+
 void checksums_put_message(const struct raft_message *message, unsigned char *bytes)
 {
     unsigned char *head = bytes + MESSAGE_PREFIX_BYTES;
@@ -57,12 +62,7 @@ void checksums_put_message(const struct raft_message *message, unsigned char *by
         bytes_little_endian_put(head + size_of(bytes) - 8, checksum_of_payloads(message), 8);
     }
     checksum_put_prefix(bytes);
-    bytes_little_endian_put(bytes + 4, head_check(bytes, head), 4);
-}
-
-bool checksums_are_present(const unsigned char *prefix)
-{
-    return (prefix[1] | prefix[3]) != 0;
+    checksum_put_head(bytes, head);
 }
 
 bool checksum_prefix_holds(const unsigned char *prefix)

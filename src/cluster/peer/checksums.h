@@ -1,6 +1,5 @@
 /* The checksums of a Raft message. A message has a fixed-size "prefix", a "head" with the fields of
- * its type, and payloads (messages.h). The checksums are stored where libraft's format has zeros,
- * which no earlier release reads. So every message has them, and nothing is negotiated.
+ * its type, and payloads (messages.h). The checksums are stored where libraft's format has zeros.
  *
  *   place                           covers
  *   prefix, bytes 1 and 3           type, version and size. This checksum is never 0
@@ -19,12 +18,10 @@
 
 /* Adds all checksums to `bytes`, the encoded prefix and head of `message`. */
 void checksums_put_message(const struct raft_message *message, unsigned char *bytes);
-/* Adds only the prefix's own checksum. Used where no head follows the prefix. */
+/* These two add one checksum each. A slice has only that of the prefix. */
 void checksum_put_prefix(unsigned char *prefix);
+void checksum_put_head(unsigned char *prefix, const unsigned char *head);
 
-/* Returns whether the prefix has a checksum. A message without one comes from an older release, or
- * is damaged if earlier messages on its connection had checksums. */
-bool checksums_are_present(const unsigned char *prefix);
 bool checksum_prefix_holds(const unsigned char *prefix);
 bool checksum_head_holds(const unsigned char *prefix, const unsigned char *head);
 /* Computes the checksum of the payloads, which belongs into the last 8 bytes of the head. */

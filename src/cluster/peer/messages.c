@@ -25,18 +25,18 @@
 #include <assert.h>
 #include <string.h>
 
-#define VOTE_BYTES_1          32
-#define VOTE_BYTES            40
-#define VOTE_RESULT_BYTES_1   16
-#define VOTE_RESULT_BYTES     24
-#define APPEND_RESULT_BYTES_0 24
-#define APPEND_RESULT_BYTES   32
-#define APPEND_ENTRIES_AT     40 /* Where the first entry begins */
-#define APPEND_BYTES          48 /* The head's size without entries */
-#define ENTRY_BYTES           16
-#define INSTALL_CONF_AT       40
-#define INSTALL_BYTES         56 /* The head's size without the configuration */
-#define TIMEOUT_NOW_BYTES     24
+#define VOTE_BYTES          40
+#define VOTE_RESULT_BYTES   24
+#define APPEND_RESULT_BYTES 32
+#define APPEND_ENTRIES_AT   40 /* Where the first entry begins */
+#define APPEND_BYTES        48 /* The head's size without entries */
+#define ENTRY_BYTES         16
+#define INSTALL_CONF_AT     40
+#define INSTALL_BYTES       56 /* The head's size without the configuration */
+#define TIMEOUT_NOW_BYTES   24
+
+/* libraft's version of votes and results that have all the fields of these sizes. */
+#define FULL_VERSION 2
 
 #define VOTE_DISRUPTS_LEADER 1u
 #define VOTE_IS_PRE_VOTE     2u
@@ -221,14 +221,14 @@ static bool head_bytes_valid(unsigned char type, uint64_t bytes)
 {
     switch (type) {
     case RAFT_REQUEST_VOTE:
-        return bytes == VOTE_BYTES || bytes == VOTE_BYTES_1;
+        return bytes == VOTE_BYTES;
     case RAFT_REQUEST_VOTE_RESULT:
-        return bytes == VOTE_RESULT_BYTES || bytes == VOTE_RESULT_BYTES_1;
+        return bytes == VOTE_RESULT_BYTES;
     case RAFT_APPEND_ENTRIES:
         return bytes >= APPEND_BYTES &&
                bytes <= APPEND_BYTES + (uint64_t)MESSAGE_ENTRIES_MAX * ENTRY_BYTES;
     case RAFT_APPEND_ENTRIES_RESULT:
-        return bytes == APPEND_RESULT_BYTES || bytes == APPEND_RESULT_BYTES_0;
+        return bytes == APPEND_RESULT_BYTES;
     case RAFT_INSTALL_SNAPSHOT:
         return bytes >= INSTALL_BYTES + CONF_BYTES && bytes <= INSTALL_BYTES + CONF_BYTES_MAX;
     case RAFT_TIMEOUT_NOW:
@@ -238,14 +238,10 @@ static bool head_bytes_valid(unsigned char type, uint64_t bytes)
     }
 }
 
-/* Decodes the head of a RequestVote. Some senders write 0 as the version, which then follows from
- * the size. */
-static void vote_read(const unsigned char *at, size_t bytes, unsigned char version,
-                      struct raft_request_vote *vote)
+static void vote_read(const unsigned char *at, struct raft_request_vote *vote)
 {
-    bool full = bytes == VOTE_BYTES;
-    uint64_t flags = full ? bytes_little_endian_get(at + 32, 8) : 0;
-    *vote = (struct raft_request_vote){.version = version != 0 ? version : (full ? 2 : 1),
+    const uint64_t flags = bytes_little_endian_get(at + 32, 8);
+    *vote = (struct raft_request_vote){.version = FULL_VERSION,
                                        .term = bytes_little_endian_get(at, 8),
                                        .candidate_id = bytes_little_endian_get(at + 8, 8),
                                        .last_log_index = bytes_little_endian_get(at + 16, 8),
@@ -254,34 +250,26 @@ static void vote_read(const unsigned char *at, size_t bytes, unsigned char versi
                                        .pre_vote = (flags & VOTE_IS_PRE_VOTE) != 0};
 }
 
-static void vote_result_read(const unsigned char *at, size_t bytes, unsigned char version,
-                             struct raft_request_vote_result *result)
+static void vote_result_read(const unsigned char *at, struct raft_request_vote_result *result)
 {
     *result =
-        (struct raft_request_vote_result){.version = 1,
+        (struct raft_request_vote_result){.version = FULL_VERSION,
                                           .term = bytes_little_endian_get(at, 8),
-                                          .vote_granted = bytes_little_endian_get(at + 8, 8) != 0};
-    if (bytes == VOTE_RESULT_BYTES && version != 1) {
-        result->version = 2;
-        result->pre_vote = (at[16] & RESULT_OF_PRE_VOTE) != 0;
-        result->features = bytes_little_endian_get(at + 18, 2);
-        result->capacity = bytes_little_endian_get(at + 20, 2);
-    }
+                                          .vote_granted = bytes_little_endian_get(at + 8, 8) != 0,
+                                          .pre_vote = (at[16] & RESULT_OF_PRE_VOTE) != 0,
+                                          .features = bytes_little_endian_get(at + 18, 2),
+                                          .capacity = bytes_little_endian_get(at + 20, 2)};
 }
 
-static void append_result_read(const unsigned char *at, size_t bytes, unsigned char version,
-                               struct raft_append_entries_result *result)
+static void append_result_read(const unsigned char *at, struct raft_append_entries_result *result)
 {
-    bool full = bytes == APPEND_RESULT_BYTES;
     *result =
-        (struct raft_append_entries_result){.version = full && version == 0 ? 2 : version,
+        (struct raft_append_entries_result){.version = FULL_VERSION,
                                             .term = bytes_little_endian_get(at, 8),
                                             .rejected = bytes_little_endian_get(at + 8, 8),
-                                            .last_log_index = bytes_little_endian_get(at + 16, 8)};
-    if (full) {
-        result->features = bytes_little_endian_get(at + 24, 2);
-        result->capacity = result->version >= 2 ? bytes_little_endian_get(at + 26, 2) : 0;
-    }
+                                            .last_log_index = bytes_little_endian_get(at + 16, 8),
+                                            .features = bytes_little_endian_get(at + 24, 2),
+                                            .capacity = bytes_little_endian_get(at + 26, 2)};
 }
 
 /* Allocates the payload's buffer, and directs the next received bytes into it. `bytes` is at least
@@ -398,23 +386,23 @@ static int head_read(struct message_decoder *decoder)
     unsigned char version = decoder->prefix[2];
     size_t bytes = bytes_little_endian_get(decoder->prefix + 8, 8);
     struct raft_message *message = &decoder->message;
-    if (decoder->is_sealed && !checksum_head_holds(decoder->prefix, at)) {
+    if (!checksum_head_holds(decoder->prefix, at)) {
         return RAFT_CORRUPT;
     }
     decoder->payloads_seal = bytes_little_endian_get(at + bytes - 8, 8);
     int error = 0;
     switch (type) {
     case RAFT_REQUEST_VOTE:
-        vote_read(at, bytes, version, &message->request_vote);
+        vote_read(at, &message->request_vote);
         break;
     case RAFT_REQUEST_VOTE_RESULT:
-        vote_result_read(at, bytes, version, &message->request_vote_result);
+        vote_result_read(at, &message->request_vote_result);
         break;
     case RAFT_APPEND_ENTRIES:
         error = append_read(decoder, at, bytes, version);
         break;
     case RAFT_APPEND_ENTRIES_RESULT:
-        append_result_read(at, bytes, version, &message->append_entries_result);
+        append_result_read(at, &message->append_entries_result);
         break;
     case RAFT_INSTALL_SNAPSHOT:
         error = install_read(decoder, at, bytes, version);
@@ -434,8 +422,7 @@ static int head_read(struct message_decoder *decoder)
 /* Validates the prefix once it is complete, and allocates the buffer for the head. */
 static int prefix_read(struct message_decoder *decoder)
 {
-    decoder->is_sealed = decoder->is_sealed || checksums_are_present(decoder->prefix);
-    if (decoder->is_sealed && !checksum_prefix_holds(decoder->prefix)) {
+    if (!checksum_prefix_holds(decoder->prefix)) {
         return RAFT_CORRUPT;
     }
     if (decoder->prefix[0] == MESSAGE_SLICE) {
@@ -481,7 +468,7 @@ int message_decoder_filled(struct message_decoder *decoder, size_t n, bool *ret_
             return error;
         }
     }
-    if (decoder->is_sealed && message_payloads(&decoder->message) > 0 &&
+    if (message_payloads(&decoder->message) > 0 &&
         checksum_of_payloads(&decoder->message) != decoder->payloads_seal) {
         return RAFT_CORRUPT;
     }

@@ -1,5 +1,4 @@
-/* The wire format of Raft's messages. It is the format of libraft's own backend, because nodes of
- * an earlier release use that.
+/* The wire format of Raft's messages. It is the format of libraft's own backend.
  *
  * A message has three parts; integers are little-endian:
  *
@@ -50,9 +49,6 @@ struct message_decoder {
     struct raft_message message; /* Set once the head is decoded; its type is 0 before that */
     unsigned char *room;         /* Where the next bytes belong */
     size_t room_bytes;
-    /* Messages without checksums are rejected. The caller may set this flag; the decoder sets it
-     * when the first message with a checksum arrives. */
-    bool is_sealed;
     uint64_t payloads_seal;
 };
 

@@ -3,12 +3,14 @@
 #include "cluster/peer/preamble.h"
 
 #include "base/bytes.h"
+#include "base/cluster_version_table.h"
 
 #include <string.h>
 #include <xxhash.h>
 
-#define MAGIC   0x50564b54u /* "TKVP" */
-#define VERSION 1
+#define MAGIC             0x50564b54u /* "TKVP" */
+#define VERSION           1
+#define VERSION_EXCLUSIVE 2
 
 #define SEAL_MAGIC 0x4b43u /* "CK" */
 #define SEAL_AT    42
@@ -42,7 +44,7 @@ void preamble_encode(const struct preamble *preamble, unsigned char ret_bytes[PR
     size_t length = strnlen(preamble->address, PREAMBLE_ADDRESS_BYTES - 1);
     memset(ret_bytes, 0, PREAMBLE_BYTES);
     bytes_put(&out, MAGIC, 4);
-    bytes_put(&out, VERSION, 2);
+    bytes_put(&out, preamble->excludes_previous ? VERSION_EXCLUSIVE : VERSION, 2);
     bytes_put(&out, (uint64_t)preamble->kind, 2);
     bytes_put(&out, preamble->cluster_id, 8);
     bytes_put(&out, preamble->source, 8);
@@ -51,6 +53,7 @@ void preamble_encode(const struct preamble *preamble, unsigned char ret_bytes[PR
     bytes_put(&out, length, 2);
     (void)bytes_skip(&out, SEAL_BYTES);
     bytes_put_string(&out, preamble->address, length);
+    bytes_put(&out, CLUSTER_VERSION_NOW, 1);
     const bool resumes = preamble->can_resume;
     if ((resumes || preamble->confirmed_index != 0) && length <= CONFIRMED_ADDRESS_MAX) {
         out.at = ret_bytes + CONFIRMED_AT;
@@ -58,7 +61,7 @@ void preamble_encode(const struct preamble *preamble, unsigned char ret_bytes[PR
         bytes_put(&out, resumes ? preamble->ticket : preamble->confirmed_term, 8);
         bytes_put(&out, resumes ? preamble->offset : preamble->confirmed_index, 8);
     }
-    if (preamble->is_sealed) {
+    if (!preamble->is_probe) {
         bytes_little_endian_put(ret_bytes + SEAL_AT, seal_of(ret_bytes), SEAL_BYTES);
     }
 }
@@ -75,14 +78,17 @@ bool preamble_decode(const unsigned char bytes[PREAMBLE_BYTES], struct preamble 
     preamble.destination = bytes_get(&in, 8);
     preamble.incarnation = bytes_get(&in, 8);
     uint64_t length = bytes_get(&in, 2);
-    preamble.is_sealed = bytes_get(&in, SEAL_BYTES) != 0;
-    if (magic != MAGIC || version != VERSION || (kind != PREAMBLE_RAFT && kind != PREAMBLE_STATE) ||
-        preamble.source == 0 || length == 0 || length >= PREAMBLE_ADDRESS_BYTES ||
-        memchr(in.at, 0, length) != NULL || preamble_is_damaged(bytes)) {
+    preamble.is_probe = bytes_get(&in, SEAL_BYTES) == 0;
+    preamble.excludes_previous = version == VERSION_EXCLUSIVE;
+    if (magic != MAGIC || (version != VERSION && version != VERSION_EXCLUSIVE) ||
+        (kind != PREAMBLE_RAFT && kind != PREAMBLE_STATE) || preamble.source == 0 || length == 0 ||
+        length >= PREAMBLE_ADDRESS_BYTES || memchr(in.at, 0, length) != NULL ||
+        preamble_is_damaged(bytes)) {
         return false;
     }
     preamble.kind = (enum preamble_kind)kind;
     memcpy(preamble.address, in.at, length);
+    preamble.cluster_version = in.at[length];
     in.at = bytes + CONFIRMED_AT;
     magic = 0;
     if (length <= CONFIRMED_ADDRESS_MAX) {

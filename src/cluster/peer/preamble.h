@@ -4,26 +4,26 @@
  * It has 304 bytes; integers are little-endian:
  *
  *   u32         magic "TKVP"
- *   u16         version
+ *   u16         version: 1, or 2 to be refused by releases up to 0.8
  *   u16         kind of connection
  *   u64         cluster id
  *   u64         source
  *   u64         destination
  *   u64         incarnation (random id) of the destination's data directory, if known
  *   u16         length of the address
- *   2 bytes     "CK"; zeros from releases up to 0.3, which do not read them
- *   u32         XXH3 of the preamble with zeros in this place; zeros from those releases
- *   256 bytes   address of the source, then zeros
+ *   2 bytes     "CK"; zeros in a probe
+ *   u32         XXH3 of the preamble with zeros in this place; zeros in a probe
+ *   256 bytes   address of the source; a byte with the newest cluster version that the source
+ *               knows, which is 0 from releases up to 0.8; then zeros
  *
  * If the address leaves room, the last 24 of these 256 bytes say how much of the log the
- * destination has acknowledged. Older releases write zeros there and do not read them:
+ * destination has acknowledged:
  *
  *   u64         magic "TKVPCONF"
  *   u64         term
  *   u64         index
  *
- * A request for a state transfer has "TKVPRESU", a ticket and an offset there instead. Releases up
- * to 0.5 ignore them.
+ * A request for a state transfer has "TKVPRESU", a ticket and an offset there instead.
  */
 #ifndef TIERKV_CLUSTER_PEER_PREAMBLE_H
 #define TIERKV_CLUSTER_PEER_PREAMBLE_H
@@ -53,9 +53,13 @@ struct preamble {
      * position at which to resume. */
     uint64_t ticket, offset;
     bool can_resume;
-    /* The preamble and all later messages have checksums. The source also accepts acknowledgements
-     * for the parts of large messages (slices.h). */
-    bool is_sealed;
+    /* The source only tests whether it is admitted, and gets no receipt (slices.h). */
+    bool is_probe;
+    /* Makes the preamble unreadable for the previous release and all older ones. */
+    bool excludes_previous;
+    /* The newest cluster version that the source knows, or 0 if it does not say. preamble_encode
+     * always writes this program's. */
+    unsigned cluster_version;
     char address[PREAMBLE_ADDRESS_BYTES];
 };
 

@@ -22,12 +22,6 @@
 #define PAUSE_MS 100
 /* How long a message waits for a connection. */
 #define WAIT_MS_MAX 1000
-/* How long large messages wait for the first receipt, in addition to three times the duration of
- * connecting. After that the peer counts as an older release without slices, until a receipt
- * arrives. */
-#define RECEIPT_MS_MAX 250
-/* Replaces RECEIPT_MS_MAX for a peer that has sent receipts on an earlier connection. */
-#define RECEIPT_AGAIN_MS_MAX 2000
 /* Connection attempts rotate their starting address through at most this many addresses of a peer.
  */
 #define ADDRESSES_MAX 16
@@ -58,11 +52,8 @@ struct sender {
     uv_tcp_t *stream;            /* NULL: not connected */
     struct tls_channel *channel; /* NULL: not connected by TLS */
     char input[512];
-    uv_timer_t pause; /* Delays the next attempt, or limits the wait for the first receipt */
+    uv_timer_t pause; /* Delays the next attempt */
     uint64_t connected_ms;
-    /* The peer sent receipts on its last connection. Connections that ended while the first receipt
-     * was still awaited do not count. */
-    bool had_receipts;
     struct backlog backlog;
     uint64_t attempted_ms; /* When the last attempt began; 0: never */
     /* How often a failed attempt has moved on to the peer's next address. */
@@ -108,10 +99,6 @@ static void disconnect(struct sender *sender)
     if (sender->stream != NULL) {
         stream_close(sender->stream);
         sender->stream = NULL;
-        if (sender->backlog.peer != BACKLOG_PEER_UNKNOWN) {
-            sender->had_receipts = sender->backlog.peer == BACKLOG_PEER_SLICES;
-        }
-        uv_timer_stop(&sender->pause);
     }
     tls_channel_free(sender->channel);
     sender->channel = NULL;
@@ -132,7 +119,7 @@ static void connection_lost(struct sender *sender)
 {
     const struct senders *senders = sender->senders;
     const raft_id peer = sender->peer;
-    const bool has_receipt = sender->backlog.peer == BACKLOG_PEER_SLICES;
+    const bool has_receipt = sender->backlog.is_accepted;
     const bool is_refused = !has_receipt && sender->channel == NULL;
     disconnect(sender);
     if (has_receipt) {
@@ -294,9 +281,13 @@ static void on_piece_written(uv_write_t *write, int status)
     pieces_write(sender);
 }
 
-/* Moves all items that the backlog releases to the write queue, and writes them. */
+/* Moves all items that the backlog releases to the write queue, and writes them. Without a
+ * connection they stay in the backlog, where they expire as whole messages. */
 static void flush(struct sender *sender)
 {
+    if (sender->stream == NULL) {
+        return;
+    }
     const uint64_t now = uv_now(sender->loop);
     for (struct send_item *next; (next = backlog_next(&sender->backlog, now)) != NULL;) {
         push(sender, next);
@@ -343,20 +334,11 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buffer)
     }
     /* Log damage only if the bytes should have been a receipt. First bytes of another size are a
      * rejection, or come from a program that is not a peer. */
-    if (n == SLICE_RECEIPT_BYTES || (n > 0 && sender->backlog.peer == BACKLOG_PEER_SLICES)) {
+    if (n == SLICE_RECEIPT_BYTES || (n > 0 && sender->backlog.is_accepted)) {
         connection_log_write(&sender->senders->calls.connection_log, uv_now(sender->loop),
                              CONNECTION_LOG_DAMAGED, sender->address, "they are no receipt");
     }
     connection_lost(sender);
-}
-
-static void on_receipt_late(uv_timer_t *timer)
-{
-    struct sender *sender = timer->data;
-    if (sender->backlog.peer == BACKLOG_PEER_UNKNOWN) {
-        sender->backlog.peer = BACKLOG_PEER_EARLIER;
-        flush(sender);
-    }
 }
 
 /* Writes the preamble, and then the messages that wait. */
@@ -388,15 +370,11 @@ static int connection_begin(struct sender *sender)
         return error;
     }
     sender->connected_ms = uv_now(sender->loop);
-    uv_timer_start(&sender->pause, on_receipt_late,
-                   (sender->had_receipts ? RECEIPT_AGAIN_MS_MAX : RECEIPT_MS_MAX) +
-                       3 * (sender->connected_ms - sender->attempted_ms),
-                   0);
     if (sender->channel == NULL) {
         return plain_begin(sender);
     }
     sender->unencrypted = sender->first;
-    pieces_write(sender);
+    flush(sender);
     return 0;
 }
 

@@ -29,13 +29,12 @@ static int slice_begin(struct slices_decoder *decoder)
 {
     const unsigned char *prefix = decoder->whole.prefix;
     const uint64_t bytes = bytes_little_endian_get(prefix + 8, 8);
-    if (!decoder->whole.is_sealed || bytes > SLICE_BYTES_MAX) {
+    if (bytes > SLICE_BYTES_MAX) {
         return RAFT_MALFORMED;
     }
     if (bytes_little_endian_get(prefix + 4, 4) != 0) {
         return RAFT_CORRUPT;
     }
-    decoder->sliced.is_sealed = true;
     decoder->left_bytes = bytes;
     decoder->n_ended += bytes == 0;
     return 0;

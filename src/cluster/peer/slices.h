@@ -4,10 +4,9 @@
  * bytes as the prefix says, perhaps none. Concatenated, the bytes of all slices form ordinary
  * messages, with checksums of their own.
  *
- * The receiver acknowledges each slice with a "receipt", on the same connection. If the
- * connection's preamble has a checksum, it also sends an initial receipt, which tells the sender
- * that slices are supported. So older releases get neither slices nor receipts. This module does no
- * I/O.
+ * The receiver acknowledges each slice with a "receipt", on the same connection. It also
+ * sends an initial receipt, which tells the sender that the connection is accepted. This module
+ * does no I/O.
  */
 #ifndef TIERKV_CLUSTER_PEER_SLICES_H
 #define TIERKV_CLUSTER_PEER_SLICES_H

@@ -107,18 +107,6 @@ static bool has_aes_instructions(void)
 #endif
 }
 
-/* Pads the ClientHello to at least PREAMBLE_BYTES, with a long dummy ALPN name. A node of release
- * 0.1 waits for that many bytes before it checks them. With the padding it rejects the TLS
- * connection at once, instead of waiting for more. */
-static bool hello_pad(SSL *ssl)
-{
-    unsigned char protocols[1 + UINT8_MAX];
-    _Static_assert(sizeof(protocols) + 48 >= PREAMBLE_BYTES, "a hello has 48 bytes without it");
-    memset(protocols, '-', sizeof(protocols));
-    protocols[0] = UINT8_MAX;
-    return SSL_set_alpn_protos(ssl, protocols, sizeof(protocols)) == 0;
-}
-
 static bool ssl_configure(SSL *ssl, enum tls_use use)
 {
     if (use == TLS_CALL_PEERS) {
@@ -129,8 +117,7 @@ static bool ssl_configure(SSL *ssl, enum tls_use use)
     /* The TLS contexts prefer AES-128-GCM, unless the connecting peer prefers ChaCha20. Prefer
      * ChaCha20 on a processor without AES instructions. */
     return SSL_set_min_proto_version(ssl, TLS1_3_VERSION) == 1 &&
-           (has_aes_instructions() || SSL_set_ciphersuites(ssl, CIPHERS_WITHOUT_AES) == 1) &&
-           (use != TLS_CALL_PEERS || hello_pad(ssl));
+           (has_aes_instructions() || SSL_set_ciphersuites(ssl, CIPHERS_WITHOUT_AES) == 1);
 }
 
 struct tls_channel *tls_channel_new(struct tls *tls, enum tls_use use)

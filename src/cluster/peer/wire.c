@@ -68,7 +68,6 @@ static void introduce(void *context, raft_id peer, struct preamble *preamble)
 {
     struct wire *wire = context;
     preamble->source = wire->id;
-    preamble->is_sealed = true;
     memcpy(preamble->address, wire->address, sizeof(wire->address));
     wire->callbacks->introduce(wire->context, peer, preamble);
     senders_introduced(&wire->senders, preamble);

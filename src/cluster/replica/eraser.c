@@ -12,7 +12,6 @@
  */
 #include "cluster/replica/eraser.h"
 
-#include "base/cluster_version_table.h"
 #include "cluster/history/history.h"
 #include "cluster/replica/history_leftover.h"
 #include "cluster/replica/replica_private.h"
@@ -25,11 +24,9 @@
 /* The leader delays the purge for this many election timeouts for a member that makes no progress.
  */
 #define PATIENCE_TIMEOUTS 10
-/* Limits on the number of pending erasures. The state stores only the latest erasures, and a start
- * must find all pending ones there. The limits leave room for members that are slower than the
- * leader. */
-#define PENDING_MAX       (ERASURE_ROWS_MAX / 4)
-#define PENDING_EARLY_MAX (ERASURE_ROWS_EARLY_MAX / 2)
+/* The limit on pending erasures. The state stores only the latest erasures, and a start must find
+ * all pending ones there. The limit leaves room for members that are slower than the leader. */
+#define PENDING_MAX (ERASURE_ROWS_MAX / 4)
 
 void eraser_add(void *context, const struct state_erasure *erasure)
 {
@@ -75,9 +72,7 @@ static uint64_t finished(const struct replica *replica)
 
 bool eraser_is_full(const struct replica *replica, uint64_t n_unapplied)
 {
-    const bool is_early = state_cluster_version(replica->state) < CLUSTER_VERSION_OF_MANY_ERASURES;
-    return replica->eraser.last - finished(replica) + n_unapplied >=
-           (is_early ? PENDING_EARLY_MAX : PENDING_MAX);
+    return replica->eraser.last - finished(replica) + n_unapplied >= PENDING_MAX;
 }
 
 int eraser_open(struct replica *replica)

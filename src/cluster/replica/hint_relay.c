@@ -5,7 +5,6 @@
 
 #include "cluster/replica/replica_private.h"
 
-#include "base/cluster_version_table.h"
 #include "cluster/replica/forward/transport.h"
 #include "tiers/hints.h"
 
@@ -158,9 +157,6 @@ void hint_relay_receive(struct replica *replica, const struct forward_frame *fra
 
 void hint_relay_turn(struct replica *replica)
 {
-    if (state_cluster_version(replica->state) < CLUSTER_VERSION_OF_HINTS) {
-        return;
-    }
     if (driver_is_leader(&replica->driver)) {
         replica->hint_relay.asked = 0;
         hints_send(replica, replica_now_ms(replica));

@@ -3,8 +3,7 @@
  * tiers. Hints are not in the log, and may be lost. All functions run on the Raft loop.
  *
  * A member that has caught up asks the leader for one batch, and asks again when that has arrived.
- * So at most one small batch is queued ahead of Raft's messages, however slow the network is. Both
- * sides wait for cluster version 2, so older releases see neither requests nor batches.
+ * So at most one small batch is queued ahead of Raft's messages, however slow the network is.
  *
  *   kind                   number of the frame                      payload
  *   FORWARD_HINTS_WANTED   how often the member has dropped hints   zeros

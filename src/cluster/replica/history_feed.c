@@ -309,38 +309,21 @@ static void replaced_packed(void *context, const struct tiers_record *by,
     replaced_await(replica, is_crowded);
 }
 
-/* Lets the history use LZ4, and take compressed values as they are, if the cluster version allows
- * it. The latter pauses while the engine carries out an erasure, because its dictionaries may still
- * contain pieces of the erased values. */
-static void formats_choose(struct replica *replica)
+/* Lets the history take compressed values as they are. That pauses while the engine carries out an
+ * erasure, because its dictionaries may still contain pieces of the erased values. */
+static void packed_values_allow(struct replica *replica)
 {
-    const bool is_allowed = state_cluster_version(replica->state) >= CLUSTER_VERSION_OF_LZ4;
     const bool is_erasing = tiers_purged(replica->tiers) < replica->eraser.last;
-    if (is_allowed) {
-        history_lz4_begin(replica->history_feed.history);
-    }
-    tiers_apply_observe_packed(replica->tiers, is_allowed && !is_erasing ? replaced_packed : NULL);
-}
-
-/* Lets the engine keep replaced versions, and the history keep an inventory of its files, if the
- * cluster version allows it. Call it only once the loop runs: by then the engine has received the
- * pending erasures again, as tiers_keep_begin requires. */
-static void keeping_begin(struct replica *replica)
-{
-    if (state_cluster_version(replica->state) >= CLUSTER_VERSION_OF_KEPT_VERSIONS) {
-        tiers_keep_begin(replica->tiers);
-        if (replica->history_feed.history != NULL) {
-            history_inventory_begin(replica->history_feed.history);
-        }
-    }
+    tiers_apply_observe_packed(replica->tiers, is_erasing ? NULL : replaced_packed);
 }
 
 void history_feed_begin(struct replica *replica, raft_index index)
 {
     struct history_feed *feed = &replica->history_feed;
     if (feed->history != NULL) {
-        keeping_begin(replica);
-        formats_choose(replica);
+        /* By now the engine has received the pending erasures again, as this call requires. */
+        tiers_keep_begin(replica->tiers);
+        packed_values_allow(replica);
         feed->applying = index;
         const uint64_t horizon = history_report_limit(feed->history, index);
         tiers_apply_observe_replaced(replica->tiers,
@@ -426,7 +409,7 @@ void history_feed_turn(struct replica *replica)
 {
     struct history *history = replica->history_feed.history;
     uint64_t index = history != NULL ? history_asks(history) : 0;
-    keeping_begin(replica);
+    tiers_keep_begin(replica->tiers);
     if (history != NULL && replica->history_feed.limit != UINT64_MAX) {
         flush_limit(replica);
     }

@@ -52,9 +52,10 @@ raft_id leadership_leader(const struct replica *replica)
 
 uint64_t leadership_lease_until_ms(const struct replica *replica)
 {
-    return agreement_holds(&replica->agreement)
-               ? leader_lease_until_ms(&replica->leader_lease, &replica->driver)
-               : 0;
+    if (!agreement_holds(&replica->agreement) || !cluster_version_allows_writes(replica)) {
+        return 0;
+    }
+    return leader_lease_until_ms(&replica->leader_lease, &replica->driver);
 }
 
 bool leadership_has_lease(const struct replica *replica)

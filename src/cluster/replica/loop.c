@@ -13,7 +13,6 @@
 
 #include "cluster/replica/replica_private.h"
 
-#include "base/cluster_version_table.h"
 #include "cluster/replica/forward/messages.h"
 #include "cluster/replica/recent_changes.h"
 #include "runtime/access_trace/trace.h"
@@ -358,12 +357,6 @@ static bool may_stand(void *context)
     return own_member_is_known(context);
 }
 
-static bool fails_over(void *context)
-{
-    return state_cluster_version(((struct replica *)context)->state) >=
-           CLUSTER_VERSION_OF_FAST_FAILOVER;
-}
-
 /* Whether a follower's log has room for another entry, in memory and on disk.
  *
  * The leader slows writes much earlier (throttle.c). So only a follower whose engine is slower than
@@ -524,7 +517,6 @@ const struct driver_callbacks replica_loop_driver_callbacks = {
     .apply_bytes = apply_bytes,
     .apply_ready = apply_ready,
     .may_stand = may_stand,
-    .fails_over = fails_over,
     .log_takes = log_takes,
     .vote_store = vote_store,
     .stored_first = stored_first,
@@ -647,9 +639,9 @@ static void run_turn(struct replica *replica)
     if (replica->driver.failed) {
         return;
     }
+    cluster_version_turn(replica);
     timekeeper_turn(replica);
     own_member_register(replica);
-    cluster_version_turn(replica);
     forming_turn(replica);
     change_advance(replica);
     batcher_resume(replica);

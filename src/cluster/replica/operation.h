@@ -48,8 +48,6 @@
     X(REPLICA_FORMING, -61,                                                                        \
       "the cluster takes no writes until more nodes of initial_cluster have joined")               \
     X(REPLICA_DAMAGED, -70, "a part of the index is damaged, and has no good copy")                \
-    X(REPLICA_KEY_TOO_EARLY, -21,                                                                  \
-      "keys of more than 511 bytes need version 0.3 on all members of the cluster")                \
     X(REPLICA_TOO_EARLY, -20,                                                                      \
       "this request needs a higher cluster version, which not all members have confirmed; "        \
       "see tierkv health")
@@ -125,8 +123,7 @@ struct replica_operation {
     void (*returned)(struct replica *replica, struct replica_operation *operation);
     /* If another node leads, forward the operation to it. For writes, read indexes and lease
      * operations. A write or read index returns once this node has applied the result, so a `stale`
-     * read here sees the write. With this flag, REPLICA_NOT_LEADER occurs only while a member runs
-     * a release before 0.2.0. */
+     * read here sees the write. */
     bool forward;
     /* Tells how recent the permission check was. The value is the sum of 1 and two version counters
      * at the time of the check: that of the users and roles, and that of the rules (the constraints
@@ -202,8 +199,7 @@ struct replica_operation {
              * followed by a NUL. */
             char *message;
             size_t message_bytes;
-            /* The question is about health checks: see replica_check_questions(). The member must
-             * run release 0.4 or later. */
+            /* The question is about health checks: see replica_check_questions(). */
             bool is_about_checks;
         };
         /* For a change of the membership. Borrowed until the operation returns. */
@@ -249,8 +245,7 @@ struct replica_change {
      * node has lost its data; the removal is then allowed only if the member of that name is dead.
      */
     bool is_own;
-    /* If another node leads, forward the change to it. REPLICA_NOT_LEADER then means that the
-     * leader is older than release 0.3. */
+    /* If another node leads, forward the change to it. */
     bool forward;
     /* Result: some step of the change may already be in a leader's Raft log, even if the request
      * failed. */
@@ -386,8 +381,8 @@ struct replica_operation *replica_lease_new(enum replica_operation_type type, ui
 struct replica_operation *replica_change_new(enum replica_operation_type type,
                                              struct replica_change *change);
 /* Creates an operation that sends a copy of `question` to a member, or returns NULL if out of
- * memory. The operation needs no leader. It may fail with REPLICA_NO_MEMBER, with REPLICA_TOO_EARLY
- * if the member is older than release 0.3, or with REPLICA_UNREACHABLE after 2 s. */
+ * memory. The operation needs no leader. It may fail with REPLICA_NO_MEMBER,
+ * or with REPLICA_UNREACHABLE after 2 s. */
 struct replica_operation *replica_ask_new(const char *member, const void *question, size_t bytes);
 void replica_operation_free(struct replica_operation *operation);
 

@@ -245,8 +245,7 @@ static bool source_ask(struct rebuild *rebuild, struct rebuild_source *source)
     download->preamble = (struct preamble){.kind = PREAMBLE_STATE,
                                            .cluster_id = rebuild->identity.cluster_id,
                                            .source = rebuild->identity.raft_id,
-                                           .destination = source->id,
-                                           .is_sealed = true};
+                                           .destination = source->id};
     snprintf(download->preamble.address, sizeof(download->preamble.address), "%s",
              rebuild->options.raft_address);
     memcpy(download->address, source->address, sizeof(download->address));

@@ -112,12 +112,6 @@ static bool never(void *context)
     return false;
 }
 
-static bool always(void *context)
-{
-    (void)context;
-    return true;
-}
-
 static void state_changed(void *context)
 {
     (void)context;
@@ -130,14 +124,11 @@ static void snapshot_offered(void *context, raft_index index)
     (void)index;
 }
 
-/* `may_stand` is always false, so the voter never stands for election. `fails_over` is always true,
- * which then enables only one rule of the fast failover: the voter forgets a silent leader. That
- * rule is safe whichever releases the other members run. */
+/* `may_stand` is always false, so the voter never stands for election. */
 static const struct driver_callbacks driver_callbacks = {.send = message_send,
                                                          .now_ms = now_ms,
                                                          .set_timer = set_timer,
                                                          .may_stand = never,
-                                                         .fails_over = always,
                                                          .log_takes = log_takes,
                                                          .vote_store = vote_store,
                                                          .state_changed = state_changed,
@@ -177,7 +168,7 @@ static void introduce(void *context, raft_id destination, struct preamble *pream
  * messages.
  *
  * The driver must not see a batch of messages that are not Raft's own (forward/transport.h): it
- * would reject the batch, and the sender would conclude that this node runs an older release. Nor
+ * would reject the batch as an outdated message. Nor
  * must it see TimeoutNow, which would make libraft stand for election.
  */
 static void received(void *context, struct raft_message *message)

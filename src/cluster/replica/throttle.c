@@ -16,8 +16,6 @@
 
 #include "tiers/backlog.h"
 
-#include "base/cluster_version_table.h"
-
 /* A follower does not count for the quickest majority if it lacks an entry that was committed this
  * long ago. */
 #define CURRENT_MS 250
@@ -68,10 +66,7 @@ void throttle_update(struct replica *replica)
         engine = log = 0;
     }
     throttle->pressure = engine > log ? engine : log;
-    driver_set_pressure(&replica->driver,
-                        state_cluster_version(replica->state) >= CLUSTER_VERSION_OF_PRESSURE
-                            ? (uint8_t)(throttle->pressure * DRIVER_PRESSURE_MAX)
-                            : 0);
+    driver_set_pressure(&replica->driver, (uint8_t)(throttle->pressure * DRIVER_PRESSURE_MAX));
     if (driver_is_leader(&replica->driver)) {
         const double others = majority_pressure(replica, now_ms);
         brake_update(&throttle->proposals, now_ms,

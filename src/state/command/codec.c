@@ -487,20 +487,6 @@ void command_op_erase(unsigned char *op)
     bytes_little_endian_put(op + 16, COMMAND_ERASED, 8);
 }
 
-bool command_notes_or_keeps(const void *command, size_t bytes)
-{
-    struct command_view view = view_of(command, bytes);
-    for (size_t i = 0; i < view.n_ops && view.type == COMMAND_TXN; i++) {
-        struct command_op op;
-        command_view_next(&view, &op);
-        if (op.type == COMMAND_OP_NOTE ||
-            (op.type == COMMAND_OP_PUT && (op.options & COMMAND_KEEP_EXPIRY) != 0)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 int command_entry_decode(const void *entry, size_t bytes, struct command_entry_view *ret_view)
 {
     const unsigned char *at = entry;

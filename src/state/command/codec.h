@@ -47,9 +47,6 @@ static inline bool command_op_acquires(const struct command_op *op, bool is_guar
     return op->type == COMMAND_OP_LOCK ||
            (op->type == COMMAND_OP_PUT && op->lease != 0 && (op->value_len == 0 || is_guarded));
 }
-/* Whether a valid command is a transaction with a COMMAND_OP_NOTE (the reason for the change, as
- * text) or the option COMMAND_KEEP_EXPIRY. Release 0.2 can decode neither. */
-bool command_notes_or_keeps(const void *command, size_t bytes);
 
 struct command_entry_view {
     size_t count;              /* Number of commands */

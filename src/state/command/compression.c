@@ -2,7 +2,6 @@
 #include "state/command/compression.h"
 
 #include "base/bytes.h"
-#include "base/number.h"
 #include "state/command/codec.h"
 
 #include <lz4.h>
@@ -14,10 +13,6 @@
 #define HEAD_BYTES 16
 #define ALIGNMENT  8
 
-/* The zstd level; negative levels are the fast ones. Level -3 shrinks JSON to a quarter. The
- * smaller entry is faster to checksum, which saves three times the time that compressing takes.
- * Level 1 shrinks JSON to a sixth, but takes twice as long. */
-#define ZSTD_LEVEL (-3)
 /* How fast LZ4 skips bytes without a match. On JSON, 2 saves a tenth of the time of 1, for 1 % more
  * bytes. */
 #define LZ4_ACCELERATION 2
@@ -30,9 +25,7 @@
 #define SKIPPED_MAX 64u
 
 struct command_compressor {
-    bool uses_lz4;
     size_t saving_divisor; /* An entry must shrink by this part of its size */
-    ZSTD_CCtx *context;
     unsigned char *bytes;
     size_t capacity;
     unsigned n_skip;    /* Number of entries still to be skipped */
@@ -52,11 +45,6 @@ struct command_compressor *command_compressor_new(void)
         return NULL;
     }
     compressor->saving_divisor = SAVING_DIVISOR;
-    compressor->context = ZSTD_createCCtx();
-    if (compressor->context == NULL) {
-        free(compressor);
-        return NULL;
-    }
     return compressor;
 }
 
@@ -65,7 +53,6 @@ void command_compressor_free(struct command_compressor *compressor)
     if (compressor == NULL) {
         return;
     }
-    ZSTD_freeCCtx(compressor->context);
     free(compressor->bytes);
     free(compressor);
 }
@@ -115,11 +102,6 @@ static size_t aligned(size_t bytes)
     return (bytes + ALIGNMENT - 1) / ALIGNMENT * ALIGNMENT;
 }
 
-void command_compressor_use_lz4(struct command_compressor *compressor)
-{
-    compressor->uses_lz4 = true;
-}
-
 void command_compressor_accept_less(struct command_compressor *compressor)
 {
     compressor->saving_divisor = 2 * (size_t)SAVING_DIVISOR;
@@ -138,18 +120,6 @@ static void back_off(struct command_compressor *compressor)
     compressor->n_skip = compressor->n_skipped;
 }
 
-/* Compresses an entry into `frame`, and returns the frame's size. Returns 0 if it exceeds
- * `room`. */
-static size_t frame_encode(struct command_compressor *compressor, const void *entry, size_t bytes,
-                           void *frame, size_t room)
-{
-    if (compressor->uses_lz4) {
-        return (size_t)LZ4_compress_fast(entry, frame, (int)bytes, (int)room, LZ4_ACCELERATION);
-    }
-    const size_t n = ZSTD_compressCCtx(compressor->context, frame, room, entry, bytes, ZSTD_LEVEL);
-    return ZSTD_isError(n) ? 0 : n;
-}
-
 size_t command_entry_compress(struct command_compressor *compressor, const void *entry,
                               size_t bytes, const void **ret_compressed)
 {
@@ -160,19 +130,20 @@ size_t command_entry_compress(struct command_compressor *compressor, const void 
         compressor->n_skip--;
         return 0;
     }
-    const size_t bound = number_most(ZSTD_compressBound(bytes), LZ4_COMPRESSBOUND(bytes));
+    const size_t bound = LZ4_COMPRESSBOUND(bytes);
     if (!reserve(&compressor->bytes, &compressor->capacity, HEAD_BYTES + aligned(bound))) {
         return 0;
     }
     unsigned char *head = compressor->bytes;
-    size_t frame = frame_encode(compressor, entry, bytes, head + HEAD_BYTES, bound);
+    const size_t frame = (size_t)LZ4_compress_fast(entry, (char *)head + HEAD_BYTES, (int)bytes,
+                                                   (int)bound, LZ4_ACCELERATION);
     size_t size = frame == 0 ? bytes : HEAD_BYTES + aligned(frame);
     if (size > bytes - bytes / compressor->saving_divisor) {
         back_off(compressor);
         return 0;
     }
     compressor->n_skipped = 0;
-    bytes_little_endian_put(head, compressor->uses_lz4 ? MAGIC_LZ4 : MAGIC_ZSTD, 4);
+    bytes_little_endian_put(head, MAGIC_LZ4, 4);
     bytes_little_endian_put(head + 4, (uint32_t)bytes, 4);
     bytes_little_endian_put(head + 8, (uint32_t)frame, 4);
     bytes_little_endian_put(head + 12, 0, 4);

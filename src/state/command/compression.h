@@ -3,7 +3,7 @@
  *
  * A compressed entry (integers little-endian):
  *
- *   u32       magic: "TKVZ" for zstd, or "TKVL" for LZ4
+ *   u32       magic: "TKVL" for LZ4; or "TKVZ" for zstd, which is only read
  *   u32       size of the entry inside
  *   u32       size of the frame
  *   u32       zero
@@ -37,10 +37,6 @@ void command_decompressor_free(struct command_decompressor *decompressor);
  * After entries that did not shrink, the compressor backs off, and skips the next entries. */
 size_t command_entry_compress(struct command_compressor *compressor, const void *entry,
                               size_t bytes, const void **ret_compressed);
-/* Makes the compressor use LZ4 instead of zstd from now on. On JSON, LZ4 takes two thirds of the
- * time, and its result is about a tenth larger. Call it only from the cluster version
- * CLUSTER_VERSION_OF_LZ4 on, because earlier releases cannot read such entries. */
-void command_compressor_use_lz4(struct command_compressor *compressor);
 /* Makes the compressor accept entries that shrink by only an eighth, for a caller to whom space
  * matters more than time. */
 void command_compressor_accept_less(struct command_compressor *compressor);

@@ -1,4 +1,4 @@
-/* Adds, removes and reads the signature of a command: the client's address and user name. */
+/* Adds and reads the signature of a command: the client's address and user name. */
 #include "state/command/signature.h"
 
 #include <assert.h>
@@ -14,14 +14,6 @@ size_t command_sign(void *command, size_t bytes, const struct command_signature 
     memcpy(head + bytes, signature->address, COMMAND_ADDRESS_BYTES);
     memcpy(head + bytes + COMMAND_ADDRESS_BYTES, signature->user, signature->user_len);
     return bytes + head[SIZE_AT];
-}
-
-size_t command_unsign(void *command, size_t bytes)
-{
-    unsigned char *head = command;
-    bytes -= head[SIZE_AT];
-    head[SIZE_AT] = 0;
-    return bytes;
 }
 
 bool command_signature_read(const struct command_view *view,

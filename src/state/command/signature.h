@@ -18,8 +18,6 @@ struct command_signature {
 /* Appends a signature to a valid command that has none. The command must have room for
  * COMMAND_ADDRESS_BYTES + user_len more bytes. Returns its new size. */
 size_t command_sign(void *command, size_t bytes, const struct command_signature *signature);
-/* Takes the signature away, if there is one. Returns the command's new size. */
-size_t command_unsign(void *command, size_t bytes);
 /* Reads the signature of a command, wherever the view's cursor is. Returns false if the command has
  * no signature. */
 bool command_signature_read(const struct command_view *view,

@@ -13,7 +13,6 @@
  */
 #include "state/grants/change.h"
 
-#include "base/cluster_version_table.h"
 #include "state/grants/issuer.h"
 #include "state/grants/issuer_change.h"
 #include "state/grants/rows.h"
@@ -44,23 +43,6 @@ const char *grants_refusal_text(enum grants_refusal refusal)
 #undef X
     };
     return texts[refusal < GRANTS_REFUSALS_N ? refusal : GRANTS_INVALID];
-}
-
-unsigned grants_change_cluster_version(const struct grants_change *change)
-{
-    if (change->verb >= GRANTS_SIGN_IN_AGAIN || change->signer != GRANTS_SIGNER_UNSTATED) {
-        return CLUSTER_VERSION_OF_SIGN_OUT;
-    }
-    for (size_t i = 0; i < change->n_grants; i++) {
-        if ((change->grants[i].rights & GRANTS_RIGHT_SCHEMA) != 0) {
-            return CLUSTER_VERSION_OF_SCHEMA_RIGHT;
-        }
-    }
-    if (change->settings != NULL && issuer_settings_have_options(change->settings)) {
-        return CLUSTER_VERSION_OF_ISSUER_OPTIONS;
-    }
-    const bool expires = change->token != NULL && change->token->expires_ms != 0;
-    return change->verb >= GRANTS_ISSUER_SET || expires ? CLUSTER_VERSION_OF_ISSUERS : 0;
 }
 
 /* ---- Encoding ---- */

@@ -109,9 +109,6 @@ struct grants_change {
     uint64_t session; /* The number of the session that signs out */
 };
 
-/* Returns the cluster version that the change's verb, rights or token need, or 0 if any will do. */
-unsigned grants_change_cluster_version(const struct grants_change *change);
-
 /* Encodes a change as JSON, which the caller frees. Returns NULL if memory runs out, a string is
  * not UTF-8, or a range bound is too long. */
 char *grants_change_encode(const struct grants_change *change);

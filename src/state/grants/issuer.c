@@ -39,19 +39,6 @@ bool issuer_owns_name(const char *issuer, const char *user)
     return strncmp(user, issuer, n) == 0 && user[n] == ':';
 }
 
-bool issuer_settings_have_options(const char *text)
-{
-    static const char *const options[] = {"longest_session_ms", "audit_claims",
-                                          "accept_unverified_email", "nested"};
-    json_t *settings = json_loads(text, 0, NULL);
-    bool has_option = settings == NULL; /* Without memory, assume what is safe */
-    for (size_t i = 0; i < sizeof(options) / sizeof(*options); i++) {
-        has_option = has_option || json_object_get(settings, options[i]) != NULL;
-    }
-    json_decref(settings);
-    return has_option;
-}
-
 /* ---- Matching claims ---- */
 
 static bool value_is(const json_t *value, const char *text)

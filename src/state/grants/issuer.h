@@ -79,9 +79,6 @@ bool issuer_trust_matches(const struct grants_issuer *issuer, const json_t *trus
                           const json_t *claims);
 /* Whether `claims` miss a trust only because their e-mail address is not verified. */
 bool issuer_misses_verified_email(const struct grants_issuer *issuer, const json_t *claims);
-/* Whether the settings of an issuer or of a trust, as JSON text, have a member that needs
- * CLUSTER_VERSION_OF_ISSUER_OPTIONS. */
-bool issuer_settings_have_options(const char *text);
 /* Collects the roles of all trusts that `claims` match. Returns false if they are too many for one
  * user. */
 bool issuer_roles_find(const struct grants *grants, const struct grants_issuer *issuer,

@@ -299,7 +299,7 @@ static bool are_strings(const json_t *list)
     return true;
 }
 
-/* Reads the settings of CLUSTER_VERSION_OF_ISSUER_OPTIONS. */
+/* Reads the issuer's optional settings. */
 static bool issuer_options_read(struct grants_issuer *issuer)
 {
     json_int_t longest_session_ms = 0;

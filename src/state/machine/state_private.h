@@ -77,8 +77,7 @@ struct state {
     struct preload readers[STATE_READERS];
 };
 
-/* Enables the features that the current cluster version allows. The engine's formats wait for it
- * too: a member with an older release may have to receive them, or this node may be downgraded. */
+/* Enables the features that the current cluster version allows. */
 void state_features_enable(struct state *state);
 /* Allows writes over a damaged index only while this node is the sole member. In a larger cluster
  * all members must compute the same results, so a node stops at damage, and rebuilds its state from

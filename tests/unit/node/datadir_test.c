@@ -246,14 +246,18 @@ TEST_WITH(the_first_version_of_current_is_still_read, set_up, temp_folder_tear_d
 TEST_WITH(each_cluster_version_locks_out_the_releases_before_it, set_up, temp_folder_tear_down)
 {
     char error_text[512];
-    for (unsigned cluster_version = 2; cluster_version <= CLUSTER_VERSION_NOW; cluster_version++) {
-        struct datadir datadir = open_datadir("");
-        const unsigned before = datadir.version;
+    struct datadir datadir = open_datadir("");
+    datadir_close(&datadir);
+    write_current("tierkv-state 2\n1\n1\n", 19);
+    for (unsigned cluster_version = CLUSTER_VERSION_OF_FILE_FORMATS;
+         cluster_version <= CLUSTER_VERSION_NOW; cluster_version++) {
+        datadir = open_datadir("");
+        assert_int_equal(datadir_is_old(&datadir), cluster_version <= CLUSTER_VERSION_OLDEST);
         assert_int_equal(datadir_upgrade(&datadir, cluster_version, error_text, sizeof(error_text)),
                          0);
         datadir_close(&datadir);
         datadir = open_datadir("");
-        assert_int_equal(datadir.version, before + 1);
+        assert_int_equal(datadir.version, cluster_version + 1);
         datadir_close(&datadir);
     }
 }
@@ -263,19 +267,20 @@ TEST_WITH(an_upgraded_directory_keeps_its_state_and_stays_upgraded, set_up, temp
     char error_text[512];
     struct datadir_next next;
     struct datadir datadir = open_datadir("");
-    assert_int_equal(datadir.version, 2);
+    assert_false(datadir_is_old(&datadir));
     assert_int_equal(datadir_upgrade(&datadir, 2, error_text, sizeof(error_text)), 0);
     datadir_close(&datadir);
     datadir = open_datadir("");
-    assert_int_equal(datadir.version, 3);
-    assert_int_equal(datadir_upgrade(&datadir, 3, error_text, sizeof(error_text)), 0);
+    assert_int_equal(datadir.version, CLUSTER_VERSION_OLDEST + 1);
+    assert_int_equal(datadir_upgrade(&datadir, CLUSTER_VERSION_NOW, error_text, sizeof(error_text)),
+                     0);
     assert_int_equal(datadir.state, 1);
     assert_int_equal(datadir_next(&datadir, &next, error_text, sizeof(error_text)), 0);
     datadir_next_free(&next);
     assert_int_equal(datadir_next_commit(&datadir, error_text, sizeof(error_text)), 0);
     datadir_close(&datadir);
     datadir = open_datadir("");
-    assert_int_equal(datadir.version, 4);
+    assert_int_equal(datadir.version, CLUSTER_VERSION_NOW + 1);
     assert_int_equal(datadir.state, 2);
     datadir_close(&datadir);
 }

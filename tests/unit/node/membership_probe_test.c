@@ -1,6 +1,8 @@
 /* Two clusters whose members both answer: only what the node's own one says counts. */
 #include "node/membership_probe.h"
 
+#include "base/cluster_version_table.h"
+#include "cluster/replica/members/cluster_version.h"
 #include "lib/http.h"
 #include "lib/test.h"
 #include "lib/wait.h"
@@ -19,27 +21,26 @@
 static const struct tierkv_node n5 = {
     .name = "n5", .http_address = "127.0.0.1:3", .raft_address = "127.0.0.1:4", .incarnation = 3};
 
-/* A server that answers as a node does. All but the counter is set before it is asked. */
+/* A server that answers as a node does. All that is not atomic is set before it is asked. */
 struct member {
     struct stub *stub;
     uint64_t cluster_id;
     bool leads;
-    bool is_earlier;      /* Its program does not tell the cluster */
-    const char *leader;   /* Address; NULL: it knows none */
-    const char *listed;   /* Name of another member; NULL: there is none */
-    atomic_uint joins;    /* POST /join */
-    atomic_uint removals; /* The node that asks has concluded that it was removed */
+    atomic_int cluster_version; /* Its release is the previous one */
+    const char *leader;         /* Address; NULL: it knows none */
+    const char *listed;         /* Name of another member; NULL: there is none */
+    atomic_uint joins;          /* POST /join */
+    atomic_uint refusals;       /* The node that asks has found the cluster too old */
+    atomic_uint removals;       /* The node that asks has concluded that it was removed */
 };
 
 static void status_answer(const struct member *member, char *text, size_t size)
 {
-    if (member->is_earlier) {
-        snprintf(text, size, "{\"id\":\"m\",\"incarnation\":\"7\"}");
-        return;
-    }
     snprintf(text, size,
-             "{\"id\":\"m\",\"incarnation\":\"7\",\"run\":\"8\",\"cluster_id\":\"%" PRIx64 "\"}",
-             member->cluster_id);
+             "{\"id\":\"m\",\"incarnation\":\"7\",\"run\":\"8\",\"cluster_id\":\"%" PRIx64 "\","
+             "\"version\":\"%s\",\"cluster_version\":%d}",
+             member->cluster_id, cluster_version_first_release(CLUSTER_VERSION_OLDEST),
+             member->cluster_version);
 }
 
 static void members_answer(const struct member *member, char *text, size_t size)
@@ -129,20 +130,6 @@ TEST(nobody_speaks_for_a_cluster_that_is_not_known_yet)
     stub_stop(starting.stub);
 }
 
-TEST(a_leader_that_does_not_tell_its_cluster_is_believed_good_news_only)
-{
-    struct member earlier = {.is_earlier = true, .leads = true};
-    member_start(&earlier);
-    assert_int_equal(find(stub_endpoint(earlier.stub), OWN).type, MEMBERSHIP_UNKNOWN);
-    stub_stop(earlier.stub);
-    earlier = (struct member){.is_earlier = true, .leads = true, .listed = "n5"};
-    member_start(&earlier);
-    const struct membership membership = find(stub_endpoint(earlier.stub), OWN);
-    assert_int_equal(membership.type, MEMBERSHIP_MEMBER);
-    assert_string_equal(membership.leader, stub_endpoint(earlier.stub));
-    stub_stop(earlier.stub);
-}
-
 static uint64_t own_cluster(void *context)
 {
     return OWN;
@@ -179,6 +166,33 @@ TEST(new_addresses_are_told_to_the_nodes_own_cluster_alone)
     assert_int_equal(atomic_load(&foreign.joins), 0);
     stub_stop(own.stub);
     stub_stop(foreign.stub);
+}
+
+static void refusal_count(void *context, const char *reason)
+{
+    struct member *member = context;
+    member->refusals += strstr(reason, "too old") != NULL;
+}
+
+TEST(a_new_node_asks_to_join_only_once_the_cluster_is_recent_enough)
+{
+    struct member own = {
+        .cluster_id = OWN, .leads = true, .cluster_version = CLUSTER_VERSION_OLDEST - 1};
+    member_start(&own);
+    const struct joiner_options options = {.endpoints = stub_endpoint(own.stub),
+                                           .node = n5,
+                                           .is_member = is_registered,
+                                           .refused = refusal_count,
+                                           .context = &own};
+    struct joiner *joiner;
+    assert_int_equal(joiner_start(&options, &joiner), 0);
+    WAIT_UNTIL(own.refusals + own.joins >= 2);
+    const unsigned early_joins = own.joins;
+    own.cluster_version = CLUSTER_VERSION_OLDEST;
+    WAIT_UNTIL(own.joins > 0);
+    joiner_stop(joiner);
+    stub_stop(own.stub);
+    assert_int_equal(early_joins, 0);
 }
 
 static bool always(void *context)

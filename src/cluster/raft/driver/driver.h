@@ -72,8 +72,6 @@ struct driver_callbacks {
      * empty disk is first sent old configurations, which list that name as a voter, or even as the
      * only voter. */
     bool (*may_stand)(void *context);
-    /* Returns whether all voters support the fast failover of failover.c. */
-    bool (*fails_over)(void *context);
     /* Returns whether a command from the leader can be added to the log now. If not, the driver
      * drops it and the entries after it, and the leader resends them.
      *
@@ -108,7 +106,7 @@ struct driver_callbacks {
 };
 
 /* Whether a server can take writes. Servers tell each other in libraft's message field for reserved
- * disk space, which libraft does not read. Releases up to 0.1 send 0. */
+ * disk space, which libraft does not read. */
 enum driver_health {
     DRIVER_HEALTH_UNKNOWN,
     DRIVER_HEALTHY,
@@ -236,9 +234,6 @@ struct driver_failover {
     /* The last pre-vote request that arrived while this node had a leader. */
     struct raft_request_vote early;
     uint64_t early_ms;
-    /* This node last became a candidate on its own, and not because a leader transferred leadership
-     * to it. */
-    bool stood_unasked;
 };
 
 struct driver {
@@ -431,10 +426,6 @@ bool driver_peer_is_closed(const struct driver *driver, raft_id id);
 uint64_t driver_majority_followed_ms(const struct driver *driver);
 /* Whether this node became leader so recently that peers may not have answered yet. */
 bool driver_newly_elected(const struct driver *driver);
-/* On a new leader, returns how many more milliseconds the former leader's lease may hold. Voters
- * that find the former leader's port closed elect a new leader without waiting for that lease to
- * end. */
-uint64_t driver_former_lease_ms(const struct driver *driver);
 
 /* Hands leadership to another voter, once that voter has the whole log and all of it is committed.
  * Meanwhile nothing can be submitted. The driver waits one election timeout for the log, and

@@ -20,7 +20,7 @@
  * election timeout after the loss. libraft's own timer runs meanwhile, and then takes over. Only
  * the timing changes: libraft decides each vote.
  *
- * The lost leader may be alive, and its lease may still hold: see driver_former_lease_ms.
+ * The lost leader may be alive, and its lease may still hold.
  */
 #include "cluster/raft/driver/driver.h"
 
@@ -34,7 +34,7 @@
 
 static bool is_enabled(const struct driver *driver)
 {
-    return !driver->closing && !driver->failed && driver->callbacks->fails_over(driver->context);
+    return !driver->closing && !driver->failed;
 }
 
 static bool is_voter(const struct driver *driver)
@@ -317,7 +317,6 @@ void driver_failover_received(struct driver *driver, const struct raft_message *
 void driver_failover_sent(struct driver *driver, const struct raft_message *message)
 {
     if (message->type == RAFT_REQUEST_VOTE) {
-        driver->failover.stood_unasked = !message->request_vote.disrupt_leader;
         if (!message->request_vote.pre_vote) {
             driver->failover.turn_ms = 0;
         }
@@ -331,12 +330,4 @@ void driver_failover_sent(struct driver *driver, const struct raft_message *mess
                                 : !has_voted && followed_leader(driver) == 0) {
         turn_set(driver, round_steps(driver));
     }
-}
-
-uint64_t driver_former_lease_ms(const struct driver *driver)
-{
-    const uint64_t until_ms = driver->elected_ms + driver->raft.election_timeout;
-    const uint64_t now = driver->callbacks->now_ms(driver->context);
-    return is_enabled(driver) && driver->failover.stood_unasked && now < until_ms ? until_ms - now
-                                                                                  : 0;
 }

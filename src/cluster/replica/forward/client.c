@@ -17,7 +17,6 @@
 #include "cluster/replica/forward/client.h"
 
 #include "base/bytes.h"
-#include "base/cluster_version_table.h"
 #include "cluster/replica/replica_private.h"
 
 #include "cluster/replica/forward/codec.h"
@@ -154,9 +153,7 @@ static bool request_id_add(struct replica *replica, struct request *request)
     operation->command = command;
     limit_resize(&replica->queue.limit, operation, bytes);
     request->added = true;
-    if (state_cluster_version(replica->state) >= CLUSTER_VERSION_OF_STRICT_IDS) {
-        command_request_since_set(command, raft_commit_index(&replica->driver.raft));
-    }
+    command_request_since_set(command, raft_commit_index(&replica->driver.raft));
     return true;
 }
 
@@ -165,19 +162,9 @@ bool forward_client_take(struct replica *replica, struct replica_operation *oper
     bool write = is_proposed(operation);
     bool open = status == REPLICA_UNKNOWN;
     bool elsewhere = status == REPLICA_NOT_LEADER || status == REPLICA_NO_LEADER;
-    /* A dry run only checks whether a quota would refuse a write. If the cluster version is too old
-     * for dry runs, report success without forwarding. An older leader would really carry the write
-     * out, and its cluster has no quotas to check. */
-    if (elsewhere && operation->type == REPLICA_WRITE && operation->is_dry &&
-        state_cluster_version(replica->state) < CLUSTER_VERSION_OF_DRY_RUNS) {
-        operation->forward = false;
-        operation_return(replica, operation, 0);
-        return true;
-    }
     if ((!elsewhere && !open) || !forward_is_possible(operation->type) ||
-        (write && open && !command_has_request(operation->command)) ||
-        state_cluster_version(replica->state) < CLUSTER_VERSION_OF_FORWARDING ||
-        replica->driver.closing || replica->driver.failed) {
+        (write && open && !command_has_request(operation->command)) || replica->driver.closing ||
+        replica->driver.failed) {
         return false;
     }
     struct forward_client *client = &replica->client;

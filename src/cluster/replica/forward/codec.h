@@ -11,8 +11,7 @@
  *   u64 contender (optional)
  *
  * A request has `waited_ms` if the operation's wait_ms or contender is not 0, and `contender` if
- * that is not 0. Release 0.2.0 neither writes nor reads `waited_ms`. The same holds for `contender`
- * before release 0.4.
+ * that is not 0.
  *
  * Some responses use the fields differently. Each string in them follows its size, a u32.
  *
@@ -21,7 +20,7 @@
  * - Lease: ttl_ms and left_ms replace `revision` and `present`. The owner's text and the keys
  *   replace the counts. `refused_at` tells whether there are more keys.
  * - REPLICA_OVER_QUOTA: the counts are followed by u32 cause, u64 retry_after_ms, the rule's name,
- *   the message and the key. This status, and a request for a dry run, need cluster version 3.
+ *   the message and the key.
  *
  * A response with an index other than 0 is final. The functions allocate memory, but have no other
  * side effects.

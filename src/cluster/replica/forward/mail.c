@@ -9,7 +9,6 @@
 
 #include "cluster/replica/replica_private.h"
 
-#include "base/cluster_version_table.h"
 #include "cluster/replica/forward/mail_codec.h"
 
 #include <stdio.h>
@@ -87,11 +86,6 @@ static uint64_t patience_ms(const struct replica *replica)
     return PATIENCE_TIMEOUTS * (uint64_t)replica->options.election_timeout_ms;
 }
 
-static bool supports(const struct command_member *member, unsigned cluster_version)
-{
-    return member != NULL && cluster_version_of_release(member->version) >= cluster_version;
-}
-
 static bool has_room(const struct mail *mail, raft_id to)
 {
     size_t n = 0;
@@ -142,14 +136,8 @@ static struct replica_operation *letter_remove(struct letter **link)
 void mail_ask(struct replica *replica, struct replica_operation *operation)
 {
     const struct command_member *member = state_member_find(replica->state, operation->asked);
-    const unsigned needed =
-        operation->is_about_checks ? CLUSTER_VERSION_OF_CHECK_MAIL : CLUSTER_VERSION_OF_MAIL;
-    int status;
-    if (member == NULL) {
-        status = REPLICA_NO_MEMBER;
-    } else if (!supports(member, needed)) {
-        status = REPLICA_TOO_EARLY;
-    } else {
+    int status = REPLICA_NO_MEMBER;
+    if (member != NULL) {
         status = letter_send(replica, operation, member->raft_id, QUESTION_MS);
     }
     if (status != 0) {
@@ -184,8 +172,7 @@ void mail_change_return(struct replica *replica, struct replica_operation *opera
 {
     const raft_id leader =
         status == REPLICA_NOT_LEADER && operation->change->forward ? leadership_leader(replica) : 0;
-    if (leader != 0 &&
-        supports(state_member_find(replica->state, leader), CLUSTER_VERSION_OF_MAIL)) {
+    if (leader != 0) {
         status = letter_send(replica, operation, leader,
                              change_ms_max(replica, operation) + patience_ms(replica));
         if (status == 0) {

@@ -2,7 +2,7 @@
  * membership for the leader.
  *
  * Unlike a request of client.h, a letter has no request id. So it is never sent again while its
- * outcome is unknown. Only members of release 0.3 or later get letters. A reply also reaches a
+ * outcome is unknown. A reply also reaches a
  * sender that was removed meanwhile.
  *
  * Without a reply, a question fails with REPLICA_UNREACHABLE, and a change with REPLICA_UNKNOWN.

@@ -2,7 +2,7 @@
  * have the same layout. Integers are little-endian.
  *
  *   u16 type of the operation: see `types` in mail_codec.c
- *   u16 1 for a question about health checks, which release 0.3 drops; else 0
+ *   u16 1 for a question about health checks; else 0
  *   u32 status (of REPLICA_ERRORS, positive); only used in a reply
  *   u64 allowed_by
  *

@@ -42,10 +42,6 @@ bool forward_receive(struct replica *replica, struct raft_message *message)
 {
     const struct raft_append_entries *append = &message->append_entries;
     const enum forward_kind kind = forward_kind(message);
-    if (forward_is_rejection(message, FORWARD_RELEASE_WANTED)) {
-        releases_rejected(replica, message->server_id);
-        return true;
-    }
     if (kind == FORWARD_NONE) {
         return false;
     }

@@ -110,9 +110,3 @@ struct forward_frame forward_frame_of(const struct raft_message *message, unsign
                                   .payload = append->entries[i].buf.base,
                                   .bytes = append->entries[i].buf.len};
 }
-
-bool forward_is_rejection(const struct raft_message *message, enum forward_kind kind)
-{
-    return message->type == RAFT_APPEND_ENTRIES_RESULT &&
-           message->append_entries_result.rejected == REQUESTS_INDEX + (kind - FORWARD_REQUESTS);
-}

@@ -3,12 +3,12 @@
  * "batch".
  *
  * A batch is sent as an AppendEntries of term 0, which no leader sends. So it needs no connection
- * of its own, and a node that does not know batches rejects it as an old message. The fields are
+ * of its own. The fields are
  * used as follows:
  *
  *   prev_log_index    the kind of the batch
  *   prev_log_term     the "run": a random id that the asking node chooses at each start
- *   leader_commit     the sender's term; release 0.2 sends 0
+ *   leader_commit     the sender's term
  *   an entry's term   the frame's number, for example the number of a request
  *   an entry's data   the frame's payload, padded with zeros to a multiple of 8 bytes
  *
@@ -56,7 +56,7 @@ struct forward_frame {
     enum forward_kind kind;
     raft_id from;
     const char *address; /* The sender's address; NULL if this node is the sender */
-    raft_term term;      /* The sender's term; 0 if unknown, or if this node is the sender */
+    raft_term term;      /* The sender's term; 0 if this node is the sender */
     uint64_t run, number;
     const unsigned char *payload;
     size_t bytes;
@@ -94,8 +94,5 @@ void forward_batch_free(struct forward_batch *batch);
 enum forward_kind forward_kind(const struct raft_message *message);
 /* Returns frame `i` of a received batch. */
 struct forward_frame forward_frame_of(const struct raft_message *message, unsigned i);
-/* Whether the message is the rejection of a batch of this kind. An older release that does not know
- * the kind answers with such a rejection. */
-bool forward_is_rejection(const struct raft_message *message, enum forward_kind kind);
 
 #endif

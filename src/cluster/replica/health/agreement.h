@@ -58,8 +58,7 @@ void agreement_open(struct replica *replica);
 /* Records the fingerprint of the current state. Call it after each applied entry. */
 void agreement_applied(struct replica *replica);
 /* Whether this node may answer from its state, now that it has applied the leader's read index. The
- * comparison may change the node's standing. `leader_fingerprint` is 0 if the leader has sent none,
- * as releases up to 0.5.0 do. */
+ * comparison may change the node's standing. `leader_fingerprint` is 0 if the leader has sent none. */
 bool agreement_allows_read(struct replica *replica, uint64_t index, uint64_t leader_fingerprint);
 /* Whether other members may get this node's state or history. */
 bool agreement_allows_copy(const struct replica *replica);

@@ -17,10 +17,6 @@ void catch_up_received(struct replica *replica, const struct raft_message *messa
         return;
     }
     catch_up->last_contact_ms = replica_now_ms(replica);
-    if (catch_up->target == 0) {
-        catch_up->target = message->append_entries.leader_commit;
-        catch_up->target_ms = catch_up->last_contact_ms;
-    }
     if (message->append_entries.n_entries > 0) {
         catch_up->too_far_behind = false;
     }
@@ -71,7 +67,8 @@ void catch_up_turn(struct replica *replica)
 {
     struct catch_up *catch_up = &replica->catch_up;
     const uint64_t now = replica_now_ms(replica);
-    if (recovery_is_under_way(replica)) {
+    if (recovery_is_under_way(replica) ||
+        state_cluster_version(replica->state) < CLUSTER_VERSION_OLDEST) {
         return;
     }
     if (leadership_has_lease(replica)) {
@@ -79,11 +76,6 @@ void catch_up_turn(struct replica *replica)
          * may have been elected since. */
         const uint64_t followed_ms = driver_majority_followed_ms(&replica->driver);
         current_note(replica, followed_ms != 0 ? followed_ms : now);
-    } else if (state_cluster_version(replica->state) < CLUSTER_VERSION_OF_FORWARDING) {
-        if (catch_up->target != 0 && replica->driver.applied >= catch_up->target) {
-            catch_up->target = 0;
-            current_note(replica, catch_up->target_ms);
-        }
     } else if (!catch_up->probes && now - catch_up->probed_ms >= probe_interval_ms(replica) &&
                leadership_leader(replica) != 0) {
         catch_up->probes = true;

@@ -4,8 +4,6 @@
  * Messages from the leader do not tell the age: they may be late, and their entries may wait to be
  * applied. So a node without the leader lease sends a "probe", a request for a read index, about
  * once a heartbeat. When the probe returns, the state has all that was committed when it was sent.
- * While a member runs release 0.1, probes are not possible, and the commit index in the leader's
- * messages is used instead.
  *
  * If probes fail, the age just keeps growing. All functions run on the Raft loop.
  */
@@ -26,8 +24,6 @@ struct catch_up {
     struct replica_operation probe;
     bool probes; /* `probe` has not returned yet */
     uint64_t probed_ms;
-    raft_index target; /* Used without probes: a commit index received at target_ms; 0: none */
-    uint64_t target_ms;
     bool too_far_behind; /* This node needs the whole state from the leader */
 };
 

@@ -14,7 +14,6 @@
 #include "cluster/replica/health/pulse.h"
 
 #include "base/bytes.h"
-#include "base/cluster_version_table.h"
 #include "cluster/replica/replica_private.h"
 
 #include "base/clock.h"
@@ -255,8 +254,7 @@ static bool sample_take(struct replica *replica, struct census_row *row,
 /* Enters a member's pulse into that member's row in the leader's table of reports, and writes the
  * verdicts into the echo. */
 static void member_judge(struct replica *replica, struct census_row *row,
-                         const unsigned char *frame, size_t n_words,
-                         uint64_t echo[static ECHO_WORDS])
+                         const unsigned char *frame, uint64_t echo[static ECHO_WORDS])
 {
     const struct census *census = &replica->pulse.census;
     const uint64_t flags = word_at(frame, PULSE_FLAGS);
@@ -277,12 +275,10 @@ static void member_judge(struct replica *replica, struct census_row *row,
         log_state_verdict(replica, name_of(replica, row->raft_id), row->differs);
     }
     bool is_unlike = sample_take(replica, row, sample_at(frame, PULSE_POSITION));
-    row->flushed_index = word_at(frame, n_words > PULSE_FLUSHED ? PULSE_FLUSHED : PULSE_POSITION);
-    if (n_words >= PULSE_FLUSHED) {
-        const struct agreement_sample vote = {word_at(frame, PULSE_VOTE),
-                                              word_at(frame, PULSE_VOTE + 1)};
-        is_unlike |= sample_take(replica, row, vote);
-    }
+    row->flushed_index = word_at(frame, PULSE_FLUSHED);
+    const struct agreement_sample vote = {word_at(frame, PULSE_VOTE),
+                                          word_at(frame, PULSE_VOTE + 1)};
+    is_unlike |= sample_take(replica, row, vote);
     is_unlike |= sample_take(replica, row, sample_at(frame, PULSE_MARK));
     echo[ECHO_FLAGS] |= is_unlike ? FLAG_UNLIKE : 0;
     echo[ECHO_BALLOT] = census->ballot_index;
@@ -293,7 +289,7 @@ static void member_judge(struct replica *replica, struct census_row *row,
 }
 
 static void pulse_answer(struct replica *replica, raft_id from, uint64_t run, uint64_t number,
-                         const unsigned char *frame, size_t n_words)
+                         const unsigned char *frame)
 {
     struct pulse *pulse = &replica->pulse;
     uint64_t echo[ECHO_WORDS] = {[ECHO_WALL] = clock_wall_ms()};
@@ -301,7 +297,7 @@ static void pulse_answer(struct replica *replica, raft_id from, uint64_t run, ui
     if (pulse->census.n > 0 && driver_server_find(&replica->driver, from) != NULL) {
         struct census_row *row = census_row(&pulse->census, from, replica_now_ms(replica));
         if (row != NULL) {
-            member_judge(replica, row, frame, n_words, echo);
+            member_judge(replica, row, frame, echo);
         }
     }
     if ((word_at(frame, PULSE_FLAGS) & FLAG_HAS_CLOCK) == 0) {
@@ -439,30 +435,24 @@ void pulse_receive(struct replica *replica, const struct forward_frame *frame)
         return;
     }
     const size_t n_words = frame->bytes / 8;
-    if (frame->kind == FORWARD_PULSE && n_words >= PULSE_VOTE &&
+    if (frame->kind == FORWARD_PULSE && n_words >= PULSE_WORDS &&
         driver_is_leader(&replica->driver)) {
-        pulse_answer(replica, frame->from, frame->run, frame->number, frame->payload, n_words);
+        pulse_answer(replica, frame->from, frame->run, frame->number, frame->payload);
     }
-    if (frame->kind != FORWARD_ECHO || frame->from != replica->pulse.leader) {
+    if (frame->kind != FORWARD_ECHO || n_words < ECHO_WORDS ||
+        frame->from != replica->pulse.leader) {
         return;
     }
-    if (n_words >= ECHO_BALLOT && frame->run == replica->run) {
+    if (frame->run == replica->run) {
         echo_take(replica, frame->number, frame->payload);
     }
-    if (n_words >= ECHO_WORDS) {
-        ballot_take(replica, word_at(frame->payload, ECHO_BALLOT),
-                    word_at(frame->payload, ECHO_WINNER));
-    }
-}
-
-static bool has_pulses(const struct replica *replica)
-{
-    return state_cluster_version(replica->state) >= CLUSTER_VERSION_OF_PULSES;
+    ballot_take(replica, word_at(frame->payload, ECHO_BALLOT),
+                word_at(frame->payload, ECHO_WINNER));
 }
 
 uint64_t pulse_read_fingerprint(const struct replica *replica, uint64_t index)
 {
-    return has_pulses(replica) ? agreement_fingerprint_at(&replica->agreement, index) : 0;
+    return agreement_fingerprint_at(&replica->agreement, index);
 }
 
 bool pulse_is_unheard(const struct replica *replica, raft_id leader)
@@ -473,9 +463,8 @@ bool pulse_is_unheard(const struct replica *replica, raft_id leader)
     }
     /* A node that has had no echo from this leader yet counts as unheard only if it has caught up
      * with the log since its start. Before that, it reports itself as not ready anyway. */
-    return pulse->unheard ||
-           ((pulse->leader != leader || !pulse->is_answered) && has_pulses(replica) &&
-            atomic_load(&replica->catch_up.current_ms) != 0);
+    return pulse->unheard || ((pulse->leader != leader || !pulse->is_answered) &&
+                              atomic_load(&replica->catch_up.current_ms) != 0);
 }
 
 /* Whether this node has finished a flush for which the leader's next large delete may wait. */
@@ -483,7 +472,7 @@ static bool has_flush_to_tell(const struct replica *replica)
 {
     const uint64_t told_index = replica->pulse.told_flushed_index;
     return told_index < replica->pacer.flush_index &&
-           told_index < atomic_load(&replica->truncation.durable_index) && has_pulses(replica);
+           told_index < atomic_load(&replica->truncation.durable_index);
 }
 
 void pulse_follow(struct replica *replica)
@@ -506,10 +495,10 @@ void pulse_follow(struct replica *replica)
     pulse->census.n = 0;
     pulse->census.ballot_index = 0;
     pulse->vote = (struct agreement_sample){0};
-    pulse->is_answered = !has_pulses(replica);
-    if (follows && has_pulses(replica)) {
+    pulse->is_answered = false;
+    if (follows) {
         pulse_send(replica);
-    } else if (leader != 0 && has_pulses(replica)) {
+    } else if (leader != 0) {
         /* This node is the new leader. Begin its table of reports now, so that the members' first
          * pulses are entered. They arrive before its first commit. */
         leader_judge(replica);
@@ -521,7 +510,7 @@ void pulse_turn(struct replica *replica)
     struct pulse *pulse = &replica->pulse;
     pulse_follow(replica);
     const raft_id leader = pulse->leader;
-    if (leader == 0 || !has_pulses(replica)) {
+    if (leader == 0) {
         return;
     }
     const uint64_t timeout_ms = replica->options.election_timeout_ms;

@@ -13,16 +13,14 @@
  *   vote in the ballot: index, fingerprint
  *   the last flushed index
  *
- * The member measures its clock offset with the previous echo. Releases up to 0.5.0 neither write
- * nor read the fields of the ballot. News of a ballot goes to all members at once, in an echo whose
- * `run` is 0, which those releases ignore. The flushed index paces large deletes (write/pacer.h).
- * Releases up to 0.7.0 neither write nor read it, and their applied index stands in for it.
+ * The member measures its clock offset with the previous echo. News of a ballot goes to all members
+ * at once, in an echo whose `run` is 0. The flushed index paces large deletes (write/pacer.h).
  *
  * States are compared only at the same log index. In an idle cluster all nodes have the same index.
  * For a busy cluster, each node remembers its latest positions (agreement.h), and older ones at the
  * "marks": the multiples of PULSE_MARK_ENTRIES.
  *
- * Pulses need cluster version 3. A lost message does no harm, and a result stays until later echoes
+ * A lost message does no harm, and a result stays until later echoes
  * contradict it. All functions run on the Raft loop.
  */
 #ifndef TIERKV_CLUSTER_REPLICA_HEALTH_PULSE_H

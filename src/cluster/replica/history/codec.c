@@ -23,8 +23,7 @@
 #define SPAN_BYTES_MIN 2
 #define ITEM_BYTES_MIN 8
 
-/* The kinds of query. KIND_PAGE asks for the changes of a limited number of keys, and needs cluster
- * version 4. */
+/* The kinds of query. KIND_PAGE asks for the changes of a limited number of keys. */
 enum kind { KIND_VERSIONS, KIND_CHANGES, KIND_REVISIONS, KIND_COPY, KIND_PAGE };
 
 struct coder {

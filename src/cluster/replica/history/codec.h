@@ -33,7 +33,7 @@ bool history_answer_decode(const void *bytes, size_t n, struct history_moment mo
                            struct replica_operation *operation);
 
 /* Appends a checksum, which history_answer_decode then verifies, and returns the reallocated
- * answer. Needs cluster version 4. If out of memory, it frees the answer and returns NULL. */
+ * answer. If out of memory, it frees the answer and returns NULL. */
 unsigned char *history_answer_seal(unsigned char *answer, size_t *bytes);
 
 #endif

@@ -178,13 +178,8 @@ static bool inquiry_advance(struct replica *replica, struct history_inquiry *inq
         return false;
     }
     if (asking->question == NULL) {
-        struct replica_operation *operation = inquiry->lookup.operation;
-        if (operation->type == REPLICA_CHANGES &&
-            state_cluster_version(replica->state) < CLUSTER_VERSION_OF_KEY_LIMITS) {
-            operation->changes->keys_max = 0;
-        }
-        asking->question =
-            history_question_encode(operation, inquiry->moment, &asking->question_bytes);
+        asking->question = history_question_encode(inquiry->lookup.operation, inquiry->moment,
+                                                   &asking->question_bytes);
     }
     if (asking->question == NULL) {
         inquiry_end(replica, inquiry, REPLICA_NO_MEMORY);

@@ -73,8 +73,7 @@ void history_repairer_turn(struct replica *replica)
     struct history_repairer *repairer = &sharing->repairer;
     while (repairer->state == SHARING_REPAIRER_WANTS &&
            replica_now_ms(replica) >= repairer->after_ms) {
-        if (repairer->hole == repairer->holes.n || !history_sharing_is_possible(replica) ||
-            state_cluster_version(replica->state) < CLUSTER_VERSION_OF_REPAIR) {
+        if (repairer->hole == repairer->holes.n || !history_sharing_is_possible(replica)) {
             history_holes_end(replica->history_feed.history, repairer->number);
             repairer->state = SHARING_REPAIRER_IDLE;
             return;

@@ -26,7 +26,6 @@ struct history_errand {
     struct history_moment moment;
     uint64_t asked_ms; /* When the member last asked for a part */
     size_t part_bytes_max;
-    bool is_sealed;
     /* The encoded answer. During ERRAND_LOOKS, the history's thread writes this field and
      * answer_bytes. */
     unsigned char *answer;
@@ -56,14 +55,14 @@ static void part_send(struct replica *replica, struct history_errand *errand, si
     errand->state = n == left ? ERRAND_OVER : ERRAND_ANSWERS;
 }
 
-/* Encodes the answer, and appends a checksum if is_sealed is set. Runs on the history's thread. */
+/* Encodes the answer, and appends a checksum. Runs on the history's thread. */
 static bool encode_answer(struct history_lookup *lookup)
 {
     struct history_errand *errand = (struct history_errand *)lookup;
     if (lookup->operation->status == 0) {
         errand->answer = history_answer_encode(lookup->operation, &errand->answer_bytes);
     }
-    if (errand->answer != NULL && errand->is_sealed) {
+    if (errand->answer != NULL) {
         errand->answer = history_answer_seal(errand->answer, &errand->answer_bytes);
     }
     return false;
@@ -176,8 +175,6 @@ void history_serve_turn(struct replica *replica)
             continue;
         }
         errand->state = ERRAND_LOOKS;
-        errand->is_sealed =
-            state_cluster_version(replica->state) >= CLUSTER_VERSION_OF_SEALED_ANSWERS;
         const int status = history_lookup_begin(replica, &errand->lookup, errand->moment);
         if (status == 0) {
             return;

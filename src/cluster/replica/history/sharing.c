@@ -19,8 +19,7 @@ void history_sharing_close(struct history_sharing *sharing)
 
 bool history_sharing_is_possible(const struct replica *replica)
 {
-    return !replica->sharing.has_ended && !replica->has_wrong_data &&
-           state_cluster_version(replica->state) >= CLUSTER_VERSION_OF_SHARED_HISTORY;
+    return !replica->sharing.has_ended && !replica->has_wrong_data;
 }
 
 void history_sharing_send(struct replica *replica, enum forward_kind kind, raft_id to, uint64_t run,

@@ -10,8 +10,7 @@
  * more than this. */
 #define WRONG_MS 250
 /* Allowed drift between two machines' clocks, from one message of the leader to the next. */
-#define DRIFT_MS    1
-#define FOLLOWS_PER 16
+#define DRIFT_MS 1
 
 static int64_t clamp(int64_t ms, int64_t least_ms, int64_t most_ms)
 {
@@ -87,7 +86,6 @@ void expiry_clock_lead(struct expiry_clock *clock, struct expiry_reading now,
     }
     expiry_clock_set(clock, now, (uint64_t)clamp(time_ms, (int64_t)note->time_ms, INT64_MAX));
     clock->unix_ahead_ms = note->unix_ahead_ms;
-    clock->followed_ms = now.machine_ms;
 }
 
 int64_t expiry_clock_unix_ahead(const struct expiry_clock *clock, struct expiry_reading now,
@@ -99,12 +97,4 @@ int64_t expiry_clock_unix_ahead(const struct expiry_clock *clock, struct expiry_
     walls_compare(now, unix_ms, witnesses, n_witnesses, n_voters, ahead_ms);
     const int64_t wrong_ms = clamp(0, ahead_ms[(n_voters - 1) / 2], ahead_ms[n_voters / 2]);
     return clock->unix_ahead_ms + (llabs(wrong_ms) > WRONG_MS ? wrong_ms : 0);
-}
-
-void expiry_clock_follow(struct expiry_clock *clock, struct expiry_reading now)
-{
-    const int64_t most_ms = (int64_t)(now.machine_ms - clock->followed_ms) / FOLLOWS_PER;
-    const int64_t wrong_ms = (int64_t)(now.wall_ms - now.machine_ms) - clock->ahead_ms;
-    clock->ahead_ms += clamp(wrong_ms, -most_ms, most_ms);
-    clock->followed_ms = now.machine_ms;
 }

@@ -32,7 +32,6 @@ struct expiry_clock {
     int64_t ahead_ms;      /* The cluster's time minus the machine's monotonic clock */
     int64_t unix_ahead_ms; /* How far the Unix time is ahead of this clock */
     uint64_t told_term;    /* Term of the last leader that sent the time */
-    uint64_t followed_ms;  /* Monotonic time of the last step of expiry_clock_follow() */
 };
 
 /* Returns the cluster's time; clock->runs must be set. If the wall clock nearly agrees, its reading
@@ -60,10 +59,5 @@ void expiry_clock_lead(struct expiry_clock *clock, struct expiry_reading now,
 int64_t expiry_clock_unix_ahead(const struct expiry_clock *clock, struct expiry_reading now,
                                 const struct expiry_witness *witnesses, size_t n_witnesses,
                                 size_t n_voters);
-
-/* Moves the clock toward this node's wall clock, by at most a sixteenth of the elapsed time. This
- * is needed before cluster version 3, where the next leader may start from its own wall clock. Call
- * it often. */
-void expiry_clock_follow(struct expiry_clock *clock, struct expiry_reading now);
 
 #endif

@@ -163,12 +163,11 @@ static void note_add(struct notes *notes, struct leases_entry *entry, uint64_t l
 
 /* ---- Loading and expiring leases ---- */
 
-/* Returns the deadline of a lease that is to last `ms` from now. Two margins are added:
- * leases.clock_ms may lag by one turn, and a former leader that runs an earlier release may still
- * renew the lease. */
+/* Returns the deadline of a lease that is to last `ms` from now. leases.clock_ms may lag by
+ * one turn, so that is added. */
 static uint64_t deadline_after(const struct replica *replica, uint64_t ms)
 {
-    return replica->leases.clock_ms + TURN_MS_MAX + driver_former_lease_ms(&replica->driver) + ms;
+    return replica->leases.clock_ms + TURN_MS_MAX + ms;
 }
 
 static int entry_load(void *context, const struct state_lease *lease)

@@ -6,8 +6,6 @@
  *   renewal.
  * - A new leader reads from the state how long each lease lasts. It adds an election timeout, since
  *   nobody could renew while there was no leader.
- * - A former leader that runs an earlier release asks no majority, and may accept renewals until
- *   its leader lease ends. So no TTL starts to count before then (driver_former_lease_ms).
  * - Once a minute, the leader logs the remaining time of long leases. Before it acknowledges the
  *   renewal of such a lease, it logs the full TTL again, so that a later leader does not end the
  *   lease too early.

@@ -8,7 +8,6 @@
 
 #include "cluster/replica/replica_private.h"
 
-#include "base/cluster_version_table.h"
 #include "state/command/codec.h"
 #include "state/machine/session.h"
 #include "tiers/repair.h"
@@ -46,7 +45,6 @@ static void key_propose(struct replica *replica, const struct tiers_record *reco
 {
     struct session_orphans_work *work = replica->orphans.work;
     const struct tiers_meta *meta = tiers_record_meta(record);
-    const bool keeps = state_cluster_version(replica->state) >= CLUSTER_VERSION_OF_KEEP_EXPIRY;
     const struct command_op ops[] = {
         {.type = COMMAND_OP_GUARD,
          .options = COMMAND_GUARD(COMMAND_MOD_REVISION, COMMAND_EQUAL),
@@ -54,12 +52,11 @@ static void key_propose(struct replica *replica, const struct tiers_record *reco
          .key_len = record->key_len,
          .flags = meta->mod_revision},
         {.type = COMMAND_OP_PUT,
-         .options = COMMAND_KEEP_FLAGS | COMMAND_KEEP_LEASE | (keeps ? COMMAND_KEEP_EXPIRY : 0),
+         .options = COMMAND_KEEP_FLAGS | COMMAND_KEEP_LEASE | COMMAND_KEEP_EXPIRY,
          .key = tiers_record_key(record),
          .key_len = record->key_len,
          .value = tiers_record_value(record),
-         .value_len = record->value_len,
-         .expires_ms = keeps ? 0 : meta->expires_ms}};
+         .value_len = record->value_len}};
     const size_t bytes = command_size(COMMAND_TXN, ops, 2);
     void *command = NULL;
     if (bytes > 0) {

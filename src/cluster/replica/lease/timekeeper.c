@@ -10,7 +10,6 @@
 #include "cluster/replica/lease/timekeeper.h"
 
 #include "base/bytes.h"
-#include "base/cluster_version_table.h"
 #include "cluster/replica/lease/token_expiry.h"
 #include "cluster/replica/replica_private.h"
 
@@ -60,11 +59,6 @@ static uint64_t machine_of(const struct replica *replica)
 {
     const uint64_t boot_id = replica->options.boot_id;
     return boot_id != 0 ? (boot_id ^ replica->identity.raft_id) | 2 : 0;
-}
-
-static bool is_shared(const struct replica *replica)
-{
-    return state_cluster_version(replica->state) >= CLUSTER_VERSION_OF_CLOCK;
 }
 
 /* Returns the cluster's time, or 0 if this node does not know it. */
@@ -214,9 +208,6 @@ static void start_leader_clock(struct replica *replica, struct expiry_reading no
     const size_t n_heard = voters->n_witnesses + 1;
     const bool has_waited =
         replica_now_ms(replica) - timekeeper->term_ms >= replica->options.election_timeout_ms;
-    if (!is_shared(replica)) {
-        expiry_clock_set(&timekeeper->clock, now, now.wall_ms);
-    }
     const bool knows_time = time_of(replica, now) != 0;
     if (knows_time || n_heard == voters->n || (has_waited && 2 * n_heard > voters->n)) {
         const struct state_clock *note = state_clock(replica->state);
@@ -291,10 +282,6 @@ static void leader_turn(struct replica *replica)
     voters_find(replica, &voters);
     if (!timekeeper->has_begun) {
         start_leader_clock(replica, now, &voters);
-    }
-    if (!is_shared(replica)) {
-        expiry_clock_follow(&timekeeper->clock, now);
-        return;
     }
     if (replica_now_ms(replica) >= timekeeper->tell_ms) {
         timekeeper->tell_ms = replica_now_ms(replica) +

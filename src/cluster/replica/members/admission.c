@@ -10,6 +10,7 @@
 #include "cluster/replica/replica_private.h"
 
 #include "runtime/log.h"
+#include "tierkv/version.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -203,6 +204,9 @@ bool admission_admit(void *context, const struct preamble *preamble)
         stop_if_wrong_data(replica, preamble);
     }
     const char *refusal = admission_refusal(&replica->identity, &replica->driver, preamble);
+    if (refusal == NULL && !cluster_version_admits(replica, preamble->cluster_version)) {
+        refusal = "it runs an earlier release: stop it, and start it with " TIERKV_VERSION;
+    }
     if (refusal == NULL) {
         if (replica->identity.cluster_id == 0) {
             cluster_set(replica, preamble->cluster_id);
@@ -274,6 +278,7 @@ void admission_introduce(void *context, raft_id destination, struct preamble *pr
 {
     struct replica *replica = context;
     preamble->cluster_id = replica->identity.cluster_id;
+    preamble->excludes_previous = !cluster_version_admits(replica, 0);
     raft_id leader = 0;
     const char *leader_address;
     /* When connecting to the current leader, demand no particular incarnation (id of its data

@@ -107,13 +107,9 @@ void change_promotion_give_up(struct replica *replica);
 int change_join_step(struct replica *replica, struct change *change);
 /* Gives the member `name` a vote. */
 int change_promotion_step(struct replica *replica, struct change *change, const char *name);
-/* Whether the releases of all members support observers. If not, stores an explanation that names
- * the outdated member. */
-bool change_observers_known(const struct replica *replica, struct change *change);
 /* Whether the joining node's release is too old for this cluster. If so, stores an explanation. */
 bool change_join_is_too_old(const struct replica *replica, struct change *change);
-bool change_join_row_equals(const struct replica *replica, const struct command_member *row,
-                            const struct replica_join *join);
+bool change_join_row_equals(const struct command_member *row, const struct replica_join *join);
 
 /* removal.c: removes the member `name`. */
 int change_removal_step(struct replica *replica, struct change *change, const char *name);

@@ -1,6 +1,6 @@
-/* Raises the cluster version once all members run a release that supports it. Until then, refuses
- * the writes that an older member would not understand. A member's "row" is its record in the
- * replicated member table, and lists its release. See cluster_version.h. */
+/* Raises the cluster version, and tells which releases may take part in the cluster. A member's
+ * "row" is its record in the replicated member table, and lists its release. See
+ * cluster_version.h. */
 #include "cluster/replica/members/cluster_version.h"
 
 #include "cluster/replica/replica_private.h"
@@ -8,12 +8,9 @@
 #include "base/cluster_version_table.h"
 #include "base/number.h"
 #include "runtime/log.h"
-#include "state/command/signature.h"
-#include "state/grants/change.h"
 #include "tierkv/version.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 /* For each cluster version, the first release that supports it. */
 #define FIRST_RELEASE(number, major, minor) #major "." #minor ".0",
@@ -113,11 +110,12 @@ static void version_propose(struct replica *replica, unsigned version)
     if (version <= effective_version(replica)) {
         return;
     }
-    replica->cluster_version.proposed_term = replica->driver.raft.current_term;
-    replica->cluster_version.proposed = version;
     size_t bytes = 0;
     void *command = command_cluster_version(version, clock_wall_ms(), &bytes);
-    write_own(replica, command, bytes);
+    if (write_own(replica, command, bytes) != 0) {
+        replica->cluster_version.proposed_term = replica->driver.raft.current_term;
+        replica->cluster_version.proposed = version;
+    }
 }
 
 /* Calls on_upgraded once for each new cluster version, but not while this node's state is being
@@ -164,13 +162,13 @@ static void row_correct(struct replica *replica, const struct command_member *ro
     write_own(replica, command, bytes);
 }
 
-/* Whether the member's running process has confirmed the release that its row lists. Corrects the
- * row if the process is older. Releases before 0.4 cannot confirm, so they are not asked. */
+/* Whether the member's running process has confirmed a newer release in its row. Corrects the
+ * row if the process is older. */
 static bool row_is_confirmed(struct replica *replica, raft_id id)
 {
     const struct command_member *row = state_member_find(replica->state, id);
     const unsigned listed = row != NULL ? cluster_version_of_release(row->version) : 0;
-    if (listed < CLUSTER_VERSION_OF_RELEASE_ASKING) {
+    if (listed <= effective_version(replica)) {
         return false;
     }
     const char *release = releases_ask(replica, id);
@@ -181,14 +179,9 @@ static bool row_is_confirmed(struct replica *replica, raft_id id)
     return release != NULL;
 }
 
-void cluster_version_turn(struct replica *replica)
+/* Raises the version as far as the running processes of all members support it. */
+static void raise_with_members(struct replica *replica)
 {
-    report_upgrade(replica);
-    flush_after_raise(replica);
-    if (effective_version(replica) >= CLUSTER_VERSION_NOW || !leadership_is_established(replica) ||
-        change_is_under_way(replica)) {
-        return;
-    }
     const unsigned listed = version_of_all(replica);
     /* After any member's upgrade, ask all members for their releases again. An earlier answer would
      * seem to show that the member has gone back. */
@@ -209,9 +202,40 @@ void cluster_version_turn(struct replica *replica)
     }
 }
 
-void cluster_version_raise(struct replica *replica)
+static bool has_other_members(const struct replica *replica)
 {
+    const unsigned n_marks = forming_is_under_way(replica) ? 1 : 0;
+    return replica->driver.raft.configuration.n > 1 + n_marks;
+}
+
+/* Raises a version below CLUSTER_VERSION_OLDEST, without asking the members. */
+static void raise_at_once(struct replica *replica)
+{
+    if (has_other_members(replica) && cluster_version_admits(replica, 0)) {
+        /* An operator has added this node, with an empty directory, to a cluster of an old
+         * release. The raise would stop the other members. */
+        driver_fail(&replica->driver,
+                    "this cluster is too old for this release: run %s on every member, until "
+                    "cluster_version is %d",
+                    cluster_version_first_release(CLUSTER_VERSION_OLDEST), CLUSTER_VERSION_OLDEST);
+        return;
+    }
     version_propose(replica, cluster_version_of_release(replica->options.version));
+}
+
+void cluster_version_turn(struct replica *replica)
+{
+    report_upgrade(replica);
+    flush_after_raise(replica);
+    const unsigned version = effective_version(replica);
+    if (version >= CLUSTER_VERSION_NOW || !leadership_is_established(replica)) {
+        return;
+    }
+    if (version < CLUSTER_VERSION_OLDEST) {
+        raise_at_once(replica);
+    } else if (!change_is_under_way(replica)) {
+        raise_with_members(replica);
+    }
 }
 
 const char *cluster_version_release_needed(const struct replica *replica)
@@ -224,117 +248,16 @@ bool cluster_version_refuses(const struct replica *replica, const char *release)
     return release[0] != '\0' && cluster_version_of_release(release) < effective_version(replica);
 }
 
-void cluster_version_adapt(struct replica *replica, struct replica_operation *write)
+bool cluster_version_admits(const struct replica *replica, unsigned peer_version)
 {
-    if (effective_version(replica) < CLUSTER_VERSION_OF_SIGNATURES) {
-        limit_resize(&replica->queue.limit, write,
-                     command_unsign(write->command, write->command_bytes));
+    unsigned needed = state_cluster_version(replica->state);
+    if (needed < CLUSTER_VERSION_OLDEST && replica->options.has_old_directory) {
+        needed = CLUSTER_VERSION_NOW;
     }
+    return number_most(peer_version, CLUSTER_VERSION_OLDEST) >= needed;
 }
 
-static bool grant_has_long_key(const struct command_op *op)
+bool cluster_version_allows_writes(const struct replica *replica)
 {
-    struct grants_change *change = grants_change_decode(op->value, op->value_len);
-    bool has = false;
-    for (size_t i = 0; change != NULL && i < change->n_grants; i++) {
-        has = has || change->grants[i].from_len > TIERS_KEY_BYTES_MAX ||
-              change->grants[i].to_len > TIERS_KEY_BYTES_MAX + 1;
-    }
-    free(change);
-    return has;
-}
-
-static bool has_long_key(const struct replica_operation *write)
-{
-    struct command_view command;
-    if (write->command_bytes <= TIERS_KEY_BYTES_MAX ||
-        command_decode(write->command, write->command_bytes, &command) != 0) {
-        return false;
-    }
-    for (size_t i = 0; i < command.n_ops; i++) {
-        struct command_op op;
-        command_view_next(&command, &op);
-        const bool is_range =
-            op.type == COMMAND_OP_DELETE_RANGE || op.type == COMMAND_OP_GUARD_RANGE;
-        if (op.key_len > TIERS_KEY_BYTES_MAX || (is_range && op.value_len > TIERS_KEY_BYTES_MAX) ||
-            (command.type == COMMAND_GRANT && op.type == COMMAND_OP_PUT &&
-             grant_has_long_key(&op))) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Returns the cluster version that a COMMAND_GRANT needs, or 0 if every release applies it
- * alike. */
-static unsigned grant_version(const struct replica_operation *write)
-{
-    struct command_view command;
-    struct command_op op = {0};
-    if (command_decode(write->command, write->command_bytes, &command) != 0) {
-        return 0;
-    }
-    for (size_t i = 0; i < command.n_ops; i++) {
-        /* Skip to the last operation, which holds the change. */
-        command_view_next(&command, &op);
-    }
-    struct grants_change *change = grants_change_decode(op.value, op.value_len);
-    if (change == NULL) {
-        return 0;
-    }
-    const unsigned version = grants_change_cluster_version(change);
-    free(change);
-    return version;
-}
-
-/* Returns the status for a write that needs the cluster version `version`, which is not reached
- * yet. A leader returns `refusal`, once it has applied the entries of earlier leaders.
- *
- * A follower returns 0 and leaves the decision to its leader, unless the leader's release may be
- * too old to read the command. At cluster version 0 there is no such risk, because a follower
- * forwards nothing.
- */
-static int too_early_status(const struct replica *replica, unsigned version, int refusal)
-{
-    if (!driver_is_leader(&replica->driver)) {
-        const bool may_be_old = version_of_all(replica) < version;
-        const bool forwards =
-            state_cluster_version(replica->state) >= CLUSTER_VERSION_OF_FORWARDING;
-        return may_be_old && forwards ? refusal : 0;
-    }
-    return leadership_is_established(replica) ? refusal : REPLICA_NO_LEADER;
-}
-
-int cluster_version_check(const struct replica *replica, const struct replica_operation *write)
-{
-    if (effective_version(replica) < CLUSTER_VERSION_OF_LONG_KEYS && has_long_key(write)) {
-        return too_early_status(replica, CLUSTER_VERSION_OF_LONG_KEYS, REPLICA_KEY_TOO_EARLY);
-    }
-    if (effective_version(replica) < CLUSTER_VERSION_OF_KEEP_EXPIRY &&
-        command_notes_or_keeps(write->command, write->command_bytes)) {
-        return too_early_status(replica, CLUSTER_VERSION_OF_KEEP_EXPIRY, REPLICA_TOO_EARLY);
-    }
-    unsigned type = *(const unsigned char *)write->command;
-    if (type == COMMAND_ERASE && effective_version(replica) < CLUSTER_VERSION_OF_ERASE) {
-        return too_early_status(replica, CLUSTER_VERSION_OF_ERASE, REPLICA_TOO_EARLY);
-    }
-    if (type == COMMAND_IMPORT && effective_version(replica) < CLUSTER_VERSION_OF_IMPORT) {
-        return too_early_status(replica, CLUSTER_VERSION_OF_IMPORT, REPLICA_TOO_EARLY);
-    }
-    if (type == COMMAND_RULE && effective_version(replica) < CLUSTER_VERSION_OF_RULES) {
-        return too_early_status(replica, CLUSTER_VERSION_OF_RULES, REPLICA_TOO_EARLY);
-    }
-    if (type == COMMAND_GRANT && effective_version(replica) < CLUSTER_VERSION_NOW) {
-        const unsigned version = grant_version(write);
-        if (effective_version(replica) < version) {
-            return too_early_status(replica, version, REPLICA_TOO_EARLY);
-        }
-    }
-    if (type <= COMMAND_CLUSTER_VERSION || effective_version(replica) >= CLUSTER_VERSION_OF_TXN ||
-        !driver_is_leader(&replica->driver)) {
-        return 0;
-    }
-    /* A new leader cannot refuse yet: an earlier leader may have raised the cluster version in an
-     * entry that is not applied. */
-    return leadership_is_established(replica) ? REPLICA_TOO_EARLY : REPLICA_NO_LEADER;
+    return effective_version(replica) >= CLUSTER_VERSION_OLDEST;
 }

@@ -1,6 +1,16 @@
-/* The cluster version says which commands the cluster may use (base/cluster_version_table.h).
- * The leader raises the version once the running process of each member has reported a release
- * that supports it (releases.h). After that, no older release can join. Runs on the Raft loop. */
+/* The cluster version says which commands the cluster may use (base/cluster_version_table.h). The
+ * leader raises it in one of two ways.
+ *
+ * From CLUSTER_VERSION_OLDEST on, members of the previous release may serve in the cluster. So the
+ * leader waits until the running process of each member has reported this release (releases.h).
+ *
+ * A cluster below that version takes no writes. It is new, or its data comes from an old release.
+ * The leader raises the version at once, so that a dead member holds up nobody. That is safe,
+ * because no old member can get the entry: either the leader is the only member, or its data
+ * directory is an old one. A node with such a directory talks only to nodes of this release, and
+ * so does each node after the raise. An old member is thus left as it is, until it is upgraded too.
+ *
+ * Runs on the Raft loop. */
 #ifndef TIERKV_CLUSTER_REPLICA_MEMBERS_CLUSTER_VERSION_H
 #define TIERKV_CLUSTER_REPLICA_MEMBERS_CLUSTER_VERSION_H
 
@@ -8,7 +18,6 @@
 #include <stdint.h>
 
 struct replica;
-struct replica_operation;
 
 /* Returns the highest cluster version that a release, such as "0.4.0", supports. Returns 0 for an
  * empty string, which stands for an unknown release. */
@@ -18,22 +27,18 @@ const char *cluster_version_first_release(unsigned version);
 /* Reports a newly applied cluster version, and on the leader raises the version when possible. Call
  * it once in each iteration of the Raft loop. */
 void cluster_version_turn(struct replica *replica);
-/* Proposes this program's cluster version at once, without asking the members. Call it only on a
- * leader that has no other members. */
-void cluster_version_raise(struct replica *replica);
 /* Whether a node of this release is too old to join. An unknown (empty) release is accepted:
  * whoever requests the join need not know it, and the node reports it later. */
 bool cluster_version_refuses(const struct replica *replica, const char *release);
 /* Returns the oldest release that may join the cluster. */
 const char *cluster_version_release_needed(const struct replica *replica);
 
-/* Removes the signature (the author) from a write if some member is too old to understand it. */
-void cluster_version_adapt(struct replica *replica, struct replica_operation *write);
-/* Checks whether the leader may put this write into the log, and returns 0 if so. Returns
- * REPLICA_TOO_EARLY if a member would not understand the write, and would stop. Returns
- * REPLICA_KEY_TOO_EARLY if the cause is the length of a key. A follower may refuse too, and a new
- * leader that cannot tell yet returns REPLICA_NO_LEADER. */
-int cluster_version_check(const struct replica *replica, const struct replica_operation *write);
+/* Whether this node talks to a peer that knows the versions up to `peer_version`. 0 stands for the
+ * previous release and all older ones, which do not tell their version when they connect. */
+bool cluster_version_admits(const struct replica *replica, unsigned peer_version);
+/* Whether an entry that this leader adds now will be applied under CLUSTER_VERSION_OLDEST or a
+ * later version. */
+bool cluster_version_allows_writes(const struct replica *replica);
 
 /* Progress of raising the cluster version. Only cluster_version.c writes it. */
 struct cluster_version {

@@ -21,7 +21,6 @@
  */
 #include "cluster/replica/replica_private.h"
 
-#include "base/cluster_version_table.h"
 #include "runtime/log.h"
 #include "tiers/repair.h"
 
@@ -51,25 +50,11 @@ static void member_of(const struct replica_join *join, uint64_t raft_id,
     }
 }
 
-/* Whether the row's etcd address needs no update now.
- *
- * Release 0.1.0 does not know this address. It would treat a row that changes nothing else as
- * unchanged, and its state would then differ. So such an update waits until all members are newer.
- */
-static bool etcd_address_fits(const struct replica *replica, const struct command_member *row,
-                              const struct replica_join *join)
-{
-    return join->version[0] == '\0' ||
-           state_cluster_version(replica->state) < CLUSTER_VERSION_OF_ETCD_ADDRESSES ||
-           strcmp(row->etcd_address, join->etcd_address) == 0;
-}
-
-bool change_join_row_equals(const struct replica *replica, const struct command_member *row,
-                            const struct replica_join *join)
+bool change_join_row_equals(const struct command_member *row, const struct replica_join *join)
 {
     return row != NULL && strcmp(row->http_address, join->http_address) == 0 &&
            strcmp(row->raft_address, join->raft_address) == 0 &&
-           etcd_address_fits(replica, row, join) &&
+           (join->version[0] == '\0' || strcmp(row->etcd_address, join->etcd_address) == 0) &&
            (join->version[0] == '\0' || strcmp(row->version, join->version) == 0) &&
            (join->incarnation == 0 || row->incarnation == join->incarnation);
 }
@@ -134,26 +119,6 @@ static int rejoin_with_new_directory(struct replica *replica, struct change *cha
         return CHANGE_WAITS;
     }
     return change_removal_server_step(replica, change, server, present->name);
-}
-
-/* Whether all members run release 0.2 or later, which observers need. A leader of release 0.1 would
- * make an observer a voter when the observer announces a new address. */
-bool change_observers_known(const struct replica *replica, struct change *change)
-{
-    if (state_cluster_version(replica->state) >= CLUSTER_VERSION_OF_OBSERVERS) {
-        return true;
-    }
-    size_t n;
-    const struct command_member *members = state_members(replica->state, &n);
-    for (size_t i = 0; i < n; i++) {
-        if (cluster_version_of_release(members[i].version) < CLUSTER_VERSION_OF_OBSERVERS) {
-            change_explain(change, "an observer needs version 0.2.0 on every member: %s has %s",
-                           members[i].name,
-                           *members[i].version != '\0' ? members[i].version : "another");
-            return false;
-        }
-    }
-    return true;
 }
 
 bool change_join_is_too_old(const struct replica *replica, struct change *change)
@@ -239,12 +204,6 @@ static void probe_send(struct driver *driver, struct change *change,
  * or else CHANGE_WAITS or REPLICA_CONFLICT. */
 static int check_release(struct replica *replica, struct change *change, uint64_t raft_id)
 {
-    const char *silent = cluster_version_first_release(CLUSTER_VERSION_OF_RELEASE_ASKING - 1);
-    if (!cluster_version_refuses(replica, silent)) {
-        /* Do not ask the node: this cluster still accepts releases before 0.4, and those cannot
-         * report their version. */
-        return 0;
-    }
     const char *release = releases_ask(replica, raft_id);
     if (release == NULL) {
         return CHANGE_WAITS;
@@ -295,8 +254,13 @@ static int server_step(struct replica *replica, struct change *change, uint64_t 
         return 0;
     } else if (!driver_peer_answers(driver, raft_id)) {
         probe_send(driver, change, server);
+        if (join->version[0] == '\0') {
+            change_explain(change, "nothing answers at %.128s. A node must run %s or later to join",
+                           server->address, cluster_version_release_needed(replica));
+        }
         return CHANGE_WAITS;
     } else {
+        change->operation->change->detail[0] = '\0';
         if (join->version[0] == '\0') {
             const int fits = check_release(replica, change, raft_id);
             if (fits != 0) {
@@ -352,11 +316,7 @@ int change_join_step(struct replica *replica, struct change *change)
         }
         return row_step(replica, change, raft_id, present);
     }
-    if (change->observes && (server == NULL || server->role == RAFT_SPARE) &&
-        !change_observers_known(replica, change)) {
-        return REPLICA_CONFLICT;
-    }
-    if (!change_join_row_equals(replica, present, join)) {
+    if (!change_join_row_equals(present, join)) {
         return row_step(replica, change, raft_id, present);
     }
     return server_step(replica, change, raft_id);

@@ -161,8 +161,7 @@ bool own_member_is_registered(const struct replica *replica)
     const struct raft_server *server = own_server(replica);
     return server != NULL && server->role != RAFT_SPARE &&
            strcmp(server->address, own->row.join.raft_address) == 0 &&
-           change_join_row_equals(replica,
-                                  state_member_find(replica->state, replica->identity.raft_id),
+           change_join_row_equals(state_member_find(replica->state, replica->identity.raft_id),
                                   &own->row.join);
 }
 

@@ -1,9 +1,12 @@
-/* Probes a peer address with plain TCP connections, and tells from the reaction whether a node may
+/* Probes a peer address with short connections, and tells from the reaction whether a node may
  * be listening there. See peer_probe.h. */
 #include "cluster/replica/members/peer_probe.h"
 
+#include "base/dial.h"
+#include "cluster/replica/transfer/link.h"
 #include "runtime/resolver.h"
 
+#include <fcntl.h>
 #include <netdb.h>
 #include <poll.h>
 #include <stdlib.h>
@@ -57,17 +60,24 @@ done:
     return result;
 }
 
-/* Resolves the host, and probes each of its addresses. Returns the first result other than
- * PEER_PROBE_NO_NODE, if there is one. */
-static enum peer_probe_result host_knock(const char *raft_address, bool listens_first,
-                                         const void *bytes, size_t n, int wait_ms)
+/* Returns the IP addresses of the host, which the caller frees, or NULL. */
+static struct addrinfo *host_resolve(const char *raft_address)
 {
     struct addrinfo *found;
     struct address address;
     if (!address_parse(raft_address, &address) ||
         resolver_wait(&address, RESOLVER_FOREVER, NULL, &found) != 0) {
-        return PEER_PROBE_NO_NODE;
+        return NULL;
     }
+    return found;
+}
+
+/* Resolves the host, and probes each of its addresses. Returns the first result other than
+ * PEER_PROBE_NO_NODE, if there is one. */
+static enum peer_probe_result host_knock(const char *raft_address, bool listens_first,
+                                         const void *bytes, size_t n, int wait_ms)
+{
+    struct addrinfo *found = host_resolve(raft_address);
     enum peer_probe_result result = PEER_PROBE_NO_NODE;
     for (const struct addrinfo *at = found; at != NULL && result == PEER_PROBE_NO_NODE;
          at = at->ai_next) {
@@ -93,4 +103,26 @@ bool peer_probe_is_admitted(const char *raft_address, const struct preamble *pre
     unsigned char bytes[PREAMBLE_BYTES];
     preamble_encode(preamble, bytes);
     return host_knock(raft_address, false, bytes, sizeof(bytes), wait_ms) == PEER_PROBE_WAITS;
+}
+
+bool peer_probe_is_greeted(const char *raft_address, struct tls *tls,
+                           const struct preamble *preamble, int wait_ms)
+{
+    struct addrinfo *found = host_resolve(raft_address);
+    if (found == NULL) {
+        return false;
+    }
+    const atomic_bool never = false;
+    struct link link = {.fd = dial(found, (uint64_t)wait_ms, &never)};
+    free(found);
+    if (link.fd < 0) {
+        return false;
+    }
+    const struct timeval timeout = {.tv_sec = wait_ms / 1000, .tv_usec = wait_ms % 1000 * 1000L};
+    fcntl(link.fd, F_SETFL, fcntl(link.fd, F_GETFL) & ~O_NONBLOCK);
+    setsockopt(link.fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout));
+    char ignored[1];
+    const enum link_greeted greeted = link_greet(&link, tls, preamble, ignored, sizeof(ignored));
+    link_close(&link);
+    return greeted == LINK_GREETED;
 }

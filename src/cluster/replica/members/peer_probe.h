@@ -6,6 +6,8 @@
 
 #include "cluster/peer/preamble.h"
 
+struct tls;
+
 enum peer_probe_result {
     /* Nothing listens, or a proxy without a backend, or a program that does not behave like a node.
      */
@@ -21,9 +23,13 @@ enum peer_probe_result {
 /* Classifies the server at the address. The server has `wait_ms` to answer or to close the
  * connection. */
 enum peer_probe_result peer_probe(const char *raft_address, int wait_ms);
-/* Sends the preamble, the header that opens a peer connection. Returns whether the connection then
+/* Sends the preamble, which must have is_probe set. Returns whether the connection then
  * stays open and silent for `wait_ms`. A running node closes it, unless that node is the preamble's
  * destination. */
 bool peer_probe_is_admitted(const char *raft_address, const struct preamble *preamble, int wait_ms);
+/* Sends the preamble over TLS. Returns whether its destination is at the address and accepts it,
+ * with at most `wait_ms` for each step. */
+bool peer_probe_is_greeted(const char *raft_address, struct tls *tls,
+                           const struct preamble *preamble, int wait_ms);
 
 #endif

@@ -131,9 +131,6 @@ void recovery_propose(struct replica *replica, uint64_t cluster_id)
                                           clock_wall_ms(), &bytes);
     replica->recovery.due = false;
     write_own(replica, command, bytes);
-    /* Raise the cluster version to keep out earlier releases, which cannot apply the reset command.
-     */
-    cluster_version_raise(replica);
     log_warning("this node forms a new cluster alone: never start a member of the old cluster "
                 "with its old data directory");
 }

@@ -4,8 +4,6 @@
 
 #include "cluster/replica/replica_private.h"
 
-#include "base/cluster_version_table.h"
-
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -61,15 +59,6 @@ const char *releases_ask(struct replica *replica, raft_id id)
     return asked != NULL && asked->release[0] != '\0' ? asked->release : NULL;
 }
 
-/* Releases before 0.4 do not know the request, and reject it. Returns the release to assume for
- * such a member: the oldest one that could be a member of this cluster, but at most 0.3. */
-static const char *release_that_rejects(const struct replica *replica)
-{
-    const unsigned version = state_cluster_version(replica->state);
-    const unsigned last = CLUSTER_VERSION_OF_RELEASE_ASKING - 1;
-    return cluster_version_first_release(version < last ? version : last);
-}
-
 void releases_question_receive(struct replica *replica, const struct forward_frame *frame)
 {
     frame_send(replica, FORWARD_RELEASE, frame->from, frame->address, frame->run, frame->number);
@@ -83,13 +72,5 @@ void releases_answer_receive(struct replica *replica, const struct forward_frame
             frame->bytes < sizeof(asked->release) ? frame->bytes : sizeof(asked->release) - 1;
         snprintf(asked->release, sizeof(asked->release), "%.*s", (int)length,
                  (const char *)frame->payload);
-    }
-}
-
-void releases_rejected(struct replica *replica, raft_id by)
-{
-    struct release_asked *asked = asked_find(&replica->releases, by);
-    if (asked != NULL) {
-        snprintf(asked->release, sizeof(asked->release), "%s", release_that_rejects(replica));
     }
 }

@@ -2,9 +2,7 @@
  * have gone back to an earlier release, which does not correct its row.
  *
  * So the leader asks the running process with FORWARD_RELEASE_WANTED, which carries the number of a
- * round. The answer, FORWARD_RELEASE, has the same number and the release as a string. A release
- * before 0.4 rejects the request as an outdated Raft message, and the rejection counts as its
- * answer. A round lasts one election timeout, and then its answers are discarded.
+ * round. The answer, FORWARD_RELEASE, has the same number and the release as a string. A round lasts one election timeout, and then its answers are discarded.
  *
  * Runs on the Raft loop.
  */
@@ -30,8 +28,7 @@ struct releases {
 };
 
 /* Returns the release that the member `id` has reported in this round, or NULL if it has not
- * answered yet. Sends the request once in each round. The string is valid until the next call. For
- * a release before 0.4, the result is the oldest release that could be a member. Call it only on
+ * answered yet. Sends the request once in each round. The string is valid until the next call. Call it only on
  * the leader. */
 const char *releases_ask(struct replica *replica, raft_id id);
 /* Ends the current round, so that releases_ask() asks all members again. */
@@ -40,8 +37,5 @@ void releases_forget(struct releases *releases);
 void releases_question_receive(struct replica *replica, const struct forward_frame *frame);
 /* Stores the release from a FORWARD_RELEASE frame, if the frame belongs to the current round. */
 void releases_answer_receive(struct replica *replica, const struct forward_frame *frame);
-/* Records that the member `by` has rejected the request, which means that its release is older than
- * 0.4. */
-void releases_rejected(struct replica *replica, raft_id by);
 
 #endif

@@ -92,9 +92,6 @@ int change_demotion_step(struct replica *replica, struct change *change, const c
     if (server->role == RAFT_STANDBY) {
         return driver->raft.configuration_uncommitted_index != 0 ? CHANGE_WAITS : 0;
     }
-    if (!change_observers_known(replica, change)) {
-        return REPLICA_CONFLICT;
-    }
     int result = prepare_to_take_vote(replica, change, server, name);
     if (result != 0) {
         return result;

@@ -75,7 +75,8 @@ static bool any_member_admits(const struct search *search, const char *raft_addr
     const struct replica *replica = search->replica;
     struct preamble preamble = {.kind = PREAMBLE_RAFT,
                                 .cluster_id = replica->identity.cluster_id,
-                                .source = replica->identity.raft_id};
+                                .source = replica->identity.raft_id,
+                                .is_probe = true};
     snprintf(preamble.address, sizeof(preamble.address), "%s", replica->options.raft_address);
     for (size_t i = 0; i < search->n_rows; i++) {
         preamble.destination = search->rows[i].raft_id;

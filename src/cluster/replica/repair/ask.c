@@ -23,7 +23,6 @@
  * Waits are counted in timer ticks, so that a pause of this process does not make a member look
  * silent.
  */
-#include "base/cluster_version_table.h"
 #include "base/number.h"
 #include "cluster/replica/repair/private.h"
 #include "cluster/replica/replica_private.h"
@@ -85,9 +84,6 @@ static void update_members(struct repair *repair)
     const struct raft_configuration *configuration = &replica->driver.raft.configuration;
     struct repair_asking *asking = &repair->asking;
     asking->others = 0;
-    if (state_cluster_version(replica->state) < CLUSTER_VERSION_OF_REPAIR) {
-        return;
-    }
     for (unsigned i = 0; i < configuration->n && i < REPAIR_MEMBERS_MAX; i++) {
         const raft_id id = configuration->servers[i].id;
         asking->others |= id != replica->identity.raft_id ? bit(i) : 0;

@@ -4,7 +4,7 @@
  * A request names a key and the digest (hash) of its record, and asks for a part of the value: see
  * message.h. ask.c sends the requests, serve.c answers them, and lookup.c reads local values for
  * both. A repair needs no leader and no log entry, because the digest proves that a copy is right.
- * No member is asked while the cluster version is below CLUSTER_VERSION_OF_REPAIR. Runs on the Raft
+ * Runs on the Raft
  * loop.
  */
 #ifndef TIERKV_CLUSTER_REPLICA_REPAIR_REPAIR_H

@@ -339,8 +339,8 @@ static bool state_receive(struct download *download, const struct replica_state_
                                                      .warm_map_bytes =
                                                          download->options->warm_map_bytes,
                                                      .ret_map_is_full = &map_is_full};
-    int error = tiers_checkpoint_install_as(paths->warm, paths->cold, state_read, download,
-                                            &choices, &position, reason, sizeof(reason));
+    int error = tiers_checkpoint_install(paths->warm, paths->cold, state_read, download, &choices,
+                                         &position, reason, sizeof(reason));
     /* Resume after a broken connection. After corrupt data, resume only if this attempt has made
      * progress: corruption that recurs at the same offset does not come from the network. */
     const struct tiers_checkpoint_place part = download_part(download);

@@ -120,10 +120,8 @@ static struct transfer_fetch *fetch_new(struct replica *replica, raft_id leader,
     fetch->download.shortage = replica->fetching.shortage;
     fetch->download.has_part = replica->fetching.has_part;
     snprintf(fetch->download.address, sizeof(fetch->download.address), "%s", address);
-    struct preamble preamble = {.kind = PREAMBLE_STATE,
-                                .source = replica->identity.raft_id,
-                                .destination = leader,
-                                .is_sealed = true};
+    struct preamble preamble = {
+        .kind = PREAMBLE_STATE, .source = replica->identity.raft_id, .destination = leader};
     snprintf(preamble.address, sizeof(preamble.address), "%s", replica->options.raft_address);
     admission_introduce(replica, leader, &preamble);
     fetch->download.preamble = preamble;

@@ -18,7 +18,6 @@
 
 #include "base/bytes.h"
 #include "base/clock.h"
-#include "base/cluster_version_table.h"
 #include "cluster/peer/window.h"
 #include "cluster/peer/wire.h"
 #include "cluster/replica/replica_private.h"
@@ -314,9 +313,7 @@ static void state_send(struct sending *sending)
         outcome_log(sending, "the log no longer has the entries that follow the stored state");
         return;
     }
-    if (serving->allows_lost) {
-        tiers_checkpoint_allow_lost(sending->checkpoint);
-    }
+    tiers_checkpoint_allow_lost(sending->checkpoint);
     int error;
     do {
         sending->is_skipping = true;
@@ -367,11 +364,6 @@ static void serving_run(void *argument)
 }
 
 /* ---- On the Raft loop: accepting transfers, building manifests and keeping the log ---- */
-
-static bool knows_repair(const struct replica *replica)
-{
-    return state_cluster_version(replica->state) >= CLUSTER_VERSION_OF_REPAIR;
-}
 
 static void serving_cancel(struct transfer_serving *serving)
 {
@@ -472,7 +464,6 @@ void transfer_serve(struct replica *replica, const struct preamble *preamble, in
     serving->used = true;
     serving->replica = replica;
     serving->peer = preamble->source;
-    serving->allows_lost = knows_repair(replica);
     serving->link = (struct link){.fd = fd, .channel = wire_channel_take(replica->wire)};
     /* Keep the log from the durable index on. The checkpoint will contain at least everything up to
      * there. */
@@ -517,8 +508,7 @@ static void *manifest_for(struct replica *replica, raft_index index, size_t *ret
                                 .index = index,
                                 .term = term_of(driver, index),
                                 .configuration_index = index};
-    if (index == 0 || index > driver->applied ||
-        (manifest.term == 0 && (driver_is_leader(driver) || !knows_repair(replica)))) {
+    if (index == 0 || index > driver->applied || (manifest.term == 0 && driver_is_leader(driver))) {
         return NULL;
     }
     int rv;

@@ -52,8 +52,7 @@ struct transfer_serving {
     bool used;
     struct replica *replica;
     uint64_t peer;
-    bool allows_lost; /* Keys whose value is lost are sent without the value */
-    raft_index hold;  /* The log must keep the entries after this index */
+    raft_index hold; /* The log must keep the entries after this index */
     uint64_t hold_until_ms;
     uint64_t ticket;   /* Random id of the checkpoint; 0: the receiver cannot resume */
     bool has_led;      /* This node was the leader when the transfer began */

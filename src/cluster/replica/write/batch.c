@@ -11,7 +11,6 @@
 #include "cluster/replica/write/batch.h"
 
 #include "base/array.h"
-#include "base/cluster_version_table.h"
 #include "cluster/replica/operation_private.h"
 #include "cluster/replica/replica_private.h"
 #include "cluster/replica/write/result.h"
@@ -110,7 +109,7 @@ static uint64_t elapsed_take(struct replica *replica)
         return 0;
     }
     batcher->elapsed_until_ms = now;
-    return state_cluster_version(replica->state) >= CLUSTER_VERSION_OF_STRICT_IDS ? elapsed_ms : 0;
+    return elapsed_ms;
 }
 
 /* Moves the first n pending writes into a batch, and their commands into an entry. */
@@ -147,9 +146,6 @@ static struct raft_buffer entry_compress(struct replica *replica, struct raft_bu
     struct command_compressor *compressor = replica->batcher.compressor;
     if (compressor == NULL) {
         return entry;
-    }
-    if (state_cluster_version(replica->state) >= CLUSTER_VERSION_OF_LZ4) {
-        command_compressor_use_lz4(compressor);
     }
     const void *compressed = NULL;
     struct raft_buffer smaller = {0};

@@ -10,7 +10,7 @@
  *    are served in the order of their first refusals.
  *
  * A reservation lasts one election timeout at most, and so no write waits longer. Correctness
- * depends on none of this: a leader before release 0.4 ignores the mark. Runs on the Raft loop.
+ * depends on none of this. Runs on the Raft loop.
  */
 #ifndef TIERKV_CLUSTER_REPLICA_WRITE_PRECEDENCE_H
 #define TIERKV_CLUSTER_REPLICA_WRITE_PRECEDENCE_H

@@ -24,15 +24,17 @@ static int repetition_stage(struct replica *replica, const struct replica_operat
     return atomic_load(&replica->catch_up.current_ms) != 0 ? REPLICA_DAMAGED : REPLICA_BUSY;
 }
 
-static int version_stage(struct replica *replica, struct replica_operation *write)
+static int version_stage(const struct replica *replica)
 {
-    cluster_version_adapt(replica, write);
     /* This node is about to form a new cluster from its existing data (members/recovery.h). Refuse
      * writes until it has proposed that, because they would get revisions of the old cluster. */
     if (replica->recovery.due) {
         return REPLICA_NO_LEADER;
     }
-    return cluster_version_check(replica, write);
+    if (driver_is_leader(&replica->driver) && !cluster_version_allows_writes(replica)) {
+        return REPLICA_NO_LEADER;
+    }
+    return STAGE_PASS;
 }
 
 static int leader_stage(struct replica *replica)
@@ -67,7 +69,7 @@ static int stage_run(struct replica *replica, struct replica_operation *write,
         }
         return STAGE_PASS;
     case WRITE_VERSION:
-        return version_stage(replica, write);
+        return version_stage(replica);
     case WRITE_LEADER:
         return leader_stage(replica);
     case WRITE_LOCK:

@@ -207,9 +207,9 @@ TEST_WITH(a_piece_that_is_damaged_does_no_harm, all_open, all_close)
         assert_null(receiver->period.older);
     }
     copy.n = n;
-    copy.bytes[8] = COPY_VERSION_LZ4 + 1;
+    copy.bytes[8] = COPY_VERSION + 1;
     assert_int_equal(piece_take(&copy), -EPROTO);
-    copy.bytes[8] = COPY_VERSION_LZ4;
+    copy.bytes[8] = COPY_VERSION;
     assert_int_equal(piece_take(&copy), 0);
     free(copy.bytes);
     assert_int_equal(period_oldest(&receiver->period), 1);

@@ -23,7 +23,6 @@ static char folder[TEMP_FOLDER_PATH_BYTES];
 static struct version_store store;
 static const struct tiers_dictionary *dictionaries[DICTIONARIES];
 static ZSTD_CCtx *compressor;
-static const atomic_bool allows_lz4 = true;
 
 static struct erasures erasures;
 
@@ -33,7 +32,6 @@ static void store_open_at(struct version_store *opened, const char *name)
                                                   .bytes_max = 256 << 20,
                                                   .age_ms_max = UINT64_MAX,
                                                   .command_type = 1,
-                                                  .allows_lz4 = &allows_lz4,
                                                   .erasures = &erasures};
     assert_int_equal(version_store_open(opened, &options, name), 0);
 }

@@ -136,19 +136,6 @@ TEST(heartbeats_and_some_small_batches_overtake_but_entries_do_not)
     assert_int_equal(n_done, 6);
 }
 
-TEST(a_peer_without_receipts_gets_no_slices)
-{
-    line_open(MBIT, 0);
-    backlog_clear(&backlog);
-    assert_false(offer(1, sizeof(payload)));
-    turn();
-    assert_int_equal(n_done, 0);
-    backlog.peer = BACKLOG_PEER_EARLIER;
-    turn();
-    assert_int_equal(n_done, 1);
-    assert_int_equal(line.n_slices, 0);
-}
-
 TEST(a_wrong_or_needless_receipt_is_refused)
 {
     line_open(MBIT, 0);

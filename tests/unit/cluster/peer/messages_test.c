@@ -5,6 +5,7 @@
 #include "cluster/peer/messages.h"
 #include "lib/random.h"
 #include "lib/temp_folder.h"
+#include "unit/cluster/peer/forged_checksums.h"
 
 #include <raft/uv.h>
 #include <signal.h>
@@ -335,6 +336,7 @@ static size_t decode(struct random *random, const unsigned char *bytes, size_t n
         piece = piece < n - at ? piece : n - at;
         memcpy(room, bytes + at, piece);
         at += piece;
+        checksums_forge(&decoder, piece);
         *ret_error = message_decoder_filled(&decoder, piece, &complete, ret_message);
     }
     message_decoder_close(&decoder);
@@ -401,30 +403,6 @@ static int head_decode(unsigned char type, unsigned char version, const uint64_t
     memcpy(bytes + MESSAGE_PREFIX_BYTES, numbers, n * 8);
     decode(&random, bytes, MESSAGE_PREFIX_BYTES + n * 8, ret_message, &error);
     return error;
-}
-
-TEST(messages_of_earlier_versions_are_read)
-{
-    const uint64_t numbers[] = {5, 1, 7, 4, 2};
-    struct raft_message message;
-
-    assert_int_equal(head_decode(RAFT_REQUEST_VOTE, 0, numbers, 4, &message), 0);
-    assert_int_equal(message.request_vote.version, 1);
-    assert_int_equal(message.request_vote.last_log_term, 4);
-    assert_false(message.request_vote.pre_vote);
-    assert_int_equal(head_decode(RAFT_REQUEST_VOTE, 0, numbers, 5, &message), 0);
-    assert_int_equal(message.request_vote.version, 2);
-    assert_true(message.request_vote.pre_vote);
-    assert_int_equal(head_decode(RAFT_REQUEST_VOTE_RESULT, 0, numbers, 2, &message), 0);
-    assert_int_equal(message.request_vote_result.version, 1);
-    assert_true(message.request_vote_result.vote_granted);
-    assert_int_equal(head_decode(RAFT_REQUEST_VOTE_RESULT, 0, numbers, 3, &message), 0);
-    assert_int_equal(message.request_vote_result.version, 2);
-    assert_int_equal(head_decode(RAFT_APPEND_ENTRIES_RESULT, 0, numbers, 3, &message), 0);
-    assert_int_equal(message.append_entries_result.version, 0);
-    assert_int_equal(message.append_entries_result.last_log_index, 7);
-    assert_int_equal(head_decode(RAFT_APPEND_ENTRIES_RESULT, 1, numbers, 4, &message), 0);
-    assert_int_equal(message.append_entries_result.features, 4);
 }
 
 TEST(what_no_node_sends_is_refused)

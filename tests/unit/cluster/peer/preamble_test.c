@@ -1,6 +1,7 @@
 /* How connections between peers begin. */
 #include "lib/test.h"
 
+#include "base/cluster_version_table.h"
 #include "cluster/peer/preamble.h"
 #include "lib/random.h"
 
@@ -30,7 +31,6 @@ TEST(what_was_said_is_understood)
     assert_true(heard.confirmed_term == 0 && heard.confirmed_index == 0);
 }
 
-/* Earlier programs read the address by its length, and write zeros behind it. */
 TEST(what_is_confirmed_stands_behind_an_address_that_leaves_room)
 {
     struct preamble said = example(), heard;
@@ -47,17 +47,23 @@ TEST(what_is_confirmed_stands_behind_an_address_that_leaves_room)
         preamble_encode(&said, bytes);
         assert_true(preamble_decode(bytes, &heard));
         assert_string_equal(heard.address, said.address);
+        assert_int_equal(heard.cluster_version, CLUSTER_VERSION_NOW);
         assert_int_equal(heard.confirmed_term, length < 232 ? 7 : 0);
     }
 }
 
 TEST(the_bytes_are_the_documented_ones)
 {
-    const struct preamble said = example();
+    struct preamble said = example();
     unsigned char bytes[PREAMBLE_BYTES];
+    said.is_probe = true;
     preamble_encode(&said, bytes);
     assert_memory_equal(bytes, "TKVP\1\0\1\0\xef\xcd\xab\x89\x67\x45\x23\x01\x11", 17);
-    assert_memory_equal(bytes + 40, "\12\0\0\0\0\0\0\0[::1]:8089\0", 19);
+    assert_memory_equal(bytes + 40, "\12\0\0\0\0\0\0\0[::1]:8089", 18);
+    assert_int_equal(bytes[58], CLUSTER_VERSION_NOW);
+    said.excludes_previous = true;
+    preamble_encode(&said, bytes);
+    assert_memory_equal(bytes, "TKVP\2\0", 6);
 }
 
 static void assert_refused_with(size_t at, unsigned char value)

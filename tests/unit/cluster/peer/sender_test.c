@@ -102,6 +102,17 @@ WIRES_TEST(a_connection_outlives_its_key)
     assert_int_equal(written_bytes, MESSAGES * message_bytes + 27); /* One KeyUpdate */
 }
 
+WIRES_TEST(a_large_message_may_be_the_first_of_a_connection)
+{
+    static char large[1 << 20];
+    struct raft_entry entry = entry_of(large, sizeof(large));
+    end_open(&ann, TLS_REQUIRED);
+    end_open(&bob, TLS_REQUIRED);
+    send_entries(&ann, &bob, 1, &entry, 1);
+    RUN_UNTIL(bob.n_received == 1 && ann.n_done == 1);
+    assert_int_equal(bob.payload_bytes, sizeof(large));
+}
+
 WIRES_TEST(a_heartbeat_overtakes_a_large_message)
 {
     static char large[1 << 20];

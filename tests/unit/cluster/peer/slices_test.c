@@ -55,9 +55,9 @@ struct decoded {
     enum raft_message_type last;
 };
 
-static struct decoded decode(bool is_sealed, size_t piece_max)
+static struct decoded decode(size_t piece_max)
 {
-    struct slices_decoder decoder = {.whole.is_sealed = is_sealed};
+    struct slices_decoder decoder = {0};
     struct decoded decoded = {0};
     for (size_t at = 0, piece; at < stream_bytes && decoded.error == 0; at += piece) {
         struct raft_message message;
@@ -89,7 +89,7 @@ TEST(messages_pass_between_the_slices_of_another)
 {
     stream_make();
     for (size_t piece_max = 1; piece_max < 100; piece_max++) {
-        const struct decoded decoded = decode(true, piece_max);
+        const struct decoded decoded = decode(piece_max);
         assert_int_equal(decoded.error, 0);
         assert_int_equal(decoded.n_messages, N_MESSAGES);
         assert_int_equal(decoded.n_slices, N_SLICES);
@@ -100,25 +100,24 @@ TEST(messages_pass_between_the_slices_of_another)
 TEST(each_flipped_bit_is_found_before_a_wrong_size_is_believed)
 {
     stream_make();
-    const size_t room_bytes_max = decode(true, SIZE_MAX).room_bytes_max;
+    const size_t room_bytes_max = decode(SIZE_MAX).room_bytes_max;
     for (size_t bit = 0; bit < 8 * stream_bytes; bit++) {
         stream[bit / 8] ^= 1u << bit % 8;
-        const struct decoded decoded = decode(true, SIZE_MAX);
+        const struct decoded decoded = decode(SIZE_MAX);
         assert_int_equal(decoded.error, RAFT_CORRUPT);
         assert_true(decoded.n_messages < N_MESSAGES && decoded.room_bytes_max <= room_bytes_max);
         stream[bit / 8] ^= 1u << bit % 8;
     }
 }
 
-TEST(only_an_earlier_release_may_send_no_checksums)
+TEST(a_message_without_checksums_is_refused)
 {
     stream_bytes = message_head_bytes(&append);
     message_head_write(&append, stream);
     memcpy(stream + stream_bytes, payload, 8);
     memcpy(stream + stream_bytes + 8, payload + 16, 16);
     stream_bytes += 24;
-    assert_int_equal(decode(false, SIZE_MAX).n_messages, 1);
-    assert_int_equal(decode(true, SIZE_MAX).error, RAFT_CORRUPT);
+    assert_int_equal(decode(SIZE_MAX).error, RAFT_CORRUPT);
 }
 
 TEST(each_flipped_bit_of_a_preamble_is_found)
@@ -126,11 +125,11 @@ TEST(each_flipped_bit_of_a_preamble_is_found)
     struct preamble preamble = {
         .kind = PREAMBLE_RAFT, .source = 17, .confirmed_index = 9, .address = "ann:8089"};
     unsigned char bytes[PREAMBLE_BYTES];
-    for (int is_sealed = 0; is_sealed < 2; is_sealed++) {
-        preamble.is_sealed = is_sealed;
+    for (int is_probe = 1; is_probe >= 0; is_probe--) {
+        preamble.is_probe = is_probe;
         preamble_encode(&preamble, bytes);
         assert_true(preamble_decode(bytes, &preamble) && !preamble_is_damaged(bytes));
-        assert_int_equal(preamble.is_sealed, is_sealed);
+        assert_int_equal(preamble.is_probe, is_probe);
     }
     for (size_t bit = 0; bit < 8 * sizeof(bytes); bit++) {
         bytes[bit / 8] ^= 1u << bit % 8;

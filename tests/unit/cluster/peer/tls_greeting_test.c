@@ -157,17 +157,17 @@ WIRES_TEST(required_neither_takes_nor_sends_plain)
     assert_int_equal(ann.n_asked + bob.n_asked + ann.n_received + bob.n_received, 0);
 }
 
-/* Takes a connection as release 0.1 does, and reads the bytes of a preamble. */
-static int former_accept(int listener, unsigned char ret_bytes[PREAMBLE_BYTES])
+/* Takes a connection, reads its first bytes, and never answers. */
+static int silent_accept(int listener, unsigned char ret_bytes[PREAMBLE_BYTES])
 {
     RUN_UNTIL(is_readable(listener));
     const int fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
     RUN_UNTIL(is_readable(fd));
-    assert_int_equal(recv(fd, ret_bytes, PREAMBLE_BYTES, MSG_DONTWAIT), PREAMBLE_BYTES);
+    assert_true(recv(fd, ret_bytes, PREAMBLE_BYTES, MSG_DONTWAIT) > 0);
     return fd;
 }
 
-static int former_listen(void)
+static int silent_listen(void)
 {
     const struct sockaddr_in name = {.sin_family = AF_INET,
                                      .sin_port = htons(bob.port),
@@ -179,35 +179,20 @@ static int former_listen(void)
     return fd;
 }
 
-WIRES_TEST(a_node_of_the_first_release_need_not_wait_to_refuse_tls)
-{
-    unsigned char bytes[PREAMBLE_BYTES];
-    struct preamble preamble;
-    const int listener = former_listen();
-    end_open(&ann, TLS_OPTIONAL);
-    send_term(&ann, &bob, 1);
-    close(former_accept(listener, bytes));
-    assert_false(preamble_decode(bytes, &preamble));
-    close(former_accept(listener, bytes));
-    assert_true(preamble_decode(bytes, &preamble));
-    assert_int_equal(logged("peer is called without TLS"), 1);
-    close(listener);
-}
-
 /* Both limits are waited for at once. */
 WIRES_TEST(a_silent_handshake_ends_on_both_sides_and_leads_to_no_plain_call)
 {
     unsigned char hello[PREAMBLE_BYTES];
-    const int listener = former_listen();
+    const int listener = silent_listen();
     end_open(&ann, TLS_OPTIONAL);
     send_term(&ann, &bob, 1);
-    const int called = former_accept(listener, hello), calling = socket_to(&ann, 2);
+    const int called = silent_accept(listener, hello), calling = socket_to(&ann, 2);
     assert_int_equal(send(calling, hello, 100, 0), 100);
     wait_for_line("peer cannot be called", "", "it has not finished the handshake in time");
     wait_for_line("peer connection refused", "", "it has not finished the handshake in time");
     assert_int_equal(ann.n_done, 1);
     send_term(&ann, &bob, 2);
-    close(former_accept(listener, hello));
+    close(silent_accept(listener, hello));
     assert_int_equal(hello[0], 0x16);
     close(called);
     close(calling);

@@ -2,6 +2,7 @@
  * message. */
 #include "lib/test.h"
 
+#include "cluster/peer/checksums.h"
 #include "cluster/peer/messages.h"
 #include "cluster/peer/wire.h"
 #include "lib/port.h"
@@ -238,10 +239,12 @@ static int plain_connect(const struct fixture *fixture, raft_id source)
 
 static void wait_for_end(struct fixture *fixture, int fd)
 {
-    char byte;
+    char receipts[64];
 
-    while (recv(fd, &byte, 1, MSG_DONTWAIT) != 0) {
-        uv_run(&fixture->loop, UV_RUN_ONCE);
+    for (ssize_t n; (n = recv(fd, receipts, sizeof(receipts), MSG_DONTWAIT)) != 0;) {
+        if (n < 0) {
+            uv_run(&fixture->loop, UV_RUN_ONCE);
+        }
     }
     close(fd);
 }
@@ -443,6 +446,7 @@ TEST_WITH(half_a_message_does_no_harm, setup, teardown)
     int first = plain_connect(fixture, PEER), second = plain_connect(fixture, PEER);
 
     message_head_write(&message, bytes);
+    checksums_put_message(&message, bytes);
     assert_int_equal(send(first, bytes, n / 2, 0), n / 2);
     assert_int_equal(send(second, bytes, n, 0), n);
     wait_received(fixture, &fixture->self, 1);

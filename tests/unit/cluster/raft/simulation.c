@@ -70,11 +70,6 @@ static bool may_stand(void *context)
     return !((struct sim_node *)context)->may_not_stand;
 }
 
-static bool fails_over(void *context)
-{
-    return !((struct sim_node *)context)->sim->has_old_voter;
-}
-
 static bool log_takes(void *context, size_t held_bytes, const struct raft_buffer *payload,
                       bool former)
 {
@@ -157,7 +152,6 @@ const struct driver_callbacks sim_callbacks = {
     .apply = apply,
     .apply_ready = apply_ready,
     .may_stand = may_stand,
-    .fails_over = fails_over,
     .log_takes = log_takes,
     .vote_store = vote_store,
     .stored_first = stored_first,

@@ -60,7 +60,6 @@ struct sim {
     uint64_t applied[SIM_ENTRIES_MAX]; /* By index: what the first node applied there, 0 if none */
     raft_id leaders[SIM_ENTRIES_MAX];  /* By term */
     raft_index committed;              /* Highest index applied by any node */
-    bool has_old_voter;                /* See driver_callbacks.fails_over */
     uint64_t value;                    /* Of the next command */
 };
 

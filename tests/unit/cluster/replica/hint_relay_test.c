@@ -1,4 +1,4 @@
-/* Hints between replicas of the same release, and of different ones. */
+/* Hints between replicas. */
 #include "unit/cluster/replica/nodes_fixture.h"
 
 /* Reads the key on each voter, so that whoever leads has a hint. Returns how many have received some. */
@@ -20,25 +20,11 @@ static unsigned read_and_count(struct fixture *fixture)
     return n;
 }
 
-NODES_TEST(hints_begin_once_no_member_runs_release_0_2)
+NODES_TEST(the_followers_get_the_leaders_hints)
 {
     struct fixture *fixture = *test_state;
-    struct node *old = &fixture->nodes[2];
-    nodes_know_all(fixture);
-    fixture->nodes[0].version = old->version = "0.2.0";
     three_nodes(fixture);
-    fixture->nodes[0].version = "0.4.0";
-    WAIT_UNTIL(join(wait_for_leader(fixture), &fixture->nodes[0]) == 0);
     put_settled(fixture, "used", "1");
-    wait_for_agreement(fixture);
-    const uint64_t until_ms = clock_now_ms() + 2000; /* Hints would have come several times */
-    REPEAT_UNTIL(read_and_count(fixture) > 0 || clock_now_ms() >= until_ms);
-    assert_int_equal(read_and_count(fixture), 0);
-
-    node_stop(old);
-    old->version = "0.4.0";
-    node_start(old, false);
-    WAIT_UNTIL(join(wait_for_leader(fixture), old) == 0);
     wait_for_agreement(fixture);
     REPEAT_UNTIL(read_and_count(fixture) >= VOTERS - 1);
 }

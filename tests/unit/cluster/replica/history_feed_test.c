@@ -164,15 +164,6 @@ TEST_WITH(entries_are_not_gathered_until_they_slow_writes, setup, teardown)
     WAIT_UNTIL(history_asks(feed->history) == 2);
 }
 
-TEST_WITH(there_is_no_inventory_while_a_downgrade_is_possible, setup, teardown)
-{
-    struct replica *replica = *test_state;
-
-    expect_read_later(replica);
-    assert_int_equal(named_files_count(replica->options.history_directory, HISTORY_INVENTORY_NAME),
-                     0);
-}
-
 TEST_WITH(a_log_disk_that_hangs_lets_no_flush_overtake_the_history, setup, teardown)
 {
     struct replica *replica = *test_state;

@@ -52,7 +52,6 @@ static int finish(struct node *node, struct replica_operation *operation)
 /* The lock is held, a contender has reserved a key, and a quota waits for its count. */
 static struct node *reasons_make(struct fixture *fixture)
 {
-    nodes_know_all(fixture);
     fixture->nodes[0].election_timeout_ms = 60000;
     struct node *leader = node_lead(fixture, &fixture->nodes[0]);
     WAIT_UNTIL(finish(leader, lease_set_of(HOLDER)) == 0);

@@ -52,7 +52,7 @@ struct node {
     uint32_t election_timeout_ms;
     bool force_new_cluster;
     unsigned initial_voters;
-    const char *version; /* "test": the cluster uses the commands of release 0.1 alone */
+    const char *version;                                     /* The release that the node reports */
     void (*options_adjust)(struct replica_options *options); /* May be NULL */
     const struct fixture *fixture;
 };
@@ -279,7 +279,7 @@ static inline int setup(void **state)
         address_choose(node->http_address);
         pthread_mutex_init(&node->callback_mutex, NULL);
         node->fixture = fixture;
-        node->version = "test";
+        node->version = TIERKV_VERSION;
         node->election_timeout_ms = ELECTION_TIMEOUT_MS;
         node->transfer_log_bytes_max = 64 << 20;
         node->log_cache_bytes = 1 << 20;
@@ -311,14 +311,6 @@ static inline int teardown(void **state)
     temp_folder_remove(fixture->directory);
     free(fixture);
     return 0;
-}
-
-/* All nodes know every command. */
-static inline void nodes_know_all(struct fixture *fixture)
-{
-    for (int i = 0; i < NODES; i++) {
-        fixture->nodes[i].version = TIERKV_VERSION;
-    }
 }
 
 /* Submits and waits; the status. The caller frees the operation. */

@@ -16,15 +16,15 @@ static bool hangs;
 
 static atomic_uint n_decompressed;
 
-size_t decompress_really(void *context, void *to, size_t room, const void *frame,
-                         size_t bytes) __asm__("__real_ZSTD_decompressDCtx");
-size_t decompress_counted(void *context, void *to, size_t room, const void *frame,
-                          size_t bytes) __asm__("__wrap_ZSTD_decompressDCtx");
+int decompress_really(const char *block, char *to, int bytes,
+                      int room) __asm__("__real_LZ4_decompress_safe");
+int decompress_counted(const char *block, char *to, int bytes,
+                       int room) __asm__("__wrap_LZ4_decompress_safe");
 
-size_t decompress_counted(void *context, void *to, size_t room, const void *frame, size_t bytes)
+int decompress_counted(const char *block, char *to, int bytes, int room)
 {
     n_decompressed++;
-    return decompress_really(context, to, room, frame, bytes);
+    return decompress_really(block, to, bytes, room);
 }
 
 static void stuck_run(struct reader_job *job, struct warm_read *snapshot)
@@ -151,7 +151,7 @@ TEST_WITH(a_leader_whose_reads_hang_hands_over, setup, resume_and_teardown)
     WAIT_UNTIL(!status_of(leader).disk_hangs);
 }
 
-static bool lease_grant(struct node *leader, uint64_t lease)
+static void lease_grant(struct node *leader, uint64_t lease)
 {
     unsigned char id[COMMAND_ID_BYTES];
     command_id_encode(lease, id);
@@ -160,15 +160,14 @@ static bool lease_grant(struct node *leader, uint64_t lease)
     struct replica_operation *operation = replica_command_new(COMMAND_LEASE_SET, &op, 1);
     const int status = submit(leader, operation);
     replica_operation_free(operation);
-    assert_true(status == 0 || status == REPLICA_TOO_EARLY);
-    return status == 0;
+    assert_int_equal(status, 0);
 }
 
 static struct replica_operation *lock_new(struct node *leader, uint64_t lease, uint64_t wait_ms)
 {
     const struct command_op op = {
         .type = COMMAND_OP_LOCK, .key = "lock", .key_len = 4, .lease = lease};
-    WAIT_UNTIL(lease_grant(leader, lease));
+    lease_grant(leader, lease);
     struct replica_operation *operation = replica_command_new(COMMAND_TXN, &op, 1);
     operation->wait_ms = wait_ms;
     operation->reply = inbox_new();
@@ -180,7 +179,6 @@ static struct replica_operation *lock_new(struct node *leader, uint64_t lease, u
 TEST_WITH(a_lock_with_waiters_is_preloaded, setup_hasty, resume_and_teardown)
 {
     struct fixture *fixture = *test_state;
-    nodes_know_all(fixture);
     struct node *leader = node_lead(fixture, &fixture->nodes[0]);
     assert_int_equal(write_await(lock_new(leader, 1, 0)), 0);
     struct replica_operation *waiting = lock_new(leader, 2, 600000);

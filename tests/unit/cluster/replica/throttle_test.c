@@ -90,9 +90,7 @@ NODES_TEST(a_slow_follower_slows_writes_only_if_the_majority_needs_it)
     for (size_t i = 0; i < VOTERS; i++) {
         fixture->nodes[i].election_timeout_ms = 10 * ELECTION_TIMEOUT_MS;
     }
-    nodes_know_all(fixture);
     assert_ptr_equal(three_nodes(fixture), leader);
-    WAIT_UNTIL(status_of(slow).cluster_version >= 3);
     flushes_hold(slow, true);
     fill(leader);
     wait_for_agreement(fixture);

@@ -4,12 +4,14 @@
 #include "state/command/command.h"
 #include "state/command/compression.h"
 
+#include "base/bytes.h"
 #include "lib/random.h"
 
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <zstd.h>
 
 #define HEAD_BYTES  16
 #define VALUE_BYTES 200
@@ -18,6 +20,7 @@ struct fixture {
     struct command_compressor *compressor;
     struct command_decompressor *decompressor;
     struct random random;
+    bool is_zstd; /* Entries are compressed as releases before 0.7 did it */
 };
 
 static int set_up(void **state)
@@ -33,10 +36,10 @@ static int set_up(void **state)
     return 0;
 }
 
-static int set_up_lz4(void **state)
+static int set_up_zstd(void **state)
 {
     set_up(state);
-    command_compressor_use_lz4(((struct fixture *)*state)->compressor);
+    ((struct fixture *)*state)->is_zstd = true;
     return 0;
 }
 
@@ -95,9 +98,27 @@ static struct blob entry_new(struct fixture *f, size_t n, bool noise)
     return entry;
 }
 
+static struct blob zstd_entry_new(struct blob entry)
+{
+    const size_t room = ZSTD_compressBound(entry.size);
+    unsigned char *bytes = calloc(1, HEAD_BYTES + room + 8);
+    assert_non_null(bytes);
+    const size_t frame = ZSTD_compress(bytes + HEAD_BYTES, room, entry.bytes, entry.size, -3);
+    assert_false(ZSTD_isError(frame));
+    memcpy(bytes, "TKVZ", 4);
+    bytes_little_endian_put(bytes + 4, entry.size, 4);
+    bytes_little_endian_put(bytes + 8, frame, 4);
+    const struct blob compressed = blob_of(bytes, HEAD_BYTES + (frame + 7) / 8 * 8);
+    free(bytes);
+    return compressed;
+}
+
 /* Which must succeed. */
 static struct blob compressed_new(struct fixture *f, struct blob entry)
 {
+    if (f->is_zstd) {
+        return zstd_entry_new(entry);
+    }
     const void *compressed = NULL;
     size_t size = command_entry_compress(f->compressor, entry.bytes, entry.size, &compressed);
     assert_true(size > 0);
@@ -135,9 +156,9 @@ TEST_WITH(an_entry_comes_back_as_it_was_and_is_several_times_smaller, set_up, te
     }
 }
 
-#define TEST_LZ4(name) TEST_VARIANT(name, "_with_lz4", set_up_lz4, tear_down)
+#define TEST_ZSTD(name) TEST_VARIANT(name, "_with_zstd", set_up_zstd, tear_down)
 
-TEST_LZ4(an_entry_comes_back_as_it_was_and_is_several_times_smaller);
+TEST_ZSTD(an_entry_comes_back_as_it_was_and_is_several_times_smaller);
 
 TEST_WITH(an_entry_that_is_not_compressed_is_given_back_itself, set_up, tear_down)
 {
@@ -183,8 +204,6 @@ TEST_WITH(noise_stays_as_it_is_and_is_tried_ever_less, set_up, tear_down)
     free(json.bytes);
 }
 
-TEST_LZ4(noise_stays_as_it_is_and_is_tried_ever_less);
-
 TEST_WITH(what_is_not_wholly_a_compressed_entry_is_refused, set_up, tear_down)
 {
     struct fixture *f = *test_state;
@@ -205,7 +224,7 @@ TEST_WITH(what_is_not_wholly_a_compressed_entry_is_refused, set_up, tear_down)
     free(entry.bytes);
 }
 
-TEST_LZ4(what_is_not_wholly_a_compressed_entry_is_refused);
+TEST_ZSTD(what_is_not_wholly_a_compressed_entry_is_refused);
 
 /* Past the magic number of 4 bytes, without which it is no compressed entry. */
 TEST_WITH(a_flipped_bit_is_refused_or_leads_to_an_entry_of_the_same_size, set_up, tear_down)
@@ -225,7 +244,7 @@ TEST_WITH(a_flipped_bit_is_refused_or_leads_to_an_entry_of_the_same_size, set_up
     free(entry.bytes);
 }
 
-TEST_LZ4(a_flipped_bit_is_refused_or_leads_to_an_entry_of_the_same_size);
+TEST_ZSTD(a_flipped_bit_is_refused_or_leads_to_an_entry_of_the_same_size);
 
 TEST_WITH(an_entry_compressed_twice_is_refused, set_up, tear_down)
 {
@@ -245,4 +264,4 @@ TEST_WITH(an_entry_compressed_twice_is_refused, set_up, tear_down)
     free(entry.bytes);
 }
 
-TEST_LZ4(an_entry_compressed_twice_is_refused);
+TEST_ZSTD(an_entry_compressed_twice_is_refused);

@@ -1,7 +1,6 @@
 /* Issuers, their trusts and their users. */
 #include "unit/state/grants/story.h"
 
-#include "base/cluster_version_table.h"
 #include "state/grants/issuer.h"
 
 #include <stdio.h>
@@ -56,19 +55,6 @@ STORY(only_a_marked_trust_follows_a_pointer)
     assert_int_equal(roles_count("{\"k8s.io\":{\"a\":{\"b\":\"x\"}}}"), 0);
     CHANGE(GRANTS_ROLE_DISTRUST, "shop", .issuer = "ci", .claims = "{\"/k8s.io/a~1b\":\"x\"}");
     assert_int_equal(roles_count(nested), 0);
-}
-
-STORY(options_need_their_cluster_version)
-{
-    static const char *const options[] = {"{\"nested\":true}", "{\"longest_session_ms\":1000}",
-                                          "{\"audit_claims\":[]}",
-                                          "{\"accept_unverified_email\":true}"};
-    struct grants_change change = {.verb = GRANTS_ISSUER_SET, SETTINGS};
-    assert_int_equal(grants_change_cluster_version(&change), CLUSTER_VERSION_OF_ISSUERS);
-    for (size_t i = 0; i < sizeof(options) / sizeof(*options); i++) {
-        change.settings = options[i];
-        assert_int_equal(grants_change_cluster_version(&change), CLUSTER_VERSION_OF_ISSUER_OPTIONS);
-    }
 }
 
 STORY(only_other_roles_replace_the_secret)

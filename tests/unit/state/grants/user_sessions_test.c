@@ -1,7 +1,6 @@
 /* Role sets of one name, and the eviction of users. */
 #include "unit/state/grants/story.h"
 
-#include "base/cluster_version_table.h"
 #include "state/grants/issuer.h"
 
 #include <stdio.h>
@@ -136,14 +135,4 @@ STORY(the_largest_issuer_loses_its_least_recent_user)
     assert_null(grants_user(present, "ci:2"));
     assert_int_equal(present->users.n, ISSUER_USERS_MAX);
     assert_int_equal(TRY(GRANTS_SIGN_IN_AGAIN, "ci:2"), GRANTS_NO_USER);
-}
-
-STORY(new_results_need_the_new_cluster_version)
-{
-    struct grants_change change = {.verb = GRANTS_SIGN_IN};
-    assert_int_equal(grants_change_cluster_version(&change), CLUSTER_VERSION_OF_ISSUERS);
-    change.signer = GRANTS_SIGNER_PERSON;
-    assert_int_equal(grants_change_cluster_version(&change), CLUSTER_VERSION_OF_SIGN_OUT);
-    change = (struct grants_change){.verb = GRANTS_SIGN_OUT};
-    assert_int_equal(grants_change_cluster_version(&change), CLUSTER_VERSION_OF_SIGN_OUT);
 }

@@ -297,17 +297,6 @@ SIM_TEST(a_silent_leader_is_replaced_after_one_timeout)
     }
 }
 
-SIM_TEST(with_an_old_voter_followers_wait_for_their_timeouts)
-{
-    cluster_open(test_state, 3);
-    sim->has_old_voter = true;
-    leader_crash();
-    all_find_port_closed();
-    sim_run(sim, SIM_ELECTION_MS / 2);
-    assert_int_equal(leader_of(ranks[0]), leader->id);
-    assert_int_equal(driver_former_lease_ms(&sim_wait_for_leader(sim)->driver), 0);
-}
-
 SIM_TEST(a_leader_drops_its_lease_with_the_connections_of_a_majority)
 {
     const struct leader_lease lease = {0};
@@ -319,24 +308,6 @@ SIM_TEST(a_leader_drops_its_lease_with_the_connections_of_a_majority)
     assert_int_equal(leader_lease_until_ms(&lease, &leader->driver), 0);
     sim_run(sim, 3 * SIM_HEARTBEAT_MS);
     assert_true(leader_lease_until_ms(&lease, &leader->driver) > sim->now_ms);
-}
-
-SIM_TEST(a_new_leader_knows_how_long_the_former_lease_may_hold)
-{
-    const struct leader_lease lease = {0};
-    cluster_open(test_state, 3);
-    sim_cut_off(sim, leader, true);
-    sim_run(sim, 2);
-    all_find_port_closed();
-    sim_run(sim, ELECTION_MS);
-    assert_true(driver_is_leader(&ranks[0]->driver));
-    assert_in_range(leader_lease_until_ms(&lease, &leader->driver), sim->now_ms + 1,
-                    sim->now_ms + driver_former_lease_ms(&ranks[0]->driver));
-
-    assert_int_equal(driver_transfer(&ranks[0]->driver, ranks[1]->id), 0);
-    sim_run(sim, SIM_ELECTION_MS / 2);
-    assert_true(driver_is_leader(&ranks[1]->driver));
-    assert_int_equal(driver_former_lease_ms(&ranks[1]->driver), 0);
 }
 
 SIM_TEST(a_lease_is_shorter_than_the_timeout_whatever_the_heartbeat)

@@ -73,7 +73,6 @@ static struct node *follower_ready(struct fixture *fixture, uint64_t *ret_index)
     struct replica_status status;
     forgotten_index = 0;
     loses_response = false;
-    nodes_know_all(fixture);
     struct node *follower = a_follower(fixture, three_nodes(fixture));
     WAIT_UNTIL((replica_status(follower->replica, &status),
                 status.cluster_version == CLUSTER_VERSION_NOW));

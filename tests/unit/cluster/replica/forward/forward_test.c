@@ -48,7 +48,6 @@ static uint64_t version_of(const struct node *node, const char *key)
 NODES_TEST(whoever_wrote_through_a_node_finds_the_write_there)
 {
     struct fixture *fixture = *test_state;
-    nodes_know_all(fixture);
     struct node *leader = three_nodes(fixture), *follower = a_follower(fixture, leader);
 
     WAIT_UNTIL(read_anywhere(follower) == 0);
@@ -65,7 +64,6 @@ NODES_TEST(whoever_wrote_through_a_node_finds_the_write_there)
 NODES_TEST(a_read_through_a_node_sees_all_earlier_writes)
 {
     struct fixture *fixture = *test_state;
-    nodes_know_all(fixture);
     struct node *leader = three_nodes(fixture), *follower = a_follower(fixture, leader);
 
     WAIT_UNTIL(read_anywhere(follower) == 0);
@@ -82,7 +80,6 @@ NODES_TEST(a_read_through_a_node_sees_all_earlier_writes)
 HASTY_TEST(without_a_leader_a_question_ends)
 {
     struct fixture *fixture = *test_state;
-    nodes_know_all(fixture);
     struct node *leader = three_nodes(fixture), *alone = a_follower(fixture, leader);
 
     WAIT_UNTIL(read_anywhere(alone) == 0);
@@ -103,7 +100,6 @@ static int ask_allowed_by(struct node *node, struct replica_operation *operation
 NODES_TEST(outdated_rights_or_rules_neither_read_nor_write_through_the_leader)
 {
     struct fixture *fixture = *test_state;
-    nodes_know_all(fixture);
     struct node *leader = three_nodes(fixture), *follower = a_follower(fixture, leader);
     const struct replica_put one = {KEY, strlen(KEY), "x", 1};
     const struct grants_change change = {.verb = GRANTS_USER_SET, .name = "ann"};
@@ -142,7 +138,6 @@ NODES_TEST(a_node_has_ids_of_its_own_kind_and_the_leader_lets_ids_age)
 {
     static const char id[] = "0123456789abcdef";
     struct fixture *fixture = *test_state;
-    nodes_know_all(fixture);
     struct node *leader = three_nodes(fixture), *follower = a_follower(fixture, leader);
 
     REPEAT_UNTIL(write_leaves_row(follower, NULL, STORE_ROW_FORWARDED));
@@ -199,7 +194,6 @@ static void *count(void *argument)
 NODES_TEST(each_write_is_done_once_however_often_the_leader_goes)
 {
     struct fixture *fixture = *test_state;
-    nodes_know_all(fixture);
     _Atomic bool stopping = false;
     struct counter counters[2] = {{.node = &fixture->nodes[3], .stopping = &stopping},
                                   {.node = &fixture->nodes[4], .stopping = &stopping}};

@@ -46,7 +46,6 @@ static void *wait_for_lock(void *argument)
 NODES_TEST(who_waits_at_a_follower_gets_the_lock)
 {
     struct fixture *fixture = *test_state;
-    nodes_know_all(fixture);
     struct node *leader = three_nodes(fixture);
     struct waiter waiter = {.node = a_follower(fixture, leader)};
     pthread_t thread;
@@ -78,7 +77,6 @@ static struct replica_operation *wait_begin(struct node *node, struct inbox *rep
 NODES_TEST(who_has_waited_before_gets_its_place_back)
 {
     struct fixture *fixture = *test_state;
-    nodes_know_all(fixture);
     struct node *leader = three_nodes(fixture), *follower = a_follower(fixture, leader);
     WAIT_UNTIL(lease_set(leader, 1) == 0);
     for (uint64_t lease = 2; lease <= 4; lease++) {

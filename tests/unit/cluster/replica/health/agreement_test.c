@@ -56,7 +56,7 @@ TEST(a_state_beyond_the_leaders_log_is_outvoted_for_good)
     assert_int_equal(replica.agreement.standing, AGREEMENT_OUTVOTED);
 }
 
-TEST(the_report_of_an_older_leader_holds_reads_back_but_stops_nobody)
+TEST(a_report_without_a_fingerprint_holds_reads_back_but_stops_nobody)
 {
     follower_start(START, NULL);
     replica.pulse.state_differs = true;

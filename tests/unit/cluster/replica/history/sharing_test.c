@@ -4,8 +4,6 @@
 
 #include "lib/test.h"
 
-#include "base/cluster_version_table.h"
-
 #include <stdlib.h>
 
 #define FRAMES_MAX  64
@@ -55,13 +53,7 @@ WRAPPED(bool, forward_batch_send, struct forward_batch *batch, struct driver *dr
     return true;
 }
 
-static unsigned cluster_version;
 static size_t keys_max_asked; /* Of the last lookup */
-
-WRAPPED(unsigned, state_cluster_version, const struct state *state)
-{
-    return cluster_version;
-}
 
 WRAPPED(void, tiers_position_applied, const struct member *member,
         struct tiers_position *ret_position)
@@ -102,7 +94,6 @@ static int setup(void **state)
 {
     world = calloc(1, sizeof(*world));
     world->reply = inbox_new();
-    cluster_version = COMMAND_CLUSTER_VERSION;
     for (size_t i = 0; i < 2; i++) {
         struct member *member = &world->members[i];
         struct replica *replica = &member->replica;
@@ -228,15 +219,12 @@ TEST_WITH(a_large_answer_comes_in_parts_although_some_are_lost, setup, teardown)
     assert_in_range(world->largest_bytes, 1, VALUE_BYTES / 8);
 }
 
-TEST_WITH(a_member_is_asked_by_key_only_if_all_know_that_question, setup, teardown)
+TEST_WITH(a_member_is_asked_with_the_limit_on_keys, setup, teardown)
 {
-    for (unsigned is_known = 0; is_known < 2; is_known++) {
-        cluster_version = CLUSTER_VERSION_OF_KEY_LIMITS - 1 + is_known;
-        clients_ask(1, 19);
-        time_pass(5000);
-        assert_int_equal(world->n_found, 1 + is_known);
-        assert_int_equal(keys_max_asked, is_known ? 5 : 0);
-    }
+    clients_ask(1, 19);
+    time_pass(5000);
+    assert_int_equal(world->n_found, 1);
+    assert_int_equal(keys_max_asked, 5);
 }
 
 /* It might not know of an erasure. */

@@ -98,21 +98,3 @@ TEST_WITH(the_unix_time_follows_only_a_majority, set_up, NULL)
     assert_int_equal(expiry_clock_unix_ahead(&tested, reading(-HOUR_MS), NULL, 0, 1), -HOUR_MS);
     assert_int_equal(expiry_clock_unix_ahead(&tested, reading(0), late, 2, 3), 0);
 }
-
-static int64_t follow(int64_t ms, int64_t wall_off_ms)
-{
-    for (const uint64_t end_ms = now_ms + (uint64_t)ms; now_ms < end_ms;) {
-        now_ms += 100;
-        expiry_clock_follow(&tested, reading(wall_off_ms));
-    }
-    return off_ms(wall_off_ms);
-}
-
-TEST_WITH(beside_older_members_it_follows_the_wall_clock_slowly, set_up, NULL)
-{
-    expiry_clock_lead(&tested, reading(0), &(struct state_clock){0}, NULL, 0);
-    assert_in_range(follow(60000, HOUR_MS), 1000, 4000);
-    assert_int_equal(follow(120000, 0), 0);
-    assert_in_range(-follow(60000, -HOUR_MS), 1000, 4000);
-    assert_int_equal(follow(18 * HOUR_MS, HOUR_MS), HOUR_MS);
-}

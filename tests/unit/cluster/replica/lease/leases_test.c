@@ -16,7 +16,6 @@
 /* A node that leads alone, and knows leases. */
 static struct node *leader_start(struct fixture *fixture)
 {
-    fixture->nodes[0].version = "0.4.0";
     return node_lead(fixture, &fixture->nodes[0]);
 }
 
@@ -37,9 +36,7 @@ static void lease_set(struct node *node, uint64_t lease, uint64_t ttl_ms)
     command_id_encode(lease, id);
     struct command_op op = {
         .type = COMMAND_OP_PUT, .key = id, .key_len = sizeof(id), .flags = ttl_ms};
-    int status = REPLICA_TOO_EARLY;
-    WAIT_UNTIL((status = command(node, COMMAND_LEASE_SET, &op, 1)) != REPLICA_TOO_EARLY);
-    assert_int_equal(status, 0);
+    assert_int_equal(command(node, COMMAND_LEASE_SET, &op, 1), 0);
 }
 
 static void put_leased(struct node *node, const char *key, uint64_t lease)

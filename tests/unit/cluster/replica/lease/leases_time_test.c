@@ -13,8 +13,7 @@
 
 static struct replica *tested;
 static uint64_t now_ms;
-static bool is_deposed;          /* Another node leads, and this one has not noticed */
-static uint64_t former_until_ms; /* The former leader's lease holds until then */
+static bool is_deposed; /* Another node leads, and this one has not noticed */
 static bool leads;
 static struct state_lease stored;  /* The only row; id 0: there is none */
 static struct command_op proposed; /* The last operation that was proposed */
@@ -47,11 +46,6 @@ bool timekeeper_is_ready(const struct replica *replica)
 struct timekeeper_time timekeeper_now(const struct replica *replica)
 {
     return (struct timekeeper_time){0};
-}
-
-uint64_t driver_former_lease_ms(const struct driver *driver)
-{
-    return former_until_ms > now_ms ? former_until_ms - now_ms : 0;
 }
 
 int driver_confirm(struct driver *driver, driver_read_done done, void *owner)
@@ -181,7 +175,6 @@ static int set_up(void **state)
     assert_non_null(tested);
     tested->options.election_timeout_ms = ELECTION_MS;
     now_ms = 5000000;
-    former_until_ms = 0;
     is_deposed = false;
     leads = true;
     stored = (struct state_lease){0};
@@ -274,19 +267,6 @@ TEST_WITH(a_new_leader_gives_a_short_lease_its_whole_time, set_up, tear_down)
     pass(30000);
     assert_int_equal(n_proposed, 0);
     pass(ELECTION_MS + 200);
-    assert_int_equal(n_proposed, 1);
-}
-
-/* A client may renew it here first, and then there. */
-TEST_WITH(no_time_to_live_begins_while_the_former_leader_may_renew, set_up, tear_down)
-{
-    lease_make(2000);
-    leader_change();
-    former_until_ms = now_ms + ELECTION_MS;
-    assert_int_equal(renew(), 0);
-    pass(ELECTION_MS + 2000);
-    assert_int_equal(n_proposed, 0);
-    pass(200);
     assert_int_equal(n_proposed, 1);
 }
 

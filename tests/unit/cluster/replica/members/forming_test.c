@@ -3,10 +3,8 @@
 
 static struct node *found(struct fixture *fixture, unsigned initial_voters)
 {
-    nodes_know_all(fixture);
     fixture->nodes[0].initial_voters = initial_voters;
     struct node *founder = node_lead(fixture, &fixture->nodes[0]);
-    WAIT_UNTIL(status_of(founder).cluster_version > 0);
     return founder;
 }
 

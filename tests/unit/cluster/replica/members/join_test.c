@@ -65,7 +65,6 @@ NODES_TEST(a_joiner_gets_no_vote_while_it_would_slow_writes)
     struct fixture *fixture = *test_state;
     struct node *leader = &fixture->nodes[0], *fresh = &fixture->nodes[1];
 
-    nodes_know_all(fixture);
     leader->log_cache_bytes = 64 << 20;
     leader->election_timeout_ms = HASTY_TIMEOUT_MS;
     node_lead(fixture, leader);
@@ -149,7 +148,7 @@ NODES_TEST(a_join_does_not_wait_for_another_that_does_not_get_on)
     struct replica_join changed = join_request(a_follower(fixture, leader));
 
     slow_join_begin(fixture, leader, fresh, &join);
-    snprintf(changed.version, sizeof(changed.version), "newer");
+    snprintf(changed.version, sizeof(changed.version), "99.0.0");
     assert_int_equal(join_as(leader, &changed), 0);
     expect_pending(&join);
     assert_int_equal(remove_member(fixture, fresh->name, false, NULL), 0);

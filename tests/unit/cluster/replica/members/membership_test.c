@@ -374,7 +374,7 @@ NODES_TEST(a_leader_that_moved_says_so_itself)
     WAIT_UNTIL(status_of(node).registered);
     struct replica_status status = status_of(node);
     assert_string_equal(status.members[0].raft_address, node->raft_address);
-    assert_string_equal(status.members[0].version, "test");
+    assert_string_equal(status.members[0].version, TIERKV_VERSION);
     node_start(&fixture->nodes[1], false);
     assert_int_equal(join(node, &fixture->nodes[1]), 0);
     wait_for_agreement(fixture);

@@ -32,7 +32,6 @@ NODES_TEST(a_node_sends_no_client_to_its_own_address)
 {
     struct fixture *fixture = *test_state;
     struct node *leader = &fixture->nodes[0], *node = &fixture->nodes[1];
-    nodes_know_all(fixture);
     node_lead(fixture, leader);
     node_start(node, false);
     struct replica_join request = join_request(node);
@@ -54,7 +53,6 @@ NODES_TEST(a_leader_gets_an_address_that_another_member_gives_up_later)
 {
     struct fixture *fixture = *test_state;
     struct node *leader = &fixture->nodes[0], *node = &fixture->nodes[1];
-    nodes_know_all(fixture);
     node_lead(fixture, leader);
     node_start(node, false);
     struct replica_join request = join_request(node);

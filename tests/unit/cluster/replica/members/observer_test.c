@@ -60,7 +60,6 @@ static void expect_observer(const struct node *node)
 NODES_TEST(an_observer_has_all_data_and_no_vote)
 {
     struct fixture *fixture = *test_state;
-    nodes_know_all(fixture);
     struct node *leader = three_nodes(fixture), *observer = &fixture->nodes[3];
 
     assert_int_equal(put(leader, "a", "1"), 0);
@@ -79,7 +78,6 @@ NODES_TEST(an_observer_has_all_data_and_no_vote)
 NODES_TEST(an_observer_stays_one_over_restarts_leaders_and_new_addresses)
 {
     struct fixture *fixture = *test_state;
-    nodes_know_all(fixture);
     struct node *leader = three_nodes(fixture), *observer = &fixture->nodes[3];
     struct replica_change change = {0};
 
@@ -104,7 +102,6 @@ NODES_TEST(an_observer_stays_one_over_restarts_leaders_and_new_addresses)
 NODES_TEST(an_observer_gets_the_state_when_the_log_is_too_short)
 {
     struct fixture *fixture = *test_state;
-    nodes_know_all(fixture);
     static char value[65536];
     struct node *leader = three_nodes(fixture), *observer = &fixture->nodes[3];
 
@@ -128,7 +125,6 @@ NODES_TEST(an_observer_gets_the_state_when_the_log_is_too_short)
 NODES_TEST(an_observer_that_lost_its_disk_joins_again)
 {
     struct fixture *fixture = *test_state;
-    nodes_know_all(fixture);
     struct node *leader = three_nodes(fixture), *observer = &fixture->nodes[3];
 
     node_start(observer, false);
@@ -148,7 +144,6 @@ NODES_TEST(an_observer_that_lost_its_disk_joins_again)
 NODES_TEST(an_observer_gets_a_vote_and_loses_it)
 {
     struct fixture *fixture = *test_state;
-    nodes_know_all(fixture);
     struct node *leader = three_nodes(fixture), *observer = &fixture->nodes[3];
     struct replica_change change;
 
@@ -177,7 +172,6 @@ NODES_TEST(an_observer_gets_a_vote_and_loses_it)
 NODES_TEST(an_observer_forgets_a_silent_leader)
 {
     struct fixture *fixture = *test_state;
-    nodes_know_all(fixture);
     struct node *observer = &fixture->nodes[3];
 
     three_nodes(fixture);
@@ -199,7 +193,6 @@ NODES_TEST(an_observer_forgets_a_silent_leader)
 NODES_TEST(no_vote_is_taken_that_the_majority_needs)
 {
     struct fixture *fixture = *test_state;
-    nodes_know_all(fixture);
     struct node *leader = node_lead(fixture, &fixture->nodes[0]);
     struct replica_change change;
 
@@ -212,7 +205,6 @@ NODES_TEST(no_vote_is_taken_that_the_majority_needs)
 NODES_TEST(a_replaced_observer_is_followed_by_an_observer)
 {
     struct fixture *fixture = *test_state;
-    nodes_know_all(fixture);
     struct node *leader = three_nodes(fixture), *old = &fixture->nodes[3];
     struct node *fresh = &fixture->nodes[4];
     struct replica_change change = {0};
@@ -227,27 +219,4 @@ NODES_TEST(a_replaced_observer_is_followed_by_an_observer)
     expect_members(leader, 3, 1);
     assert_false(is_listed(leader, old->name));
     expect_observer(fresh);
-}
-
-NODES_TEST(members_of_release_0_1_take_no_observers)
-{
-    struct fixture *fixture = *test_state;
-    nodes_know_all(fixture);
-    for (int i = 0; i < VOTERS; i++) {
-        fixture->nodes[i].version = "0.1.0";
-    }
-    struct node *leader = three_nodes(fixture), *observer = &fixture->nodes[3];
-    struct replica_change change;
-
-    node_start(observer, false);
-    assert_int_equal(observe(fixture, observer, &change), REPLICA_CONFLICT);
-    assert_non_null(strstr(change.detail, "0.1.0"));
-    assert_int_equal(role_set(fixture, REPLICA_DEMOTE, a_follower(fixture, leader)->name, &change),
-                     REPLICA_CONFLICT);
-    expect_voters(leader, 3);
-    for (int i = 0; i < VOTERS; i++) {
-        fixture->nodes[i].version = "0.2.0";
-        assert_int_equal(join(leader, &fixture->nodes[i]), 0);
-    }
-    assert_int_equal(observe(fixture, observer, &change), 0);
 }

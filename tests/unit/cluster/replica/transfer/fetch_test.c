@@ -57,7 +57,6 @@ NODES_TEST(an_erasure_waits_for_the_removal_even_after_a_restart)
 {
     static char value[256 << 10];
     struct fixture *fixture = *test_state;
-    nodes_know_all(fixture);
     struct node *node = node_lead(fixture, fixture->nodes);
     for (char key[] = "a"; key[0] < 'e'; key[0]++) {
         random_text((uint64_t)key[0], value, sizeof(value));
@@ -92,6 +91,8 @@ NODES_TEST(the_part_expires_when_no_sender_has_the_rest)
     n_removals = 0;
     replica.options = (struct replica_options){.raft_address = "", .context = fixture->nodes};
     part_offer(&replica.options);
+    tiers_start(&fixture->nodes[1]);
+    assert_int_equal(state_open(fixture->nodes[1].tiers, &replica.state), 0);
     assert_int_equal(uv_loop_init(&replica.loop.uv), 0);
     assert_int_equal(uv_async_init(&replica.loop.uv, &replica.loop.wake, NULL), 0);
     transfer_fetch_open(&replica);
@@ -106,4 +107,6 @@ NODES_TEST(the_part_expires_when_no_sender_has_the_rest)
     uv_close((uv_handle_t *)&replica.loop.wake, NULL);
     uv_run(&replica.loop.uv, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&replica.loop.uv), 0);
+    state_close(replica.state);
+    assert_int_equal(tiers_close(fixture->nodes[1].tiers), 0);
 }

@@ -68,7 +68,6 @@ static struct node *leave_behind(struct fixture *fixture)
     static char value[VALUE_BYTES];
     sent_bytes = n_breaks = waited_s = 0;
     stays_broken = drops_large = time_flies = false;
-    nodes_know_all(fixture);
     struct node *leader = three_nodes(fixture), *away = a_follower(fixture, leader);
     node_stop(away);
     random_text(0, value, sizeof(value));

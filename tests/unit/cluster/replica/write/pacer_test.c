@@ -34,7 +34,6 @@ static void options_impatient(struct replica_options *options)
 
 static void nodes_prepare(struct fixture *fixture, void (*adjust)(struct replica_options *options))
 {
-    nodes_know_all(fixture);
     for (size_t i = 0; i < NODES; i++) {
         fixture->nodes[i].options_adjust = adjust;
         fixture->nodes[i].election_timeout_ms = fixture->nodes[0].election_timeout_ms;

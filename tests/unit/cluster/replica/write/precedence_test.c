@@ -60,7 +60,6 @@ static void expect_end(struct fixture *fixture, struct replica_operation *operat
 /* Returns the leader. The version of k is 1. */
 static struct node *nodes_start(struct fixture *fixture, size_t n, uint32_t election_timeout_ms)
 {
-    nodes_know_all(fixture);
     fixture->nodes[0].election_timeout_ms = fixture->nodes[1].election_timeout_ms =
         election_timeout_ms;
     struct node *leader = node_lead(fixture, &fixture->nodes[0]);

@@ -27,7 +27,6 @@ NODES_TEST(a_retry_gets_the_result_of_a_try_that_is_not_yet_committed)
     struct replica_operation *tries[] = {try_new(1, false), try_new(1, true)};
     size_t n_returned = 0;
 
-    nodes_know_all(fixture);
     fixture->nodes[0].election_timeout_ms = follower->election_timeout_ms = 60000;
     struct node *leader = node_lead(fixture, &fixture->nodes[0]);
     node_start(follower, false);
