@@ -64,4 +64,10 @@ enum {
     CLUSTER_VERSION_OLDEST = CLUSTER_VERSION_NOW - 1,
 };
 
+/* Returns the highest cluster version that a release, such as "0.4.0", supports. Returns 0 for an
+ * empty string, which stands for an unknown release. */
+unsigned cluster_version_of_release(const char *release);
+/* Returns the oldest release that knows this cluster version. */
+const char *cluster_version_first_release(unsigned version);
+
 #endif

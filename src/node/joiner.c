@@ -15,7 +15,6 @@
 #include "base/cluster_version_table.h"
 #include "base/thread.h"
 #include "client/library/join.h"
-#include "cluster/replica/members/cluster_version.h"
 #include "node/discovery.h"
 #include "node/membership_probe.h"
 #include "runtime/log.h"

@@ -4,7 +4,7 @@
 
 #include "base/cluster_version_table.h"
 #include "base/number.h"
-#include "cluster/replica/members/old_members.h"
+#include "cluster/replica/old_members.h"
 #include "cluster/replica/rebuild.h"
 #include "core/storage/salvage.h"
 #include "node/boot_id.h"

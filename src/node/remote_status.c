@@ -4,7 +4,6 @@
 
 #include "base/cluster_version_table.h"
 #include "client/library/call.h"
-#include "cluster/replica/members/cluster_version.h"
 #include "tierkv/client.h"
 
 #include <jansson.h>

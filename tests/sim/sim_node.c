@@ -3,7 +3,6 @@
 
 #include "base/cluster_version_table.h"
 #include "cluster/peer/identity.h"
-#include "cluster/replica/members/cluster_version.h"
 #include "cluster/replica/rebuild.h"
 #include "engine.h"
 #include "lib/faults/libc_faults.h"

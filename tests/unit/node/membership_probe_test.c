@@ -2,7 +2,6 @@
 #include "node/membership_probe.h"
 
 #include "base/cluster_version_table.h"
-#include "cluster/replica/members/cluster_version.h"
 #include "lib/http.h"
 #include "lib/test.h"
 #include "lib/wait.h"

@@ -12,54 +12,12 @@
 
 #include <stdio.h>
 
-/* For each cluster version, the first release that supports it. */
-#define FIRST_RELEASE(number, major, minor) #major "." #minor ".0",
-static const char *const first_releases[] = {
-    CLUSTER_VERSION_TABLE(FIRST_RELEASE, CLUSTER_VERSION_SKIP)};
-
 /* A member counts as supporting a version by the release that it reports. If this program's release
  * were older than the newest row, its cluster would never reach that version. */
-#define RELEASE_ORDER(major, minor) ((uint64_t)(major) << 32 | (minor))
-#define ROW_CHECK(number, major, minor)                                                            \
-    _Static_assert(CLUSTER_VERSION_ROW_##number == (number),                                       \
-                   "cluster versions are numbered without a gap");                                 \
-    _Static_assert(RELEASE_ORDER(major, minor) <=                                                  \
-                       RELEASE_ORDER(TIERKV_VERSION_MAJOR, TIERKV_VERSION_MINOR),                  \
+#define RELEASE_CHECK(number, major, minor)                                                        \
+    _Static_assert(10000 * (major) + 100 * (minor) <= TIERKV_VERSION_NUMBER,                       \
                    "raise tierkv/version.h to the first release of cluster version " #number);
-CLUSTER_VERSION_TABLE(ROW_CHECK, CLUSTER_VERSION_SKIP)
-
-/* Expands to `0 < FIRST && FIRST < SECOND && ... && LAST < UINT64_MAX`. If two versions shared a
- * release, the programs of that release would count as supporting both. */
-#define RELEASE_BETWEEN(number, major, minor)                                                      \
-    RELEASE_ORDER(major, minor) && RELEASE_ORDER(major, minor) <
-_Static_assert(0 < CLUSTER_VERSION_TABLE(RELEASE_BETWEEN, CLUSTER_VERSION_SKIP) UINT64_MAX,
-               "each cluster version needs a later release than the one before it");
-
-/* Returns a number that orders releases by major and minor version, or 0 if the text is no
- * release. */
-static uint64_t release_order(const char *release)
-{
-    unsigned major, minor;
-    if (sscanf(release, "%u.%u", &major, &minor) != 2) {
-        return 0;
-    }
-    return RELEASE_ORDER(major, minor);
-}
-
-unsigned cluster_version_of_release(const char *release)
-{
-    const uint64_t order = release_order(release);
-    unsigned version = CLUSTER_VERSION_NOW;
-    while (version > 0 && order < release_order(first_releases[version])) {
-        version--;
-    }
-    return version;
-}
-
-const char *cluster_version_first_release(unsigned version)
-{
-    return first_releases[number_least(version, CLUSTER_VERSION_NOW)];
-}
+CLUSTER_VERSION_TABLE(RELEASE_CHECK, CLUSTER_VERSION_SKIP)
 
 /* Returns the sum of the cluster versions that the rows of the member table list. It changes when
  * any member's release does so. */

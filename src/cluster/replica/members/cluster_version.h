@@ -19,11 +19,6 @@
 
 struct replica;
 
-/* Returns the highest cluster version that a release, such as "0.4.0", supports. Returns 0 for an
- * empty string, which stands for an unknown release. */
-unsigned cluster_version_of_release(const char *release);
-/* The oldest release that knows this cluster version. */
-const char *cluster_version_first_release(unsigned version);
 /* Reports a newly applied cluster version, and on the leader raises the version when possible. Call
  * it once in each iteration of the Raft loop. */
 void cluster_version_turn(struct replica *replica);

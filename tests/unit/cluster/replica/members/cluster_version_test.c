@@ -5,7 +5,6 @@
 #include "cluster/peer/identity.h"
 #include "cluster/peer/preamble.h"
 #include "cluster/peer/slices.h"
-#include "cluster/replica/members/cluster_version.h"
 #include "lib/wire.h"
 
 #include <stdatomic.h>

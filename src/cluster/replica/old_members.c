@@ -1,13 +1,12 @@
 /* Looks for running members of an earlier release, by two probes of each member's peer address.
  * Such a member accepts an ordinary preamble, and refuses one that excludes the previous release.
  * The probes need neither the state, which must stay closed, nor credentials for the client API. */
-#include "cluster/replica/members/old_members.h"
+#include "cluster/replica/old_members.h"
 
 #include "base/cluster_version_table.h"
 #include "cluster/peer/identity.h"
 #include "cluster/raft/backend.h"
 #include "cluster/replica/members/address_claims.h"
-#include "cluster/replica/members/cluster_version.h"
 #include "cluster/replica/members/peer_probe.h"
 #include "security/tls/tls.h"
 

@@ -2,7 +2,7 @@
 #include "unit/cluster/replica/nodes_fixture.h"
 
 #include "cluster/peer/preamble.h"
-#include "cluster/replica/members/old_members.h"
+#include "cluster/replica/old_members.h"
 
 #include <netinet/in.h>
 #include <sys/socket.h>
