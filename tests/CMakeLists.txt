@@ -393,13 +393,12 @@ endif()
 
 if(TIERKV_FUZZ)
   add_custom_target(fuzzers)
-  # The gate runs these. For the others it would have to compile most of the server a third time.
+  # These need only a few modules, and the others most of the server.
   set(libs_dns_fuzz tierkv_dns)
   set(libs_form_fuzz tierkv_form)
   set(libs_formats_fuzz tierkv_formats)
-  # This one is compiled from its two files of the module security, and left to the long runs.
+  # This one is compiled from its two files of the module security.
   set(libs_id_token_fuzz tierkv_grants PkgConfig::TIERKV_CJOSE PkgConfig::TIERKV_OPENSSL)
-  list(APPEND long_tests fuzz/id_token_fuzz)
   file(GLOB fuzz_sources CONFIGURE_DEPENDS fuzz/*_fuzz.c)
   foreach(source ${fuzz_sources})
     get_filename_component(name ${source} NAME_WE)
@@ -410,7 +409,6 @@ if(TIERKV_FUZZ)
       target_link_libraries(${name} PRIVATE ${libs_${name}})
     else()
       target_link_libraries(${name} PRIVATE ${libs_front})
-      list(APPEND long_tests fuzz/${name})
     endif()
     tierkv_test(fuzz/${name} fuzz 1 ${CMAKE_CURRENT_SOURCE_DIR}/fuzz/run $<TARGET_FILE:${name}>)
     add_dependencies(fuzzers ${name})
