@@ -243,8 +243,7 @@ bool syntax_properties_split(const struct settings *settings)
         const size_t skip = syntax_document_folder_len(setting);
         const char *name = setting->name + skip;
         const size_t n = setting->name_len - skip;
-        if (settings->is_paired_by_number ? skip > 0 && text_begins(name, n, ACTIVATE)
-                                          : syntax_is_condition(name, n, false)) {
+        if (syntax_is_condition(name, n, false)) {
             return true;
         }
     }

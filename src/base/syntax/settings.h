@@ -50,9 +50,6 @@ struct settings {
     /* The folders ---2/ and so on are documents that Spring reads in order, even if none of them
      * has an activation condition. */
     bool is_for_spring;
-    /* Only spring.config.activate.* in a further document makes the folders documents of a
-     * .properties file. That is how release 0.6 writes them. */
-    bool is_paired_by_number;
 };
 
 struct settings_format_error {
