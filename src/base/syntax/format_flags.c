@@ -11,6 +11,23 @@
 /* A longer text always counts as a string, not as a number or timestamp. */
 #define TYPED_BYTES_MAX 1000
 
+/* The position of the lowest bit of each bit field of the flags, in the layouts "former" and
+ * "common" of the table in format_flags.h. */
+#define FORMAT_HINT_SLASHES_AT 2
+#define FORMAT_HINT_PLACE_AT   7
+#define FORMAT_HINT_BARE_AT    (FORMAT_HINT_PLACE_AT + FORMAT_FLAGS_PLACE_BITS)
+#define FORMAT_HINT_COMMON_AT  31
+
+#define FORMAT_FLAGS_TYPE (SETTING_QUOTED | SETTING_BARE)
+
+/* Apart from its lowest four bits, a shape describes the key's name. It has one bit for each slash,
+ * and one bit for each part between slashes that looks like a number or a boolean. So the meaning
+ * of each bit depends on the name. For one name, the mask `slashes` selects the bits of the first
+ * kind, and the mask `parts` those of the second kind. */
+struct name_bits {
+    uint32_t slashes, parts;
+};
+
 bool format_hint_is_word(const char *text, size_t n)
 {
     static const char *const words[] = {"y",   "n",    "yes",   "no",  "on",
@@ -49,9 +66,9 @@ bool format_hint_is_typed(const char *bytes, size_t n)
             strchr(text, '.') == strrchr(text, '.'));
 }
 
-struct format_hint_name_bits format_hint_name_bits_find(const char *name, size_t end)
+static struct name_bits name_bits_find(const char *name, size_t end)
 {
-    struct format_hint_name_bits bits = {0};
+    struct name_bits bits = {0};
 
     for (uint32_t bit = SETTING_NAME; bit < 1u << FORMAT_FLAGS_BITS; bit <<= 1) {
         const char *slash = memrchr(name, '/', end);
@@ -69,7 +86,8 @@ struct format_hint_name_bits format_hint_name_bits_find(const char *name, size_t
     return bits;
 }
 
-uint32_t format_hint_bits_gather(uint32_t bits, uint32_t mask)
+/* Packs the bits that `mask` selects into the low bits of the result, like x86's PEXT. */
+static uint32_t bits_gather(uint32_t bits, uint32_t mask)
 {
     uint32_t gathered = 0;
     for (uint32_t bit = 1; mask != 0; mask &= mask - 1, bit <<= 1) {
@@ -78,7 +96,8 @@ uint32_t format_hint_bits_gather(uint32_t bits, uint32_t mask)
     return gathered;
 }
 
-uint32_t format_hint_bits_spread(uint32_t gathered, uint32_t mask)
+/* The inverse of bits_gather(): moves the low bits to the positions that `mask` selects. */
+static uint32_t bits_spread(uint32_t gathered, uint32_t mask)
 {
     uint32_t bits = 0;
     for (; mask != 0; mask &= mask - 1, gathered >>= 1) {
@@ -94,28 +113,25 @@ uint32_t format_flags_of_key(uint64_t flags, const char *name, size_t name_len)
     if (flags >> 32 != FORMAT_FLAGS_FORMER_MARK) {
         return format_flags_are_wide(flags) ? low % (1u << FORMAT_FLAGS_BITS) : 0;
     }
-    const struct format_hint_name_bits bits = format_hint_name_bits_find(name, name_len);
+    const struct name_bits bits = name_bits_find(name, name_len);
     const bool is_common = format_flags_have_shape(flags);
     return (low & FORMAT_FLAGS_TYPE) |
-           format_hint_bits_spread((is_common ? low % (1u << FORMAT_HINT_PLACE_AT) : low) >>
-                                       FORMAT_HINT_SLASHES_AT,
-                                   bits.slashes) |
-           format_hint_bits_spread(
-               is_common ? low % (1u << FORMAT_HINT_COMMON_AT) >> FORMAT_HINT_BARE_AT : 0,
-               bits.parts);
+           bits_spread((is_common ? low % (1u << FORMAT_HINT_PLACE_AT) : low) >>
+                           FORMAT_HINT_SLASHES_AT,
+                       bits.slashes) |
+           bits_spread(is_common ? low % (1u << FORMAT_HINT_COMMON_AT) >> FORMAT_HINT_BARE_AT : 0,
+                       bits.parts);
 }
 
 uint32_t format_flags_of_slashes(uint32_t slashes, const char *name, size_t name_len)
 {
-    return format_hint_bits_spread(slashes, format_hint_name_bits_find(name, name_len).slashes);
+    return bits_spread(slashes, name_bits_find(name, name_len).slashes);
 }
 
 uint32_t format_flags_slashes_of_key(uint64_t flags, const char *name, size_t name_len)
 {
     const uint32_t shape = format_flags_of_key(flags, name, name_len);
-    return shape >= SETTING_NAME
-               ? format_hint_bits_gather(shape, format_hint_name_bits_find(name, name_len).slashes)
-               : 0;
+    return shape >= SETTING_NAME ? bits_gather(shape, name_bits_find(name, name_len).slashes) : 0;
 }
 
 uint32_t format_flags_place(uint64_t flags)

@@ -4,18 +4,17 @@
  * `tierkv import` stores each field as a key with a plain text value. To restore the file, an
  * export also needs:
  * - the *place*, which is the field's position in the file;
- * - the *shape*, which is the SHAPE_ bits of settings.h. They record quoting and nesting where an
+ * - the *shape*, which is the SETTING_ bits of settings.h. They record quoting and nesting where an
  *   export would guess wrong.
  *
  * A constant mark in the high bits distinguishes format flags from an application's own flags. The
  * flags stay below 2^53, so that JavaScript does not round them. They are stored, so their layouts
- * must not change:
+ * must not change. An import writes the wide layout, and all three are read:
  *
- *   layout  fields, from the highest bit to the lowest (width)    releases that read it
- *   wide    FORMAT_FLAGS_MARK, place (22), shape (24)                    0.4 and later
- *   former  FORMAT_FLAGS_FORMER_MARK, 0, slashes (29), type (2)          all
- *   common  FORMAT_FLAGS_FORMER_MARK, 1, bare names (2), place (22),     all; 0.3 and 0.4 read it
- *           slashes (5), type (2)                                 as the former layout
+ *   layout  fields, from the highest bit to the lowest (width)
+ *   wide    FORMAT_FLAGS_MARK, place (22), shape (24)
+ *   former  FORMAT_FLAGS_FORMER_MARK, 0, slashes (29), type (2)
+ *   common  FORMAT_FLAGS_FORMER_MARK, 1, bare names (2), place (22), slashes (5), type (2)
  *
  * - "type" is SETTING_QUOTED and SETTING_BARE.
  * - "slashes" has a bit for each slash in the key, which is set if the slash is part of a name.
@@ -23,9 +22,8 @@
  *   set if that name was unquoted.
  *
  * "slashes" and "bare names" are counted from the key's end backwards. In a shape they are
- * interleaved, from SETTING_NAME upwards. Releases 0.3 and 0.4 read only as many slash bits as the
- * key has slashes, so they ignore the additional fields of the common layout. The former layout has
- * no place, and format_flags_have_shape() does not count it.
+ * interleaved, from SETTING_NAME upwards. The former layout has no place, and
+ * format_flags_have_shape() does not count it.
  */
 #ifndef TIERKV_BASE_SYNTAX_FORMAT_FLAGS_H
 #define TIERKV_BASE_SYNTAX_FORMAT_FLAGS_H
@@ -74,31 +72,5 @@ bool format_hint_is_typed(const char *text, size_t n);
 /* Returns whether some YAML parser reads the unquoted text as a boolean or null, such as yes, off
  * or ~. */
 bool format_hint_is_word(const char *text, size_t n);
-
-/* ---- Helpers for the code that encodes format flags ---- */
-
-/* The position of the lowest bit of each bit field of the flags, in the layouts "former" and
- * "common" of the table at the top of this file. */
-#define FORMAT_HINT_SLASHES_AT 2
-#define FORMAT_HINT_PLACE_AT   7
-#define FORMAT_HINT_BARE_AT    (FORMAT_HINT_PLACE_AT + FORMAT_FLAGS_PLACE_BITS)
-#define FORMAT_HINT_COMMON_AT  31
-
-#define FORMAT_FLAGS_TYPE (SETTING_QUOTED | SETTING_BARE)
-
-/* Apart from its lowest four bits, a shape describes the key's name. It has one bit for each slash,
- * and one bit for each part between slashes that looks like a number or a boolean. So the meaning
- * of each bit depends on the name. For one name, the mask `slashes` selects the bits of the first
- * kind, and the mask `parts` those of the second kind. */
-struct format_hint_name_bits {
-    uint32_t slashes, parts;
-};
-
-struct format_hint_name_bits format_hint_name_bits_find(const char *name, size_t end);
-/* Packs the bits that `mask` selects into the low bits of the result, like x86's PEXT. */
-uint32_t format_hint_bits_gather(uint32_t bits, uint32_t mask);
-/* The inverse of format_hint_bits_gather(): moves the low bits to the positions that `mask`
- * selects. */
-uint32_t format_hint_bits_spread(uint32_t gathered, uint32_t mask);
 
 #endif

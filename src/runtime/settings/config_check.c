@@ -189,8 +189,8 @@ uint32_t config_idle_grace_ms(const struct config *config)
 /* Computes the size of the largest write, as command/codec.c encodes it: a header, and for each key
  * a header, the key and its value. A JSON request body needs only KEY_JSON bytes of punctuation for
  * each key, less than the key's header, so the encoded write may be longer than the body. A key
- * counts as 511 bytes although it may be longer, so that the settings of earlier releases stay
- * valid. */
+ * counts as 511 bytes although it may be longer. A larger figure would refuse settings that nodes
+ * run with. */
 uint64_t config_write_bytes_max(const struct config *config)
 {
     enum { HEAD = 16, KEY_HEAD = 24, KEY_BYTES_MAX = 511, KEYS_MAX = 4096, KEY_JSON = 6 };
