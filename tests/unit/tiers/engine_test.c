@@ -2,6 +2,7 @@
  * against a reference.
  */
 #include "engine_fixture.h"
+#include "unit/tiers/warm/rows_index.h"
 
 #include "lib/random.h"
 #include "lib/wait.h"
@@ -514,4 +515,21 @@ TEST_WITH(a_small_hot_tier_serves_a_large_warm_one, set_up, fixture_tear_down)
     fixture_open(f, false);
     /* The sketch of heat leaves most of it for records. */
     assert_true(fixture_stats(f).hot_bytes < f->options.hot_bytes / 2);
+}
+
+/* A node reads the last copies of lost values like this from a state that it is about to replace. */
+TEST(an_engine_without_its_mover_reads_an_earlier_format_and_commits_nothing)
+{
+    struct fixture *f = fixture_new();
+    fixture_open(f, false);
+    fixture_fill(f, fixture_model(f, 100), 0, 100, 1000);
+    fixture_close(f);
+    const uint64_t format = rows_index_make(f->warm_dir, ROWS_INDEX_PLAIN);
+    fixture_open(f, false);
+    const uint64_t transaction = f->tiers->warm->runs->transaction;
+    model_expect_all(f->model, f->tiers);
+    fixture_reopen(f, false);
+    assert_int_equal(f->tiers->warm->format, format);
+    assert_int_equal(f->tiers->warm->runs->transaction, transaction);
+    fixture_free(f);
 }
