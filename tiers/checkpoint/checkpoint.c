@@ -298,8 +298,8 @@ static int table_write(struct tiers_checkpoint *checkpoint, enum warm_copy_table
 }
 
 /* Writes all tables of the index. Checks that the hashes of all keys (their digests) add up to the
- * store's state hash. The compression dictionaries go first, so that the receiver can check
- * each value as it arrives. */
+ * store's state hash. The compression dictionaries go first, so that the receiver can check each
+ * value as it arrives. */
 static int tables_write(struct tiers_checkpoint *checkpoint)
 {
     int error = table_write(checkpoint, WARM_COPY_DICTIONARIES);

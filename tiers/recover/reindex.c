@@ -142,8 +142,7 @@ static int on_damaged_meta_page(void *context, const MDB_val *low, const MDB_val
 }
 
 /* Replaces the tree "meta" of the new index by that of the old one. The copy uses a plain LMDB
- * transaction, because warm_write_commit would
- * write its own rows to "meta". */
+ * transaction, because warm_write_commit would write its own rows to "meta". */
 static int meta_copy(struct reindex *reindex)
 {
     struct meta_copy copy = {.tree = reindex->warm->meta};

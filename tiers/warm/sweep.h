@@ -4,8 +4,9 @@
  *
  * A pass of the sweep goes through the user keys, and compresses the values that were written
  * without compression or without the newest dictionary. One pass is due after the index was filled
- * from a copy or had an earlier format, and one after each new dictionary. A pass also adds up the sizes of the values, if the index
- * lacks these totals (warm/sweep_state.h). A pass continues after a restart.
+ * from a copy or had an earlier format, and one after each new dictionary. A pass also adds up the
+ * sizes of the values, if the index lacks these totals (warm/sweep_state.h). A pass continues after
+ * a restart.
  */
 #ifndef TIERS_WARM_SWEEP_H
 #define TIERS_WARM_SWEEP_H

@@ -112,9 +112,9 @@ static int write_open(struct warm *warm, struct warm_write **ret_write)
     return 0;
 }
 
-/* Gives an index without runs the trees "blocks" and "values", in a transaction of their own. That transaction adds
- * no run, so that readers do not use the new trees yet. A reader whose snapshot is of this very
- * transaction may lack LMDB's handles for them. */
+/* Gives an index without runs the trees "blocks" and "values", in a transaction of their own. That
+ * transaction adds no run, so that readers do not use the new trees yet. A reader whose snapshot is
+ * of this very transaction may lack LMDB's handles for them. */
 static int trees_add(struct warm *warm)
 {
     struct warm_write *write = NULL;

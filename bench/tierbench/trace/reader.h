@@ -32,8 +32,8 @@ struct trace_store {
 /* The properties of a trace. They are known once the reader is open, unless noted otherwise. */
 struct trace_traits {
     const char *format; /* The format's name, a static string */
-    /* The file has the plain format: lines of KEY [SIZE [OP]], or a table
-     * whose header has a column `key`. */
+    /* The file has the plain format: lines of KEY [SIZE [OP]], or a table whose header has a column
+     * `key`. */
     bool plain;
     bool guessed;      /* Neither a header nor the user has named the columns */
     bool free_columns; /* The format does not fix which column has the key */

@@ -156,8 +156,8 @@ bool line_is_phrase(struct text line)
 }
 
 /* Whether the header has one column, and each whole line below it is one key. There is one
- * exception: below the unquoted header `key`, lines are split into KEY
- * SIZE OP, unless some line looks like a key of several words. */
+ * exception: below the unquoted header `key`, lines are split into KEY SIZE OP, unless some line
+ * looks like a key of several words. */
 static bool has_one_column(const struct columns *columns, const struct sample *sample)
 {
     bool one = !columns->bare;

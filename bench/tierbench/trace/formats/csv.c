@@ -5,8 +5,8 @@
  * a quote need not be closed, and an unreadable time or TTL is skipped. With --columns these are
  * errors.
  *
- * In plain mode a row that begins with # is a comment, even if it looks like a request; such rows are counted for a
- * warning. With --columns such a row is a request.
+ * In plain mode a row that begins with # is a comment, even if it looks like a request; such rows
+ * are counted for a warning. With --columns such a row is a request.
  */
 #include "tierbench/trace/formats/columns.h"
 #include "tierbench/trace/formats/foreign.h"
