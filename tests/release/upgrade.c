@@ -21,6 +21,7 @@
 #include <string.h>
 
 #define PREVIOUS_RELEASE "0.8.0"
+#define PEER_REFUSAL     "it runs an earlier release"
 #define NODES            3
 #define START_KILLS      20
 
@@ -32,6 +33,11 @@ static const char *const flags[] = {"--election-timeout=500ms",  "--heartbeat=50
 
 static const char *former_program;
 static char former_release[32];
+
+static bool former_is(const char *release)
+{
+    return strcmp(former_release, release) == 0;
+}
 
 /* ---- A cluster under load ---- */
 
@@ -333,7 +339,7 @@ static void an_upgrade_after_a_kill_of_all_nodes_loses_no_acknowledged_write(voi
     story_end(&story);
 }
 
-static void a_dead_member_only_holds_the_version_back_until_it_is_removed(void **state)
+static void the_others_serve_after_their_upgrade_and_remove_a_dead_member(void **state)
 {
     struct story story = story_begin();
     const size_t dead = random_below(&story.random, NODES);
@@ -345,7 +351,9 @@ static void a_dead_member_only_holds_the_version_back_until_it_is_removed(void *
     run_upgraded_without(&story, dead);
     writes_pass(&story);
     expect_all_writes(&story);
-    assert_true(cluster_version(&story, (dead + 1) % NODES) < CLUSTER_VERSION_NOW);
+    /* A member of the previous release could still return, so it holds the version back. */
+    assert_int_equal(cluster_version(&story, (dead + 1) % NODES),
+                     former_is(PREVIOUS_RELEASE) ? CLUSTER_VERSION_NOW - 1 : CLUSTER_VERSION_NOW);
 
     snprintf(name, sizeof(name), "n%zu", dead);
     struct process_result removal =
@@ -375,21 +383,58 @@ static void on_directory_and_copy(const struct story *story, size_t node, const 
     process_result_free(&result);
 }
 
+/* Stops the node, and starts the present program on it while the others run. It must refuse, and change no file. */
+static void expect_start_refused(struct story *story, size_t node)
+{
+    cluster_node_stop(story->cluster, node);
+    on_directory_and_copy(story, node, "cp -a --sparse=always");
+    const size_t log_offset = log_length(story, node);
+    start(story, node, PRESENT);
+    const int status = cluster_node_wait_exit(story->cluster, node, WAIT_MS_MAX);
+    expect_refusal(story, node, status, log_offset, PREVIOUS_RELEASE);
+    on_directory_and_copy(story, node, "diff -rq -x lock -x lock.mdb");
+}
+
 static void one_node_alone_is_not_upgraded_and_keeps_its_data(void **state)
 {
     struct story story = story_begin();
     const size_t node = random_below(&story.random, NODES);
 
-    cluster_node_stop(story.cluster, node);
-    on_directory_and_copy(&story, node, "cp -a --sparse=always");
-    const size_t log_offset = log_length(&story, node);
-    start(&story, node, PRESENT);
-    const int status = cluster_node_wait_exit(story.cluster, node, WAIT_MS_MAX);
-    expect_refusal(&story, node, status, log_offset, PREVIOUS_RELEASE);
-    on_directory_and_copy(&story, node, "diff -rq -x lock -x lock.mdb");
-
+    expect_start_refused(&story, node);
     writes_pass(&story);
     run(&story, node, FORMER);
+    story_end(&story);
+}
+
+static void one_node_alone_is_not_upgraded_under_tls_either(void **state)
+{
+    struct story story = {.cluster = cluster_new(NODES, flags)};
+
+    cluster_use_tls(story.cluster);
+    for (size_t i = 0; i < NODES; i++) {
+        run(&story, i, FORMER);
+    }
+    WAIT_UNTIL(members_with(story.cluster, "\"voter\"") == NODES);
+    expect_start_refused(&story, 1);
+    run(&story, 1, FORMER);
+    cluster_stop(story.cluster);
+}
+
+/* The present program cannot find the members in the data of 0.1.0 before it has taken them over. */
+static void one_node_alone_refuses_its_peers_until_they_are_upgraded(void **state)
+{
+    struct story story = story_begin();
+    const size_t node = random_below(&story.random, NODES);
+
+    cluster_node_stop(story.cluster, node);
+    start(&story, node, PRESENT);
+    cluster_wait_logged(story.cluster, node, PEER_REFUSAL, 1);
+    writes_pass(&story);
+    assert_int_equal(http_get_status(cluster_address(story.cluster, node), "/readyz"), 503);
+
+    stop_all(&story);
+    run_all_upgraded(&story);
+    present_version_wait(&story);
     story_end(&story);
 }
 
@@ -410,11 +455,10 @@ static bool has_logged_both(const struct story *story, size_t node, const char *
 
 static bool others_have_refused(const struct story *story, size_t node)
 {
-    char name[32];
+    const char *address = cluster_raft_address(story->cluster, node);
 
-    snprintf(name, sizeof(name), "n%zu", node);
-    return has_logged_both(story, (node + 1) % NODES, name, PREVIOUS_RELEASE) ||
-           has_logged_both(story, (node + 2) % NODES, name, PREVIOUS_RELEASE);
+    return has_logged_both(story, (node + 1) % NODES, PEER_REFUSAL, address) ||
+           has_logged_both(story, (node + 2) % NODES, PEER_REFUSAL, address);
 }
 
 static void a_member_that_was_left_out_is_refused_and_catches_up_after_its_upgrade(void **state)
@@ -449,7 +493,7 @@ static void a_former_program_cannot_join_a_new_cluster_and_is_told_why(void **st
     cluster_node_run(cluster, 0);
     cluster_use_program(former_program);
     cluster_node_start(cluster, 1);
-    cluster_wait_logged(cluster, 1, "upgrade", 1);
+    cluster_wait_logged(cluster, 1, TIERKV_VERSION " or later", 1);
     cluster_node_kill(cluster, 1);
     assert_int_equal(members_with(cluster, "\"n1\""), 0);
     cluster_stop(cluster);
@@ -483,12 +527,16 @@ int main(int argc, char **argv)
     }
     CASE_ADD(an_upgrade_after_a_stop_of_all_nodes_loses_no_acknowledged_write);
     CASE_ADD(an_upgrade_after_a_kill_of_all_nodes_loses_no_acknowledged_write);
-    CASE_ADD(a_dead_member_only_holds_the_version_back_until_it_is_removed);
+    CASE_ADD(the_others_serve_after_their_upgrade_and_remove_a_dead_member);
     CASE_ADD(a_former_program_cannot_join_a_new_cluster_and_is_told_why);
-    if (strcmp(former_release, PREVIOUS_RELEASE) == 0) {
+    if (former_is(PREVIOUS_RELEASE)) {
         CASE_ADD(an_upgrade_node_by_node_loses_no_acknowledged_write);
+    } else if (former_is("0.1.0")) {
+        CASE_ADD(one_node_alone_refuses_its_peers_until_they_are_upgraded);
+        CASE_ADD(a_member_that_was_left_out_is_refused_and_catches_up_after_its_upgrade);
     } else {
         CASE_ADD(one_node_alone_is_not_upgraded_and_keeps_its_data);
+        CASE_ADD(one_node_alone_is_not_upgraded_under_tls_either);
         CASE_ADD(a_member_that_was_left_out_is_refused_and_catches_up_after_its_upgrade);
     }
     setvbuf(stdout, NULL, _IOLBF, 0);
