@@ -310,7 +310,7 @@ static enum verdict judge_status(struct tierkv_client *client, const struct call
         return VERDICT_STOP;
     }
     if (progress->has_id && (call->fragile || !call->once) && !progress->unknown &&
-        (strcmp(client->code, "too_many_ids") == 0 || strcmp(client->code, "old_member") == 0)) {
+        strcmp(client->code, "too_many_ids") == 0) {
         progress->has_id = false;
         progress->error = TIERKV_UNAVAILABLE;
         return VERDICT_AGAIN;
