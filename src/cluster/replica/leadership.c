@@ -3,6 +3,8 @@
 
 #include "cluster/replica/replica_private.h"
 
+#include "base/cluster_version_table.h"
+
 /* Voters forget a silent leader after one to two election timeouts. */
 #define SILENT_LEADER_TIMEOUTS 2
 
@@ -50,9 +52,19 @@ raft_id leadership_leader(const struct replica *replica)
     return replica->has_wrong_data || leader_is_silent(replica) ? 0 : id;
 }
 
+unsigned leadership_cluster_version(const struct replica *replica)
+{
+    const struct cluster_version *raise = &replica->cluster_version;
+    if (raise->proposed_term != 0 && raise->proposed_term == replica->driver.raft.current_term) {
+        return raise->proposed;
+    }
+    return state_cluster_version(replica->state);
+}
+
 uint64_t leadership_lease_until_ms(const struct replica *replica)
 {
-    if (!agreement_holds(&replica->agreement) || !cluster_version_allows_writes(replica)) {
+    if (!agreement_holds(&replica->agreement) ||
+        leadership_cluster_version(replica) < CLUSTER_VERSION_OLDEST) {
         return 0;
     }
     return leader_lease_until_ms(&replica->leader_lease, &replica->driver);

@@ -17,6 +17,9 @@ bool leadership_has_lease(const struct replica *replica);
  * Returns 0 if it has no lease, or while other members' data disagrees with this node's
  * (health/agreement.h). */
 uint64_t leadership_lease_until_ms(const struct replica *replica);
+/* Returns the cluster version that applies to new proposals. This includes a raise that this leader
+ * has proposed but not yet applied, because new proposals follow it in the log. */
+unsigned leadership_cluster_version(const struct replica *replica);
 /* Whether this node leads and has applied all entries of earlier leaders. Only then does it know
  * the member table. */
 bool leadership_is_established(const struct replica *replica);

@@ -23,9 +23,6 @@ static void cluster_run(size_t misreading, const char *election_flag)
         cluster_node_run(cluster, node);
     }
     assert_int_equal(unsetenv("BROKEN"), 0);
-    for (size_t node = 0; node < 3; node++) {
-        WAIT_UNTIL(cluster_status_number(cluster, node, "cluster_version") >= 3);
-    }
 }
 
 /* The answer may be lost with a leader that stops. */

@@ -64,7 +64,7 @@ TEST_WITH(curl_with_l_works_through_each_node, NULL, cluster_teardown)
 
 TEST_WITH(a_follower_redirects_to_the_leader_and_keeps_path_and_query, NULL, cluster_teardown)
 {
-    static const char *const paths[] = {"/key/a%2Fb/../c?raw&_=%20y", "/key/k", "/key/%ff?raw"};
+    static const char *const paths[] = {"/key/a%2Fb/../c?_=%20y", "/key/k", "/key/%ff?_"};
     static const char *const methods[] = {"GET", "PUT", "DELETE"};
     struct cluster *cluster = cluster_start(3, flags);
     size_t leader = cluster_wait_leader(cluster);

@@ -11,14 +11,9 @@ static const char *const flags[] = {"--election-timeout=1m", "--heartbeat=50ms",
 
 #define KILL_MS_MAX 40000
 
-/* Until a voter has applied the raise of the cluster's version, it waits for its timeout. */
-static size_t leader_kill(struct cluster *cluster, size_t n)
+static size_t leader_kill(struct cluster *cluster)
 {
     const size_t leader = cluster_wait_leader(cluster);
-    for (size_t i = 0; i < n; i++) {
-        WAIT_UNTIL(!cluster_node_running(cluster, i) ||
-                   cluster_status_number(cluster, i, "cluster_version") >= 4);
-    }
     cluster_node_kill(cluster, leader);
     return leader;
 }
@@ -35,7 +30,7 @@ TEST_WITH(a_write_and_a_lock_outlast_the_leader, NULL, cluster_teardown)
     struct cluster *cluster = cluster_start(3, flags);
     expect(NODE(cluster, 0, .follow = true), "POST /lease {'ttl':'30s','lease':'7'}", 200, "");
     expect(NODE(cluster, 0, .follow = true), "POST /lock/one {'lease':'7'}", 200, "");
-    const size_t next = (leader_kill(cluster, 3) + 1) % 3;
+    const size_t next = (leader_kill(cluster) + 1) % 3;
 
     expect_write(cluster, next);
     expect(NODE(cluster, next), "POST /v3/lease/keepalive {'ID':'7'}", 200,
@@ -49,7 +44,7 @@ TEST_WITH(a_lease_outlasts_what_the_former_leader_may_renew, NULL, cluster_teard
 {
     struct cluster *cluster = cluster_start(3, flags);
     expect(NODE(cluster, 0, .follow = true), "POST /lease {'ttl':'30s','lease':'7'}", 200, "");
-    const size_t next = (leader_kill(cluster, 3) + 1) % 3;
+    const size_t next = (leader_kill(cluster) + 1) % 3;
     expect(NODE(cluster, next), "POST /v3/lease/keepalive {'ID':'7'}", 200,
            "{'result':{'TTL':'30'}}");
 
@@ -64,7 +59,7 @@ TEST_WITH(five_nodes_with_tls_outlast_two_leaders, NULL, cluster_teardown)
     cluster_use_tls(cluster);
     cluster_restart(cluster);
     for (int i = 0; i < 2; i++) {
-        size_t next = leader_kill(cluster, 5);
+        size_t next = leader_kill(cluster);
         while (!cluster_node_running(cluster, next)) {
             next = (next + 1) % 5;
         }

@@ -26,7 +26,6 @@ TEST_WITH(two_thousand_rules_outlast_a_crash, NULL, cluster_teardown)
     pthread_t setters[SETTERS];
     atomic_int next = 0;
     cluster = cluster_start(1, NULL);
-    WAIT_UNTIL(cluster_status_number(cluster, 0, "cluster_version") >= 5);
     for (size_t i = 0; i < SETTERS; i++) {
         assert_int_equal(pthread_create(&setters[i], NULL, rules_set, &next), 0);
     }

@@ -22,7 +22,6 @@ static char long_text[100001];
 static int set_up(void **state)
 {
     cluster = cluster_start(1, (const char *const[]){"--request-timeout=2m", NULL});
-    WAIT_UNTIL(cluster_status_number(cluster, 0, "cluster_version") >= 5);
     rights_open(&rights, cluster_address(cluster, 0));
     shop = rights_user(&rights, "shop", OWNS("shop/"));
     bank = rights_user(&rights, "bank", OWNS("bank/"));

@@ -30,7 +30,6 @@ static int set_up(void **state)
     temp_folder_set_up(state);
     snprintf(trail, sizeof(trail), "%s/trail", temp_folder);
     cluster = cluster_start(1, (const char *const[]){textf("--audit-log=%s", trail), NULL});
-    WAIT_UNTIL(cluster_status_number(cluster, 0, "cluster_version") >= 5);
     rights_open(&rights, cluster_address(cluster, 0));
     shop = team_add("shop", OWNS("shop/"));
     bank = team_add("bank", OWNS("bank/"));

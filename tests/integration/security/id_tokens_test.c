@@ -45,7 +45,6 @@ static int start(void **state)
 {
     key = signing_key_new("ES256", "k1");
     cluster = cluster_start(1, (const char *[]){"--audit-log=-", NULL});
-    eventually(NODE(cluster, 0), "GET /status", 200, "{'cluster_version':6}");
     rights_open(&rights, cluster_address(cluster, 0));
     rights_do(&rights, "PUT", "/roles/shop", "{}");
     rights_do(&rights, "PUT", "/roles/boss", "{}");

@@ -182,7 +182,6 @@ static int start(void **state)
     second_key = signing_key_new("ES256", "second");
     cluster = cluster_start(1, (const char *[]){"--drain-timeout=500ms", NULL});
     provider_start(cluster_folder(cluster));
-    eventually(NODE(cluster, 0), "GET /status", 200, "{'cluster_version':6}");
     rights_open(&rights, cluster_address(cluster, 0));
     return 0;
 }

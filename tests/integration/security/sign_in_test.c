@@ -49,7 +49,6 @@ static int start(void **state)
     key = signing_key_new("ES256", "k1");
     cluster = cluster_start(NODES, (const char *[]){"--audit-log=-", NULL});
     const size_t leader = cluster_wait_leader(cluster);
-    eventually(NODE(cluster, leader), "GET /status", 200, "{'cluster_version':6}");
     rights_open(&rights, cluster_address(cluster, leader));
     rights_do(&rights, "PUT", "/roles/shop", SHOP);
     issuer_set(key);

@@ -54,18 +54,9 @@ static unsigned version_of_all(const struct replica *replica)
     return lowest;
 }
 
-/* Returns the cluster version that applies to new proposals. This includes a raise that this leader
- * has proposed but not yet applied, because new proposals follow it in the log. */
-static unsigned effective_version(const struct replica *replica)
-{
-    const bool raised = replica->cluster_version.proposed_term != 0 &&
-                        replica->cluster_version.proposed_term == replica->driver.raft.current_term;
-    return raised ? replica->cluster_version.proposed : state_cluster_version(replica->state);
-}
-
 static void version_propose(struct replica *replica, unsigned version)
 {
-    if (version <= effective_version(replica)) {
+    if (version <= leadership_cluster_version(replica)) {
         return;
     }
     size_t bytes = 0;
@@ -126,7 +117,7 @@ static bool row_is_confirmed(struct replica *replica, raft_id id)
 {
     const struct command_member *row = state_member_find(replica->state, id);
     const unsigned listed = row != NULL ? cluster_version_of_release(row->version) : 0;
-    if (listed <= effective_version(replica)) {
+    if (listed <= leadership_cluster_version(replica)) {
         return false;
     }
     const char *release = releases_ask(replica, id);
@@ -185,7 +176,7 @@ void cluster_version_turn(struct replica *replica)
 {
     report_upgrade(replica);
     flush_after_raise(replica);
-    const unsigned version = effective_version(replica);
+    const unsigned version = leadership_cluster_version(replica);
     if (version >= CLUSTER_VERSION_NOW || !leadership_is_established(replica)) {
         return;
     }
@@ -198,12 +189,13 @@ void cluster_version_turn(struct replica *replica)
 
 const char *cluster_version_release_needed(const struct replica *replica)
 {
-    return cluster_version_first_release(effective_version(replica));
+    return cluster_version_first_release(leadership_cluster_version(replica));
 }
 
 bool cluster_version_refuses(const struct replica *replica, const char *release)
 {
-    return release[0] != '\0' && cluster_version_of_release(release) < effective_version(replica);
+    return release[0] != '\0' &&
+           cluster_version_of_release(release) < leadership_cluster_version(replica);
 }
 
 bool cluster_version_admits(const struct replica *replica, unsigned peer_version)
@@ -213,9 +205,4 @@ bool cluster_version_admits(const struct replica *replica, unsigned peer_version
         needed = CLUSTER_VERSION_NOW;
     }
     return number_most(peer_version, CLUSTER_VERSION_OLDEST) >= needed;
-}
-
-bool cluster_version_allows_writes(const struct replica *replica)
-{
-    return effective_version(replica) >= CLUSTER_VERSION_OLDEST;
 }

@@ -31,9 +31,6 @@ const char *cluster_version_release_needed(const struct replica *replica);
 /* Whether this node talks to a peer that knows the versions up to `peer_version`. 0 stands for the
  * previous release and all older ones, which do not tell their version when they connect. */
 bool cluster_version_admits(const struct replica *replica, unsigned peer_version);
-/* Whether an entry that this leader adds now will be applied under CLUSTER_VERSION_OLDEST or a
- * later version. */
-bool cluster_version_allows_writes(const struct replica *replica);
 
 /* Progress of raising the cluster version. Only cluster_version.c writes it. */
 struct cluster_version {

@@ -4,6 +4,7 @@
 
 #include "cluster/replica/replica_private.h"
 
+#include "base/cluster_version_table.h"
 #include "state/command/codec.h"
 #include "state/command/request.h"
 
@@ -31,7 +32,9 @@ static int version_stage(const struct replica *replica)
     if (replica->recovery.due) {
         return REPLICA_NO_LEADER;
     }
-    if (driver_is_leader(&replica->driver) && !cluster_version_allows_writes(replica)) {
+    /* The leader first has to raise the version (members/cluster_version.h). */
+    if (driver_is_leader(&replica->driver) &&
+        leadership_cluster_version(replica) < CLUSTER_VERSION_OLDEST) {
         return REPLICA_NO_LEADER;
     }
     return STAGE_PASS;

@@ -385,9 +385,8 @@ TEST_WITH(a_log_that_is_too_old_for_the_leader_is_replaced_without_the_state, se
     write_much(fixture, "k");
     wait_for_agreement(fixture);
     wait_for_truncation(wait_for_leader(fixture), before);
-    for (int i = 0; i < VOTERS; i++) {
-        node_stop(&fixture->nodes[i]);
-    }
+    node_stop(away); /* First, or it would take part in electing the next leader */
+    nodes_stop(fixture);
     /* Its term and vote are older, too, which is why nobody may do this outside of a test in which
      * all know the newer ones. */
     temp_folder_remove(raft);
