@@ -274,7 +274,7 @@ class OperationsTest(ConsoleCase):
         answer("/tiers/cost", "false")
         self.see("Too few reads")
         self.gone(".curve, [type=range]")
-        answer("/tiers/curve", "undefined")  # As a node of 0.7.0 does
+        answer("/tiers/curve", "true")
         self.see("Cold reads", ".comparison")
         answer("/tiers/curve", "false")
         self.see("Too few reads")
@@ -307,11 +307,6 @@ class OperationsTest(ConsoleCase):
         self.see("Placement policy: <i>mine", ".stack")
         show({**report, "fits": {"warm": {"disk_fills_first": True}}})
         self.see("The SSD will be full before any value leaves it.", ".fits")
-
-        # Older nodes lack these fields.
-        show({name: part for name, part in report.items() if not name.startswith(("fits", "placement"))})
-        self.gone(".fits, .stack .title span")
-        self.see("What moves", ".stack")
 
     def test_the_chart_of_the_last_hour_has_the_steps_of_the_series(self) -> None:
         self.open("cluster")

@@ -12,7 +12,7 @@ import {shares, sum} from './chart.js';
  *   Moves
  * @typedef {{bytes: number, moves_from_bytes: number, disk_fills_first?: boolean}} Fit
  * @typedef {Record<Tier, Fill> & {reads: {recent: Reads[]}, moves: Moves[], policy: {name: string},
- *   placement: {rule: string}, fits?: {hot?: Fit, warm?: Fit}, warning?: string}} Tiers
+ *   placement: {rule: string}, fits: {hot?: Fit, warm?: Fit}, warning?: string}} Tiers
  * @typedef {{title: string, brief: string, amounts: number[], notes: string[]}} Column
  */
 
@@ -72,7 +72,7 @@ const limit = (medium, fit) => fit.disk_fills_first ? ' The SSD will be full bef
 
 /** Explains idle tiers, if the node reports that all data fits into one. @param {Tiers} tiers */
 export function fitNote({fits}) {
-  if (!fits?.warm) return null;
+  if (!fits.warm) return null;
   const verdict = fits.hot ? 'All data fits into memory, so nothing has to move.'
     : 'All data fits on the SSD, so nothing has to move to the hard disk.';
   return h('p.fits', null, h('b', null, verdict), fits.hot && limit('memory', fits.hot), limit('the SSD', fits.warm));

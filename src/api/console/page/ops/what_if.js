@@ -22,8 +22,6 @@ import {bestPolicy, curveTable, drawCurve, policiesOf} from './curve.js';
 
 const EVERY_MS = 5000;
 const SLIDER_REST_MS = 200;
-// For a node that does not say itself whether it has seen enough reads.
-const READS_MIN = 1000;
 // Each slider spans at least these doublings.
 const SPAN = [-1, 0, 1, 2];
 const MIB = 2 ** 20;
@@ -120,17 +118,16 @@ function legend({points, now}, asked) {
  * @returns {Promise<Prediction | {off: boolean}>}
  */
 async function predict(node, doublings, signal) {
-  /** @type {{points: Curve['points'], hot_bytes_now: number, enough_reads?: boolean}} */
+  /** @type {{points: Curve['points'], hot_bytes_now: number, enough_reads: boolean}} */
   const {points: all, hot_bytes_now: size, enough_reads} = await get('tiers/curve', {node}, signal);
-  const reads = all.find(point => point.hot_bytes === size)?.reads_in_view ?? 0;
   const points = all.filter(point => point.reads_in_view > 0);
-  if (!(enough_reads ?? reads >= READS_MIN) || points.length < 2) return {off: !all.length};
+  if (!enough_reads || points.length < 2) return {off: !all.length};
   const tiers = await get('tiers', {node}, signal);
   const curve = {points, now: {size, ssd: tiers.warm.budget_bytes, policy: tiers.policy.name}};
   const priced = choose(curve, doublings);
   const cost = await get('tiers/cost',
     {node, hot_bytes: priced.size, warm_bytes: priced.ssd, policy: priced.policy, ...assumptions}, signal);
-  return cost.enough_reads === false ? {off: false} : {...curve, priced, cost};
+  return cost.enough_reads ? {...curve, priced, cost} : {off: false};
 }
 
 /** @param {AbortSignal} signal @param {() => Promise<string>} whose */
