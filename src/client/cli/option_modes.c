@@ -49,6 +49,8 @@ static const struct need {
 static const struct exclusion {
     const char *verbs, *modes, *options;
 } exclusions[] = {
+    {"get list history backup export diff", "level", "stale"},
+    {"list", "long", "keys"},
     {"watch", "initial", "after"},
     {"history", "prefix", "show-secrets"},
     {"diff", "revision", "into format"},

@@ -82,6 +82,8 @@ TEST(an_option_that_needs_another_one_is_refused_without_it)
 
 TEST(an_option_is_refused_in_a_mode_that_ignores_it)
 {
+    error_expect("get k --stale --level=consistent", "get --level takes no --stale");
+    error_expect("list --keys --long", "list --long takes no --keys");
     error_expect("watch k --initial --after=3", "watch --initial takes no --after");
     error_expect("history --prefix k --show-secrets", "history --prefix takes no --show-secrets");
     error_expect("backup f --check --history", "backup --check takes no --history");

@@ -369,7 +369,7 @@ static int fault_report(const struct dump *dump, uint64_t at, const char *fault)
 int dump_break_report(const struct dump *dump)
 {
     return fault_report(dump, dump->broken_offset,
-                        "the dump is cut off, or is not JSON in UTF-8 here");
+                        "the dump is cut off, has a syntax error, or is not UTF-8 here");
 }
 
 int dump_unfit_report(const struct dump *dump)
