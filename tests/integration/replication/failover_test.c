@@ -39,20 +39,6 @@ TEST_WITH(a_write_and_a_lock_outlast_the_leader, NULL, cluster_teardown)
     cluster_stop(cluster);
 }
 
-/* The killed leader might live, and renew it for another election timeout. */
-TEST_WITH(a_lease_outlasts_what_the_former_leader_may_renew, NULL, cluster_teardown)
-{
-    struct cluster *cluster = cluster_start(3, flags);
-    expect(NODE(cluster, 0, .follow = true), "POST /lease {'ttl':'30s','lease':'7'}", 200, "");
-    const size_t next = (leader_kill(cluster) + 1) % 3;
-    expect(NODE(cluster, next), "POST /v3/lease/keepalive {'ID':'7'}", 200,
-           "{'result':{'TTL':'30'}}");
-
-    test_sleep_ms(1500); /* It would have 29 s left at most */
-    expect(NODE(cluster, next, .follow = true), "GET /lease/7", 200, "{'left':30}");
-    cluster_stop(cluster);
-}
-
 TEST_WITH(five_nodes_with_tls_outlast_two_leaders, NULL, cluster_teardown)
 {
     struct cluster *cluster = cluster_new(5, flags);

@@ -357,7 +357,10 @@ TEST(messages_arrive_whole_from_any_pieces)
         size_t n;
         make(&random, (enum raft_message_type)(1 + round % TYPES), &made);
         unsigned char *bytes = bytes_of(&made.message, &n);
-        assert_int_equal(decode(&random, bytes, n, &message, &error), n);
+        unsigned char *sealed = bytes_of(&made.message, &n);
+        checksums_put_message(&made.message, sealed);
+        assert_int_equal(decode(&random, sealed, n, &message, &error), n);
+        free(sealed);
         assert_int_equal(message.type, made.message.type);
         expect_bytes(&message, bytes, n);
         message_free(&message);
