@@ -60,13 +60,16 @@ static void fuzz_query(const char *text, size_t n)
 {
     struct uri_query query;
     char error[URI_ERROR_BYTES] = "";
+    char *room = malloc(n + 1);
 
-    if (uri_key_query_parse(text, n, &query, error)) {
+    assert(room != NULL);
+    if (uri_key_query_parse(text, n, room, &query, error)) {
         assert(query.level == URI_LEVEL_DEFAULT || query.level == URI_LEVEL_CONSISTENT ||
                query.level == URI_LEVEL_STALE);
     } else {
         assert(error[0] != '\0' && memchr(error, '\0', sizeof(error)) != NULL);
     }
+    free(room);
     error[0] = '\0';
     if (uri_history_query_parse(text, n, &query, error)) {
         assert(query.limit <= URI_LIMIT_MAX);

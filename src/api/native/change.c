@@ -54,6 +54,24 @@ static bool change_is_permitted(h2o_req_t *req, struct loop *loop, struct grants
                        grants_scope_key(query->locked.bytes, query->locked.n)));
 }
 
+/* Returns an error message if a parameter would have no effect beside the others, or else NULL. */
+static const char *query_fault(const struct write_query *query)
+{
+    if ((query->locked.n == 0) != (query->token == 0)) {
+        return "locked and token need each other";
+    }
+    if (query->force && query->from == 0) {
+        return "force needs from";
+    }
+    if (query->force && (query->ttl_ms != 0 || query->lease != 0)) {
+        return "force brings a key back for ever: leave it out beside ttl or lease";
+    }
+    if (query->from != 0 && !query->keep && (query->given & CHANGE_GIVEN_FLAGS) != 0) {
+        return "from restores the flags of that version: leave flags out, or add keep";
+    }
+    return NULL;
+}
+
 bool change_read(const struct write_request *write, struct change *ret_change)
 {
     const struct write_query *query = &write->query;
@@ -63,13 +81,9 @@ bool change_read(const struct write_request *write, struct change *ret_change)
                     &key->n)) {
         return false;
     }
-    if ((query->locked.n == 0) != (query->token == 0)) {
-        respond_error(write->req, write->loop, 400, "invalid_query",
-                      "locked and token need each other", RESPOND_OUTCOME_NOT_APPLIED);
-        return false;
-    }
-    if (query->force && query->from == 0) {
-        respond_error(write->req, write->loop, 400, "invalid_query", "force needs from",
+    const char *wrong = query_fault(query);
+    if (wrong != NULL) {
+        respond_error(write->req, write->loop, 400, "invalid_query", wrong,
                       RESPOND_OUTCOME_NOT_APPLIED);
         return false;
     }

@@ -73,7 +73,7 @@ static void done(struct runner *runner)
 
 void history_prefix_endpoint(h2o_req_t *req, struct loop *loop)
 {
-    enum { GIVEN_PREFIX = 1, GIVEN_MAX_STALE = 2 };
+    enum { GIVEN_PREFIX = 1 };
     static const struct parameter list[] = {
         LIST_PREFIX,
         LIST_MAX_STALE,
@@ -100,7 +100,6 @@ void history_prefix_endpoint(h2o_req_t *req, struct loop *loop)
                       RESPOND_OUTCOME_NONE);
         return;
     }
-    query.usual.stale_bounded = (given & GIVEN_MAX_STALE) != 0;
     struct run *run = native_call_new(req, loop, &query.usual, sizeof(*run), done);
     if (run != NULL) {
         run->asked =

@@ -3,11 +3,12 @@
 #ifndef TIERKV_API_NATIVE_KEY_WAIT_H
 #define TIERKV_API_NATIVE_KEY_WAIT_H
 
+#include "core/kv/span.h"
+#include "front/http/uri.h"
 #include "front/loop/loop.h"
 
-/* Whether the request is a GET or HEAD with the query parameter `after` or `wait`. */
-bool key_wait_is_asked(const h2o_req_t *req);
-/* Serves the long poll. `path` is the key as the client sent it, still percent-encoded. */
-void key_wait_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t path_len);
+/* Serves the long poll. `key` must live as long as the request's memory pool. */
+void key_wait_endpoint(h2o_req_t *req, struct loop *loop, const struct uri_query *query,
+                       struct kv_bytes key);
 
 #endif

@@ -65,25 +65,19 @@ void key_get_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_
 {
     struct value_asked asked;
 
-    if (path_len > 0 && key_wait_is_asked(req)) {
-        key_wait_endpoint(req, loop, path, path_len);
-        return;
-    }
-    if (!key_decode(req, loop, path, path_len, &asked.key, &asked.key_len)) {
+    if (!key_decode(req, loop, path, path_len, &asked.key, &asked.key_len) ||
+        !query_read_key(req, loop, &asked.query)) {
         return;
     }
     const struct kv_bytes key = {asked.key, asked.key_len};
-    if (pointer_is_asked(req)) {
-        pointer_endpoint(req, loop, key);
-        return;
-    }
-    if (!query_read_key(req, loop, &asked.query)) {
-        return;
-    }
     asked.query.raw = asked.query.raw || preferences_choose(req, "application/octet-stream");
     asked.head = native_method_is(req, "HEAD");
     asked.room = NULL;
-    if (asked.query.revision != 0) {
+    if (asked.query.waits) {
+        key_wait_endpoint(req, loop, &asked.query, key);
+    } else if (asked.query.pointer.bytes != NULL) {
+        pointer_endpoint(req, loop, &asked.query, key);
+    } else if (asked.query.revision != 0) {
         past_get(req, loop, &asked.query, key);
     } else {
         short_path_get(req, loop, &asked);

@@ -28,7 +28,7 @@
 
 /* ---- Parsing the query parameters and the cursor ---- */
 
-enum { GIVEN_MAX_STALE = 2, GIVEN_PREFIX = 4, GIVEN_NEXT = 8, GIVEN_LIMIT = 16, GIVEN_VALUES = 32 };
+enum { GIVEN_PREFIX = 4, GIVEN_NEXT = 8, GIVEN_LIMIT = 16, GIVEN_VALUES = 32 };
 
 static bool is_search(const struct list_query *query)
 {
@@ -69,8 +69,15 @@ static bool query_parse(h2o_req_t *req, struct loop *loop, struct list_query *qu
                       RESPOND_OUTCOME_NONE);
         return false;
     }
-    query->usual.stale_bounded = (*ret_given & GIVEN_MAX_STALE) != 0;
     return true;
+}
+
+/* Whether the query names no other revision or delimiter than the cursor has. */
+static bool cursor_agrees(const struct list_cursor *cursor, const struct list_query *query)
+{
+    return (query->revision == 0 || query->revision == cursor->revision) &&
+           (query->delimiter.n == 0 || h2o_memis(query->delimiter.bytes, query->delimiter.n,
+                                                 cursor->delimiter, cursor->delimiter_len));
 }
 
 /* Fills `cursor` for this page: from the query for a first page, or by decoding ?next=. The query
@@ -91,6 +98,12 @@ static bool cursor_of(h2o_req_t *req, struct loop *loop, const struct list_query
     } else if (!list_cursor_read(&query->next, h2o_mem_alloc_pool(&req->pool, query->next.n),
                                  cursor)) {
         respond_error(req, loop, 400, "invalid_query", LIST_NEXT_WRONG, RESPOND_OUTCOME_NONE);
+        return false;
+    } else if (!cursor_agrees(cursor, query)) {
+        respond_error(
+            req, loop, 400, "invalid_query",
+            "next continues with the revision and delimiter of the first page: leave them out",
+            RESPOND_OUTCOME_NONE);
         return false;
     }
     cursor->limit = given & GIVEN_LIMIT ? query->limit : cursor->limit;

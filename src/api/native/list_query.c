@@ -10,19 +10,34 @@
 #include "base/json/writer.h"
 #include "front/http/respond.h"
 
+static bool has_max_stale(const struct parameter_list *parameters, uint64_t given)
+{
+    for (size_t i = 0; i < parameters->n; i++) {
+        if (parameters->list[i].at == LIST_MEMBER(usual.stale_ms_max)) {
+            return (given >> i & 1) != 0;
+        }
+    }
+    return false;
+}
+
 bool list_query_read(const struct parameter_list *parameters, h2o_req_t *req, struct loop *loop,
                      struct list_query *query, uint64_t *ret_given)
 {
     size_t at = req->query_at == SIZE_MAX ? req->path.len : req->query_at + 1;
     char error_text[URI_ERROR_BYTES];
+    uint64_t given;
 
     *query = (struct list_query){
         .prefix.bytes = "", .delimiter.bytes = "", .in.bytes = "", .values = true};
     if (!parameters_parse_texts(parameters, req->path.base + at, req->path.len - at,
                                 h2o_mem_alloc_pool(&req->pool, req->path.len - at + 1), query,
-                                sizeof(*query), ret_given, error_text)) {
+                                sizeof(*query), &given, error_text) ||
+        (has_max_stale(parameters, given) && !uri_staleness_bound(&query->usual, error_text))) {
         respond_error(req, loop, 400, "invalid_query", error_text, RESPOND_OUTCOME_NOT_APPLIED);
         return false;
+    }
+    if (ret_given != NULL) {
+        *ret_given = given;
     }
     return true;
 }

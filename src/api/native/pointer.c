@@ -7,19 +7,8 @@
 #include "api/native/keys.h"
 #include "api/native/value_answer.h"
 #include "base/json/pointer.h"
-#include "front/http/parameters.h"
 #include "front/http/preferences.h"
 #include "front/http/respond.h"
-
-#include <string.h>
-
-#define POINTER_BYTES_MAX 4096
-#define GIVEN_MAX_STALE   2
-
-struct pointer_query {
-    struct uri_query usual;
-    struct parameter_text pointer;
-};
 
 /* The state of one request. It is allocated in the request's memory pool. */
 struct pointing {
@@ -70,52 +59,22 @@ static void pointer_done(struct runner *runner)
     }
 }
 
-bool pointer_is_asked(const h2o_req_t *req)
+void pointer_endpoint(h2o_req_t *req, struct loop *loop, const struct uri_query *query,
+                      struct kv_bytes key)
 {
-    if (req->query_at == SIZE_MAX || req->path.len - req->query_at < strlen("?pointer")) {
-        return false;
-    }
-    const char *query = req->path.base + req->query_at;
-    return memcmp(query, H2O_STRLIT("?pointer")) == 0 ||
-           memmem(query, req->path.len - req->query_at, H2O_STRLIT("&pointer")) != NULL;
-}
-
-void pointer_endpoint(h2o_req_t *req, struct loop *loop, struct kv_bytes key)
-{
-#define MEMBER(name) offsetof(struct pointer_query, name)
-    static const struct parameter list[] = {
-        {"level", PARAMETER_LEVEL, MEMBER(usual.level), 0, 0, NULL},
-        {"max_stale", PARAMETER_DURATION, MEMBER(usual.stale_ms_max), 0, UINT64_MAX, NULL},
-        {"pointer", PARAMETER_TEXT, MEMBER(pointer), 0, POINTER_BYTES_MAX, NULL},
-        {"revision", PARAMETER_NUMBER, MEMBER(usual.revision), 1, UINT64_MAX - 1, "a revision"},
-        {"raw", PARAMETER_FLAG, MEMBER(usual.raw), 0, 0, NULL},
-        {"peek", PARAMETER_FLAG, MEMBER(usual.peek), 0, 0, NULL},
-    };
-    static const struct parameter_list parameters = {
-        "pointer, level, max_stale, revision, raw and peek", list, sizeof(list) / sizeof(list[0])};
-    const size_t n = req->path.len - req->query_at - 1;
-    struct pointer_query query = {0};
-    char error_text[URI_ERROR_BYTES];
+    const struct body_range pointer = {query->pointer.bytes,
+                                       query->pointer.bytes + query->pointer.n};
     struct pointing *pointing;
-    uint64_t given;
 
-    if (!parameters_parse_texts(&parameters, req->path.base + req->query_at + 1, n,
-                                h2o_mem_alloc_pool(&req->pool, n), &query, sizeof(query), &given,
-                                error_text)) {
-        respond_error(req, loop, 400, "invalid_query", error_text, RESPOND_OUTCOME_NONE);
-        return;
-    }
-    const struct body_range pointer = {query.pointer.bytes, query.pointer.bytes + query.pointer.n};
-    query.usual.stale_bounded = (given & GIVEN_MAX_STALE) != 0;
     if (!json_pointer_is_valid(pointer)) {
         respond_error(req, loop, 400, "invalid_query",
                       "pointer must begin with a slash, as in /db/port; in a name, write ~0 for ~ "
                       "and ~1 for /",
                       RESPOND_OUTCOME_NONE);
-    } else if ((pointing = native_call_new(req, loop, &query.usual, sizeof(*pointing),
-                                           pointer_done)) != NULL) {
+    } else if ((pointing = native_call_new(req, loop, query, sizeof(*pointing), pointer_done)) !=
+               NULL) {
         pointing->pointer = pointer;
-        kv_get(&pointing->runner.call, key, query.usual.revision);
+        kv_get(&pointing->runner.call, key, query->revision);
         runner_run(&pointing->runner);
     }
 }

@@ -3,6 +3,7 @@
 #include "api/ops/cost_query.h"
 
 #include "base/number.h"
+#include "front/http/parameters.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,12 +12,12 @@
 #define NUMBER_BYTES_MAX 32
 #define TIER_BYTES_MAX   0x1p50
 
-struct parameter {
+struct figure {
     const char *name;
     size_t offset; /* Offset of the parameter's double in struct cost_query */
 };
 
-static const struct parameter parameters[] = {
+static const struct figure figures[] = {
     {"memory", offsetof(struct cost_query, input.prices.memory)},
     {"ssd", offsetof(struct cost_query, input.prices.ssd)},
     {"hdd", offsetof(struct cost_query, input.prices.hdd)},
@@ -31,9 +32,9 @@ static const struct parameter parameters[] = {
 
 static double *figure_of(const char *name, size_t n, struct cost_query *query)
 {
-    for (size_t i = 0; i < sizeof(parameters) / sizeof(parameters[0]); i++) {
-        if (strlen(parameters[i].name) == n && memcmp(parameters[i].name, name, n) == 0) {
-            return (double *)(void *)((char *)query + parameters[i].offset);
+    for (size_t i = 0; i < sizeof(figures) / sizeof(figures[0]); i++) {
+        if (strlen(figures[i].name) == n && memcmp(figures[i].name, name, n) == 0) {
+            return (double *)(void *)((char *)query + figures[i].offset);
         }
     }
     return NULL;
@@ -74,6 +75,10 @@ bool cost_query_parse(const char *text, size_t n, struct cost_query *query, cons
     const struct tiers_cost_input *input = &query->input;
     const char *end = text + n;
 
+    if (!parameters_agree(text, n, NULL, query->refusal)) {
+        *ret_error = query->refusal;
+        return false;
+    }
     while (text < end) {
         const char *next = memchr(text, '&', (size_t)(end - text));
         const char *stop = next != NULL ? next : end;

@@ -18,8 +18,7 @@
 #define NAME_BYTES 64
 /* Buffer size for a value of any kind but PARAMETER_TEXT, including the NUL. */
 #define VALUE_BYTES 1024
-/* The most parameters that an endpoint can have. A query with more distinct names must contain an
- * unknown name. */
+/* The most distinct names in a query. No endpoint has as many parameters. */
 #define NAMES_MAX 64
 
 /* ---- Parsing the value of one parameter ---- */
@@ -158,7 +157,7 @@ static bool text_decode(const char *text, size_t n, size_t room, char *ret_text,
         /* Shorten the input, but not in the middle of a percent escape. */
         n = most - (text[most - 1] == '%' ? 1 : text[most - 2] == '%' ? 2 : 0);
     }
-    long length = uri_decode(text, n, decoded);
+    long length = uri_query_decode(text, n, decoded);
     if (length < 0) {
         return false;
     }
@@ -174,13 +173,13 @@ struct parsing {
     char *values;
     char *room; /* Where the next PARAMETER_TEXT value is stored */
     uint64_t given;
+    bool has_repetition;
     char *error_text;
 };
 
-static bool malformed(struct parsing *parsing)
+static bool malformed(char error_text[URI_ERROR_BYTES])
 {
-    snprintf(parsing->error_text, URI_ERROR_BYTES,
-             "the query has a malformed percent escape or a NUL");
+    snprintf(error_text, URI_ERROR_BYTES, "the query has a malformed percent escape or a NUL");
     return false;
 }
 
@@ -188,9 +187,9 @@ static bool text_take(struct parsing *parsing, const struct parameter *parameter
                       size_t n)
 {
     assert(parsing->room != NULL);
-    const long length = uri_decode(text, n, parsing->room);
+    const long length = uri_query_decode(text, n, parsing->room);
     if (length < 0) {
-        return malformed(parsing);
+        return malformed(parsing->error_text);
     }
     const struct parameter_text decoded = {(size_t)length, parsing->room};
     if (decoded.n < parameter->min || decoded.n > parameter->max) {
@@ -209,7 +208,7 @@ static bool parameter_read(struct parsing *parsing, const char *name, const char
     bool whole;
 
     if (!text_decode(text, n, sizeof(value), value, &value_n, &whole)) {
-        return malformed(parsing);
+        return malformed(parsing->error_text);
     }
     /* Ignore "_". Some web pages add a number under this name to bypass caches. */
     if (strcmp(name, "_") == 0) {
@@ -220,12 +219,13 @@ static bool parameter_read(struct parsing *parsing, const char *name, const char
         if (strcmp(name, parameter->name) != 0) {
             continue;
         }
+        parsing->has_repetition |= (parsing->given >> i & 1) != 0;
         parsing->given |= UINT64_C(1) << i;
         if (parameter->kind == PARAMETER_TEXT) {
             return text_take(parsing, parameter, text, n);
         }
         if (memchr(value, '\0', value_n) != NULL) {
-            return malformed(parsing);
+            return malformed(parsing->error_text);
         }
         if (whole && value_read(parameter, value, parsing->values)) {
             return true;
@@ -249,7 +249,7 @@ static bool pair_read(struct parsing *parsing, const char *text, size_t n)
 
     if (!text_decode(text, name_len, sizeof(name), name, &name_n, &whole) ||
         memchr(name, '\0', name_n) != NULL) {
-        return malformed(parsing);
+        return malformed(parsing->error_text);
     }
     return n == 0 || parameter_read(parsing, name, value, (size_t)(text + n - value));
 }
@@ -266,7 +266,7 @@ bool parameters_parse_texts(const struct parameter_list *list, const char *text,
                             char *room, void *ret_struct, size_t struct_bytes, uint64_t *ret_given,
                             char error_text[URI_ERROR_BYTES])
 {
-    const char *end = text + n;
+    const char *const begin = text, *const end = text + n;
     _Alignas(max_align_t) char values[PARAMETERS_STRUCT_BYTES];
     struct parsing parsing = {
         .parameters = list, .values = values, .room = room, .error_text = error_text};
@@ -280,6 +280,9 @@ bool parameters_parse_texts(const struct parameter_list *list, const char *text,
             return false;
         }
         text = stop + 1;
+    }
+    if (parsing.has_repetition && !parameters_agree(begin, n, NULL, error_text)) {
+        return false;
     }
     memcpy(ret_struct, values, struct_bytes);
     if (ret_given != NULL) {
@@ -304,9 +307,19 @@ struct pair {
     struct parameter_text value; /* Still percent-encoded */
 };
 
-/* Splits name=value into `pair`. Returns false if the name is one that no endpoint's parameter
- * could have. */
-static bool pair_split(const char *text, size_t n, struct pair *pair)
+static bool escapes_are_valid(const char *text, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        char byte[3];
+        if (text[i] == '%' && (n - i < 3 || uri_decode(text + i, 3, byte) < 0)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Splits name=value, whose escapes are valid, into `pair`. */
+static void pair_split(const char *text, size_t n, struct pair *pair)
 {
     const char *equals = memchr(text, '=', n);
     const size_t name_len = equals != NULL ? (size_t)(equals - text) : n;
@@ -315,33 +328,50 @@ static bool pair_split(const char *text, size_t n, struct pair *pair)
     bool whole;
 
     pair->value = (struct parameter_text){n - value_at, text + value_at};
-    return text_decode(text, name_len, sizeof(pair->name), pair->name, &name_n, &whole) &&
-           name_n > 0 && strspn(pair->name, "abcdefghijklmnopqrstuvwxyz_") == name_n &&
-           strcmp(pair->name, "_") != 0;
+    (void)text_decode(text, name_len, sizeof(pair->name), pair->name, &name_n, &whole);
 }
 
-bool parameters_agree(const char *text, size_t n, char error_text[URI_ERROR_BYTES])
+static bool may_repeat(const char *name, const char *const *repeatable)
+{
+    for (; repeatable != NULL && *repeatable != NULL; repeatable++) {
+        if (strcmp(name, *repeatable) == 0) {
+            return true;
+        }
+    }
+    return strcmp(name, "_") == 0;
+}
+
+bool parameters_agree(const char *text, size_t n, const char *const *repeatable,
+                      char error_text[URI_ERROR_BYTES])
 {
     struct pair pairs[NAMES_MAX + 1];
     size_t n_pairs = 0;
 
-    for (size_t at = 0, length; at < n && n_pairs <= NAMES_MAX; at += length + 1) {
+    if (!escapes_are_valid(text, n)) {
+        return malformed(error_text);
+    }
+    for (size_t at = 0, length; at < n; at += length + 1) {
         const char *next = memchr(text + at, '&', n - at);
         struct pair *pair = &pairs[n_pairs];
         const struct pair *first = pairs;
         length = next != NULL ? (size_t)(next - text) - at : n - at;
-        if (!pair_split(text + at, length, pair)) {
+        pair_split(text + at, length, pair);
+        if (may_repeat(pair->name, repeatable)) {
             continue;
         }
         while (strcmp(first->name, pair->name) != 0) {
             first++;
         }
-        if (first == pair) {
-            n_pairs++;
-        } else if (first->value.n != pair->value.n ||
-                   memcmp(first->value.bytes, pair->value.bytes, pair->value.n) != 0) {
+        if (first->value.n != pair->value.n ||
+            memcmp(first->value.bytes, pair->value.bytes, pair->value.n) != 0) {
             snprintf(error_text, URI_ERROR_BYTES, "%s is given twice, with different values",
                      pair->name);
+            return false;
+        }
+        n_pairs += first == pair;
+        if (n_pairs > NAMES_MAX) {
+            snprintf(error_text, URI_ERROR_BYTES, "the query has more than %d parameters",
+                     NAMES_MAX);
             return false;
         }
     }

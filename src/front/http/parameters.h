@@ -16,11 +16,6 @@ enum parameter_kind {
 
 #define PARAMETERS_STRUCT_BYTES 512 /* Size limit of the struct that is filled */
 
-struct parameter_text {
-    size_t n;
-    const char *bytes; /* Points into the buffer `room` of parameters_parse_texts() */
-};
-
 struct parameter {
     const char *name;
     enum parameter_kind kind;
@@ -45,8 +40,9 @@ bool parameter_flag_read(const char *value, bool *ret_set);
  * with defaults, and the fields of absent parameters keep them. Bit i of *ret_given is set if the
  * list's i-th parameter was given. `ret_given` may be NULL.
  *
- * Returns false for a parameter that is not in the list, or for an invalid value. The outputs are
- * then unchanged, and `error_text` has a message, which may quote the client's input.
+ * Returns false for a parameter that is not in the list, that has an invalid value, or that is
+ * repeated with another value. The outputs are then unchanged, and `error_text` has a message,
+ * which may quote the client's input.
  */
 bool parameters_parse(const struct parameter_list *list, const char *text, size_t n,
                       void *ret_struct, size_t struct_bytes, uint64_t *ret_given,
@@ -60,9 +56,11 @@ bool parameters_parse_texts(const struct parameter_list *list, const char *text,
 bool parameters_parse_none(const char *known, const char *text, size_t n,
                            char error_text[URI_ERROR_BYTES]);
 
-/* Checks that the query does not repeat a parameter with a different value, compared as raw text.
- * If it does, returns false with a message in `error_text`. The parsers above detect all other
- * errors, but take the last of repeated values. */
-bool parameters_agree(const char *text, size_t n, char error_text[URI_ERROR_BYTES]);
+/* For queries that are not parsed by a list: checks that all escapes are well formed, and that no
+ * parameter is repeated with another value, compared as raw text. Otherwise returns false with a
+ * message in `error_text`. `repeatable` is NULL, or has the names that may have several values, and
+ * ends with NULL. */
+bool parameters_agree(const char *text, size_t n, const char *const *repeatable,
+                      char error_text[URI_ERROR_BYTES]);
 
 #endif

@@ -6,51 +6,56 @@
 
 #include <string.h>
 
-typedef bool (*query_parser)(const char *text, size_t n, struct uri_query *ret_query,
-                             char error_text[URI_ERROR_BYTES]);
-
-static bool read_by(query_parser parse, h2o_req_t *req, struct loop *loop,
-                    struct uri_query *ret_query)
+static h2o_iovec_t query_of(const h2o_req_t *req)
 {
-    char error_text[URI_ERROR_BYTES];
+    const size_t at = req->query_at == SIZE_MAX ? req->path.len : req->query_at + 1;
 
-    *ret_query = (struct uri_query){.level = URI_LEVEL_DEFAULT, .values = true};
-    if (req->query_at == SIZE_MAX ||
-        parse(req->path.base + req->query_at + 1, req->path.len - req->query_at - 1, ret_query,
-              error_text)) {
-        return true;
-    }
-    respond_error(req, loop, 400, "invalid_query", error_text, RESPOND_OUTCOME_NOT_APPLIED);
+    return h2o_iovec_init(req->path.base + at, req->path.len - at);
+}
+
+static bool refuse(h2o_req_t *req, struct loop *loop, const char *message)
+{
+    respond_error(req, loop, 400, "invalid_query", message, RESPOND_OUTCOME_NOT_APPLIED);
     return false;
 }
 
 bool query_read_history(h2o_req_t *req, struct loop *loop, struct uri_query *ret_query)
 {
-    return read_by(uri_history_query_parse, req, loop, ret_query);
+    const h2o_iovec_t text = query_of(req);
+    char error_text[URI_ERROR_BYTES];
+
+    if (!uri_history_query_parse(text.base, text.len, ret_query, error_text)) {
+        return refuse(req, loop, error_text);
+    }
+    return true;
 }
 
 bool query_read_key(h2o_req_t *req, struct loop *loop, struct uri_query *ret_query)
 {
-    /* A fast path for the query "?raw", which libtierkv sends with each read. */
-    if (req->query_at != SIZE_MAX && h2o_memis(req->path.base + req->query_at,
-                                               req->path.len - req->query_at, H2O_STRLIT("?raw"))) {
-        *ret_query = (struct uri_query){.level = URI_LEVEL_DEFAULT, .raw = true};
+    const h2o_iovec_t text = query_of(req);
+    char error_text[URI_ERROR_BYTES];
+
+    /* A fast path for no query, and for "?raw", which libtierkv sends with each read. */
+    if (text.len == 0 || h2o_memis(text.base, text.len, H2O_STRLIT("raw"))) {
+        *ret_query = (struct uri_query){.raw = text.len > 0};
         return true;
     }
-    return read_by(uri_key_query_parse, req, loop, ret_query);
+    char *room = h2o_mem_alloc_pool(&req->pool, text.len);
+    if (!uri_key_query_parse(text.base, text.len, room, ret_query, error_text)) {
+        return refuse(req, loop, error_text);
+    }
+    return true;
 }
 
 bool query_read_none(h2o_req_t *req, struct loop *loop)
 {
+    const h2o_iovec_t text = query_of(req);
     char error_text[URI_ERROR_BYTES];
 
-    if (req->query_at == SIZE_MAX ||
-        parameters_parse_none("none", req->path.base + req->query_at + 1,
-                              req->path.len - req->query_at - 1, error_text)) {
-        return true;
+    if (!parameters_parse_none("none", text.base, text.len, error_text)) {
+        return refuse(req, loop, error_text);
     }
-    respond_error(req, loop, 400, "invalid_query", error_text, RESPOND_OUTCOME_NOT_APPLIED);
-    return false;
+    return true;
 }
 
 bool query_lacks_dry_run(h2o_req_t *req, struct loop *loop)
@@ -65,10 +70,8 @@ bool query_lacks_dry_run(h2o_req_t *req, struct loop *loop)
         }
         if (h2o_lcstris(at, n, H2O_STRLIT("dry_run")) ||
             h2o_lcstris(at, n, H2O_STRLIT("dry-run")) || h2o_lcstris(at, n, H2O_STRLIT("dryrun"))) {
-            respond_error(req, loop, 400, "invalid_query",
-                          "this API has no parameter dry_run: use it with /key/KEY or /txn",
-                          RESPOND_OUTCOME_NOT_APPLIED);
-            return false;
+            return refuse(req, loop,
+                          "this API has no parameter dry_run: use it with /key/KEY or /txn");
         }
     }
     return true;

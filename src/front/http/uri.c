@@ -4,14 +4,21 @@
 #include "base/number.h"
 #include "front/http/parameters.h"
 
-long uri_decode(const char *text, size_t n, char *out)
+#include <stdio.h>
+
+#define WAIT_MS           30000
+#define WAIT_MS_MAX       600000
+#define POINTER_BYTES_MAX 4096
+
+/* `plus` is the byte for which a + stands. */
+static inline long decode(const char *text, size_t n, char plus, char *out)
 {
     size_t length = 0;
 
     for (size_t i = 0; i < n; i++) {
         int high, low;
         if (text[i] != '%') {
-            out[length++] = text[i];
+            out[length++] = text[i] == '+' ? plus : text[i];
             continue;
         }
         if (n - i < 3 || (high = number_of_hex_digit(text[i + 1])) < 0 ||
@@ -24,39 +31,41 @@ long uri_decode(const char *text, size_t n, char *out)
     return (long)length;
 }
 
+long uri_decode(const char *text, size_t n, char *out)
+{
+    return decode(text, n, '+', out);
+}
+
+long uri_query_decode(const char *text, size_t n, char *out)
+{
+    return decode(text, n, ' ', out);
+}
+
 /* ---- Parsing the query parameters ---- */
 
 #define MEMBER(name) offsetof(struct uri_query, name)
-#define OWN_MAX      4
 
-static const struct parameter usual[] = {
-    {.name = "level", .kind = PARAMETER_LEVEL, .at = MEMBER(level)},
-    {.name = "max_stale",
-     .kind = PARAMETER_DURATION,
-     .at = MEMBER(stale_ms_max),
-     .max = UINT64_MAX},
-};
+/* clang-format off */
+#define USUAL                                                                       \
+    {"level",     PARAMETER_LEVEL,    MEMBER(level),        0, 0,          NULL},   \
+    {"max_stale", PARAMETER_DURATION, MEMBER(stale_ms_max), 0, UINT64_MAX, NULL}
+/* clang-format on */
 
-#define USUAL (sizeof(usual) / sizeof(usual[0]))
+/* The bits of the parameters, by their places in the lists below. */
+enum { GIVEN_MAX_STALE = 2, GIVEN_AFTER = 4, GIVEN_WAIT = 8 };
 
-/* Parses a query that may have the parameters of `usual` and of `own`. `own` has at most OWN_MAX
- * entries. */
-static bool query_parse(const struct parameter_list *own, const char *text, size_t n,
-                        struct uri_query *ret_query, char error_text[URI_ERROR_BYTES])
+static bool refuse(const char *message, char error_text[URI_ERROR_BYTES])
 {
-    struct parameter list[USUAL + OWN_MAX];
-    const struct parameter_list parameters = {own->known, list, USUAL + own->n};
-    struct uri_query query = {.level = URI_LEVEL_DEFAULT, .values = true};
-    uint64_t given;
+    snprintf(error_text, URI_ERROR_BYTES, "%s", message);
+    return false;
+}
 
-    for (size_t i = 0; i < parameters.n; i++) {
-        list[i] = i < USUAL ? usual[i] : own->list[i - USUAL];
+bool uri_staleness_bound(struct uri_query *query, char error_text[URI_ERROR_BYTES])
+{
+    if (query->level != URI_LEVEL_STALE) {
+        return refuse("max_stale needs level=stale", error_text);
     }
-    if (!parameters_parse(&parameters, text, n, &query, sizeof(query), &given, error_text)) {
-        return false;
-    }
-    query.stale_bounded = (given & 2) != 0;
-    *ret_query = query;
+    query->stale_bounded = true;
     return true;
 }
 
@@ -64,28 +73,74 @@ bool uri_history_query_parse(const char *text, size_t n, struct uri_query *ret_q
                              char error_text[URI_ERROR_BYTES])
 {
     static const struct parameter list[] = {
+        USUAL,
         {"limit", PARAMETER_NUMBER, MEMBER(limit), 1, URI_LIMIT_MAX, "a number from 1 to 1000"},
         {"before", PARAMETER_NUMBER, MEMBER(before), 1, UINT64_MAX, "a revision"},
         {.name = "values", .kind = PARAMETER_FLAG, .at = MEMBER(values)},
         {.name = "peek", .kind = PARAMETER_FLAG, .at = MEMBER(peek)},
     };
-    static const struct parameter_list own = {"level, max_stale, values, peek, limit and before",
-                                              list, 4};
+    static const struct parameter_list parameters = {
+        "level, max_stale, values, peek, limit and before", list, sizeof(list) / sizeof(list[0])};
+    struct uri_query query = {.values = true};
+    uint64_t given;
 
-    return query_parse(&own, text, n, ret_query, error_text);
+    if (!parameters_parse(&parameters, text, n, &query, sizeof(query), &given, error_text)) {
+        return false;
+    }
+    if ((given & GIVEN_MAX_STALE) != 0 && !uri_staleness_bound(&query, error_text)) {
+        return false;
+    }
+    *ret_query = query;
+    return true;
 }
 
-bool uri_key_query_parse(const char *text, size_t n, struct uri_query *ret_query,
+/* Checks that no parameter of a key's read leaves another one without effect. */
+static bool key_query_check(const struct uri_query *query, char error_text[URI_ERROR_BYTES])
+{
+    const bool has_pointer = query->pointer.bytes != NULL;
+
+    if (query->raw + query->meta + has_pointer > 1) {
+        return refuse("raw, meta and pointer each choose the form of the response: send only one",
+                      error_text);
+    }
+    if (query->waits && (has_pointer || query->revision != 0)) {
+        return refuse("after and wait cannot be combined with pointer or revision", error_text);
+    }
+    return true;
+}
+
+bool uri_key_query_parse(const char *text, size_t n, char *room, struct uri_query *ret_query,
                          char error_text[URI_ERROR_BYTES])
 {
     static const struct parameter list[] = {
-        {"revision", PARAMETER_NUMBER, MEMBER(revision), 1, UINT64_MAX - 1, "a revision"},
+        USUAL,
+        {"after", PARAMETER_NUMBER, MEMBER(after), 0, UINT64_MAX - 1, "a revision"},
+        {"wait", PARAMETER_DURATION, MEMBER(wait_ms), 0, WAIT_MS_MAX,
+         "a duration of at most 10m, such as 500ms or 30s"},
         {.name = "raw", .kind = PARAMETER_FLAG, .at = MEMBER(raw)},
         {.name = "meta", .kind = PARAMETER_FLAG, .at = MEMBER(meta)},
         {.name = "peek", .kind = PARAMETER_FLAG, .at = MEMBER(peek)},
+        {"revision", PARAMETER_NUMBER, MEMBER(revision), 1, UINT64_MAX - 1, "a revision"},
+        {"pointer", PARAMETER_TEXT, MEMBER(pointer), 0, POINTER_BYTES_MAX, NULL},
     };
-    static const struct parameter_list own = {
-        "level, raw, max_stale, revision, pointer, meta and peek", list, 4};
+    static const struct parameter_list parameters = {
+        "level, max_stale, raw, meta, pointer, revision, after, wait and peek", list,
+        sizeof(list) / sizeof(list[0])};
+    struct uri_query query = {.wait_ms = WAIT_MS};
+    uint64_t given;
 
-    return query_parse(&own, text, n, ret_query, error_text);
+    if (!parameters_parse_texts(&parameters, text, n, room, &query, sizeof(query), &given,
+                                error_text)) {
+        return false;
+    }
+    if ((given & GIVEN_MAX_STALE) != 0 && !uri_staleness_bound(&query, error_text)) {
+        return false;
+    }
+    query.has_after = (given & GIVEN_AFTER) != 0;
+    query.waits = (given & (GIVEN_AFTER | GIVEN_WAIT)) != 0;
+    if (!key_query_check(&query, error_text)) {
+        return false;
+    }
+    *ret_query = query;
+    return true;
 }

@@ -9,6 +9,12 @@
 
 enum uri_level { URI_LEVEL_DEFAULT, URI_LEVEL_CONSISTENT, URI_LEVEL_STALE };
 
+/* The value of a query parameter: any bytes, without a final NUL. */
+struct parameter_text {
+    size_t n;
+    const char *bytes;
+};
+
 struct uri_query {
     enum uri_level level;
     bool raw;
@@ -20,18 +26,24 @@ struct uri_query {
      * if not given. */
     uint64_t limit, before;
     bool values; /* For /history: include the value of each version. True by default */
-    /* `revision` and `meta` are set only by uri_key_query_parse(). */
-    uint64_t revision; /* The revision to read at; 0 means the current state */
-    bool meta;
     /* The read does not count as an access to the key, and moves no value between tiers. */
     bool peek;
+    /* The remaining fields are set only by uri_key_query_parse(). */
+    bool meta;
+    bool waits; /* A long poll: the query has `after` or `wait` */
+    bool has_after;
+    uint64_t after, wait_ms;
+    uint64_t revision;             /* The revision to read at; 0 means the current state */
+    struct parameter_text pointer; /* A JSON Pointer. `bytes` is NULL if there is none */
 };
 
 #define URI_LIMIT_MAX 1000
 
-/* Decodes %XX. Nothing else is special: + is a plus. `out` has room for `n` bytes. Returns the
- * length of the result, or -1 for a malformed escape. */
+/* Decodes %XX in a path or a header, where + is a plus. `out` has room for `n` bytes, and may be
+ * `text`. Returns the length of the result, or -1 for a malformed escape. */
 long uri_decode(const char *text, size_t n, char *out);
+/* Like uri_decode(), for a name or value in a query, where + is a blank. */
+long uri_query_decode(const char *text, size_t n, char *out);
 
 /* Buffer size for an error message about a query, including the NUL. */
 #define URI_ERROR_BYTES 256
@@ -39,14 +51,18 @@ long uri_decode(const char *text, size_t n, char *out);
 /* Parses the query (the text after the question mark) of a request that reads a key. Parameter
  * values such as "true" and "stale" may be in upper or lower case.
  *
- * Returns false for an invalid value or an unknown parameter. Unknown parameters are not ignored,
- * because one might be a condition that the client relies on. On failure, `ret_query` is unchanged,
- * and `error_text` names the parameter and may quote the client's input.
+ * Returns false for an invalid value, an unknown parameter, or one that would have no effect. These
+ * are not ignored, because the client may rely on them. On failure, `ret_query` is unchanged, and
+ * `error_text` names the parameter and may quote the client's input. `room` is a buffer of `n`
+ * bytes, into which ret_query->pointer will point.
  */
-bool uri_key_query_parse(const char *text, size_t n, struct uri_query *ret_query,
+bool uri_key_query_parse(const char *text, size_t n, char *room, struct uri_query *ret_query,
                          char error_text[URI_ERROR_BYTES]);
 /* Like uri_key_query_parse(), with the parameters of /history. */
 bool uri_history_query_parse(const char *text, size_t n, struct uri_query *ret_query,
                              char error_text[URI_ERROR_BYTES]);
+/* Notes that the query has the parameter max_stale. Returns false, with a message in `error_text`,
+ * if its level has no use for that. */
+bool uri_staleness_bound(struct uri_query *query, char error_text[URI_ERROR_BYTES]);
 
 #endif

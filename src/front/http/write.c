@@ -38,9 +38,6 @@ static bool query_read(struct write_request *write, const struct parameter_list 
     const size_t n = req->path.len - req->query_at - 1;
     char error_text[URI_ERROR_BYTES];
 
-    if (memchr(text, '&', n) != NULL && !parameters_agree(text, n, error_text)) {
-        return refuse(write, 400, "invalid_query", error_text);
-    }
     char *room = h2o_mem_alloc_pool(&req->pool, n + 1);
     if (!parameters_parse_texts(list != NULL ? list : &none, text, n, room, &write->query,
                                 sizeof(write->query), &write->query.given, error_text)) {

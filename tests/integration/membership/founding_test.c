@@ -199,7 +199,7 @@ TEST_WITH(a_node_that_has_never_joined_answers_no_stale_read, NULL, cluster_tear
 {
     static const char *const requests[] = {
         "GET /key/a?level=stale",
-        "GET /key/a?level=stale&wait=1s",
+        "GET /key/a?level=stale&after=0&wait=1s",
         "GET /key?prefix=&level=stale",
         "GET /history/a?level=stale",
         "GET /members",

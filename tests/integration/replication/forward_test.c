@@ -196,7 +196,7 @@ TEST_WITH(who_waits_in_vain_at_any_node_hears_that_nothing_is_new, NULL, cluster
 
     expect(observer, "GET /key/a?wait=200ms&after=%ld", 304, "",
            strtol(http_header(&answer, "ETag") + 1, NULL, 10));
-    expect(observer, "GET /key/none?wait=200ms", 304, "");
+    expect(observer, "GET /key/none?after=0&wait=200ms", 304, "");
     expect(observer, "GET /key/a?wait=10s&after=0&meta", 200, "~'version':");
     /* No node has that revision. */
     expect(observer, "GET /watch?key=a&after=99999", 410, "~compacted");

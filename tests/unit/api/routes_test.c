@@ -85,6 +85,91 @@ SERVER_TEST(the_parameters_of_other_routes_are_refused)
     }
 }
 
+/* Expects 400, with `cause` in the body. */
+static void expect_refused(struct fixture *f, const char *method, const char *path,
+                           const char *body, const char *cause)
+{
+    struct http_answer answer = run(f, HTTP_2, method, path, body);
+
+    if (answer.status != 400 || strstr(answer.body, cause) == NULL) {
+        fail_msg("%s %s %s: %ld %s", method, path, body != NULL ? body : "", answer.status,
+                 answer.body);
+    }
+    http_free(&answer);
+}
+
+SERVER_TEST(a_parameter_that_the_others_leave_without_effect_is_refused)
+{
+    static const char *const requests[][3] = {
+        {"PUT", "/key/a?from=2&flags=5", "leave flags out"},
+        {"PUT", "/key/a?from=2&force&ttl=1h", "force"},
+        {"GET", "/key/a?wait=1s", "wait needs after"},
+        {"GET", "/key/a?raw&meta", "only one"},
+        {"GET", "/key/a?after=0&raw&meta", "only one"},
+        {"GET", "/key/a?pointer=/b&raw", "only one"},
+        {"GET", "/key/a?pointer=/b&after=0", "cannot be combined"},
+        {"GET", "/key/a?revision=2&after=0", "cannot be combined"},
+        {"GET", "/key/a?level=consistent&max_stale=1s", "needs level=stale"},
+        {"GET", "/key/a?after=0&max_stale=1s", "needs level=stale"},
+        {"GET", "/key?prefix=&max_stale=1s", "needs level=stale"},
+        {"GET", "/history/a?max_stale=1s", "needs level=stale"},
+        {"GET", "/history?prefix=&max_stale=1s", "needs level=stale"},
+    };
+    struct fixture *f = start(test_state);
+
+    expect_status(f, "PUT", "/key/a", "1", 200);
+    for (size_t i = 0; i < sizeof(requests) / sizeof(requests[0]); i++) {
+        expect_refused(f, requests[i][0], requests[i][1], NULL, requests[i][2]);
+    }
+    expect_status(f, "GET", "/key/a?raw=false&meta", NULL, 200);
+    expect_status(f, "GET", "/key/a?after=0&wait=1s", NULL, 200);
+}
+
+SERVER_TEST(a_later_page_takes_no_other_delimiter_or_revision)
+{
+    struct fixture *f = start(test_state);
+    char next[64], path[160];
+
+    expect_status(f, "POST", "/key", "{\"a\":1,\"b\":2}", 200);
+    struct http_answer page = run(f, HTTP_2, "GET", "/key?prefix=&delimiter=/&limit=1", NULL);
+    assert_int_equal(sscanf(strstr(page.body, "\"next\""), "\"next\":\"%63[^\"]", next), 1);
+    http_free(&page);
+    snprintf(path, sizeof(path), "/key?next=%s&delimiter=/", next);
+    expect_status(f, "GET", path, NULL, 200);
+    snprintf(path, sizeof(path), "/key?next=%s&delimiter=:", next);
+    expect_refused(f, "GET", path, NULL, "first page");
+    snprintf(path, sizeof(path), "/key?next=%s&revision=1", next);
+    expect_refused(f, "GET", path, NULL, "first page");
+}
+
+SERVER_TEST(no_native_read_takes_two_values_of_a_parameter)
+{
+    static const char *const paths[] = {"/watch?prefix=a&prefix=b",
+                                        "/key?prefix=a&pre%66ix=b",
+                                        "/key/a?level=consistent&level=stale",
+                                        "/history/a?limit=1&limit=2",
+                                        "/watchers?key=a&key=b",
+                                        "/tiers/cost?ssd=1&ssd=2",
+                                        "/backup?skip-damaged=0&skip-damaged"};
+    struct fixture *f = start(test_state);
+
+    for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
+        expect_refused(f, "GET", paths[i], NULL, "given twice");
+    }
+}
+
+SERVER_TEST(a_plus_is_a_blank_in_a_query_and_a_plus_in_a_path)
+{
+    struct fixture *f = start(test_state);
+
+    expect_status(f, "POST", "/key", "{\"a b\":1,\"a+b\":2}", 200);
+    expect_status(f, "DELETE", "/key?prefix=a+", NULL, 200);
+    expect_status(f, "GET", "/key/a%20b", NULL, 404);
+    expect_status(f, "GET", "/key/a+b", NULL, 200);
+    expect_status(f, "DELETE", "/key?prefix=a%2B", NULL, 200);
+    expect_status(f, "GET", "/key/a+b", NULL, 404);
+}
+
 SERVER_TEST(no_native_write_ignores_a_parameter)
 {
     struct fixture *f = start(test_state);

@@ -51,7 +51,7 @@ const struct generator native_generators[] = {
     {3, "DELETE /key?^(prefix=$folder/|prefix=$prefix&all=true)"},
     {15, "^(GET|HEAD) /key/^($key|cold/(0|1|2|3)0)?$level~(raw&|meta&)~(revision=@)",
      .headers = "~(accept: application/octet-stream\n)~(if-none-match: '@'\n)"},
-    {8, "^(GET|HEAD) /key/$key?$level~(raw&|meta&)^(after=(0|@)&|)wait=$wait", NULL, WAITS, "~(if-none-match: '@'\n)"},
+    {8, "^(GET|HEAD) /key/$key?$level~(raw&|meta&)after=(0|@)&wait=$wait", NULL, WAITS, "~(if-none-match: '@'\n)"},
     {12, "^(GET|HEAD) /key?prefix=$prefix&$level~(limit=(1|2|10000)&)~(values=false&)~(details&)~(delimiter=/&)~(revision=@)"},
     {6, "GET /key?limit=(1|2)&(prefix=$folder/&values=$flag&~(delimiter=/)|prefix=&values=false|next=$next)"},
     {6, "^(GET|HEAD) /history(/$key?|?prefix=$prefix&)$level~(values=false&)~(limit=(1|1000)&)~(before=@)"},

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+static char room[1000];
+
 static void expect_decoded(const char *text, const char *wanted, size_t wanted_len)
 {
     char out[64];
@@ -50,7 +52,7 @@ static void expect_query(const char *text, enum uri_level level, bool raw)
     struct uri_query query = {.level = URI_LEVEL_STALE, .raw = true};
     char error[URI_ERROR_BYTES] = "";
 
-    assert_true(uri_key_query_parse(text, strlen(text), &query, error));
+    assert_true(uri_key_query_parse(text, strlen(text), room, &query, error));
     assert_int_equal(query.level, level);
     assert_int_equal(query.raw, raw);
     assert_string_equal(error, "");
@@ -68,7 +70,7 @@ TEST(parameters_are_read_in_any_order)
     expect_query("level=consistent&raw", URI_LEVEL_CONSISTENT, true);
     expect_query("raw&level=default", URI_LEVEL_DEFAULT, true);
     expect_query("level=", URI_LEVEL_DEFAULT, false);
-    expect_query("level=stale&level=consistent", URI_LEVEL_CONSISTENT, false);
+    expect_query("level=stale&level=stale", URI_LEVEL_STALE, false);
 }
 
 static void expect_refused(const char *text, const char *part_of_error)
@@ -76,7 +78,7 @@ static void expect_refused(const char *text, const char *part_of_error)
     struct uri_query query;
     char error[URI_ERROR_BYTES] = "";
 
-    assert_false(uri_key_query_parse(text, strlen(text), &query, error));
+    assert_false(uri_key_query_parse(text, strlen(text), room, &query, error));
     assert_non_null(strstr(error, part_of_error));
 }
 
@@ -87,6 +89,8 @@ TEST(a_parameter_that_does_not_exist_is_named)
     expect_refused("prevExist=false", "\"prevExist\"");
     expect_refused("=1", "\"\"");
     expect_refused("a%20b", "\"a b\"");
+    expect_refused("wiat=1s", "wait");
+    expect_refused("rehearsal", "after, wait");
 }
 
 TEST(a_misspelt_parameter_is_told_the_right_one)
@@ -127,7 +131,7 @@ TEST(an_unknown_level_is_refused_and_nothing_is_returned)
     struct uri_query query = {.level = URI_LEVEL_STALE, .raw = true};
     char error[URI_ERROR_BYTES] = "";
 
-    assert_false(uri_key_query_parse("level=strong", 12, &query, error));
+    assert_false(uri_key_query_parse("level=strong", 12, room, &query, error));
     assert_string_not_equal(error, "");
     assert_int_equal(query.level, URI_LEVEL_STALE);
     assert_true(query.raw);
@@ -141,12 +145,12 @@ TEST(a_flag_is_true_or_false_and_nothing_else)
 
     for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
         error[0] = '\0';
-        assert_false(uri_key_query_parse(wrong[i], strlen(wrong[i]), &query, error));
+        assert_false(uri_key_query_parse(wrong[i], strlen(wrong[i]), room, &query, error));
         assert_string_not_equal(error, "");
     }
-    assert_true(uri_key_query_parse("peek", 4, &query, error));
+    assert_true(uri_key_query_parse("peek", 4, room, &query, error));
     assert_true(query.peek);
-    assert_true(uri_key_query_parse("peek=false", 10, &query, error));
+    assert_true(uri_key_query_parse("peek=false", 10, room, &query, error));
     assert_false(query.peek);
 }
 
@@ -155,11 +159,11 @@ TEST(a_bound_for_stale_reads_is_a_duration)
     static const struct {
         const char *text;
         uint64_t ms;
-    } durations[] = {{"max_stale=0s", 0},
-                     {"max_stale=500ms", 500},
+    } durations[] = {{"level=stale&max_stale=0s", 0},
+                     {"level=stale&max_stale=500ms", 500},
                      {"level=stale&max_stale=10s", 10000},
-                     {"max_stale=2m", 120000},
-                     {"max_stale=1h", 3600000}};
+                     {"level=stale&max_stale=2m", 120000},
+                     {"level=stale&max_stale=1h", 3600000}};
     static const char *const wrong[] = {"max_stale",   "max_stale=",    "max_stale=5",
                                         "max_stale=s", "max_stale=-1s", "max_stale=12345678901s"};
     char error[URI_ERROR_BYTES] = "";
@@ -167,13 +171,13 @@ TEST(a_bound_for_stale_reads_is_a_duration)
     for (size_t i = 0; i < sizeof(durations) / sizeof(durations[0]); i++) {
         struct uri_query query;
         assert_true(
-            uri_key_query_parse(durations[i].text, strlen(durations[i].text), &query, error));
+            uri_key_query_parse(durations[i].text, strlen(durations[i].text), room, &query, error));
         assert_true(query.stale_bounded);
         assert_int_equal(query.stale_ms_max, durations[i].ms);
     }
     for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
         struct uri_query query;
-        assert_false(uri_key_query_parse(wrong[i], strlen(wrong[i]), &query, error));
+        assert_false(uri_key_query_parse(wrong[i], strlen(wrong[i]), room, &query, error));
         assert_non_null(strstr(error, "max_stale"));
     }
 }
