@@ -26,7 +26,7 @@ type response struct {
 	etag, body string
 }
 
-// escape suits paths and queries: TierKV reads a "+" as a plus, not as a blank.
+// escape suits both paths and queries. In a path, "+" would be a plus, not a blank.
 func escape(text string) string {
 	return strings.ReplaceAll(url.QueryEscape(text), "+", "%20")
 }
