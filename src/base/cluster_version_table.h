@@ -45,7 +45,8 @@
                                                                                                    \
     VERSION(6, 0, 8)                                                                               \
                                                                                                    \
-    VERSION(7, 0, 9)
+    VERSION(7, 0, 9)                                                                               \
+    FEATURE(CLUSTER_VERSION_OF_READ_LEASE)     /* Voters promise not to vote for a while */
 /* clang-format on */
 
 /* Expands to nothing, for a use of the table that needs only one kind of row. */
