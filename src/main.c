@@ -291,10 +291,19 @@ static int joining_open(struct node *node)
                       node->addresses.raft_told, node->addresses.etcd_told, &reason) != 0) {
         return node_fail("joining not started", reason);
     }
-    program.rival_search =
-        rival_search_start(node->replica, &node->joining.node_client, &node->config);
-    if (program.rival_search == NULL) {
-        return node_fail("rival search not started", "out of memory");
+    return 0;
+}
+
+static int rival_search_open(struct node *node)
+{
+    char error_text[ERROR_TEXT_BYTES] = "";
+    const struct rival_search_options options = {.replica = node->replica,
+                                                 .node_client = &node->joining.node_client,
+                                                 .config = &node->config,
+                                                 .http_address = node->addresses.http_told,
+                                                 .restored_cluster_id = node->restored_cluster_id};
+    if (rival_search_start(&options, &program.rival_search, error_text, sizeof(error_text)) != 0) {
+        return node_fail("rival search not started", error_text);
     }
     return 0;
 }
@@ -319,6 +328,9 @@ static int services_open(struct node *node)
         return stand_by_open(node);
     }
     tracing_describe(node->trace, node->storage.tiers);
+    if (node->state == NODE_SERVING && rival_search_open(node) != 0) {
+        return -1;
+    }
     if (backups_open_for(node) != 0 || monitor_open(node) != 0 || http_open(node) != 0 ||
         governor_open(node) != 0) {
         return -1;

@@ -11,6 +11,7 @@
 #include "base/named_files.h"
 #include "node/datadir_private.h"
 #include "node/set_aside.h"
+#include "node/standing.h"
 #include "runtime/log.h"
 
 #include <inttypes.h>
@@ -178,7 +179,8 @@ static int state_renew(struct datadir_opening *opening)
     if (own_history_remove(own, datadir->history_path) != 0) {
         return -1;
     }
-    if (own_files_remove(own, datadir->directory, "restore(\\.new)?|" SET_ASIDE_NOTE_NAMES) != 0) {
+    if (own_files_remove(own, datadir->directory,
+                         "restore(\\.new)?|" SET_ASIDE_NOTE_NAMES "|" STANDING_FILE_NAMES) != 0) {
         return -1;
     }
     if (own_identity_remove(own, datadir->directory) != 0) {

@@ -8,6 +8,7 @@
  *   DIR/node.wrong         the cluster expects other data on this node (src/cluster/replica)
  *   DIR/node.differs       together with node.wrong: the state differs from the cluster's
  *   DIR/node.apart         force_new_cluster has to complete its recovery (set_aside.h)
+ *   DIR/node.standing      the node was removed, or is in the wrong cluster (standing.h)
  *   DIR/restore            names the backup from which the data comes (restore.h)
  *   DIR/trace-secret       secret for hashing the keys of the access trace (tracing.h)
  *   DIR/log/               the Raft log

@@ -14,7 +14,12 @@ struct discovery {
     const struct discovery_options *options;
     char first[256]; /* The first address in options->endpoints */
     bool first_is_self;
-    bool any_in_cluster;
+    bool any_has_origin; /* A node's cluster comes from a backup, or from a forced recovery */
+    char member[256];    /* The address of a node that is in a cluster, or empty */
+    /* The address of a node with a backup to restore, or empty, and whether the first node is
+     * known to have none. */
+    char restorer[256];
+    bool first_lacks_backup;
     size_t n_empty;
     unsigned n_voters;
     /* The future voters, each identified by its incarnation (the random ID of its data directory),
@@ -49,6 +54,13 @@ static void address_visit(struct discovery *discovery, const char *address, bool
         snprintf(discovery->first, sizeof(discovery->first), "%s", address);
         discovery->first_is_self = self;
     }
+    if (self || answers) {
+        const bool awaits_restore = self ? options->awaits_restore : neighbour.awaits_restore;
+        discovery->first_lacks_backup |= first && !awaits_restore;
+        if (awaits_restore) {
+            snprintf(discovery->restorer, sizeof(discovery->restorer), "%s", address);
+        }
+    }
     if (self) {
         return;
     }
@@ -59,7 +71,10 @@ static void address_visit(struct discovery *discovery, const char *address, bool
         remote_status_list_has(options->initial_cluster, address)) {
         voter_count(discovery, neighbour.incarnation);
     }
-    discovery->any_in_cluster |= answers && !neighbour.empty;
+    if (answers && !neighbour.empty) {
+        snprintf(discovery->member, sizeof(discovery->member), "%s", address);
+        discovery->any_has_origin |= neighbour.origin_id != 0;
+    }
     discovery->n_empty += answers && neighbour.empty;
     if (!answers) {
         snprintf(discovery->obstacle, sizeof(discovery->obstacle), "%s %s", address,
@@ -73,9 +88,31 @@ static void address_visit(struct discovery *discovery, const char *address, bool
     }
 }
 
+static enum discovery_result joining_judge(const struct discovery *discovery, char *ret_reason,
+                                           size_t size)
+{
+    if (!discovery->options->awaits_restore || discovery->any_has_origin) {
+        return DISCOVERY_JOIN;
+    }
+    snprintf(ret_reason, size,
+             "this node has the setting restore, but the cluster of %s comes from no backup. To "
+             "restore, stop all nodes, and start them empty and with that setting. To join that "
+             "cluster as it is, remove the setting",
+             discovery->member);
+    return DISCOVERY_REFUSED;
+}
+
 static enum discovery_result founding_judge(const struct discovery *discovery, char *ret_reason,
                                             size_t size)
 {
+    if (*discovery->restorer != '\0' && discovery->first_lacks_backup) {
+        snprintf(ret_reason, size,
+                 "%s has the setting restore, but only %s, the first in initial_cluster, can "
+                 "restore: give it the backup and that setting too, and start it with data-dir and "
+                 "cold-dir empty",
+                 discovery->restorer, discovery->first);
+        return DISCOVERY_REFUSED;
+    }
     if (!discovery->first_is_self) {
         snprintf(ret_reason, size, "%s, the first in initial_cluster, has yet to form the cluster",
                  discovery->first);
@@ -107,8 +144,8 @@ enum discovery_result discovery_run(const struct discovery_options *options, uns
         }
         address_visit(&discovery, address, first);
     }
-    if (discovery.any_in_cluster) {
-        return DISCOVERY_JOIN;
+    if (*discovery.member != '\0') {
+        return joining_judge(&discovery, ret_reason, size);
     }
     if (options->initial_cluster != NULL) {
         *ret_voters = discovery.n_voters;

@@ -4,6 +4,9 @@
  * The first node in the list founds the cluster once all others report that they are empty. If that
  * node later loses its disk, it does not found a second cluster, because the others report the
  * existing one.
+ *
+ * If any node has a backup to restore, the cluster must come from a backup. The first node founds no
+ * empty cluster then, and a node with a backup joins none that began empty.
  */
 #ifndef TIERKV_NODE_DISCOVERY_H
 #define TIERKV_NODE_DISCOVERY_H
@@ -18,6 +21,7 @@ struct discovery_options {
     const char *initial_cluster;
     const char *http_address;
     uint64_t incarnation;
+    bool awaits_restore; /* This node has a backup to restore */
     /* Called when another node has answered. May be NULL. */
     void (*met)(void *context, const struct remote_status *neighbour);
     /* Called before each request. Returns true to end the discovery early. */
@@ -26,10 +30,11 @@ struct discovery_options {
 };
 
 enum discovery_result {
-    DISCOVERY_JOIN,  /* A listed node is, or may be, in a cluster: ask to join */
-    DISCOVERY_FOUND, /* This node founds the cluster */
-    DISCOVERY_WAIT,  /* Try again later; ret_reason says what is missing and what would help */
-    DISCOVERY_SILENT /* No TierKV node answers. Only returned if `initial_cluster` is NULL */
+    DISCOVERY_JOIN,    /* A listed node is, or may be, in a cluster: ask to join */
+    DISCOVERY_FOUND,   /* This node founds the cluster */
+    DISCOVERY_WAIT,    /* Try again later; ret_reason says what is missing and what would help */
+    DISCOVERY_REFUSED, /* Like DISCOVERY_WAIT, but only the operator can end the wait */
+    DISCOVERY_SILENT   /* No TierKV node answers. Only returned if `initial_cluster` is NULL */
 };
 
 /* Asks all nodes in options->endpoints, and returns what this node should do. Blocks for at most

@@ -84,26 +84,29 @@ static bool has_node_below(const struct naming_catalog *catalog, const struct na
     return false;
 }
 
-/* Whether the replica has caught up with the cluster since it started. Before that, the server
- * would report as nonexistent the names that were registered while this node was down. */
-static bool has_caught_up(struct dns_service *service)
+/* Whether the node may answer. It must have caught up with the cluster since it started, or it would
+ * report as nonexistent the names that were registered while it was down. And it must not be shut. */
+static bool may_answer(struct dns_service *service)
 {
-    if (!service->caught_up) {
+    if (!service->caught_up ||
+        service->status_version != replica_status_version(service->replica)) {
         struct replica_status status;
         replica_status(service->replica, &status);
-        service->caught_up = status.caught_up;
+        service->caught_up |= status.caught_up;
+        service->is_shut = replica_shut_cause(&status) != NULL;
+        service->status_version = status.version;
     }
-    return service->caught_up;
+    return service->caught_up && !service->is_shut;
 }
 
 /* Looks up a DNS question in the catalog. Returns the number of matches, of which at most
  * DNS_INSTANCES_MAX are stored in ret_instances. For a suffix question, only returns whether any
- * name matches. Returns -1 if the replica has not caught up. */
+ * name matches. Returns -1 if the node may not answer. */
 static int names_find(void *context, const struct dns_question *question, bool is_local,
                       struct dns_instance *ret_instances)
 {
     struct dns_service *service = context;
-    if (!has_caught_up(service)) {
+    if (!may_answer(service)) {
         return -1;
     }
     naming_catalog_free(&service->catalog);

@@ -19,7 +19,8 @@ struct dns_service {
     bool trusts_all; /* While no users exist, also trust queries from other machines */
     struct dns_server *server;
     /* While the DNS server runs, only its thread uses the fields below. */
-    bool caught_up;
+    bool caught_up, is_shut;
+    uint64_t status_version;       /* Of the replica's status from which these two come */
     struct naming_catalog catalog; /* The snapshot of the catalog that the last lookup used */
     struct grants *grants;
 };

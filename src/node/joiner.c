@@ -48,9 +48,10 @@ struct joiner {
     struct tierkv_client *client; /* NULL if there is nobody to join */
     struct thread thread;         /* The thread's lock protects the replacement of `client` */
     bool warned_about_other_cluster;
-    bool is_listed;  /* The leader has confirmed that this node is in its member list */
-    bool unanswered; /* The last join request was sent, but got no HTTP response */
-    bool barred;     /* The last request failed because of this node's credentials, or of TLS */
+    bool is_held_back; /* The last discovery has ended with DISCOVERY_REFUSED */
+    bool is_listed;    /* The leader has confirmed that this node is in its member list */
+    bool unanswered;   /* The last join request was sent, but got no HTTP response */
+    bool barred;       /* The last request failed because of this node's credentials, or of TLS */
     /* How many times in a row this node was missing from the leader's member list. */
     unsigned missed;
     unsigned n_voters;     /* Number of voters in the cluster that this node will found */
@@ -99,6 +100,7 @@ static enum discovery_result cluster_discover(struct joiner *joiner, bool foundi
         .initial_cluster = founding ? options->initial_cluster : NULL,
         .http_address = options->node.http_address,
         .incarnation = options->node.incarnation,
+        .awaits_restore = founding && options->awaits_restore,
         .met = discovery_met,
         .stopping = discovery_stopping,
         .context = joiner};
@@ -256,7 +258,13 @@ static void explain_missing_leader(struct joiner *joiner, const char *stranger)
                  "no leader answers; if all nodes have new addresses, set join to these");
         return;
     }
+    const struct joiner_options *options = &joiner->options;
     const char *setting = setting_of(joiner, stranger);
+    if (options->is_led != NULL && options->is_led(options->context)) {
+        snprintf(joiner->reason, sizeof(joiner->reason),
+                 "this node has a leader, but %s belongs to another cluster", stranger);
+        return;
+    }
     snprintf(joiner->reason, sizeof(joiner->reason),
              "no leader of this node's cluster answers, and %s belongs to another cluster: if this "
              "node's cluster was recovered there with --force-new-cluster, stop this node, and "
@@ -353,7 +361,12 @@ static enum outcome newcomer_try(struct joiner *joiner)
         }
         return outcome;
     }
-    switch (cluster_discover(joiner, true)) {
+    const enum discovery_result result = cluster_discover(joiner, true);
+    if (result == DISCOVERY_REFUSED || joiner->is_held_back) {
+        joiner->is_held_back = result == DISCOVERY_REFUSED;
+        report_refusal(joiner, joiner->is_held_back);
+    }
+    switch (result) {
     case DISCOVERY_JOIN:
         return joining_request(joiner, false);
     case DISCOVERY_FOUND:

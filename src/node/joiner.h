@@ -37,6 +37,7 @@ struct joiner_options {
     /* The setting `initial_cluster`: the nodes of a new cluster, separated by commas. The first
      * node creates the cluster. If NULL, this node only joins an existing cluster. */
     const char *initial_cluster;
+    bool awaits_restore; /* This node has a backup to restore: see discovery.h */
     /* Makes this node create (found) a cluster that will have `n_voters` voters. Returns false if
      * that is not possible now. */
     bool (*found)(void *context, unsigned n_voters);

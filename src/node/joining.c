@@ -212,7 +212,7 @@ static bool is_led(void *context)
 static void removal_found(void *context)
 {
     const struct joining *joining = context;
-    replica_removed(joining->replica);
+    replica_removed(joining->replica, true);
 }
 
 static void refused(void *context, const char *reason)
@@ -256,22 +256,6 @@ static const char *observer_obstacle(const struct joining *joining, const char *
                                        : NULL;
 }
 
-/* Warns if this node is a cluster of one, although its settings name other nodes. Usually the node
- * was started once before it got these settings. */
-static void warn_if_own_cluster(const struct joining *joining, const struct replica_status *status)
-{
-    const struct config *config = joining->config;
-    if (status->n_members == 1 && status->members[0].raft_id == replica_raft_id(joining->replica) &&
-        !joining->founds && !status->forming && !config->force_new_cluster &&
-        (*config->join != '\0' || strchr(config->initial_cluster, ',') != NULL)) {
-        log_warning(
-            "this node has a cluster of its own, and joins no other",
-            LOG_TEXT("advice",
-                     "if it is to follow join or initial_cluster, empty data_dir and cold_dir. "
-                     "Not if the other nodes are to join this one"));
-    }
-}
-
 /* Checks the settings, and starts the joiner. A new node then joins. A member whose address or
  * version has changed reports that. A former member finds out whether it still belongs to the
  * cluster. */
@@ -297,7 +281,6 @@ int joining_start(struct joining *joining, struct replica *replica, const char *
     if (*ret_reason != NULL) {
         return -1;
     }
-    warn_if_own_cluster(joining, &status);
     if (config->rejoin) {
         founding_defer(joining);
     }
@@ -315,6 +298,7 @@ int joining_start(struct joining *joining, struct replica *replica, const char *
         .observer = config->observer,
         .only_if_known = !is_told || replica_was_member(replica),
         .initial_cluster = *config->initial_cluster != '\0' ? config->initial_cluster : NULL,
+        .awaits_restore = status.awaits_restore,
         .returns = config->rejoin || config->leave_on_stop,
         .replaces_itself = config->rejoin,
         .refused = refused,

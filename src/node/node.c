@@ -251,6 +251,7 @@ struct replica_options node_replica_options(struct node *node)
         .founder = node->joining.founder,
         .initial_voters = node->joining.initial_voters,
         .joins_as_observer = config->observer,
+        .awaits_restore = *config->restore != '\0' && !node->restored,
         .force_new_cluster = config->force_new_cluster,
         .restored_cluster_id = node->restored_cluster_id,
         .boot_id = boot_id_read(),
@@ -454,7 +455,8 @@ enum damage_finding node_tiers_open(struct node *node, char *ret_reason, size_t 
 
 /* Marks the data directory and the cold directory as this node's, and removes the history (the
  * earlier versions of keys) if the settings ask for that. Call it after the storage engine has been
- * opened on these directories. Failures are only logged. */
+ * opened on these directories. Without the marks, the next start checks their content again. A history
+ * that stays would keep old secrets against the operator's wish, so that ends the process. */
 static void directory_adopt(const struct node *node)
 {
     char error_text[ERROR_TEXT_BYTES] = "";
@@ -463,7 +465,10 @@ static void directory_adopt(const struct node *node)
     }
     if (node->config.history_remove && node->config.history_bytes == 0 &&
         datadir_history_remove(&node->datadir, error_text, sizeof(error_text)) != 0) {
-        log_warning("history not removed", LOG_TEXT("reason", error_text));
+        const size_t n = strlen(error_text);
+        snprintf(error_text + n, sizeof(error_text) - n,
+                 ". Correct that, or start without history-remove to keep these files");
+        service_fail("history", error_text);
     }
 }
 

@@ -49,12 +49,16 @@ static bool status_parse(const char *text, struct remote_status *ret_neighbour)
                                    .empty = json_is_true(json_object_get(status, "empty"))};
         ret_neighbour->joins_as_observer =
             json_is_true(json_object_get(status, "joins_as_observer"));
+        ret_neighbour->awaits_restore = json_is_true(json_object_get(status, "awaits_restore"));
+        ret_neighbour->has_leader = json_string_length(json_object_get(status, "leader")) > 0;
+        ret_neighbour->n_members = (size_t)json_integer_value(json_object_get(status, "members"));
         ret_neighbour->is_too_old = is_too_old(status);
         ret_neighbour->warm_bytes = tiers_number_get(status, "warm_stored_bytes");
         ret_neighbour->cold_bytes = tiers_number_get(status, "cold_live_bytes");
         char reason[32];
         status_text_get(json_object_get(status, "not_ready"), "reason", reason, sizeof(reason));
         ret_neighbour->wrong_data = strcmp(reason, "wrong_data") == 0;
+        ret_neighbour->in_wrong_cluster = strcmp(reason, "wrong_cluster") == 0;
         ret_neighbour->origin_id = status_hex_get(status, "origin_id");
         ret_neighbour->rival_id =
             status_hex_get(json_object_get(status, "other_cluster"), "cluster_id");

@@ -21,9 +21,13 @@ struct remote_status {
     uint64_t rival_id;
     /* The node serves no keys, because its data is not what its cluster expects. */
     bool wrong_data;
+    bool in_wrong_cluster; /* The node serves no keys, because its cluster is the wrong one */
+    bool has_leader;
+    size_t n_members;
     uint64_t run; /* Identifies the node's current process; changes when the process restarts */
     bool empty;   /* The node has no data, and waits to join a cluster */
     bool joins_as_observer;
+    bool awaits_restore; /* The node is empty, and has the setting `restore` */
     /* The node's cluster is below CLUSTER_VERSION_OLDEST, and its release does not raise that. */
     bool is_too_old;
     /* The least disk space that a copy of the node's state needs in each tier. */

@@ -515,10 +515,8 @@ static int postpone_restore(const struct restore *restore)
             return -1;
         }
     }
-    log_warning("restore is left to the node that founds the cluster of initial_cluster",
-                LOG_TEXT("file", restore->file),
-                LOG_TEXT("advice", "that is the first one, once the others answer. If it lacks the "
-                                   "setting restore, the cluster begins empty"));
+    log_info("restore is left to the node that founds the cluster of initial_cluster",
+             LOG_TEXT("file", restore->file));
     return 0;
 }
 

@@ -17,7 +17,7 @@
  * "begun".
  *
  * In the phase "waits" the node starts without data. If a cluster already exists, or another node
- * founds it, this node joins.
+ * founds it, this node joins, but only if that cluster comes from a backup (discovery.h).
  */
 #ifndef TIERKV_NODE_RESTORE_H
 #define TIERKV_NODE_RESTORE_H

@@ -25,8 +25,9 @@ void status_leader_endpoint(h2o_req_t *req, struct loop *loop)
     const char *address = "";
 
     replica_status(loop->server->options.replica, &status);
+    const bool has_leader = status.leader_id != 0 && replica_shut_cause(&status) == NULL;
     for (size_t i = 0; i < status.n_members; i++) {
-        if (status.leader_id != 0 && status.members[i].raft_id == status.leader_id) {
+        if (has_leader && status.members[i].raft_id == status.leader_id) {
             address = status.members[i].raft_address;
         }
     }

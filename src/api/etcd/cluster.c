@@ -54,8 +54,8 @@ void cluster_state(struct loop *loop, struct cluster_state *ret_state)
 
 enum cluster_health cluster_health(struct loop *loop)
 {
-    loop_view_renew(loop);
-    return loop->view.leader_len > 0 ? ETCD_HEALTH_SERVING : ETCD_HEALTH_NOT_SERVING;
+    return !loop_is_shut(loop) && loop->view.leader_len > 0 ? ETCD_HEALTH_SERVING
+                                                            : ETCD_HEALTH_NOT_SERVING;
 }
 
 const char *cluster_hash_refusal(const struct cluster_state *state, int64_t revision)

@@ -302,6 +302,10 @@ void backup_endpoint(h2o_req_t *req, struct loop *loop)
                             RESPOND_OUTCOME_NONE);
         return;
     }
+    if (query.level != URI_LEVEL_STALE && loop_is_shut(loop)) {
+        respond_unavailable(req, loop, "no_leader", loop->view.shut_cause, RESPOND_OUTCOME_NONE);
+        return;
+    }
     const bool is_current =
         query.level == URI_LEVEL_STALE || (status.leads && status.n_voters == 1);
     int error = BACKUPS_GONE;

@@ -174,6 +174,11 @@ void probe_leader_endpoint(h2o_req_t *req, struct loop *loop)
     char message[sizeof(status.leader_http_address) + 20];
 
     replica_status(loop->server->options.replica, &status);
+    const char *shut_cause = replica_shut_cause(&status);
+    if (shut_cause != NULL) {
+        respond_unavailable(req, loop, "not_leader", shut_cause, RESPOND_OUTCOME_NONE);
+        return;
+    }
     if (status.leads) {
         plain_ok(req, loop);
         return;

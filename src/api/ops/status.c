@@ -167,6 +167,7 @@ static json_t *status_json(const struct report *report)
     json_object_set_new(object, "empty", json_boolean(status.empty));
     json_object_set_new(object, "founder", json_string(status.founder));
     json_object_set_new(object, "joins_as_observer", json_boolean(status.joins_as_observer));
+    json_object_set_new(object, "awaits_restore", json_boolean(status.awaits_restore));
     json_object_set_new(object, "raft_address", json_string(status.raft_address));
     json_object_set_new(object, "role", json_string(replica_role_name(status.role)));
     json_object_set_new(object, "term", json_integer(status.term));

@@ -106,6 +106,12 @@ int replica_admit(struct replica *replica, const struct replica_operation *opera
          * sends only one at a time. */
         return ended;
     }
+    /* A shut node refuses new requests. This check is for streams that are open already, and for
+     * requests that a member forwards before it knows. */
+    if ((operation->type == REPLICA_WRITE || operation->type == REPLICA_LEASE_RENEW) &&
+        atomic_load_explicit(&replica->status.in_wrong_cluster, memory_order_relaxed)) {
+        return REPLICA_NO_LEADER;
+    }
     if (operation->type == REPLICA_WRITE &&
         (tiers_no_space(replica->tiers) || health_refuses(&replica->health, operation->deletes))) {
         return REPLICA_NO_SPACE;

@@ -61,6 +61,8 @@ struct replica_options {
     /* This node will join as a member without a vote. While it has no data yet, its status shows
      * this to the node that founds the cluster. */
     bool joins_as_observer;
+    /* This node has a backup to restore if it founds the cluster. Its status shows that too. */
+    bool awaits_restore;
     /* For a majority that is lost for good: this node becomes the only member of a new cluster and
      * keeps all its data. Never start another node of the old cluster with its old directory again.
      * The replica forms the new cluster once, and does so again only after a start without this

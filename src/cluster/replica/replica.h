@@ -74,9 +74,13 @@ void replica_on_cold_disk(struct replica *replica, const struct replica_cold_dis
  * reported afterwards. */
 void replica_watch(struct replica *replica, bool watch);
 
-/* Tells the replica that its cluster's leader no longer lists this node. The node then is not
- * ready. Any thread may call this. */
-void replica_removed(struct replica *replica);
+/* Tells the replica whether its cluster's leader has stopped listing this node. Such a node is shut
+ * (replica_shut_cause) while it has no leader. Any thread may call this. */
+void replica_removed(struct replica *replica, bool is_removed);
+/* Shuts the node because its clients belong to another cluster. `cause` is copied, and an empty one
+ * opens the node again. Raft goes on, so that members can still be removed. A leader passes the news
+ * on to its members. Any thread may call this. */
+void replica_in_wrong_cluster(struct replica *replica, const char *cause);
 /* Records why the cluster has refused to let this node join, for /readyz. An empty `reason` clears
  * it. The string is copied. Any thread may call this. */
 void replica_join_refused(struct replica *replica, const char *reason);

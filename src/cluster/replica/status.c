@@ -50,6 +50,7 @@ static void fill_member(const struct replica *replica, const struct raft_server 
     member->raft_id = server->id;
     snprintf(member->raft_address, sizeof(member->raft_address), "%s", server->address);
     if (row != NULL) {
+        member->incarnation = row->incarnation;
         snprintf(member->name, sizeof(member->name), "%s", row->name);
         snprintf(member->http_address, sizeof(member->http_address), "%s", row->http_address);
         memcpy(member->etcd_address, row->etcd_address, sizeof(member->etcd_address));
@@ -152,7 +153,7 @@ static void status_fill(const struct replica *replica, struct replica_status *st
     status->state_differs = state_differs(replica);
     status->rival = replica->rival.known;
     status->origin_id = state_cluster_id_before(replica->state);
-    status->removed = atomic_load(&replica->status.removed);
+    status->leader_in_wrong_cluster = replica->pulse.leader_in_wrong_cluster;
     status->wrong_data = replica->has_wrong_data;
     status->too_far_behind = replica->catch_up.too_far_behind;
     status->no_space = atomic_load(&replica->health.no_space);
@@ -167,6 +168,7 @@ static void status_fill(const struct replica *replica, struct replica_status *st
     status->empty =
         replica->identity.cluster_id == 0 && configuration->n == 0 && driver->applied == 0;
     status->joins_as_observer = status->empty && replica->options.joins_as_observer;
+    status->awaits_restore = status->empty && replica->options.awaits_restore;
     status->forming = forming_is_under_way(replica);
     snprintf(status->raft_address, sizeof(status->raft_address), "%s",
              replica->options.raft_address);
@@ -226,7 +228,7 @@ void status_publish(struct replica *replica)
     pthread_mutex_lock(&status->mutex);
     bool changed = latest.role != status->published.role || latest.term != status->published.term ||
                    latest.leader_id != status->published.leader_id ||
-                   latest.removed != status->published.removed ||
+                   latest.leader_in_wrong_cluster != status->published.leader_in_wrong_cluster ||
                    latest.unheard != status->published.unheard ||
                    latest.cluster_version != status->published.cluster_version ||
                    strcmp(latest.leader_http_address, status->published.leader_http_address) != 0;
@@ -310,10 +312,20 @@ uint64_t replica_kept_revision(const struct replica *replica)
     return atomic_load(&replica->status.kept_revision);
 }
 
-void replica_removed(struct replica *replica)
+void replica_removed(struct replica *replica, bool is_removed)
 {
-    atomic_store(&replica->status.removed, true);
-    replica_loop_wake(replica); /* The loop publishes the status again */
+    atomic_store(&replica->status.removed, is_removed);
+    atomic_fetch_add(&replica->status.version, 1);
+}
+
+void replica_in_wrong_cluster(struct replica *replica, const char *cause)
+{
+    struct status *status = &replica->status;
+    pthread_mutex_lock(&status->mutex);
+    snprintf(status->wrong_cluster, sizeof(status->wrong_cluster), "%s", cause);
+    atomic_store(&status->in_wrong_cluster, *cause != '\0');
+    pthread_mutex_unlock(&status->mutex);
+    atomic_fetch_add(&status->version, 1);
 }
 
 void replica_join_refused(struct replica *replica, const char *reason)
@@ -412,6 +424,9 @@ void replica_status(const struct replica *replica, struct replica_status *ret_st
     pthread_mutex_t *mutex = (pthread_mutex_t *)(uintptr_t)&status->mutex;
     pthread_mutex_lock(mutex);
     *ret_status = status->published;
+    /* These two take effect at once, without waiting for the Raft loop. */
+    ret_status->removed = atomic_load(&status->removed);
+    memcpy(ret_status->wrong_cluster, status->wrong_cluster, sizeof(status->wrong_cluster));
     uint64_t published_ms = status->published_ms, settled_ms = status->settled_ms;
     pthread_mutex_unlock(mutex);
     uint64_t age_ms = now_ms > published_ms ? now_ms - published_ms : 0;

@@ -23,6 +23,7 @@ const char *replica_role_name(enum replica_role role);
 
 struct replica_member {
     uint64_t raft_id;
+    uint64_t incarnation; /* The random id of its data directory; 0: unknown */
     char name[65];
     char http_address[256];
     char raft_address[256];
@@ -94,6 +95,9 @@ struct replica_status {
     bool caught_up; /* The node has applied all that was committed when it started or was elected */
     bool removed;   /* The leader no longer lists this node */
     bool wrong_data; /* The data directory is not the one with which the cluster knows this node. */
+    /* Why this node's cluster is the wrong one (replica_in_wrong_cluster); or empty. */
+    char wrong_cluster[REPLICA_REFUSAL_BYTES];
+    bool leader_in_wrong_cluster; /* The leader has said the same of itself */
     /* Why the cluster refused to let this node join; or empty. */
     char join_refusal[REPLICA_REFUSAL_BYTES];
     bool too_far_behind;
@@ -108,6 +112,7 @@ struct replica_status {
     bool registered;
     bool empty;             /* The node has no data, and waits to join a cluster */
     bool joins_as_observer; /* The node is empty, and will join without a vote */
+    bool awaits_restore;    /* The node is empty, and joins only a restored cluster */
     bool forming;           /* The new cluster refuses writes until more nodes have joined */
     struct replica_cold_disk cold_disk;
     char raft_address[256]; /* The address that peers use */
@@ -220,11 +225,14 @@ void replica_rival_seen(struct replica *replica, uint64_t cluster_id, const char
       "the cluster knows this node with other data, so it serves nothing: start it with join, "    \
       "and with "                                                                                  \
       "data_dir and cold_dir empty. Its log has the details")                                      \
+    X(REPLICA_OBSTACLE_WRONG_CLUSTER, "wrong_cluster",                                             \
+      "this node's cluster was replaced by a new one: /readyz of its leader names the way on")     \
     X(REPLICA_OBSTACLE_RAFT_SILENT, "raft_silent",                                                 \
       "the Raft thread does not answer: the disk of data_dir may hang")                            \
     X(REPLICA_OBSTACLE_DISK_HANGS, "disk_hangs", "the disk of data_dir does not complete writes")  \
     X(REPLICA_OBSTACLE_REMOVED, "removed",                                                         \
-      "the cluster no longer has this node: it was removed or replaced")                           \
+      "the cluster no longer has this node: it was removed or replaced. Stop it, or start it "     \
+      "with join, and with data-dir and cold-dir empty")                                           \
     X(REPLICA_OBSTACLE_REFUSED, "refused", "the cluster does not let this node join")              \
     X(REPLICA_OBSTACLE_COLD_DISK, "cold_disk", "the disk of cold_dir hangs, fails or is gone")     \
     X(REPLICA_OBSTACLE_TOO_FAR_BEHIND, "too_far_behind",                                           \
@@ -260,5 +268,10 @@ const char *replica_obstacle_sentence(enum replica_obstacle obstacle);
  * as `status`. */
 const char *replica_obstacle_cause(const struct replica_status *status,
                                    enum replica_obstacle obstacle);
+/* A node is *shut* if it is in the wrong cluster, or in none any more. Its state will never be
+ * current again, so it serves nobody: no stale read, no watch and no DNS query. Returns the cause
+ * and the way on, valid as long as `status`, or NULL if the node is not shut. The answer changes
+ * only with replica_status_version(). */
+const char *replica_shut_cause(const struct replica_status *status);
 
 #endif

@@ -15,6 +15,7 @@ struct status {
     _Atomic uint64_t version;
     _Atomic uint64_t leads_until_ms; /* When the leader lease expires; 0: this node has none */
     _Atomic bool removed;            /* The cluster no longer lists this node */
+    _Atomic bool in_wrong_cluster;   /* `wrong_cluster` is not empty */
     _Atomic bool is_importing;
     _Atomic uint64_t kept_revision;
     pthread_mutex_t mutex; /* Guards the fields below */
@@ -23,6 +24,7 @@ struct status {
     uint64_t published_ms;
     struct replica_cold_disk cold_disk; /* The last reported state of the cold disk */
     char join_refusal[REPLICA_REFUSAL_BYTES];
+    char wrong_cluster[REPLICA_REFUSAL_BYTES];
     /* The rival last reported to replica_rival_seen: another running cluster that descends from the
      * same original cluster. */
     struct replica_rival rival_seen;

@@ -118,14 +118,17 @@ bool grpc_is_due(const struct loop *loop)
 }
 
 /* Ends the session's streaming calls whose clients asked for an error if this node knows no Raft
- * leader. Idle calls are ended too, because a client tries another node only after its call has
+ * leader, and all of them if the node is shut. Idle calls are ended too, because a client tries another node only after its call has
  * ended. */
 static void leaderless_end(struct grpc_session *session)
 {
+    const bool is_shut = loop_is_shut(session->front->loop);
+
     for (h2o_linklist_t *link = session->streams.next; link != &session->streams;
          link = link->next) {
         struct grpc_stream *stream = H2O_STRUCT_FROM_MEMBER(struct grpc_stream, all, link);
-        if (!stream->ended && stream->call.needs_leader && !stream->call.method->unary) {
+        if (!stream->ended && (is_shut || stream->call.needs_leader) &&
+            !stream->call.method->unary) {
             grpc_end(&stream->call, GRPC_UNAVAILABLE, GRPC_NO_LEADER);
         }
     }

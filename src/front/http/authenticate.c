@@ -35,10 +35,8 @@ static void route(h2o_req_t *req, struct loop *loop, const struct passing *passi
     const struct route *row = passing->row;
 
     if (route_is_shut(loop, row)) {
-        respond_unavailable(
-            req, loop, "no_leader",
-            "this node was removed from the cluster, and no longer knows who may do what",
-            RESPOND_OUTCOME_NOT_APPLIED);
+        respond_unavailable(req, loop, "no_leader", loop->view.shut_cause,
+                            RESPOND_OUTCOME_NOT_APPLIED);
         return;
     }
     const h2o_iovec_t path = h2o_iovec_init(req->path.base, path_length(req));

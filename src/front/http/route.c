@@ -82,9 +82,8 @@ enum grants_verdict route_check(struct loop *loop, const struct caller *caller,
 bool route_is_shut(struct loop *loop, const struct route *row)
 {
     if (row->rights == ROUTE_RIGHTS_PUBLIC || row->rights == GRANTS_RIGHT_MONITOR ||
-        !loop_grants(loop)->enabled) {
+        !loop_is_shut(loop)) {
         return false;
     }
-    loop_view_renew(loop);
-    return loop->view.is_removed;
+    return !row->rescues || (loop->view.is_removed && loop_grants(loop)->enabled);
 }

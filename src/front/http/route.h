@@ -50,6 +50,7 @@ struct route {
      * services that the request names. */
     unsigned rights;
     enum grant_space space;
+    bool rescues; /* The operator of a shut node needs this route: see route_is_shut() */
     /* A row sets one of these four handlers. `rest` is the part of the request's path after `path`,
      * as the client sent it, without the query. */
     void (*handler)(h2o_req_t *req, struct loop *loop);
@@ -100,9 +101,9 @@ const struct route *route_find(const struct route_table *table, h2o_iovec_t meth
  * trail, with `method` and `what` as its description. gRPC calls use this function too. */
 enum grants_verdict route_check(struct loop *loop, const struct caller *caller,
                                 const struct route *row, h2o_iovec_t method, h2o_iovec_t what);
-/* Whether the route is closed because this node was removed from a cluster with authentication. A
- * removed node no longer learns of revoked rights, so it serves only public and monitoring routes.
- */
+/* Whether the route is closed because this node serves nobody (loop_is_shut). Public and monitoring
+ * routes stay open. So do the routes that rescue, except on a removed node with users: it does not
+ * learn of revoked rights. */
 bool route_is_shut(struct loop *loop, const struct route *row);
 
 /* Whether the route allows the method. If not, the response must be 405. `route` must be the result

@@ -23,6 +23,9 @@ __attribute__((noinline)) static void view_read(struct loop *loop)
     loop->view.version = status.version;
     loop->view.role = status.role;
     loop->view.is_removed = replica_is_held_up(&status, REPLICA_OBSTACLE_REMOVED);
+    const char *shut_cause = replica_shut_cause(&status);
+    snprintf(loop->view.shut_cause, sizeof(loop->view.shut_cause), "%s",
+             shut_cause != NULL ? shut_cause : "");
     loop->view.leader_len = (size_t)snprintf(loop->view.leader, sizeof(loop->view.leader), "%s",
                                              status.leader_http_address);
     loop->view.term_len =
@@ -65,6 +68,12 @@ bool loop_lacks_state(struct loop *loop)
     }
     replica_status(loop->server->options.replica, &status);
     return status.applied_index == 0;
+}
+
+bool loop_is_shut(struct loop *loop)
+{
+    loop_view_renew(loop);
+    return *loop->view.shut_cause != '\0';
 }
 
 h2o_socket_t *loop_descriptor_watch(struct loop *loop, int fd, h2o_socket_cb callback)

@@ -245,7 +245,8 @@ struct loop {
         char term[24];
         size_t term_len;
         enum replica_role role;
-        bool is_removed; /* This node has been removed from the cluster */
+        bool is_removed;                        /* This node has been removed from the cluster */
+        char shut_cause[REPLICA_REFUSAL_BYTES]; /* Empty unless the node is shut */
     } view;
     /* How far this node's data may lag behind the cluster, for reads that accept stale data. The
      * value is cached, and refreshed every few milliseconds. */
@@ -275,5 +276,7 @@ uint64_t loop_state_age_ms(struct loop *loop);
 /* Returns whether this node is joining a cluster and has received no data yet. Such a node must
  * refuse even stale reads, because clients would conclude that their keys were deleted. */
 bool loop_lacks_state(struct loop *loop);
+/* Whether this node serves nobody (replica_shut_cause). If so, loop->view.shut_cause says why. */
+bool loop_is_shut(struct loop *loop);
 
 #endif

@@ -80,7 +80,8 @@ bool waiting_has_leader(const struct loop *loop)
 
     if (now >= watching->led_until_ms) {
         replica_status(loop->server->options.replica, &status);
-        if (status.adrift_ms >= (status.leader_id != 0 ? waiting_lag_ms_max(loop)
+        if (replica_shut_cause(&status) != NULL ||
+            status.adrift_ms >= (status.leader_id != 0 ? waiting_lag_ms_max(loop)
                                                        : loop->server->options.leaderless_ms_max)) {
             return false;
         }
@@ -91,6 +92,7 @@ bool waiting_has_leader(const struct loop *loop)
 
 /* Refreshes two cached flags if they have expired. is_cut_off: this node's state has been stale for
  * too long, because it has lost contact with the leader, or its disk or Raft loop hangs.
+ * A shut node is cut off and hopeless at once.
  * is_hopeless: it is cut off, and has also been leaderless or lagging for so long that watches must
  * end. A true is_cut_off is cached for only a millisecond, so that a node serves again as soon as
  * it has contact. */
@@ -108,8 +110,9 @@ static const struct watching *refresh_cut_off(const struct loop *loop, uint64_t 
         const uint64_t patience_ms =
             (uint64_t)loop->server->options.leaderless_ms_max * (status.unheard ? 2 : 3) / 3;
         watching->is_cut_off =
-            age_ms >= patience_ms && age_ms >= CUT_OFF_MS_LEAST &&
-            (status.leader_id == 0 || status.unheard || status.disk_hangs || status.raft_silent);
+            replica_shut_cause(&status) != NULL ||
+            (age_ms >= patience_ms && age_ms >= CUT_OFF_MS_LEAST &&
+             (status.leader_id == 0 || status.unheard || status.disk_hangs || status.raft_silent));
         watching->is_hopeless = watching->is_cut_off && !waiting_has_leader(loop);
         watching->cut_off_look_ms = now_ms + (watching->is_cut_off ? 1 : LEADER_CHECK_MS);
     }

@@ -69,6 +69,41 @@ BACKUP_TEST(the_first_of_initial_cluster_restores_once_and_the_others_join)
     cluster_stop(cluster);
 }
 
+BACKUP_TEST(a_backup_on_another_node_than_the_first_yields_no_empty_cluster)
+{
+    backup_make();
+    struct cluster *cluster = cluster_of_equals();
+    cluster_node_drop_flags(cluster, 0, "--restore");
+    cluster_node_drop_flags(cluster, 2, "--restore");
+    for (size_t i = 0; i < NODES; i++) {
+        cluster_node_start(cluster, i);
+    }
+    for (size_t i = 0; i < NODES; i++) {
+        eventually(NODE(cluster, i), "GET /readyz", 503, "~give it the backup and that setting");
+    }
+    cluster_node_stop(cluster, 0);
+    temp_folder_remove(cluster_directory(cluster, 0));
+    flag_add(cluster, 0, "restore", file);
+    cluster_restart(cluster);
+    expect_one_restored_cluster(cluster);
+    cluster_stop(cluster);
+}
+
+BACKUP_TEST(a_node_with_a_backup_joins_no_cluster_that_began_empty)
+{
+    backup_make();
+    struct cluster *cluster = cluster_new(2, flags);
+    cluster_node_run(cluster, 0);
+    flag_add(cluster, 1, "initial-cluster", cluster_endpoints(cluster));
+    flag_add(cluster, 1, "restore", file);
+    cluster_node_start(cluster, 1);
+    eventually(NODE(cluster, 1), "GET /readyz", 503, "~comes from no backup");
+    cluster_node_stop(cluster, 1);
+    cluster_node_drop_flags(cluster, 1, "--restore");
+    cluster_node_run(cluster, 1);
+    cluster_stop(cluster);
+}
+
 BACKUP_TEST(after_an_interrupted_restore_the_first_node_asks_the_others_again)
 {
     char mark[sizeof(directory) + 32];

@@ -2,11 +2,15 @@
 #include "lib/expect.h"
 #include "lib/temp_folder.h"
 #include "node/joiner.h"
+#include "unit/front/dns/ask.h"
 
+#include <netinet/in.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 static bool has_member(const struct cluster *cluster, size_t asked, const char *id)
 {
@@ -25,7 +29,26 @@ static bool write_says(const struct cluster *cluster, size_t node, const char *t
     return strstr(answer.body, text) != NULL;
 }
 
-static const char *const flags[] = {"--heartbeat=50ms", "--flush-interval=50ms", NULL};
+/* Asks the node by DNS for the cluster's members. The node has chosen the port. */
+static const char *dns_says(const struct cluster *cluster, size_t node)
+{
+    static const char served[] = " dns=127.0.0.1:";
+    cluster_wait_logged(cluster, node, served, 1);
+    char *log = cluster_log(cluster, node);
+    const struct sockaddr_in name = {
+        .sin_family = AF_INET,
+        .sin_addr.s_addr = htonl(INADDR_LOOPBACK),
+        .sin_port = htons((uint16_t)atoi(strstr(log, served) + strlen(served)))};
+    free(log);
+    const int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    assert_int_equal(connect(fd, (const struct sockaddr *)&name, sizeof(name)), 0);
+    const char *text = ask_udp(fd, "consul.service.consul", ns_t_a);
+    close(fd);
+    return text;
+}
+
+static const char *const flags[] = {"--heartbeat=50ms", "--flush-interval=50ms",
+                                    "--dns-listen=127.0.0.1:0", NULL};
 
 /* Node 0 was never told to join anybody. */
 TEST_WITH(a_removed_node_stays_out_until_it_begins_anew, NULL, cluster_teardown)
@@ -42,6 +65,12 @@ TEST_WITH(a_removed_node_stays_out_until_it_begins_anew, NULL, cluster_teardown)
     cluster_wait_logged(cluster, 0, "no longer a member", 1);
     WAIT_UNTIL(is_removed(cluster, 0));
     assert_false(has_member(cluster, leader, "n0"));
+    /* It knows that from the first moment of its next start. */
+    WAIT_UNTIL(access(textf("%s/node.standing", cluster_directory(cluster, 0)), F_OK) == 0);
+    cluster_node_kill(cluster, 0);
+    cluster_node_start(cluster, 0);
+    WAIT_UNTIL(ask(NODE(cluster, 0), "GET /key/a?level=stale") != 0);
+    assert_true(answered("~it was removed or replaced"));
     cluster_node_kill(cluster, 0);
     snprintf(flag, sizeof(flag), "--join=%s", cluster_address(cluster, leader));
     cluster_node_flag(cluster, 0, flag);
@@ -62,6 +91,10 @@ TEST_WITH(a_node_that_is_removed_while_it_runs_says_so_until_it_is_added_again, 
     cluster_wait_logged(cluster, 2, "no longer a member", 1);
     WAIT_UNTIL(is_removed(cluster, 2));
     assert_false(has_member(cluster, cluster_wait_leader(cluster), "n2"));
+    expect(NODE(cluster, 2), "GET /key/a?level=stale", 503, "~it was removed or replaced");
+    expect(NODE(cluster, 2), "GET /v1/kv/a?stale", 500, "~No cluster leader");
+    expect(NODE(cluster, 2), "POST /v3/kv/range {'key':'YQ==','serializable':true}", 503, "");
+    assert_non_null(strstr(dns_says(cluster, 2), "SERVFAIL"));
     /* It does not look for a leader in the client's place. */
     WAIT_UNTIL(write_says(cluster, 2, "\"no_leader\""));
     expect(NODE(cluster, 0, .follow = true, .timeout_ms = WAIT_MS_MAX),
@@ -69,6 +102,7 @@ TEST_WITH(a_node_that_is_removed_while_it_runs_says_so_until_it_is_added_again, 
            cluster_address(cluster, 2), cluster_raft_address(cluster, 2));
     cluster_node_wait_ready(cluster, 2);
     WAIT_UNTIL(write_says(cluster, 2, "\"revision\""));
+    assert_non_null(strstr(dns_says(cluster, 2), "127.0.0.1"));
     cluster_expect_agreement(cluster);
     cluster_stop(cluster);
 }

@@ -1,6 +1,6 @@
 /* Settings that name a node of another cluster, or the wrong port of the right one. */
 #include "lib/cluster.h"
-#include "lib/http.h"
+#include "lib/expect.h"
 #include "lib/temp_folder.h"
 #include "lib/test.h"
 #include "lib/wait.h"
@@ -37,6 +37,36 @@ TEST_WITH(a_member_is_not_told_that_it_was_removed_by_a_cluster_it_was_never_in,
     cluster_expect_agreement(own);
     cluster_stop(foreign);
     cluster_stop(own);
+}
+
+TEST_WITH(a_node_that_once_ran_alone_serves_nobody_while_join_names_another_cluster, NULL,
+          cluster_teardown)
+{
+    struct cluster *cluster = cluster_start(1, flags);
+    struct cluster *trial = cluster_new(1, flags);
+    cluster_node_flag(trial, 0, "--node-id=trial");
+    cluster_node_run(trial, 0);
+    expect(NODE(trial, 0), "PUT /key/a\n\nkept", 200, "");
+    cluster_node_stop(trial, 0);
+    cluster_node_flag(trial, 0, textf("--join=%s", cluster_address(cluster, 0)));
+    cluster_node_start(trial, 0);
+    WAIT_UNTIL(ask(NODE(trial, 0), "PUT /key/a\n\nlost") != 0);
+    assert_true(answered("~has a cluster of its own, but join names"));
+
+    /* A node that is shut does not stop the other one, even if they name each other. */
+    cluster_node_stop(cluster, 0);
+    cluster_node_flag(cluster, 0, textf("--join=%s", cluster_address(trial, 0)));
+    cluster_node_run(cluster, 0);
+    cluster_stop(cluster);
+
+    cluster_node_stop(trial, 0);
+    cluster_node_start(trial, 0);
+    eventually(NODE(trial, 0), "GET /readyz", 503, "~wrong_cluster");
+    cluster_node_stop(trial, 0);
+    cluster_node_drop_flags(trial, 0, "--join");
+    cluster_node_run(trial, 0);
+    expect(NODE(trial, 0), "GET /key/a", 200, "~kept");
+    cluster_stop(trial);
 }
 
 /* Node 1 went on alone, under another cluster's id, and node 0 does not know. */

@@ -1,6 +1,6 @@
-/* Two clusters of one origin: both sides report it and go on serving, until one is gone. */
+/* Two clusters of one origin: both sides report it, and a cluster that finds its successor serves nobody. */
 #include "lib/cluster.h"
-#include "lib/http.h"
+#include "lib/expect.h"
 #include "lib/process.h"
 #include "lib/temp_folder.h"
 #include "lib/wait.h"
@@ -24,7 +24,10 @@ static bool health_reports(const struct cluster *cluster, size_t node)
     const bool does = result.status == 3 &&
                       strstr(result.output, "critical: writes are not safe") != NULL &&
                       strstr(result.output, LOGGED) != NULL;
-    assert_true(!does || strstr(result.output, "empty") == NULL);
+    /* Each side may have writes that the other lacks, so no advice empties a node unsaved. */
+    const char *emptying = strstr(result.output, "empty");
+    const char *saving = strstr(result.output, "tierkv backup --stale");
+    assert_true(!does || emptying == NULL || (saving != NULL && saving < emptying));
     process_result_free(&result);
     return does;
 }
@@ -34,6 +37,20 @@ static void expect_reported(const struct cluster *cluster, size_t node)
     WAIT_UNTIL(reports(cluster, node));
     cluster_wait_logged(cluster, node, LOGGED, 1);
     WAIT_UNTIL(health_reports(cluster, node));
+}
+
+static void expect_replaced(const struct cluster *cluster, size_t node)
+{
+    static const char cause[] = "~was replaced by a new one, which runs at";
+    eventually(NODE(cluster, node), "GET /readyz", 503, cause);
+    expect(NODE(cluster, node), "PUT /key/a\ntierkv-forward: true\n\n1", 503, cause);
+    expect(NODE(cluster, node), "GET /key/a?level=stale", 503, cause);
+    expect(NODE(cluster, node), "GET /leader", 503, cause);
+    expect(NODE(cluster, node), "GET /v1/kv/a?stale", 500, "~No cluster leader");
+    expect(NODE(cluster, node), "POST /v3/kv/range {'key':'YQ==','serializable':true}", 503, "");
+    expect(NODE(cluster, node), "GET /health", 503, "");
+    expect(NODE(cluster, node), "GET /backup", 503, cause);
+    eventually(NODE(cluster, node), "GET /backup?level=stale", 200, "");
 }
 
 TEST_WITH(a_standby_has_taken_over_and_the_old_site_returns, NULL, cluster_teardown)
@@ -51,14 +68,52 @@ TEST_WITH(a_standby_has_taken_over_and_the_old_site_returns, NULL, cluster_teard
     cluster_node_run(cluster, 1);
     assert_false(reports(cluster, 1));
 
-    cluster_node_run(cluster, 0);
-    for (size_t node = 0; node < 2; node++) {
-        expect_reported(cluster, node);
-        cluster_node_wait_ready(cluster, node);
-    }
+    /* The old site leads at once, but not even its first answer may acknowledge a write. */
+    cluster_node_start(cluster, 0);
+    WAIT_UNTIL(ask(NODE(cluster, 0), "PUT /key/a\n\n1") != 0);
+    assert_true(answered("~was replaced by a new one"));
+    expect_replaced(cluster, 0);
+    expect_reported(cluster, 0);
+    expect_reported(cluster, 1);
+    cluster_node_wait_ready(cluster, 1);
     cluster_node_kill(cluster, 0);
     WAIT_UNTIL(!reports(cluster, 1));
     cluster_wait_logged(cluster, 1, "the other cluster is gone", 1);
+    cluster_stop(cluster);
+}
+
+/* Node 0 and its observer, node 1, run all the time. Only the leader misses node 2. */
+TEST_WITH(a_replaced_cluster_serves_nobody_until_it_removes_the_forced_member, NULL,
+          cluster_teardown)
+{
+    struct cluster *cluster = cluster_new(3, flags);
+    cluster_node_flag(cluster, 1, "--observer");
+    cluster_node_flag(cluster, 2, "--observer");
+    cluster_restart(cluster);
+    cluster_expect_agreement(cluster);
+    cluster_kill(cluster);
+    cluster_node_drop_flags(cluster, 2, "--observer");
+    cluster_node_flag(cluster, 2, "--force-new-cluster");
+    cluster_node_run(cluster, 2);
+    cluster_node_stop(cluster, 2);
+    cluster_node_run(cluster, 0);
+    cluster_node_run(cluster, 1);
+
+    /* The watch ends when the successor appears, which keeps `join` and is not stopped by it. */
+    cluster_node_start(cluster, 2);
+    expect(NODE(cluster, 1, .timeout_ms = WAIT_MS_MAX), "GET /watch?prefix=&wait=5m", 503, "");
+    expect_replaced(cluster, 0);
+    expect_replaced(cluster, 1);
+    expect(NODE(cluster, 2), "PUT /key/a\n\n1", 200, "");
+
+    /* The successor's silence proves nothing, not even after a restart. */
+    cluster_node_stop(cluster, 2);
+    cluster_node_stop(cluster, 0);
+    cluster_node_start(cluster, 0);
+    expect_replaced(cluster, 0);
+
+    eventually(NODE(cluster, 0), "DELETE /members/n2", 200, "");
+    eventually(NODE(cluster, 1), "PUT /key/a\ntierkv-forward: true\n\n1", 200, "");
     cluster_stop(cluster);
 }
 

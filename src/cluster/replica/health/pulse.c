@@ -32,8 +32,16 @@
 #define TIME_MS_MAX (INT64_C(1) << 56)
 
 /* The flags of pulses and echoes. FLAG_DIFFERS: the member's state differs from that of most
- * members. FLAG_UNLIKE: it differs from the leader's. */
-enum { FLAG_HAS_CLOCK = 1, FLAG_SKEWED = 2, FLAG_COMPARED = 4, FLAG_DIFFERS = 8, FLAG_UNLIKE = 16 };
+ * members. FLAG_UNLIKE: it differs from the leader's. FLAG_WRONG_CLUSTER: the leader has found the
+ * cluster's successor. A member of release 0.8 ignores that flag. */
+enum {
+    FLAG_HAS_CLOCK = 1,
+    FLAG_SKEWED = 2,
+    FLAG_COMPARED = 4,
+    FLAG_DIFFERS = 8,
+    FLAG_UNLIKE = 16,
+    FLAG_WRONG_CLUSTER = 32
+};
 enum {
     PULSE_FLAGS,
     PULSE_AHEAD,
@@ -304,6 +312,9 @@ static void pulse_answer(struct replica *replica, raft_id from, uint64_t run, ui
         /* The member has had no echo yet, so send it the cluster's time. */
         timekeeper_tell(replica, from);
     }
+    if (atomic_load(&replica->status.in_wrong_cluster)) {
+        echo[ECHO_FLAGS] |= FLAG_WRONG_CLUSTER;
+    }
     words_send(replica, FORWARD_ECHO, from, run, number, echo, ECHO_WORDS);
 }
 
@@ -382,6 +393,7 @@ static void echo_take(struct replica *replica, uint64_t sent_ms, const unsigned 
                                          .error_ms = way_ms + 1};
     driver_set_round_trip(&replica->driver, 2 * (uint64_t)way_ms);
     pulse->turns_unanswered = 0;
+    pulse->leader_in_wrong_cluster = (flags & FLAG_WRONG_CLUSTER) != 0;
     unheard_set(replica, false);
     if (!pulse->is_answered) {
         pulse->is_answered = true;
@@ -495,7 +507,7 @@ void pulse_follow(struct replica *replica)
     pulse->census.n = 0;
     pulse->census.ballot_index = 0;
     pulse->vote = (struct agreement_sample){0};
-    pulse->is_answered = false;
+    pulse->is_answered = pulse->leader_in_wrong_cluster = false;
     if (follows) {
         pulse_send(replica);
     } else if (leader != 0) {

@@ -41,6 +41,7 @@ struct pulse {
      * clock is ahead of the clocks of most members. */
     bool unheard, state_differs;
     int64_t clock_skew_ms;
+    bool leader_in_wrong_cluster; /* The last echo of `leader` has said so */
 
     raft_id leader;
     /* `leader` has sent an echo. Also true if the cluster version was too old for pulses when this

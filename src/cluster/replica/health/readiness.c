@@ -9,6 +9,8 @@ bool replica_is_held_up(const struct replica_status *status, enum replica_obstac
     switch (obstacle) {
     case REPLICA_OBSTACLE_WRONG_DATA:
         return status->wrong_data;
+    case REPLICA_OBSTACLE_WRONG_CLUSTER:
+        return *status->wrong_cluster != '\0' || status->leader_in_wrong_cluster;
     case REPLICA_OBSTACLE_RAFT_SILENT:
         return status->raft_silent;
     case REPLICA_OBSTACLE_DISK_HANGS:
@@ -94,6 +96,20 @@ const char *replica_obstacle_cause(const struct replica_status *status,
         cause = status->cold_disk.cause;
     } else if (obstacle == REPLICA_OBSTACLE_REFUSED) {
         cause = status->join_refusal;
+    } else if (obstacle == REPLICA_OBSTACLE_WRONG_CLUSTER) {
+        cause = status->wrong_cluster;
     }
     return *cause != '\0' ? cause : replica_obstacle_sentence(obstacle);
+}
+
+const char *replica_shut_cause(const struct replica_status *status)
+{
+    static const enum replica_obstacle shutting[] = {
+        REPLICA_OBSTACLE_WRONG_DATA, REPLICA_OBSTACLE_WRONG_CLUSTER, REPLICA_OBSTACLE_REMOVED};
+    for (size_t i = 0; i < sizeof(shutting) / sizeof(shutting[0]); i++) {
+        if (replica_is_held_up(status, shutting[i])) {
+            return replica_obstacle_cause(status, shutting[i]);
+        }
+    }
+    return NULL;
 }

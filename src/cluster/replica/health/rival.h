@@ -3,8 +3,8 @@
  *
  * One of the two was recovered or restored from the other, or members lost their data and founded
  * the cluster anew. A node learns of a rival when one of its nodes connects, or from
- * node/rival_search.h. Nobody can prove which cluster is the right one, and anybody could claim to
- * be a rival. So the node only reports it, and serves as before.
+ * node/rival_search.h. Anybody could claim to be a rival, so this module only reports it. The
+ * search decides whether a rival has proved to be this cluster's successor.
  *
  * All functions run on the Raft loop.
  */
