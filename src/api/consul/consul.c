@@ -7,6 +7,7 @@
 #include "api/consul/kv.h"
 #include "api/consul/naming/endpoints.h"
 #include "api/consul/query.h"
+#include "api/consul/scope.h"
 #include "api/consul/session.h"
 #include "api/consul/status.h"
 #include "api/consul/txn.h"
@@ -112,11 +113,27 @@ static const struct route rows[] = {
 };
 /* clang-format on */
 
+/* Checks that the request cannot be taken for another. Otherwise sends 400 and returns false. */
+static bool request_admit(h2o_req_t *req, struct loop *loop, const struct route *route)
+{
+    static const char *const repeatable[] = {"tag", "node-meta", NULL};
+
+    if (!query_is_unambiguous(req, loop, repeatable)) {
+        return false;
+    }
+    const char *refusal = scope_request_refusal(req);
+    if (refusal != NULL) {
+        answer_text(req, loop, 400, refusal);
+        return false;
+    }
+    const bool only_reads =
+        route->rights != GRANTS_RIGHT_WRITE && route_method_is_in(req->method, "GET, HEAD");
+    return only_reads || query_lacks_dry_run(req, loop);
+}
+
 static void dispatch(h2o_req_t *req, struct loop *loop, const struct route *route, h2o_iovec_t path)
 {
-    if (req->query_at != SIZE_MAX &&
-        (route->rights == GRANTS_RIGHT_WRITE || !route_method_is_in(req->method, "GET, HEAD")) &&
-        !query_lacks_dry_run(req, loop)) {
+    if (!request_admit(req, loop, route)) {
         return;
     }
     if (route->own != NULL) {

@@ -13,50 +13,64 @@
 #define WAIT_MS_MAX 600000
 #define WAIT_SPREAD 16 /* Random jitter adds at most 1/16 to the wait time */
 
-/* Returns the value of the first parameter with this name, still percent-encoded. `base` is NULL if
- * there is no such parameter. */
-static h2o_iovec_t raw_find(const h2o_req_t *req, const char *name)
-{
-    size_t name_len = strlen(name);
-    const char *end = req->path.base + req->path.len;
-    const char *at = req->query_at != SIZE_MAX ? req->path.base + req->query_at + 1 : end;
+#define NAME_BYTES_MAX 96 /* The longest name that this API knows, with each byte escaped */
 
-    while (at < end) {
+static bool is_named(const char *text, size_t n, const char *name)
+{
+    const size_t name_len = strlen(name);
+    char decoded[NAME_BYTES_MAX];
+
+    if (n <= name_len) {
+        return h2o_memis(text, n, name, name_len);
+    }
+    return n <= sizeof(decoded) && uri_query_decode(text, n, decoded) == (long)name_len &&
+           memcmp(decoded, name, name_len) == 0;
+}
+
+/* Like query_next(), but the value is still percent-encoded. */
+static h2o_iovec_t raw_next(const h2o_req_t *req, const char *name, size_t *place)
+{
+    const char *end = req->path.base + req->path.len;
+    const char *query = req->query_at != SIZE_MAX ? req->path.base + req->query_at + 1 : end;
+
+    while (*place < (size_t)(end - query)) {
+        const char *at = query + *place;
         const char *next = memchr(at, '&', (size_t)(end - at));
         next = next != NULL ? next : end;
         const char *equals = memchr(at, '=', (size_t)(next - at));
         const char *name_end = equals != NULL ? equals : next;
-        if (h2o_memis(at, (size_t)(name_end - at), name, name_len)) {
+        *place += (size_t)(next - at) + 1;
+        if (is_named(at, (size_t)(name_end - at), name)) {
             const char *value = equals != NULL ? equals + 1 : next;
             return h2o_iovec_init(value, (size_t)(next - value));
         }
-        at = next + 1;
     }
     return h2o_iovec_init(NULL, 0);
 }
 
 bool query_has(const h2o_req_t *req, const char *name)
 {
-    return raw_find(req, name).base != NULL;
+    return raw_next(req, name, &(size_t){0}).base != NULL;
 }
 
-/* Decodes '+' as a space, and percent escapes. A malformed escape gives an empty value. */
-h2o_iovec_t query_value(h2o_req_t *req, const char *name)
+h2o_iovec_t query_next(h2o_req_t *req, const char *name, size_t *place)
 {
-    h2o_iovec_t raw = raw_find(req, name), value;
-    long length;
+    const h2o_iovec_t raw = raw_next(req, name, place);
 
     if (raw.base == NULL) {
         return raw;
     }
-    value = h2o_strdup(&req->pool, raw.base, raw.len);
-    for (size_t i = 0; i < value.len; i++) {
-        value.base[i] = value.base[i] == '+' ? ' ' : value.base[i];
-    }
-    length = uri_decode(value.base, value.len, value.base);
-    value.len = length < 0 ? 0 : (size_t)length;
-    value.base[value.len] = '\0';
-    return value;
+    char *value = h2o_mem_alloc_pool(&req->pool, raw.len + 1);
+    const long length = uri_query_decode(raw.base, raw.len, value);
+    /* Only ?token is read before a malformed escape gets its 400. */
+    const size_t n = length < 0 ? 0 : (size_t)length;
+    value[n] = '\0';
+    return h2o_iovec_init(value, n);
+}
+
+h2o_iovec_t query_value(h2o_req_t *req, const char *name)
+{
+    return query_next(req, name, &(size_t){0});
 }
 
 static bool digits_read(const char *text, uint64_t *ret_number)
@@ -85,11 +99,16 @@ bool query_number(h2o_req_t *req, struct loop *loop, const char *name, uint64_t 
     return false;
 }
 
+static bool names_own_datacenter(h2o_req_t *req, struct loop *loop, const char *parameter)
+{
+    const h2o_iovec_t datacenter = query_value(req, parameter);
+
+    return datacenter.len == 0 || strcmp(datacenter.base, loop->server->options.datacenter) == 0;
+}
+
 bool query_check(h2o_req_t *req, struct loop *loop)
 {
-    h2o_iovec_t datacenter = query_value(req, "dc");
-
-    if (datacenter.len == 0 || strcmp(datacenter.base, loop->server->options.datacenter) == 0) {
+    if (names_own_datacenter(req, loop, "dc") && names_own_datacenter(req, loop, "datacenter")) {
         return true;
     }
     answer_text(req, loop, 500, "No path to datacenter");

@@ -10,6 +10,9 @@ bool query_has(const h2o_req_t *req, const char *name);
 /* Returns the value of the first parameter with this name, decoded and NUL-terminated, in the
  * request's pool. `base` is NULL if there is no such parameter. */
 h2o_iovec_t query_value(h2o_req_t *req, const char *name);
+/* Like query_value(), for a parameter that may have several values: each call returns the next one.
+ * *place is 0 before the first call. */
+h2o_iovec_t query_next(h2o_req_t *req, const char *name, size_t *place);
 /* Parses a parameter as an unsigned 64-bit number. Leaves *ret_number unchanged if the parameter is
  * absent. If it is not a number, sends 400 and returns false. */
 bool query_number(h2o_req_t *req, struct loop *loop, const char *name, uint64_t *ret_number);
@@ -24,7 +27,7 @@ struct query_read {
     uint64_t wait_ms;
 };
 
-/* Checks that ?dc, which any request may have, names this data centre. Returns false if it has sent
+/* Checks that ?dc or ?datacenter, if present, names this data centre. Returns false if it has sent
  * an error response. */
 bool query_check(h2o_req_t *req, struct loop *loop);
 /* Calls query_check(), and parses the parameters of a read. Returns false if it has sent an error

@@ -2,6 +2,7 @@
  * differ in their spelling. Unknown fields are ignored, as in Consul. */
 #include "api/consul/session_body.h"
 
+#include "api/consul/json_body.h"
 #include "base/duration.h"
 #include "base/json/tree.h"
 #include "cluster/replica/replica.h"
@@ -175,10 +176,10 @@ int session_body_read(const char *bytes, size_t n, const char *node,
     if (n == 0) {
         root = json_object();
     } else {
-        root = json_loadb(bytes, n, JSON_DECODE_ANY, &error);
+        root = json_body_load(h2o_iovec_init(bytes, n), &error);
     }
     if (!json_is_object(root) && !json_is_null(root)) {
-        status = refuse(error_text, 400, "Request decode failed: %.100s",
+        status = refuse(error_text, 400, "Request decode failed: %.130s",
                         root == NULL ? error.text : "the body is no object");
     } else {
         status = members_read(root, node, ret_body, error_text);

@@ -3,6 +3,7 @@
 #include "api/consul/status.h"
 
 #include "api/consul/answer.h"
+#include "api/consul/query.h"
 #include "front/http/caller.h"
 #include "front/loop/caller.h"
 #include "front/loop/newcomer.h"
@@ -24,6 +25,9 @@ void status_leader_endpoint(h2o_req_t *req, struct loop *loop)
     struct replica_status status;
     const char *address = "";
 
+    if (!query_check(req, loop)) {
+        return;
+    }
     replica_status(loop->server->options.replica, &status);
     const bool has_leader = status.leader_id != 0 && replica_shut_cause(&status) == NULL;
     for (size_t i = 0; i < status.n_members; i++) {
@@ -37,8 +41,11 @@ void status_leader_endpoint(h2o_req_t *req, struct loop *loop)
 void status_peers_endpoint(h2o_req_t *req, struct loop *loop)
 {
     struct replica_status status;
-    json_t *peers = json_array();
 
+    if (!query_check(req, loop)) {
+        return;
+    }
+    json_t *peers = json_array();
     replica_status(loop->server->options.replica, &status);
     for (size_t i = 0; i < status.n_members; i++) {
         if (status.members[i].role == REPLICA_MEMBER_VOTER) {

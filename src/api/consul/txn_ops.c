@@ -2,6 +2,7 @@
  * text here, because a key's flags may use all 64 bits. */
 #include "api/consul/txn_ops.h"
 
+#include "api/consul/scope.h"
 #include "api/consul/session_id.h"
 #include "base/base64.h"
 #include "base/json/body_list.h"
@@ -30,17 +31,48 @@ static const char *const verbs[] = {
     [TXN_DELETE_TREE] = "delete-tree",
 };
 
-/* Returns the field with this name in any letter case, or NULL if it is absent or null. */
-static const struct body_member *member(const struct body_object *object, const char *name)
+/* Returns the first field with this name in any letter case, or NULL if it is absent or null. */
+static const struct body_member *member_find(const struct body_object *object, const char *name,
+                                             size_t n)
 {
     for (size_t i = 0; i < object->n; i++) {
         const struct body_member *found = &object->members[i];
-        if (found->name_len == strlen(name) && found->kind != BODY_NULL &&
+        if (found->name_len == n && found->kind != BODY_NULL &&
             strncasecmp(found->name, name, found->name_len) == 0) {
             return found;
         }
     }
     return NULL;
+}
+
+static const struct body_member *member(const struct body_object *object, const char *name)
+{
+    return member_find(object, name, strlen(name));
+}
+
+/* Checks that no field has another value in another spelling, or chooses a scope that this server
+ * lacks. */
+static bool members_check(const struct body_object *object, struct body_error *error)
+{
+    for (const struct body_member *field = object->members; field < object->members + object->n;
+         field++) {
+        if (field->kind == BODY_NULL) {
+            continue;
+        }
+        const struct body_member *first = member_find(object, field->name, field->name_len);
+        if (first != field &&
+            !h2o_memis(first->value, first->value_len, field->value, field->value_len)) {
+            return body_refuse(error, 400, "",
+                               "Failed to parse body: %.*s is given twice, with different values",
+                               field->name_len < 40 ? (int)field->name_len : 40, field->name);
+        }
+        const char *refusal = scope_field_refusal(h2o_iovec_init(field->name, field->name_len),
+                                                  h2o_iovec_init(field->value, field->value_len));
+        if (refusal != NULL) {
+            return body_refuse(error, 400, "", "%s", refusal);
+        }
+    }
+    return true;
 }
 
 static bool text_read(const struct body_object *object, const char *name, const char **ret_text,
@@ -90,6 +122,9 @@ static bool op_read(const struct body_object *object, size_t value_bytes_max, st
     const char *verb = "", *session = "";
     size_t verb_len = 0, session_len = 0;
 
+    if (!members_check(object, error)) {
+        return false;
+    }
     if (!text_read(object, "Verb", &verb, &verb_len) ||
         !text_read(object, "Key", &op->key, &op->key_len) ||
         !text_read(object, "Value", &op->value, &op->value_len) ||
@@ -118,25 +153,34 @@ static bool op_read(const struct body_object *object, size_t value_bytes_max, st
     return true;
 }
 
+/* Parses the operation of an element into `ret_object`. */
+static bool kv_read(const struct body_object *element, struct body_object *ret_object,
+                    struct body_error *error)
+{
+    const struct body_member *kv = member(element, "KV");
+
+    if (kv == NULL || member(element, "Node") != NULL || member(element, "Service") != NULL ||
+        member(element, "Check") != NULL) {
+        return body_refuse(error, 400, "", "Only operations on KV are supported");
+    }
+    if (!members_check(element, error)) {
+        return false;
+    }
+    return body_object_read(kv->value, kv->value_len, MEMBERS_MAX, ret_object, error);
+}
+
 /* Parses one element of the array, of the form {"KV":{…}}, and appends its operation to `body`. */
 static bool element_read(struct txn_ops *body, const char *text, size_t n, size_t value_bytes_max,
                          struct body_error *error)
 {
     struct body_object element = {0}, *object = &body->objects[body->n];
     struct txn_op *op = &body->ops[body->n];
-    const struct body_member *kv;
-    bool valid;
 
     if (!body_object_read(text, n, MEMBERS_MAX, &element, error)) {
         return false;
     }
-    kv = member(&element, "KV");
     *op = (struct txn_op){.key = "", .value = ""};
-    if (kv != NULL) {
-        valid = body_object_read(kv->value, kv->value_len, MEMBERS_MAX, object, error);
-    } else {
-        valid = body_refuse(error, 400, "", "Only operations on KV are supported");
-    }
+    const bool valid = kv_read(&element, object, error);
     body_object_free(&element);
     if (!valid) {
         return false;

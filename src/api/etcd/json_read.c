@@ -56,7 +56,8 @@ json_t *json_read_body(struct json_reader *reader, const char *text, size_t n, s
         json_fault(reader, "%s", etcd_error_text(ETCD_TOO_LARGE));
         return NULL;
     }
-    body = json_loadb(text + mark, n - mark, JSON_DISABLE_EOF_CHECK | JSON_DECODE_ANY, &error);
+    body = json_loadb(text + mark, n - mark,
+                      JSON_DISABLE_EOF_CHECK | JSON_DECODE_ANY | JSON_REJECT_DUPLICATES, &error);
     if (body == NULL) {
         /* Cut off the input that jansson quotes in its message, because it may be a password. */
         const char *quote = strstr(error.text, " near '");
@@ -106,6 +107,22 @@ const json_t *json_member(const json_t *object, const char *name)
         value = json_object_get(object, camel);
     }
     return json_is_null(value) ? NULL : value;
+}
+
+/* Like json_member(), but records an error if the two spellings have different values. */
+static const json_t *member_take(struct json_reader *reader, const json_t *object, const char *name)
+{
+    const json_t *snake = json_object_get(object, name);
+    char camel[NAME_BYTES];
+
+    if (snake != NULL && strchr(name, '_') != NULL) {
+        name_to_camel(name, camel);
+        const json_t *other = json_object_get(object, camel);
+        if (other != NULL && !json_is_null(other) && !json_equal(snake, other)) {
+            json_fault(reader, "\"%s\" is given twice, also as \"%s\"", name, camel);
+        }
+    }
+    return json_member(object, name);
 }
 
 static int64_t number_read(struct json_reader *reader, const json_t *value, const char *name)
@@ -292,11 +309,13 @@ static void field_read(struct json_reader *reader, const json_t *json,
 }
 
 /* Reads the message's protobuf oneof. With ETCD_CHOICE_GIVEN, an enum field of the message, such as
- * a comparison's `target`, says which alternative to read. Otherwise the first alternative that is
- * present as a JSON object is used. */
+ * a comparison's `target`, says which alternative to read. Otherwise it is the alternative that is
+ * present as a JSON object, and a second one is an error. */
 static void choice_read(struct json_reader *reader, const struct etcd_message *type,
                         const json_t *json, char *object)
 {
+    const char *chosen = NULL;
+
     for (size_t i = 0; i < type->n; i++) {
         const struct etcd_field *field = &type->fields[i];
         const bool is_given = type->choice.rule == ETCD_CHOICE_GIVEN;
@@ -304,14 +323,19 @@ static void choice_read(struct json_reader *reader, const struct etcd_message *t
             (is_given && field->number != etcd_chosen(type, object))) {
             continue;
         }
-        const json_t *value = json_member(json, field->name);
-        if (is_given ? value != NULL : json_is_object(value)) {
-            *(unsigned *)(object + type->choice.offset) = field->number - type->choice.first;
-            field_read(reader, value, field, object);
+        const json_t *value = member_take(reader, json, field->name);
+        if (is_given ? value == NULL : !json_is_object(value)) {
+            continue;
+        }
+        if (chosen != NULL) {
+            json_fault(reader, "\"%s\" and \"%s\" exclude each other", chosen, field->name);
             return;
         }
+        chosen = field->name;
+        *(unsigned *)(object + type->choice.offset) = field->number - type->choice.first;
+        field_read(reader, value, field, object);
     }
-    if (type->choice.rule == ETCD_CHOICE_REQUIRED) {
+    if (chosen == NULL && type->choice.rule == ETCD_CHOICE_REQUIRED) {
         json_fault(reader, "an operation of the transaction has no request");
     }
 }
@@ -326,7 +350,7 @@ static void fields_read(struct json_reader *reader, const struct etcd_message *t
     for (size_t i = 0; i < type->n && reader->code == 0; i++) {
         const struct etcd_field *field = &type->fields[i];
         const json_t *value = field->name != NULL && field->form != ETCD_FORM_CHOICE
-                                  ? json_member(json, field->name)
+                                  ? member_take(reader, json, field->name)
                                   : NULL;
         if (value != NULL) {
             field_read(reader, value, field, object);

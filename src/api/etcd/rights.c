@@ -160,7 +160,7 @@ static void dispatch(h2o_req_t *req, struct loop *loop, const struct route *rout
     (void)route;
     /* The clients of etcd rely on calls that outlast their token. */
     caller_outlast_token(loop, &http_caller_of(req)->caller);
-    if (query_lacks_dry_run(req, loop)) {
+    if (query_is_unambiguous(req, loop, NULL) && query_lacks_dry_run(req, loop)) {
         etcd_endpoint(req, loop, path.base, path.len);
     }
 }

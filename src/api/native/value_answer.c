@@ -137,64 +137,60 @@ static void send_raw(h2o_req_t *req, struct loop *loop, const struct value_asked
 
 /* ---- Sending a value as JSON ---- */
 
-/* The key, and the record with its value, from which the response {"KEY":"VALUE"} is built. */
-struct pair {
-    const char *key;
-    size_t key_len;
-    const struct tiers_record *record;
-};
-
-/* Sets up the stream that encodes {"K":"value"}. Returns true if the key is not UTF-8, and was
- * therefore percent-encoded. */
-static bool open_stream(h2o_req_t *req, const struct pair *pair, struct json_stream *ret_stream)
+/* Sets up the stream that encodes {"K":"value"}. Returns false if the key or the value is not
+ * UTF-8. Any encoding of such bytes would look like the response for some text. */
+static bool open_stream(h2o_req_t *req, const struct value_asked *asked,
+                        const struct tiers_record *record, struct json_stream *ret_stream)
 {
-    const char *key = pair->key;
-    size_t key_len = pair->key_len, size = 0;
-    bool is_text = json_text_measure(key, key_len, &size);
+    size_t size = 0;
     char *text, *end;
 
-    if (!is_text) {
-        h2o_iovec_t escaped = h2o_uri_escape(&req->pool, key, key_len, "/");
-        key = escaped.base;
-        key_len = size = escaped.len;
+    if (!json_text_measure(asked->key, asked->key_len, &size)) {
+        return false;
     }
     text = end = h2o_mem_alloc_pool(&req->pool, size + 5 + JSON_SLACK_BYTES);
     *end++ = '{';
     *end++ = '"';
-    end = json_text_write(end, key, key_len);
+    end = json_text_write(end, asked->key, asked->key_len);
     *end++ = '"';
     *end++ = ':';
     *end++ = '"';
-    json_stream_open(ret_stream, text, (size_t)(end - text), tiers_record_value(pair->record),
-                     pair->record->value_len, "\"}\n");
-    return !is_text;
+    json_stream_open(ret_stream, text, (size_t)(end - text), tiers_record_value(record),
+                     record->value_len, "\"}\n");
+    return !ret_stream->is_base64;
 }
 
-static void begin_json(h2o_req_t *req, struct loop *loop, const struct tiers_record *record,
-                       bool key_is_escaped, bool value_is_base64)
+/* Responds if the key or the value is not UTF-8, and takes over the reference to the record. A
+ * response without a body cannot be mistaken, so HEAD and 304 describe the raw value. */
+static void send_not_text(h2o_req_t *req, struct loop *loop, const struct value_asked *asked,
+                          const struct tiers_record *record)
 {
-    answer_begin(req, loop, record, H2O_STRLIT("application/json"));
-    if (key_is_escaped) {
-        h2o_add_header_by_str(&req->pool, &req->res.headers, H2O_STRLIT("tierkv-key-encoding"), 0,
-                              NULL, H2O_STRLIT("percent"));
+    if (asked->head) {
+        send_raw(req, loop, asked, record);
+        return;
     }
-    if (value_is_base64) {
-        h2o_add_header_by_str(&req->pool, &req->res.headers, H2O_STRLIT("tierkv-encoding"), 0, NULL,
-                              H2O_STRLIT("base64"));
-    }
+    value_answer_add_etag(req, tiers_record_meta(record)->mod_revision);
+    tiers_record_release(record);
+    respond_error(req, loop, 406, "not_text",
+                  "the key or its value is not UTF-8: read it with ?raw, or in base64 with ?meta",
+                  RESPOND_OUTCOME_NONE);
 }
 
-static void send_small(h2o_req_t *req, struct loop *loop, bool head, const struct pair *pair)
+static void send_small(h2o_req_t *req, struct loop *loop, const struct value_asked *asked,
+                       const struct tiers_record *record)
 {
     struct json_stream stream;
-    bool key_is_escaped = open_stream(req, pair, &stream);
-    size_t size = stream.left;
-    char *text = h2o_mem_alloc_pool(&req->pool, size + JSON_PART_BYTES);
 
+    if (!open_stream(req, asked, record, &stream)) {
+        send_not_text(req, loop, asked, record);
+        return;
+    }
+    const size_t size = stream.left;
+    char *text = h2o_mem_alloc_pool(&req->pool, size + JSON_PART_BYTES);
     json_stream_read(&stream, text, size + JSON_PART_BYTES);
-    begin_json(req, loop, pair->record, key_is_escaped, stream.is_base64);
-    tiers_record_release(pair->record);
-    respond_body(req, text, size, head);
+    answer_begin(req, loop, record, H2O_STRLIT("application/json"));
+    tiers_record_release(record);
+    respond_body(req, text, size, asked->head);
 }
 
 /* A large JSON response that is encoded while it is sent. It is allocated in the request's memory
@@ -237,15 +233,18 @@ static void on_turn_end(h2o_timeout_entry_t *entry)
 {
     struct large *large = H2O_STRUCT_FROM_MEMBER(struct large, turn_end, entry);
     h2o_req_t *req = large->req;
-    const struct pair pair = {large->asked.key, large->asked.key_len, large->record};
-    bool key_is_escaped = open_stream(req, &pair, &large->stream);
+    const struct tiers_record *record = large->record;
 
     large->record = NULL;
-    if (!room_find(req, large->loop, &large->asked, pair.record, large->stream.left)) {
+    if (!open_stream(req, &large->asked, record, &large->stream)) {
+        send_not_text(req, large->loop, &large->asked, record);
         return;
     }
-    large->record = pair.record;
-    begin_json(req, large->loop, pair.record, key_is_escaped, large->stream.is_base64);
+    if (!room_find(req, large->loop, &large->asked, record, large->stream.left)) {
+        return;
+    }
+    large->record = record;
+    answer_begin(req, large->loop, record, H2O_STRLIT("application/json"));
     if (large->asked.head) {
         respond_body(req, NULL, large->stream.left, true);
         return;
@@ -406,7 +405,7 @@ void value_answer(h2o_req_t *req, struct loop *loop, const struct value_asked *a
     } else if (asked->query.raw) {
         send_raw(req, loop, asked, record);
     } else if (record->value_len < BUFFERS_LARGE_BYTES) {
-        send_small(req, loop, asked->head, &(struct pair){asked->key, asked->key_len, record});
+        send_small(req, loop, asked, record);
     } else {
         send_large(req, loop, asked, record);
     }

@@ -10,6 +10,8 @@
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
 
 #define LITERAL(text) ((uint8_t *)(uintptr_t)(text))
 #define LIVES         (NGHTTP2_NV_FLAG_NO_COPY_NAME | NGHTTP2_NV_FLAG_NO_COPY_VALUE)
@@ -192,6 +194,16 @@ static struct grpc_stream *stream_need(struct grpc_session *session, int32_t id)
     return stream;
 }
 
+/* Notes the value of a header that has one value. `hash` is that header's field of `head`. */
+static void single_note(struct session_request_head *head, uint64_t *hash, const uint8_t *value,
+                        size_t n)
+{
+    const uint64_t earlier = *hash;
+
+    *hash = XXH3_64bits(value, n);
+    head->is_ambiguous |= earlier != 0 && earlier != *hash;
+}
+
 /* Handles the :path header by looking up the gRPC method. An unknown path is also recorded for
  * relay.c, because only the complete headers show whether the request is gRPC or plain HTTP. */
 static int path_take(struct grpc_session *session, int32_t id, const uint8_t *path, size_t n)
@@ -262,6 +274,7 @@ static int on_header(nghttp2_session *http2, const nghttp2_frame *frame, const u
         relay_field_add(other, h2o_iovec_init(name, name_n), h2o_iovec_init(value, value_n));
     }
     if (IS(name, name_n, ":path")) {
+        single_note(head, &head->path_hash, value, value_n);
         return path_take(session, frame->hd.stream_id, value, value_n);
     }
     if (IS(name, name_n, ":method")) {
@@ -283,10 +296,13 @@ static int on_header(nghttp2_session *http2, const nghttp2_frame *frame, const u
     } else if (head->method != NULL && !head->method->unary &&
                (IS(name, name_n, "tierkv-client") || IS(name, name_n, "user-agent"))) {
         return client_take(session, frame->hd.stream_id, name[0] == 't', value, value_n);
-    } else if (IS(name, name_n, "token") || IS(name, name_n, "authorization")) {
-        return token_take(session, frame->hd.stream_id,
-                          name[0] == 't' ? STREAM_CREDENTIAL_TOKEN
-                                         : STREAM_CREDENTIAL_AUTHORIZATION,
+    } else if (IS(name, name_n, "token")) {
+        single_note(head, &head->token_hash, value, value_n);
+        return token_take(session, frame->hd.stream_id, STREAM_CREDENTIAL_TOKEN,
+                          h2o_iovec_init(value, value_n));
+    } else if (IS(name, name_n, "authorization")) {
+        single_note(head, &head->authorization_hash, value, value_n);
+        return token_take(session, frame->hd.stream_id, STREAM_CREDENTIAL_AUTHORIZATION,
                           h2o_iovec_init(value, value_n));
     }
     return 0;

@@ -57,6 +57,9 @@ struct session_request_head {
     char path[128], encoding[32];
     /* The request's struct grpc_stream was already created, so `method` can no longer change. */
     bool has_stream;
+    /* Hashes of the headers that have one value, or 0 while a header has not come. */
+    uint64_t path_hash, token_hash, authorization_hash;
+    bool is_ambiguous; /* One of these headers came with two values */
     /* The remaining fields describe a plain HTTP request for relay.c. */
     bool is_other; /* The path names no gRPC method */
     bool is_malformed, has_length;

@@ -385,6 +385,9 @@ static void head_check(struct grpc_stream *stream)
     } else if (!head->is_grpc) {
         stream->http_status = 415;
         end_with(stream, GRPC_INVALID_ARGUMENT, "invalid gRPC request content-type");
+    } else if (head->is_ambiguous) {
+        end_with(stream, GRPC_INVALID_ARGUMENT,
+                 ":path, token or authorization is given twice, with different values");
     } else if (head->timeout_is_wrong) {
         stream->http_status = 400;
         end_with(stream, GRPC_INTERNAL, "malformed grpc-timeout");

@@ -1,5 +1,5 @@
 /* The handler that libh2o calls for every HTTP request. It refuses a request with an ambiguous body
- * length, with too many headers, beyond the connection limit, or from a forbidden origin. It
+ * length or header, with too many headers, beyond the connection limit, or from a forbidden origin. It
  * reserves memory for parsing a large body, and then passes the request to authenticate_request().
  */
 #include "front/http/entry.h"
@@ -13,8 +13,10 @@
 #include "front/http/intake.h"
 #include "front/http/origin.h"
 #include "front/http/respond.h"
+#include "front/http/single_headers.h"
 #include "runtime/metrics.h"
 
+#include <stdio.h>
 #include <string.h>
 
 /* The longest time from the first to the last byte of an HTTP/1 request. */
@@ -47,7 +49,7 @@ static void count_method(const h2o_req_t *req)
 }
 
 /* Reduces a request target in absolute form (http://host/path), as clients send it to proxies, to
- * its path. */
+ * its path. Its host replaces the Host header (RFC 9112, 3.2.2). */
 static void to_origin_form(h2o_req_t *req)
 {
     const char *base = req->path.base, *authority, *end = base + req->path.len;
@@ -70,6 +72,7 @@ static void to_origin_form(h2o_req_t *req)
         }
         req->query_at -= (size_t)(path - base);
     }
+    req->authority = req->input.authority = h2o_iovec_init(authority, (size_t)(path - authority));
     req->path = req->input.path = h2o_iovec_init(path, (size_t)(end - path));
 }
 
@@ -99,6 +102,15 @@ static bool has_too_many_headers(const h2o_req_t *req)
         cookies += req->headers.entries[i].name == &H2O_TOKEN_COOKIE->buf;
     }
     return req->headers.size - cookies + (cookies > 0) > HEADER_FIELDS_MAX;
+}
+
+static void conflict_refuse(h2o_req_t *req, struct loop *loop, h2o_iovec_t name)
+{
+    char message[128];
+
+    snprintf(message, sizeof(message), "the header %.*s is given twice, with different values",
+             name.len < 64 ? (int)name.len : 64, name.base);
+    respond_error(req, loop, 400, "invalid_header", message, RESPOND_OUTCOME_NOT_APPLIED);
 }
 
 /* Whether the request must be refused because its connection exceeds connections_max. Health checks
@@ -195,6 +207,14 @@ static int on_request(h2o_handler_t *handler, h2o_req_t *req)
                       RESPOND_OUTCOME_NOT_APPLIED);
         return 0;
     }
+    if (req->path.len == 0 || req->path.base[0] != '/') {
+        to_origin_form(req);
+    }
+    const h2o_iovec_t *doubled = single_headers_conflict(req);
+    if (doubled != NULL) {
+        conflict_refuse(req, loop, *doubled);
+        return 0;
+    }
     if (is_surplus(req, loop)) {
         req->http1_is_persistent = 0;
         respond_unavailable(req, loop, "busy", "too many connections are open (connections_max)",
@@ -203,9 +223,6 @@ static int on_request(h2o_handler_t *handler, h2o_req_t *req)
     }
     if (!origin_admit(req, loop)) {
         return 0;
-    }
-    if (req->path.len == 0 || req->path.base[0] != '/') {
-        to_origin_form(req);
     }
     if (req->entity.len < PARSED_FREE_BYTES) {
         authenticate_request(req, loop);

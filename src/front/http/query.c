@@ -58,6 +58,17 @@ bool query_read_none(h2o_req_t *req, struct loop *loop)
     return true;
 }
 
+bool query_is_unambiguous(h2o_req_t *req, struct loop *loop, const char *const *repeatable)
+{
+    const h2o_iovec_t text = query_of(req);
+    char error_text[URI_ERROR_BYTES];
+
+    if (!parameters_agree(text.base, text.len, repeatable, error_text)) {
+        return refuse(req, loop, error_text);
+    }
+    return true;
+}
+
 bool query_lacks_dry_run(h2o_req_t *req, struct loop *loop)
 {
     const char *end = req->path.base + req->path.len;

@@ -12,6 +12,9 @@ bool query_read_key(h2o_req_t *req, struct loop *loop, struct uri_query *ret_que
 bool query_read_history(h2o_req_t *req, struct loop *loop, struct uri_query *ret_query);
 /* Checks that the request has no parameter. Otherwise responds with 400 and returns false. */
 bool query_read_none(h2o_req_t *req, struct loop *loop);
+/* Checks the query of an API that ignores unknown parameters, as parameters_agree() does. If it is
+ * ambiguous, responds with 400 and returns false. */
+bool query_is_unambiguous(h2o_req_t *req, struct loop *loop, const char *const *repeatable);
 /* Checks that the query does not ask for a dry run. If it does, responds with 400 and returns
  * false. APIs that ignore unknown parameters call this before a write, because a client that asks
  * for a dry run relies on nothing being written. */

@@ -310,7 +310,7 @@ void report_begin(h2o_req_t *req, struct loop *loop, const struct route *route)
     const size_t n_nodes = query_split(report, &node);
     long n = 0;
     if (n_nodes == 1 && node.len < sizeof(name)) {
-        n = uri_decode(node.base, node.len, name);
+        n = uri_query_decode(node.base, node.len, name);
     }
     if (n_nodes > 0 && (n < 1 || strlen(name) != (size_t)n)) {
         report_error(report, 400, "invalid_query", "node takes the id of one member");

@@ -158,6 +158,102 @@ SERVER_TEST(no_native_read_takes_two_values_of_a_parameter)
     }
 }
 
+static long status_by(struct fixture *f, const char *path, const char *header, const char *second)
+{
+    return http_status((struct http_request){.method = "PUT",
+                                             .address = f->address,
+                                             .path = path,
+                                             .body = "1",
+                                             .headers = {header, second}});
+}
+
+SERVER_TEST(no_api_takes_two_values_of_a_header_that_has_one)
+{
+    static const char *const headers[][2] = {{"Authorization: Bearer a", "authorization: Bearer b"},
+                                             {"Idempotency-Key: a", "Idempotency-Key: b"},
+                                             {"X-Consul-Token: a", "X-Consul-Token: b"},
+                                             {"Grpc-Metadata-Token: a", "Grpc-Metadata-Token: b"},
+                                             {"tierkv-by: a", "tierkv-by: b"}};
+    struct fixture *f = start(test_state);
+
+    for (size_t i = 0; i < sizeof(headers) / sizeof(headers[0]); i++) {
+        assert_int_equal(status_by(f, "/key/a", headers[i][0], headers[i][1]), 400);
+        assert_int_equal(status_by(f, "/v1/kv/a", headers[i][0], headers[i][1]), 400);
+        assert_int_equal(status_by(f, "/v3/kv/put", headers[i][0], headers[i][1]), 400);
+    }
+    assert_int_equal(status_by(f, "/key/a", "tierkv-by: a", "tierkv-by: a"), 200);
+    assert_int_equal(status_by(f, "/key/a", "Via: a", "Via: b"), 200);
+}
+
+SERVER_TEST(the_other_apis_take_one_value_of_a_parameter_or_field)
+{
+    static const char *const requests[][4] = {
+        {"PUT", "/v1/kv/a?cas=0&c%61s=7", "1", "given twice"},
+        {"GET", "/v1/kv/a?dc=dc1&dc=dc2", NULL, "given twice"},
+        {"PUT", "/v1/kv/a?release=%zz", "1", "escape"},
+        {"PUT", "/v1/session/create", "{\"TTL\":\"1h\",\"TTL\":\"2h\"}", "duplicate"},
+        {"PUT", "/v1/session/create", "{\"TTL\":\"1h\",\"ttl\":\"2h\"}", "given twice"},
+        {"PUT", "/v1/txn", "[{\"KV\":{\"Verb\":\"get\",\"Key\":\"a\",\"key\":\"b\"}}]",
+         "given twice"},
+        {"PUT", "/v1/txn", "[{\"KV\":{\"Verb\":\"get\",\"Key\":\"a\"},\"Node\":{}}]", "Only"},
+        {"POST", "/v3/kv/range?a=1&a=2", "{\"key\":\"YQ==\"}", "given twice"},
+        {"POST", "/v3/kv/range", "{\"key\":\"YQ==\",\"key\":\"Yg==\"}", "duplicate"},
+        {"POST", "/v3/kv/range", "{\"key\":\"YQ==\",\"range_end\":\"\",\"rangeEnd\":\"AA==\"}",
+         "given twice"},
+        {"POST", "/v3/kv/txn",
+         "{\"success\":[{\"request_range\":{\"key\":\"YQ==\"},\"request_put\":{\"key\":\"YQ==\"}}]"
+         "}",
+         "exclude each other"},
+    };
+    struct fixture *f = *test_state;
+
+    f->options.datacenter = "dc1";
+    start(test_state);
+    for (size_t i = 0; i < sizeof(requests) / sizeof(requests[0]); i++) {
+        expect_refused(f, requests[i][0], requests[i][1], requests[i][2], requests[i][3]);
+    }
+    expect_status(f, "PUT", "/v1/kv/a?dc=dc1&dc=dc1&tag=a&tag=b", "1", 200);
+    expect_status(f, "PUT", "/v1/session/create", "{\"TTL\":\"1h\",\"ttl\":\"1h\"}", 200);
+    expect_status(f, "PUT", "/v1/txn", "[{\"KV\":{\"Verb\":\"get\",\"Key\":\"a\"},\"Node\":null}]",
+                  200);
+}
+
+SERVER_TEST(no_route_of_consul_serves_another_namespace_partition_or_peer)
+{
+    static const char *const queries[] = {"ns=test", "%6Es=*", "partition=test", "peer=other",
+                                          "sameness-group=all"};
+    struct fixture *f = *test_state;
+    char path[160];
+
+    f->options.datacenter = "dc1";
+    start(test_state);
+    for (const struct route *row = consul_routes.rows; row < consul_routes.rows + consul_routes.n;
+         row++) {
+        for (size_t i = 0; i < sizeof(queries) / sizeof(queries[0]); i++) {
+            const bool gets = row->methods == NULL || strstr(row->methods, "GET") != NULL;
+            snprintf(path, sizeof(path), "%s%s?%s", row->path, row->has_rest ? "a" : "",
+                     queries[i]);
+            expect_refused(f, gets ? "GET" : "PUT", path, NULL, "are not supported");
+        }
+    }
+    assert_int_equal(status_by(f, "/v1/kv/a", "X-Consul-Namespace: test", NULL), 400);
+    assert_int_equal(status_by(f, "/v1/kv/a", "X-Consul-Partition: test", NULL), 400);
+    expect_refused(f, "PUT", "/v1/txn",
+                   "[{\"KV\":{\"Verb\":\"set\",\"Key\":\"a\",\"Namespace\":\"test\"}}]",
+                   "Namespaces");
+    expect_refused(f, "PUT", "/v1/session/create",
+                   "{\"ServiceChecks\":[{\"ID\":\"a\",\"namespace\":\"test\"}]}", "Namespaces");
+    expect_status(f, "PUT", "/v1/kv/a?datacenter=dc2", "1", 500);
+    expect_status(f, "GET", "/v1/status/leader?dc=dc2", NULL, 500);
+    expect_status(f, "GET", "/key/a", NULL, 404);
+
+    assert_int_equal(
+        status_by(f, "/v1/kv/a?ns=default&partition=&peer=", "X-Consul-Namespace: default", NULL),
+        200);
+    expect_status(f, "PUT", "/v1/txn",
+                  "[{\"KV\":{\"Verb\":\"get\",\"Key\":\"a\",\"Namespace\":\"\"}}]", 200);
+}
+
 SERVER_TEST(a_plus_is_a_blank_in_a_query_and_a_plus_in_a_path)
 {
     struct fixture *f = start(test_state);

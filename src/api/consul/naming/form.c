@@ -5,6 +5,7 @@
  */
 #include "api/consul/naming/form.h"
 
+#include "api/consul/json_body.h"
 #include "base/duration.h"
 #include "base/json/tree.h"
 #include "base/utf8.h"
@@ -142,7 +143,7 @@ json_t *form_parse(struct form *form, h2o_iovec_t body)
     json_error_t error;
     json_t **root = h2o_mem_alloc_shared(form->pool, sizeof(*root), root_release);
     form->root = root;
-    *root = json_loadb(body.base, body.len, JSON_DECODE_ANY, &error);
+    *root = json_body_load(body, &error);
     if (*root == NULL) {
         form_fail(form, 400, "Request decode failed: %s", error.text);
     }

@@ -273,27 +273,15 @@ static struct naming_texts values_read(struct form *form, h2o_req_t *req, const 
                                        bool are_pairs)
 {
     const char *texts[2 * CONDITIONS_MAX];
-    size_t n = 0;
-    const size_t from = req->query_at != SIZE_MAX ? req->query_at + 1 : req->path.len;
-    char *rest = h2o_strdup(form->pool, req->path.base + from, req->path.len - from).base;
-    for (char *plus = strchr(rest, '+'); plus != NULL; plus = strchr(plus, '+')) {
-        *plus = ' ';
-    }
-    while (rest != NULL) {
-        char *value = strsep(&rest, "&");
-        if (strcmp(strsep(&value, "="), name) != 0 || value == NULL || *value == '\0') {
+    size_t n = 0, place = 0;
+    for (char *value; (value = query_next(req, name, &place).base) != NULL;) {
+        if (*value == '\0') {
             continue;
-        }
-        const long length = uri_decode(value, strlen(value), value);
-        if (length < 0) {
-            form_fail(form, 400, "Invalid escape in %s", name);
-            break;
         }
         if (n == (are_pairs ? 2 : 1) * (size_t)CONDITIONS_MAX) {
             form_fail(form, 400, "%s may be given at most %d times", name, CONDITIONS_MAX);
             break;
         }
-        value[length] = '\0';
         if (are_pairs) {
             texts[n++] = strsep(&value, ":");
         }
@@ -304,9 +292,6 @@ static struct naming_texts values_read(struct form *form, h2o_req_t *req, const 
 
 static void conditions_read(struct form *form, h2o_req_t *req, struct naming_query *query)
 {
-    /* Check the percent escapes in ?filter, and discard the values. Without this check, a filter
-     * with a malformed escape would count as empty, and match everything. */
-    (void)values_read(form, req, "filter", false);
     query->node_meta = values_read(form, req, "node-meta", true);
     if (query->subject == NAMING_OF_INSTANCES || query->subject == NAMING_OF_HEALTH) {
         query->tags = values_read(form, req, "tag", false);

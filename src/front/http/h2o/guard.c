@@ -410,19 +410,11 @@ void h2o_http2_accept(h2o_accept_ctx_t *ctx, h2o_socket_t *sock, struct timeval 
 
 /* Refuses the upgrade from HTTP/1.1 to HTTP/2: the request is answered by HTTP/1.1, as the standard
  * allows. In an upgrade, the library would add the HTTP/2 connection to its list before the
- * connection has a socket, and then crash. The connection stays open, because clients ask for the
- * upgrade with each request. */
+ * connection has a socket, and then crash. */
 int h2o_http2_handle_upgrade(h2o_req_t *request, struct timeval connected_at)
 {
-    ssize_t at = h2o_find_header(&request->headers, H2O_TOKEN_CONNECTION, -1);
-
+    (void)request;
     (void)connected_at;
-    if (at >= 0 && !request->conn->ctx->shutdown_requested) {
-        const h2o_iovec_t *value = &request->headers.entries[at].value;
-        request->http1_is_persistent =
-            request->version > 0x100 &&
-            !h2o_contains_token(value->base, value->len, H2O_STRLIT("close"), ',');
-    }
     return -1;
 }
 

@@ -1,11 +1,14 @@
 /* Overrides h2o_hpack_parse_headers(), which libh2o calls for the headers of each HTTP/2 request.
- * The override does five things:
+ * The override does these things:
  *
  * - It keeps libh2o from decoding Cache-Digest. That header serves only server push, and its
  *   decoded form takes 48 bytes for each character, outside every budget.
  * - It admits streams beyond libh2o's built-in limit.
  * - It skips the decoding of a repeated Authorization header (auth_header_cache.h).
  * - It makes malformed headers fail only their stream, where possible.
+ * - It takes Host for a missing :authority, and refuses a Content-Length without its body (RFC
+ *   9113, 8.3.1 and 8.1.1).
+ * - It discards trailers, which libh2o would add to the headers (RFC 9110, 6.5.1).
  * - It answers "Expect: 100-continue" at once. That is safe: the body is still to come, so no part
  *   of the final response has been written.
  *
@@ -43,6 +46,17 @@ static void write_continue(h2o_http2_conn_t *http2, uint32_t stream_id)
     static const uint8_t status[] = {0x08, 3, '1', '0', '0'};
 
     guard_streams_send_headers(http2, stream_id, h2o_iovec_init(status, sizeof(status)), 0);
+}
+
+static void authority_complete(h2o_req_t *req)
+{
+    if (req->input.authority.base != NULL) {
+        return;
+    }
+    const ssize_t at = h2o_find_header(&req->headers, H2O_TOKEN_HOST, -1);
+    if (at != -1) {
+        req->input.authority = req->headers.entries[at].value;
+    }
 }
 
 /* ---- Keeping the connection usable after malformed or discarded headers ---- */
@@ -128,6 +142,7 @@ int h2o_hpack_parse_headers(h2o_req_t *req, h2o_hpack_header_table_t *header_tab
     if (http2->num_streams.pull.open > GUARD_LIBRARY_STREAMS_MAX) {
         guard_streams_admit(http2, stream);
     }
+    const size_t n_headers = req->headers.size;
     const size_t parsed = auth_header_cache_find(connection, src, len);
     const int error = library_parse(req, header_table, src, parsed, pseudo_header_exists_map,
                                     content_length, NULL, err_desc);
@@ -135,7 +150,16 @@ int h2o_hpack_parse_headers(h2o_req_t *req, h2o_hpack_header_table_t *header_tab
         return error_confine(stream, error, src, len, pseudo_header_exists_map);
     }
     auth_header_cache_settle(connection, req, src, len, parsed);
-    if (stream->_req_body != NULL && !is_trailer && is_asking(req)) {
+    if (is_trailer) {
+        req->headers.size = n_headers;
+        return 0;
+    }
+    authority_complete(req);
+    const bool has_body = stream->_req_body != NULL;
+    if (!has_body && *content_length != 0 && *content_length != SIZE_MAX) {
+        /* libh2o resets the stream of a request without a method. */
+        *pseudo_header_exists_map = 0;
+    } else if (has_body && is_asking(req)) {
         /* The client waits for "100 Continue". */
         write_continue(http2, stream->stream_id);
     }
@@ -146,6 +170,8 @@ int h2o_hpack_parse_headers(h2o_req_t *req, h2o_hpack_header_table_t *header_tab
 
 __attribute__((constructor)) static void find_library(void)
 {
+    /* By default, libh2o drops the Host header of HTTP/2. */
+    H2O_TOKEN_HOST->http2_should_reject = 0;
     *(void **)&library_parse = dlsym(RTLD_NEXT, "h2o_hpack_parse_headers");
 }
 

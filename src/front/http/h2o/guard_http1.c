@@ -10,6 +10,7 @@
 #include "base/number.h"
 
 #include <dlfcn.h>
+#include <h2o/string_.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
@@ -83,6 +84,50 @@ static bool headers_tidy(struct phr_header *headers, size_t n)
     return true;
 }
 
+static bool is_named(const struct phr_header *header, const char *name, size_t n)
+{
+    return h2o_lcstris(header->name, header->name_len, name, n);
+}
+
+/* Whether the request has one Host header. HTTP/1.0 may have none. */
+static bool has_one_host(const struct phr_header *headers, size_t n, int minor_version)
+{
+    size_t hosts = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        hosts += is_named(&headers[i], H2O_STRLIT("host"));
+    }
+    return hosts == 1 || (hosts == 0 && minor_version == 0);
+}
+
+/* Makes a connection of HTTP/1.1 stay open unless the request says "close" (RFC 9112, 9.3). libh2o
+ * reads only the last Connection header, and closes unless it says "keep-alive". So that header is
+ * replaced by one that libh2o understands. */
+static void connection_spell_out(struct phr_header *headers, size_t n)
+{
+    struct phr_header *last = NULL;
+    bool closes = false, upgrades = false;
+
+    for (struct phr_header *header = headers; header < headers + n; header++) {
+        if (is_named(header, H2O_STRLIT("connection"))) {
+            closes |=
+                h2o_contains_token(header->value, header->value_len, H2O_STRLIT("close"), ',');
+            upgrades |=
+                h2o_contains_token(header->value, header->value_len, H2O_STRLIT("upgrade"), ',');
+            last = header;
+        }
+    }
+    if (last == NULL) {
+        return;
+    }
+    if (closes) {
+        last->value = upgrades ? "close, upgrade" : "close";
+    } else {
+        last->value = upgrades ? "keep-alive, upgrade" : "keep-alive";
+    }
+    last->value_len = strlen(last->value);
+}
+
 /* ---- Decoding a chunked body ---- */
 
 static int after_length(const struct phr_chunked_decoder *decoder, char c)
@@ -141,9 +186,15 @@ int phr_parse_request(const char *bytes, size_t n, const char **ret_method, size
     int length = library_parse(bytes, n, ret_method, ret_method_len, ret_path, ret_path_len,
                                ret_minor_version, headers, n_headers, n_before);
 
-    if (length > 0 &&
-        (*ret_method_len == 0 || *ret_path_len == 0 || !headers_tidy(headers, *n_headers))) {
+    if (length <= 0) {
+        return length;
+    }
+    if (*ret_method_len == 0 || *ret_path_len == 0 || !headers_tidy(headers, *n_headers) ||
+        !has_one_host(headers, *n_headers, *ret_minor_version)) {
         return MALFORMED;
+    }
+    if (*ret_minor_version > 0) {
+        connection_spell_out(headers, *n_headers);
     }
     return length;
 }

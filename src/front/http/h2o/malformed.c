@@ -45,7 +45,7 @@ static const char *line_answer(const char *line, size_t n)
     if (memchr(target, ' ', (size_t)(version - target)) != NULL) {
         return BAD_REQUEST("the path has blanks: send them as %20");
     }
-    return BAD_REQUEST("a header field of the request is malformed");
+    return BAD_REQUEST("a header field of the request is malformed, or Host is missing or doubled");
 }
 
 const char *malformed_answer(const char *head, size_t n, size_t bytes_max, size_t fields_max)

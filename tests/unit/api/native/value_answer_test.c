@@ -64,6 +64,30 @@ SERVER_TEST(every_version_gets_the_whole_text)
     http_free(&raw);
 }
 
+SERVER_TEST(bytes_that_are_not_text_are_never_sent_as_text)
+{
+    static const char *const keys[] = {"/key/small", "/key/large", "/key/%FF"};
+    static char large[VALUE_BYTES + 1];
+    struct fixture *f = start_with_long_values(test_state);
+    char path[64];
+
+    memset(large, 0xf6, VALUE_BYTES);
+    expect_status(f, "PUT", keys[0], "K\xf6ln", 200);
+    expect_status(f, "PUT", keys[1], large, 200);
+    expect_status(f, "PUT", keys[2], "text", 200);
+    for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
+        expect_error(f, "GET", keys[i], NULL, 406, "not_text", NULL);
+        expect_status(f, "HEAD", keys[i], NULL, 200);
+        snprintf(path, sizeof(path), "%s?after=0", keys[i]);
+        expect_error(f, "GET", path, NULL, 406, "not_text", NULL);
+        snprintf(path, sizeof(path), "%s?meta", keys[i]);
+        struct http_answer row = run(f, HTTP_2, "GET", path, NULL);
+        assert_non_null(strstr(row.body, "_base64"));
+        http_free(&row);
+    }
+    expect_body(f, "/key/small?raw", "K\xf6ln", 4);
+}
+
 /* libh2o makes the buffer of an HTTP/1.1 answer no larger than the answer, whatever room it names.
  * AddressSanitizer sees a byte beyond. */
 SERVER_TEST(a_text_is_written_into_its_own_buffer_only)

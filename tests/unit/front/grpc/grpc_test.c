@@ -4,6 +4,7 @@
 #include "lib/wire.h"
 #include "unit/front/frames.h"
 
+#include <nghttp2/nghttp2.h>
 #include <zlib.h>
 
 static void expect_result(const struct grpc_result *result, int code, const char *message)
@@ -176,6 +177,38 @@ SERVER_TEST(a_wrong_call_is_refused_and_the_connection_goes_on)
         expect_echo(client, "next", 4);
     }
     grpc_client_close(client);
+}
+
+SERVER_TEST(a_call_has_one_token)
+{
+    static const char rest[] = "\0\14content-type\20application/grpc\0\5token\1a\0\5token\1b";
+    unsigned char fields[WIRE_REQUEST_BYTES_MAX + sizeof(rest)];
+    const size_t n = fields_write(fields, "POST", "/test.Test/Echo", 0);
+    struct frames frames = {0};
+    nghttp2_hd_inflater *inflater;
+    int fd = raw_connect(grpc_start(test_state)->address), flags = 0;
+    bool is_refused = false;
+    size_t left;
+
+    memcpy(fields + n, rest, sizeof(rest) - 1);
+    raw_http2_begin(fd);
+    frames_add(&frames, WIRE_HEADERS, WIRE_END_HEADERS, 1, fields, n + sizeof(rest) - 1);
+    frames_add(&frames, WIRE_DATA, WIRE_END_STREAM, 1, "\0\0\0\0", 5);
+    frames_send(&frames, fd);
+    unsigned char *answer = frame_read(fd, WIRE_HEADERS, &left);
+    assert_int_equal(nghttp2_hd_inflate_new(&inflater), 0);
+    for (const unsigned char *at = answer; left > 0;) {
+        nghttp2_nv field;
+        const ssize_t used = nghttp2_hd_inflate_hd2(inflater, &field, &flags, at, left, 1);
+        assert_true(used > 0 && (flags & NGHTTP2_HD_INFLATE_EMIT) != 0);
+        is_refused |= memmem(field.value, field.valuelen, "given twice", 11) != NULL;
+        at += used;
+        left -= (size_t)used;
+    }
+    assert_true(is_refused);
+    nghttp2_hd_inflate_del(inflater);
+    free(answer);
+    close(fd);
 }
 
 SERVER_TEST(any_authority_is_accepted)

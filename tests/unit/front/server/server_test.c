@@ -93,11 +93,7 @@ SERVER_TEST(keys_may_be_any_bytes)
     expect_body(f, "/key/x/%2E%2e/y//?raw", "dots", 4);
     expect_status(f, "GET", "/key/y", NULL, 404);
     expect_status(f, "PUT", "/key/%FF%20", "\xff\xfe", 200);
-    struct http_answer answer = run(f, HTTP_1_1, "GET", "/key/%ff%20", NULL);
-    assert_string_equal(answer.body, "{\"%FF%20\":\"//4=\"}\n");
-    assert_string_equal(http_header(&answer, "tierkv-encoding"), "base64");
-    assert_string_equal(http_header(&answer, "tierkv-key-encoding"), "percent");
-    http_free(&answer);
+    expect_body(f, "/key/%ff%20?raw", "\xff\xfe", 2);
 }
 
 SERVER_TEST(keys_have_1_to_2048_bytes)

@@ -1,4 +1,4 @@
-/* Headers of HTTP/2 that libh2o must not handle alone: Expect: 100-continue, and Cache-Digest. */
+/* Headers of HTTP/2 that libh2o must not handle alone, such as Expect, Host and Cache-Digest. */
 #include "unit/front/server_fixture.h"
 
 #include "lib/memory_peak.h"
@@ -130,5 +130,95 @@ SERVER_TEST(a_cache_digest_takes_no_more_memory_than_other_headers)
     frames_add(&frames, WIRE_DATA, WIRE_END_STREAM, 1, "value", 5);
     frames_send(&frames, fd);
     expect_fields(fd, "\x88", 1);
+    close(fd);
+}
+
+/* Adds a header block of names and values, which end with NULL. */
+static void add_block(struct frames *frames, unsigned flags, uint32_t stream,
+                      const char *const *texts)
+{
+    unsigned char block[512];
+    size_t n = 0;
+
+    for (size_t i = 0; texts[i] != NULL; i++) {
+        if (i % 2 == 0) {
+            block[n++] = 0;
+        }
+        block[n++] = (unsigned char)strlen(texts[i]);
+        memcpy(block + n, texts[i], strlen(texts[i]));
+        n += strlen(texts[i]);
+    }
+    frames_add(frames, WIRE_HEADERS, WIRE_END_HEADERS | flags, stream, block, n);
+}
+
+#define PUT_WITH(...)                                                                              \
+    (const char *const[])                                                                          \
+    {                                                                                              \
+        ":method", "PUT", ":scheme", "http", ":path", "/key/a", __VA_ARGS__, NULL                  \
+    }
+
+static void expect_text(struct frames *frames, int fd, const char *text)
+{
+    size_t n;
+
+    frames_send(frames, fd);
+    char *body = (char *)frame_read(fd, WIRE_DATA, &n);
+    if (strstr(body, text) == NULL) {
+        fail_msg("%s", body);
+    }
+    free(body);
+}
+
+SERVER_TEST(host_stands_for_a_missing_authority_and_may_not_contradict_it)
+{
+    struct frames frames = {0};
+    int fd = raw_connect(start(test_state)->address);
+
+    raw_http2_begin(fd);
+    add_block(&frames, WIRE_END_STREAM, 1,
+              PUT_WITH("host", "localhost", "origin", "http://localhost"));
+    expect_text(&frames, fd, "revision");
+    add_block(&frames, WIRE_END_STREAM, 3,
+              PUT_WITH(":authority", "localhost", "host", "LocalHost"));
+    expect_text(&frames, fd, "revision");
+    add_block(&frames, WIRE_END_STREAM, 5, PUT_WITH(":authority", "localhost", "host", "other"));
+    expect_text(&frames, fd, "host is given twice");
+    add_block(&frames, WIRE_END_STREAM, 7, PUT_WITH("host", "localhost", "host", "other"));
+    expect_text(&frames, fd, "host is given twice");
+    close(fd);
+}
+
+SERVER_TEST(a_length_without_its_body_stores_nothing)
+{
+    struct fixture *f = start(test_state);
+    struct frames frames = {0};
+    int fd = raw_connect(f->address);
+    size_t n;
+
+    expect_status(f, "PUT", "/key/a", "old", 200);
+    raw_http2_begin(fd);
+    add_block(&frames, WIRE_END_STREAM, 1, PUT_WITH("content-length", "5"));
+    frames_send(&frames, fd);
+    free(frame_read(fd, WIRE_RST_STREAM, &n));
+    add_block(&frames, 0, 3, PUT_WITH("content-length", "5"));
+    frames_add(&frames, WIRE_DATA, WIRE_END_STREAM, 3, "new", 3);
+    frames_send(&frames, fd);
+    free(frame_read(fd, WIRE_RST_STREAM, &n));
+    expect_body(f, "/key/a?raw", "old", 3);
+    add_block(&frames, WIRE_END_STREAM, 5, PUT_WITH("content-length", "0"));
+    expect_text(&frames, fd, "revision");
+    close(fd);
+}
+
+SERVER_TEST(a_trailer_is_no_header)
+{
+    struct frames frames = {0};
+    int fd = raw_connect(start(test_state)->address);
+
+    raw_http2_begin(fd);
+    add_block(&frames, 0, 1, PUT_WITH(":authority", "localhost"));
+    frames_add(&frames, WIRE_DATA, 0, 1, "value", 5);
+    add_block(&frames, WIRE_END_STREAM, 1, (const char *const[]){"content-encoding", "gzip", NULL});
+    expect_text(&frames, fd, "revision");
     close(fd);
 }

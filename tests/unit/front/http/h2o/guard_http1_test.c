@@ -26,6 +26,38 @@ static void expect_refused(const struct fixture *f, const char *request, const c
     close(fd);
 }
 
+SERVER_TEST(a_request_names_one_host)
+{
+    static const char old[] = "GET /livez HTTP/1.0\r\n\r\n";
+    struct fixture *f = start(test_state);
+
+    expect_refused(f, "GET /livez HTTP/1.1\r\n\r\n", "");
+    expect_refused(f, "GET /livez HTTP/1.1\r\nHost: a\r\nhost: a\r\n\r\n", "");
+    expect_refused(f, "GET /livez HTTP/1.0\r\nHost: a\r\nhost: b\r\n\r\n", "");
+    int fd = raw_connect(f->address);
+    raw_send(fd, old, strlen(old));
+    free(raw_read_until(fd, "ok\n"));
+    close(fd);
+}
+
+SERVER_TEST(a_connection_stays_open_unless_the_request_says_close)
+{
+    static const char requests[] =
+        "GET /livez HTTP/1.1\r\nhost: x\r\nConnection: Upgrade\r\nUpgrade: TLS/1.2\r\n\r\n"
+        "GET /livez HTTP/1.1\r\nhost: x\r\nConnection: TE\r\n\r\n"
+        "GET /key/a HTTP/1.1\r\nhost: x\r\nConnection: close\r\nConnection: keep-alive\r\n\r\n"
+        "PUT /key/a HTTP/1.1\r\nhost: x\r\n\r\n";
+    struct fixture *f = start(test_state);
+    int fd = raw_connect(f->address);
+
+    raw_send(fd, requests, strlen(requests));
+    char *answers = raw_read_until(fd, NULL);
+    assert_non_null(strstr(answers, "no such key"));
+    assert_null(strstr(answers, "revision"));
+    free(answers);
+    close(fd);
+}
+
 SERVER_TEST(a_body_in_chunks_may_come_in_pieces_of_any_size)
 {
     static const char request[] =
