@@ -151,6 +151,12 @@ TEST_WITH(refusals_name_their_cause_and_change_nothing, NULL, catalog_clear)
     const uint64_t index = naming_index_of(HEALTH);
     naming_put_gets(SERVICE "register", "", 400, "Missing service name");
     naming_put_gets(SERVICE "register", "{", 400, "Request decode failed");
+    naming_put_gets(SERVICE "register", "{'Name':'web','name':'db'}", 400, "given twice");
+    naming_put_gets(SERVICE "register", "{'Name':'web','Checks':[{'TTL':'1s','Partition':'a'}]}",
+                    400, "Partitions");
+    naming_put_gets("/v1/catalog/register",
+                    "{'Node':'a','Address':'b','Service':{'Service':'web','PeerName':'c'}}", 400,
+                    "Peers");
     naming_put_gets(SERVICE "register", "{'Name':'web','Port':'1'}", 400, "an integer in Port");
     naming_put_gets(SERVICE "register", "{'Name':'web','Check':{'UDP':'x'}}", 400,
                     "Use a TTL check");
