@@ -34,7 +34,6 @@ static const struct unit {
     {"h", UINT64_C(3600000) * NS_PER_MS, OURS | IN(DURATION_GO), {"hr", "hour", "hours"}},
     {"d", UINT64_C(86400000) * NS_PER_MS, OURS, {"day", "days"}},
     {"", UINT64_C(1000) * NS_PER_MS, IN(DURATION_COMMAND_LINE), {0}},
-    {"", NS_PER_MS, IN(DURATION_SETTING), {0}},
 };
 
 static bool word_is(enum duration_syntax syntax, const char *word, const char *text, size_t n)
@@ -78,6 +77,9 @@ static bool setting_read(const char *text, uint64_t *ret_ms)
         struct decimal decimal;
         if (!decimal_take(&text, &decimal)) {
             return false;
+        }
+        if (is_first && *text == '\0' && decimal.digits == 0) {
+            break; /* Zero is the same in every unit */
         }
         const struct unit *unit = unit_take(DURATION_SETTING, &text, is_first);
         if (unit == NULL || !decimal_scale(&decimal, unit->ns / NS_PER_MS, &ms) ||

@@ -11,7 +11,7 @@ enum duration_syntax {
     /* Like DURATION_NATIVE, but also accepts a number without a unit, which means seconds. */
     DURATION_COMMAND_LINE,
     /* Accepts the native units, longer names such as "min" or "hours", blanks, and the number
-     * formats of base/decimal.h. A number without a unit means milliseconds. Rounds down. */
+     * formats of base/decimal.h. Only 0 may lack a unit. Rounds down. */
     DURATION_SETTING,
     /* The syntax of Go's time.ParseDuration, which has a sign and the units ns and us, but no days.
      * Rounds like duration_of_ns(). */

@@ -20,7 +20,7 @@ static const char head[] =
     "- `tierkvd --help` shows the settings that matter to most users, `--help-all` shows all.\n"
     "- `tierkvd --print-config` prints the settings in force, and where each value came from.\n"
     "- Sizes take KiB, MiB, GiB and TiB; a plain number is bytes.\n"
-    "- Times take ms, s, m, h and d; a plain number is milliseconds, but for `tierkv` seconds.\n"
+    "- Times need a unit: ms, s, m, h or d. Only 0 may lack it.\n"
     "- The file, error messages and the log write `_` in place of `-`: search this page for "
     "`max-value-bytes` if you read `max_value_bytes`.\n"
     "- An empty variable is unset. So is a YAML key without a value, or with an unquoted `~` or "

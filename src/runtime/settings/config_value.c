@@ -375,7 +375,7 @@ void config_value_allowed(const struct config_row *row, char *ret_text, size_t t
         snprintf(ret_text, text_size, "auto or a size from %s", range);
         break;
     case CONFIG_TYPE_ms:
-        snprintf(ret_text, text_size, "a time from %s", range);
+        snprintf(ret_text, text_size, "a time with a unit (ms, s, m, h or d) from %s", range);
         break;
     case CONFIG_TYPE_fraction:
         snprintf(ret_text, text_size, "a share from %s, such as 0.01 or 1%%", range);

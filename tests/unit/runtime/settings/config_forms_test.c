@@ -192,8 +192,8 @@ TEST(sizes_are_read_as_people_write_them)
 
 TEST(times_and_numbers_are_read_as_people_write_them)
 {
-    static const char *const texts[] = {"90s",   "90 sec",   "1.5m",   "1.5 min", "90000",
-                                        "1m30s", "1 M 30 S", "90_000", "0.025h",  "9e4"};
+    static const char *const texts[] = {"90s",   "90 sec",   "1.5m",      "1.5 min", "90000ms",
+                                        "1m30s", "1 M 30 S", "90_000 ms", "0.025h",  "9e4ms"};
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
         struct loaded loaded = LOAD("--idle-timeout", texts[i]);
         assert_loads(&loaded);

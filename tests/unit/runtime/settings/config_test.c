@@ -96,9 +96,10 @@ TEST(a_file_of_comments_only_changes_nothing)
 
 TEST(sizes_times_and_flags_take_their_units)
 {
-    struct loaded loaded = LOAD("--hot-bytes=3MiB", "--warm-bytes", "2TiB", "--warm-map-bytes=4TiB",
-                                "--max-value-bytes=4096", "--idle-timeout=2m",
-                                "--request-timeout=1500", "--drain-timeout=0", "--direct-io=false");
+    struct loaded loaded =
+        LOAD("--hot-bytes=3MiB", "--warm-bytes", "2TiB", "--warm-map-bytes=4TiB",
+             "--max-value-bytes=4096", "--idle-timeout=2m", "--request-timeout=1500ms",
+             "--drain-timeout=0", "--direct-io=false");
     assert_loads(&loaded);
     assert_int_equal(loaded.config.hot_bytes, 3 << 20);
     assert_true(loaded.config.warm_bytes == UINT64_C(2) << 40);
