@@ -60,7 +60,8 @@ serviceMonitor: # For the Prometheus operator
 resources:
   requests: {cpu: 100m, memory: 1Gi}
   limits: {memory: 1Gi}
-affinity: {} # If empty, the pods prefer different machines and zones
+shareMachines: false # If true, several voters may run on one machine, whose loss can then lose data. Only for tests
+affinity: {} # A podAntiAffinity here replaces the chart's: a machine for each voter, and different zones if possible
 topologySpreadConstraints: [] # Without a labelSelector, a constraint counts the pods of the same StatefulSet
 podAnnotations: {}
 initContainers: []

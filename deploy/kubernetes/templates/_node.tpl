@@ -17,8 +17,15 @@ spec:
   affinity:
     {{- with .Values.affinity }}
     {{- toYaml . | nindent 4 }}
-    {{- else }}
+    {{- end }}
+    {{- if not (hasKey (.Values.affinity | default dict) "podAntiAffinity") }}
     podAntiAffinity:
+      {{- if and $votes (not .Values.shareMachines) }}
+      requiredDuringSchedulingIgnoredDuringExecution:
+        - topologyKey: kubernetes.io/hostname
+          labelSelector:
+            matchLabels: {{ toJson $labels }}
+      {{- end }}
       preferredDuringSchedulingIgnoredDuringExecution:
         {{- range list "kubernetes.io/hostname" "topology.kubernetes.io/zone" }}
         - weight: 100

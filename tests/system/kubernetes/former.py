@@ -17,6 +17,7 @@ def run(cluster: Cluster) -> None:
     cluster.load_images()
     release = Release(cluster, "former")
     release.chart = str(cluster.former / "deploy/kubernetes")
+    del release.values["shareMachines"]
     release.deploy()
     writer = Writer(release)
     writer.check(f"installation of {former_image}")
@@ -24,6 +25,7 @@ def run(cluster: Cluster) -> None:
     before = claims(), release.secret("kv-node")
 
     release.chart = CHART
+    release.values["shareMachines"] = True
     release.refuses("storage.cold.enabled must stay true", storage={"cold": {"enabled": False}})
     release.refuses("podServices must stay false", podServices=True)
     release.signal("kv-0", "STOP")

@@ -4,7 +4,7 @@ import os
 from harness import expect
 from cluster import Cluster
 from machine import HAS_LIMITS
-from release import APART, Release
+from release import Release
 from writer import Writer
 
 LIMIT_MIB = 256
@@ -16,8 +16,8 @@ class Machines:
         cluster.grow(3)
         self.cluster = cluster
         self.release = Release(cluster, "machines")
-        self.release.deploy(affinity=APART, resources={"limits": {"memory": f"{LIMIT_MIB}Mi"},
-                                                       "requests": {"memory": f"{LIMIT_MIB}Mi"}})
+        self.release.deploy(shareMachines=False, resources={"limits": {"memory": f"{LIMIT_MIB}Mi"},
+                                                            "requests": {"memory": f"{LIMIT_MIB}Mi"}})
         self.writer = Writer(self.release)
         self.writer.check("installation on three machines")
 

@@ -7,7 +7,7 @@ import yaml  # type: ignore[import]
 
 from cluster import Cluster, Namespace
 from harness import ask, expect
-from release import APART, Release
+from release import Release
 from shell import Shell, blocks_of
 
 PAGE = "docs/guides/pods.md"
@@ -71,7 +71,7 @@ class Guide:
                                  "/bin/blackbox_exporter")
         self.cluster.tag(self.cluster.image, self.cluster.image.replace("localhost", "registry.example"))
         self.store = Release(self.cluster, "store")
-        self.store.deploy(affinity=APART)
+        self.store.deploy(shareMachines=False)
         self.cluster.say("the store runs on three machines")
 
     def prepare(self) -> None:

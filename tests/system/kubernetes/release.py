@@ -13,10 +13,6 @@ from machine import Machine
 
 CHART = str(DEPLOY / "kubernetes")
 SELECTOR = "app.kubernetes.io/instance=kv"
-# Values that give each voter a machine of its own.
-APART = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [{
-    "topologyKey": "kubernetes.io/hostname",
-    "labelSelector": {"matchLabels": {"app.kubernetes.io/component": "voter"}}}]}}
 
 
 class Release(Namespace):
@@ -26,7 +22,7 @@ class Release(Namespace):
         self.chart = CHART
         self.values: dict[str, Any] = {
             "replicas": 3, "observers": 0, "storage": {"data": {"class": "ssd"}, "cold": {"class": "hdd"}},
-            "resources": {"requests": {"memory": "256Mi"}}}
+            "resources": {"requests": {"memory": "256Mi"}}, "shareMachines": True}
 
     def helm_command(self, arguments: tuple[str, ...], values: dict[str, Any]) -> tuple[str, ...]:
         return ("helm", *arguments, "kv", self.chart, f"--namespace={self.name}",

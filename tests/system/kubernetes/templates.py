@@ -79,6 +79,18 @@ def the_pods_take_variables_containers_and_constraints(cluster: Cluster) -> None
                [spread | {"labelSelector": nodes["selector"]}, selected])
 
 
+def each_voter_needs_a_machine_of_its_own(cluster: Cluster) -> None:
+    def required(name: str, **values: Any) -> list[str]:
+        pod = render(cluster, observers=1, **values)["StatefulSet", name]["spec"]["template"]["spec"]
+        terms = pod["affinity"]["podAntiAffinity"].get("requiredDuringSchedulingIgnoredDuringExecution", [])
+        return [term["topologyKey"] for term in terms]
+
+    expect("voters", required("kv"), ["kubernetes.io/hostname"])
+    expect("beside another affinity", required("kv", affinity={"nodeAffinity": {}}), ["kubernetes.io/hostname"])
+    expect("observers", required("kv-observer"), [])
+    expect("a test cluster", required("kv", shareMachines=True), [])
+
+
 def each_pod_can_have_one_volume(cluster: Cluster) -> None:
     for cold, wanted in (({}, {"data", "cold"}), ({"enabled": None}, {"data", "cold"}),
                          ({"enabled": False}, {"data"}), (None, {"data"})):
@@ -101,6 +113,7 @@ def run(cluster: Cluster) -> None:
     the_usual_values_reach_their_objects(cluster)
     the_check_of_the_settings_mounts_only_the_placement_library(cluster)
     the_pods_take_variables_containers_and_constraints(cluster)
+    each_voter_needs_a_machine_of_its_own(cluster)
     each_pod_can_have_one_volume(cluster)
     a_recovery_runs_one_pod(cluster)
     cluster.say("right values reach their objects")
