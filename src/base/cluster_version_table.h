@@ -46,7 +46,8 @@
     VERSION(6, 0, 8)                                                                               \
                                                                                                    \
     VERSION(7, 0, 9)                                                                               \
-    FEATURE(CLUSTER_VERSION_OF_READ_LEASE)     /* Voters promise not to vote for a while */
+    FEATURE(CLUSTER_VERSION_OF_READ_LEASE)     /* Voters promise not to vote for a while */        \
+    FEATURE(CLUSTER_VERSION_OF_NEW_BEGINNING)  /* A reset ends leases and session tokens */
 /* clang-format on */
 
 /* Expands to nothing, for a use of the table that needs only one kind of row. */

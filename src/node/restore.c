@@ -25,6 +25,7 @@
 #include "runtime/service.h"
 #include "runtime/signals.h"
 #include "state/backup/reader.h"
+#include "state/machine/restore.h"
 #include "tiers/checkpoint.h"
 
 #include <errno.h>
@@ -544,6 +545,9 @@ static int file_restore(struct restore *restore, int fd)
     if (restore->mark.phase == RESTORE_DONE) {
         warn_restore_ignored(restore);
         return 0;
+    }
+    if (restore_clock_check(clock_wall_ms(), restore->error_text, restore->error_text_size) != 0) {
+        return -1;
     }
     if (directory_restore(restore) != 0) {
         return -1;

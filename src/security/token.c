@@ -57,10 +57,19 @@ void token_digest(const char *secret, size_t n,
     }
 }
 
-static bool login_sign(const char *key, const unsigned char *bytes, size_t n,
+/* The key is the user's secret, followed by the cluster's salt if it has one. */
+static bool login_sign(const struct grants *grants, const struct grants_user *user,
+                       const unsigned char *bytes, size_t n,
                        unsigned char ret_mac[static MAC_BYTES])
 {
-    return HMAC(EVP_sha256(), key, (int)strlen(key), bytes, n, ret_mac, NULL) != NULL;
+    unsigned char key[GRANTS_PASSWORD_BYTES_MAX + NUMBER_BYTES];
+    size_t key_len = strlen(user->password);
+    memcpy(key, user->password, key_len);
+    if (grants->session_salt != 0) {
+        bytes_little_endian_put(key + key_len, grants->session_salt, NUMBER_BYTES);
+        key_len += NUMBER_BYTES;
+    }
+    return HMAC(EVP_sha256(), key, (int)key_len, bytes, n, ret_mac, NULL) != NULL;
 }
 
 struct lifetime {
@@ -74,8 +83,8 @@ struct lifetime {
     uint64_t id;
 };
 
-static bool login_write(const struct grants_user *user, struct lifetime lifetime,
-                        char ret_login[static TOKEN_TEXT_BYTES])
+static bool login_write(const struct grants *grants, const struct grants_user *user,
+                        struct lifetime lifetime, char ret_login[static TOKEN_TEXT_BYTES])
 {
     unsigned char login[LOGIN_BYTES_MAX];
     size_t n = TIME_BYTES + strlen(user->item.name);
@@ -86,7 +95,7 @@ static bool login_write(const struct grants_user *user, struct lifetime lifetime
     n += TIME_BYTES;
     bytes_little_endian_put(login + n, lifetime.session, NUMBER_BYTES);
     n += NUMBER_BYTES;
-    if (!login_sign(user->password, login, n, login + n)) {
+    if (!login_sign(grants, user, login, n, login + n)) {
         return false;
     }
     text_write(LOGIN_PREFIX, login, n + MAC_BYTES, ret_login);
@@ -108,13 +117,14 @@ uint64_t token_make_login(const struct grants *grants, const struct grants_user 
         .until_ms = terms.now_ms + number_least(terms.ttl_ms, longest_ms),
         .last_ms = terms.slides ? 0 : terms.now_ms + longest_ms,
         .session = grants_user_session_number(grants_user(grants, user->item.name), random)};
-    return login_write(user, lifetime, ret_login) ? lifetime.until_ms : 0;
+    return login_write(grants, user, lifetime, ret_login) ? lifetime.until_ms : 0;
 }
 
 /* Returns the role set of `user` whose secret has signed the `n` bytes, or NULL. The signature
  * follows these bytes. An unknown user costs as much as a local one, so that timing does not reveal
  * which users exist. */
-static const struct grants_user *signer_find(const struct grants_user *user,
+static const struct grants_user *signer_find(const struct grants *grants,
+                                             const struct grants_user *user,
                                              const unsigned char *login, size_t n)
 {
     static const struct grants_user unknown;
@@ -122,7 +132,7 @@ static const struct grants_user *signer_find(const struct grants_user *user,
     for (size_t i = 0; i <= user->n_others; i++) {
         const struct grants_user *set = grants_user_set_at(user, i);
         unsigned char mac[MAC_BYTES];
-        if (login_sign(set->password, login, n, mac) &&
+        if (login_sign(grants, set, login, n, mac) &&
             CRYPTO_memcmp(mac, login + n, MAC_BYTES) == 0 && set->password[0] != '\0') {
             return set;
         }
@@ -152,7 +162,7 @@ static const struct grants_user *login_read(const struct grants *grants, const c
     ret_lifetime->slides = n > TIME_BYTES + strlen(name) && ret_lifetime->last_ms == 0;
     ret_lifetime->id =
         ret_lifetime->slides ? bytes_little_endian_get(login + n, sizeof(uint64_t)) : 0;
-    return signer_find(grants_user(grants, name), login, n);
+    return signer_find(grants, grants_user(grants, name), login, n);
 }
 
 static void identity_set(struct grants_identity *identity, enum grants_identity_kind kind,
@@ -185,7 +195,7 @@ uint64_t token_renew_login(const struct grants *grants, const char *text, size_t
         lifetime.last_ms = lifetime.until_ms + (ttl_ms < RENEWALS_MS ? RENEWALS_MS - ttl_ms : 0);
     }
     lifetime.until_ms = now_ms + ttl_ms < lifetime.last_ms ? now_ms + ttl_ms : lifetime.last_ms;
-    return login_write(user, lifetime, ret_login) ? lifetime.until_ms : 0;
+    return login_write(grants, user, lifetime, ret_login) ? lifetime.until_ms : 0;
 }
 
 struct login_term token_read(const struct grants *grants, const char *text, size_t n,
@@ -200,6 +210,7 @@ struct login_term token_read(const struct grants *grants, const char *text, size
         if (user != NULL) {
             identity_set(identity, GRANTS_IDENTITY_PASSWORD, user, user->password_id);
             identity->session = lifetime.session;
+            identity->session_salt = grants->session_salt;
         }
         return (struct login_term){lifetime.until_ms, user != NULL ? lifetime.id : 0};
     }

@@ -4,7 +4,8 @@
  *   or expires.
  * - A session token, called a login here, is "tkl." followed by base64url of its fields and their
  *   HMAC. The HMAC's key is the hash of the user's password, or the secret of a role set. So all
- *   nodes accept the token, and a new password invalidates it.
+ *   nodes accept the token, and a new password invalidates it. A restored cluster adds a salt to
+ *   the key, so it accepts no token of the old one.
  *
  * The fields of a login are its expiry, the user's name, a NUL, the time at which renewals end, and
  * the session's number. The time is 0 in a sliding login, which each use extends. Renewals keep the

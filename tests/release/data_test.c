@@ -45,6 +45,7 @@
 #include "lib/wait.h"
 #include "tiers/checkpoint.h"
 
+#include <fnmatch.h>
 #include <glob.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -60,7 +61,8 @@
 /* The history of an archive must not end by the calendar. */
 #define KEEPS_HISTORY "--history-age=800000h"
 
-/* What a node knows of the time before its start. A restore ends all watches, and may end rollouts. */
+/* What a node knows of the time before its start. A restore ends all watches, locks and sessions, and
+ * may end rollouts. */
 enum past { PAST_NONE, PAST_VERSIONS, PAST_ALL };
 
 struct line {
@@ -199,6 +201,43 @@ static enum past past_needed(const char *path)
                                                                                     : PAST_NONE;
 }
 
+/* Returns what a restored cluster answers instead, if the request is for something that has ended. */
+static const char *ended_answer(const char *header, const char *path)
+{
+    return strstr(header, "Bearer tkl.") != NULL   ? "{\"error\":{\"code\":\"unauthenticated\"}}"
+           : strncmp(path, "/lease/", 7) == 0      ? "{\"error\":{\"code\":\"no_such_lease\"}}"
+           : strcmp(path, "/lock") == 0            ? "{\"locks\":[]}"
+           : strcmp(path, "/v1/session/list") == 0 ? "[]"
+                                                   : NULL;
+}
+
+/* Removes from a list the keys that the end of the locks changes, and the revisions after a restore. */
+static void ended_drop(json_t *list)
+{
+    for (size_t i = json_array_size(list); i-- > 0;) {
+        const json_t *item = json_array_get(list, i);
+        const char *key = json_string_value(json_object_get(item, "key"));
+        key = key != NULL ? key : json_string_value(json_object_get(item, "Key"));
+        const bool is_later = json_object_get(item, "changes") != NULL &&
+                              json_integer_value(json_object_get(item, "revision")) > UINT32_MAX;
+        if (is_later ||
+            (key != NULL && fnmatch("other/*/@(held|leased|lock)", key, FNM_EXTMATCH) == 0)) {
+            json_array_remove(list, i);
+        }
+    }
+}
+
+static json_t *answer_parse(const char *text, bool is_restored)
+{
+    json_t *json = json_loads(text, 0, NULL);
+    if (is_restored) {
+        ended_drop(json);
+        ended_drop(json_object_get(json, "keys"));
+        ended_drop(json_object_get(json, "revisions"));
+    }
+    return json;
+}
+
 static size_t count_usages(const char *rules)
 {
     size_t n = 0;
@@ -239,7 +278,14 @@ static void check_answers(const char *address, const char *list_path, enum past 
         }
         http_run(&request, &answer);
         assert_int_not_equal(answer.status, 0);
-        json_t *then = json_loads(rest, 0, NULL), *now = json_loads(answer.body, 0, NULL);
+        const bool is_restored = past != PAST_ALL;
+        const char *ended = is_restored ? ended_answer(header, path) : NULL;
+        json_t *then = answer_parse(ended != NULL ? ended : rest, is_restored);
+        json_t *now = answer_parse(answer.body, is_restored && ended == NULL);
+        if (is_restored && strcmp(path, "/auth") == 0) {
+            json_t *version = json_object_get(then, "version"); /* The end of the sessions counts */
+            json_integer_set(version, json_integer_value(version) + 1);
+        }
         if (then == NULL || !json_contains(now, then)) {
             fail_msg("%s: %s has answered\n%sand now answers\n%s", list_path, path, rest,
                      answer.body);

@@ -2,6 +2,7 @@
  * store's revision forward. Each step opens the storage engine by itself. */
 #include "core/storage/restore.h"
 
+#include "base/clock.h"
 #include "runtime/log.h"
 #include "state/machine/erasure_rows.h"
 #include "state/machine/restore.h"
@@ -96,11 +97,7 @@ static int revision_advance(struct tiers *tiers, uint64_t revision,
     if (error != 0) {
         return error;
     }
-    uint64_t last;
-    /* The new revision is derived from the clock. An implausible clock is ignored here, because the
-     * replica chooses a revision again, and then warns about the clock. */
-    (void)restore_bump_revision_choose(revision, &last);
-    restore_bump_revision(tiers, last);
+    restore_bump_revision(tiers, restore_bump_revision_choose(revision, clock_wall_ms()));
     tiers_position_applied(tiers, ret_position);
     *ret_erased = 0;
     return erasure_rows_each(&(struct store){.tiers = tiers}, serial_note, ret_erased);

@@ -14,10 +14,11 @@
 #include <string.h>
 
 /* The identity's user must exist. Its sign-outs are common to all its role sets. */
-static bool has_signed_out(const struct grants *grants, const struct grants_identity *identity)
+static bool has_session_ended(const struct grants *grants, const struct grants_identity *identity)
 {
     return identity->session != 0 &&
-           grants_user_signed_out(grants_user(grants, identity->name), identity->session);
+           (identity->session_salt != grants->session_salt ||
+            grants_user_signed_out(grants_user(grants, identity->name), identity->session));
 }
 
 static bool credentials_are_valid(const struct grants *grants, const struct grants_user *user,
@@ -31,7 +32,7 @@ static bool credentials_are_valid(const struct grants *grants, const struct gran
                             : grants_issuer_of(grants, identity->name) == NULL;
     case GRANTS_IDENTITY_PASSWORD:
         return user != NULL && user->password[0] != '\0' && user->password_id == identity->proof &&
-               !has_signed_out(grants, identity);
+               !has_session_ended(grants, identity);
     case GRANTS_IDENTITY_TOKEN:
         for (size_t i = 0; user != NULL && i < user->n_tokens; i++) {
             if (grants_token_id(&user->tokens[i]) == identity->proof) {

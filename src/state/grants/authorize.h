@@ -16,7 +16,7 @@ enum grants_identity_kind {
 };
 
 /* The authenticated sender of a request. An identity becomes invalid when its user, token or
- * password is removed, or its session signs out. So cache the identity, not a verdict, and
+ * password is removed, or its session ends. So cache the identity, not a verdict, and
  * authorize each use again. */
 struct grants_identity {
     enum grants_identity_kind kind;
@@ -30,7 +30,8 @@ struct grants_identity {
      * file have no clock, so front/loop/caller.h checks it. */
     uint64_t session_end_ms;
     char name[GRANTS_NAME_BYTES_MAX + 1];
-    uint64_t session; /* The number in a session token; 0 for all other credentials */
+    uint64_t session;      /* The number in a session token; 0 for all other credentials */
+    uint64_t session_salt; /* With `session`: the salt under which the token was verified */
 };
 
 enum grants_scope_shape {

@@ -226,6 +226,7 @@ struct grants *grants_draft(const struct grants *grants)
     atomic_init(&draft->references, 1);
     draft->version = grants->version;
     draft->enabled = grants->enabled;
+    draft->session_salt = grants->session_salt;
     if (!items_copy(&grants->users, &draft->users) || !items_copy(&grants->roles, &draft->roles) ||
         !items_copy(&grants->issuers, &draft->issuers)) {
         grants_release(draft);
@@ -235,12 +236,12 @@ struct grants *grants_draft(const struct grants *grants)
 }
 
 /* Parses the stored JSON that says whether access control is enabled (the "switch" row), and sets
- * draft->enabled and draft->version from it. */
+ * draft->enabled, draft->version and draft->session_salt from it. */
 static int switch_set(struct grants *draft, const char *row, size_t bytes)
 {
     json_t *json = NULL;
     int enabled = 0;
-    json_int_t version = 0;
+    json_int_t version = 0, salt = 0;
     if (row == NULL) {
         return GRANTS_DAMAGED;
     }
@@ -248,14 +249,15 @@ static int switch_set(struct grants *draft, const char *row, size_t bytes)
     if (error != 0) {
         return error;
     }
-    const bool is_valid =
-        json_unpack(json, "{sb sI}", "enabled", &enabled, "version", &version) == 0;
+    const bool is_valid = json_unpack(json, "{sb sI s?I}", "enabled", &enabled, "version", &version,
+                                      "session_salt", &salt) == 0;
     json_decref(json);
     if (!is_valid) {
         return GRANTS_DAMAGED;
     }
     draft->enabled = enabled != 0;
     draft->version = (uint64_t)version;
+    draft->session_salt = (uint64_t)salt;
     return 0;
 }
 
@@ -368,8 +370,12 @@ int grants_differences(const struct grants *before, const struct grants *after,
     if (error != 0 || (before->version == after->version && before->enabled == after->enabled)) {
         return error;
     }
-    char row[64];
-    snprintf(row, sizeof(row), "{\"enabled\":%s,\"version\":%" PRIu64 "}",
-             after->enabled ? "true" : "false", after->version);
+    /* Without a salt, the row must have the bytes that members of release 0.8 write. */
+    char row[128], salt[48] = "";
+    if (after->session_salt != 0) {
+        snprintf(salt, sizeof(salt), ",\"session_salt\":%" PRId64, (int64_t)after->session_salt);
+    }
+    snprintf(row, sizeof(row), "{\"enabled\":%s,\"version\":%" PRIu64 "%s}",
+             after->enabled ? "true" : "false", after->version, salt);
     return visit(context, GRANTS_ROW_SWITCH, "", row);
 }

@@ -125,6 +125,9 @@ struct grants {
     /* Access control is enabled for all clients. If false, trusted clients, such as those on this
      * machine, may do everything, and only the others' rights are checked. */
     bool enabled;
+    /* Part of the key that signs session tokens, so that no other cluster with the same users
+     * accepts them. A reset of the cluster sets it to the new id. 0 means none. */
+    uint64_t session_salt;
     struct grants_items users, roles, issuers;
     size_t n_tokens;
     struct grants_token_place *tokens; /* The tokens of all users, sorted by digest */

@@ -66,6 +66,16 @@ static int row_store(void *context, enum grants_kind kind, const char *name, con
     return store_row_put(context, key, n, row, strlen(row));
 }
 
+/* Stores and publishes the snapshot `after`, and takes over the reference to it. */
+static int grants_replace(struct access *access, struct grants *after)
+{
+    const int error = grants_differences(access->grants, after, row_store, access->store);
+    grants_release(access->grants);
+    access->grants = after;
+    grants_registry_publish(access->registry, after);
+    return error;
+}
+
 int access_apply(struct access *access, struct command_view command,
                  struct state_result *ret_result)
 {
@@ -87,9 +97,24 @@ int access_apply(struct access *access, struct command_view command,
         ret_result->present = (uint64_t)refusal;
         return 0;
     }
-    const int error = grants_differences(access->grants, after, row_store, access->store);
-    grants_release(access->grants);
-    access->grants = after;
-    grants_registry_publish(access->registry, after);
-    return error;
+    return grants_replace(access, after);
+}
+
+int access_sessions_end(struct access *access, uint64_t cluster_id)
+{
+    if (access->grants->users.n == 0) {
+        return 0;
+    }
+    struct grants *after = grants_draft(access->grants);
+    if (after == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    after->session_salt = cluster_id;
+    after->version++;
+    const int error = error_of(grants_draft_end(after));
+    if (error != 0) {
+        grants_release(after);
+        return error;
+    }
+    return grants_replace(access, after);
 }

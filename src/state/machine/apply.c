@@ -18,6 +18,7 @@
 #include "state/command/request.h"
 #include "state/machine/erasure_rows.h"
 #include "state/machine/lease.h"
+#include "state/machine/outdated_leases.h"
 #include "state/machine/state_private.h"
 #include "state/machine/txn.h"
 
@@ -92,8 +93,20 @@ static int apply_write(struct state *state, struct command_view *command)
     return 0;
 }
 
-/* Applies LEASE_SET, LEASE_LEFT or LEASE_END. Reports each changed lease to the callback
- * hooks.lease and to the service catalog. */
+/* Reports a changed lease to the callback hooks.lease and to the service catalog. `status` is the
+ * result of the change. */
+static int lease_report(struct state *state, const struct state_lease *lease, int status)
+{
+    if ((status == 0 || status == STATE_MORE) && state->hooks.lease != NULL) {
+        state->hooks.lease(state->hooks.context, lease);
+    }
+    if (status != 0) {
+        return 0;
+    }
+    return catalog_rows_lease_changed(&state->names, lease);
+}
+
+/* Applies LEASE_SET, LEASE_LEFT or LEASE_END. */
 static int apply_lease(struct state *state, struct command_view command, int *ret_status)
 {
     struct state_lease lease = {0};
@@ -114,12 +127,7 @@ static int apply_lease(struct state *state, struct command_view command, int *re
         if (error != 0) {
             return error;
         }
-        if ((*ret_status == 0 || *ret_status == STATE_MORE) && state->hooks.lease != NULL) {
-            state->hooks.lease(state->hooks.context, &lease);
-        }
-        if (*ret_status == 0) {
-            error = catalog_rows_lease_changed(&state->names, &lease);
-        }
+        error = lease_report(state, &lease, *ret_status);
     }
     return error;
 }
@@ -234,6 +242,49 @@ static uint64_t flags_of(struct command_view command)
     struct command_op op;
     command_view_next(&command, &op);
     return op.flags;
+}
+
+/* Ends the leases of the old cluster, and with them its locks. A command can end only a limited
+ * number of keys. Further leases are marked as ending, and the leader finishes them. */
+static int reset_end_leases(struct state *state)
+{
+    struct store_keys ids = {0};
+    int error = outdated_leases_find(&state->store, &ids);
+    for (size_t at = 0; at < ids.used && error == 0;) {
+        size_t id_len;
+        struct state_lease lease;
+        int status;
+        const uint64_t id = command_id_decode(store_keys_next(&ids, &at, &id_len));
+        error = lease_end(&state->store, id, &lease, &status);
+        if (error == 0) {
+            error = lease_report(state, &lease, status);
+        }
+    }
+    store_keys_free(&ids);
+    return error;
+}
+
+/* Applies a command that changes the members or the cluster's id. A reset also ends the leases and
+ * the session tokens of the old cluster, which may have ended them in writes that are lost. */
+static int apply_cluster(struct state *state, struct command_view *command, int *ret_status)
+{
+    const uint64_t id_before = state->cluster.id;
+    state->skipped_last = flags_of(*command);
+    state->cluster.members_max = state_members_max(state);
+    int error = cluster_apply(&state->cluster, command, cluster_change, state, ret_status);
+    if (error == 0) {
+        error = catalog_rows_members_changed(&state->names, &state->cluster.members);
+    }
+    state_sole_member_update(state);
+    if (error != 0 || command->type != COMMAND_CLUSTER_RESET || state->cluster.id == id_before ||
+        state->cluster_version < CLUSTER_VERSION_OF_NEW_BEGINNING) {
+        return error;
+    }
+    error = reset_end_leases(state);
+    if (error != 0) {
+        return error;
+    }
+    return access_sessions_end(&state->access, state->cluster.id);
 }
 
 static int apply_cluster_version(struct state *state, struct command_view *command)
@@ -390,13 +441,7 @@ static int apply_command(struct state *state, struct command_view *command,
     case COMMAND_MEMBER_REMOVE:
     case COMMAND_CLUSTER_INIT:
     case COMMAND_CLUSTER_RESET:
-        state->skipped_last = flags_of(*command);
-        state->cluster.members_max = state_members_max(state);
-        error = cluster_apply(&state->cluster, command, cluster_change, state, &ret_result->status);
-        if (error == 0) {
-            error = catalog_rows_members_changed(&state->names, &state->cluster.members);
-        }
-        state_sole_member_update(state);
+        error = apply_cluster(state, command, &ret_result->status);
         break;
     }
     ret_result->revision = state->store.revision;

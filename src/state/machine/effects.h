@@ -48,7 +48,8 @@ void effects_begin(struct effects *effects, struct command_entry_view entry);
 static inline void effects_command(struct effects *effects, size_t command, enum command_type type,
                                    uint64_t time_ms)
 {
-    effects->is_unordered = type == COMMAND_LEASE_END || type == COMMAND_NAMING;
+    effects->is_unordered =
+        type == COMMAND_LEASE_END || type == COMMAND_NAMING || type == COMMAND_CLUSTER_RESET;
     effects->time_ms = time_ms;
     effects->command = (uint32_t)command;
     effects->n_before = effects->n_changes;

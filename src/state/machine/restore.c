@@ -5,22 +5,51 @@
 
 #include "base/form/marker.h"
 
+#include <stdio.h>
 #include <time.h>
 
-/* The latest plausible Unix time, in the year 2223. The time in microseconds becomes the store's
- * revision. JavaScript's integers are exact only up to 2^53, and this limit leaves 10^15 revisions
- * below that. */
-#define SECONDS_MAX INT64_C(8000000000)
-#define BUMP_GUESS  100000000
+/* Lua writes numbers with 14 digits, so gateways such as APISIX need revisions below this. */
+#define REVISION_LIMIT UINT64_C(100000000000000)
+/* The revision clock counts from the start of 2025, and reaches REVISION_LIMIT in 2056. */
+#define CLOCK_START_MS   UINT64_C(1735689600000)
+#define REVISIONS_PER_MS 100
+#define CLOCK_END_MS     (CLOCK_START_MS + REVISION_LIMIT / REVISIONS_PER_MS)
+/* A state that is ahead of the revision clock adds a multiple of this, about four months. */
+#define LEAD_STEP UINT64_C(1000000000000)
 
-bool restore_bump_revision_choose(uint64_t revision, uint64_t *ret_last)
+static bool is_plausible(uint64_t unix_ms)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
-    const uint64_t now_us = (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
-    const bool is_plausible = now.tv_sec < SECONDS_MAX && now_us > revision;
-    *ret_last = is_plausible ? now_us : revision + BUMP_GUESS;
-    return is_plausible;
+    return unix_ms >= CLOCK_START_MS && unix_ms < CLOCK_END_MS;
+}
+
+int restore_clock_check(uint64_t unix_ms, char *error_text, size_t error_text_size)
+{
+    if (is_plausible(unix_ms)) {
+        return 0;
+    }
+    const time_t seconds = (time_t)(unix_ms / 1000);
+    struct tm date = {0};
+    gmtime_r(&seconds, &date);
+    snprintf(error_text, error_text_size,
+             "this machine's clock shows the year %d. A new cluster takes its revisions from the "
+             "time, so that none repeats: set the clock, and start again",
+             date.tm_year + 1900);
+    return -1;
+}
+
+uint64_t restore_bump_revision_choose(uint64_t revision, uint64_t unix_ms)
+{
+    uint64_t last = 0;
+    if (is_plausible(unix_ms)) {
+        /* Releases up to 0.8 have jumped to the time in microseconds. Such a state stays with that
+         * clock, which is ahead of all its copies. */
+        last = revision < REVISION_LIMIT ? (unix_ms - CLOCK_START_MS) * REVISIONS_PER_MS
+                                         : unix_ms * 1000;
+    }
+    if (last < revision) {
+        last += ((revision - last) / LEAD_STEP + 1) * LEAD_STEP;
+    }
+    return last;
 }
 
 void restore_bump_revision(struct tiers *tiers, uint64_t last)

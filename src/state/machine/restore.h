@@ -10,15 +10,20 @@
  * Clients may know revisions that the restored data lacks, from the old cluster or from an earlier
  * restore. If such a revision were reused, a watch would miss changes, an old ETag could match, and
  * two holders of a lock could get the same fencing token. The only thing that all these clusters
- * share is the time. So a new cluster sets its revision to the Unix time in microseconds. This
- * assumes that a cluster averages fewer than a million revisions a second, so that its revision
- * never overtakes the clock.
+ * share is the time. So a new cluster sets its revision by the *revision clock*, which counts
+ * 100,000 a second. A faster clock would not stay below 10^14 for decades. This assumes that a
+ * cluster averages fewer revisions than that between two restores.
+ *
+ * A state may be ahead of that clock, after an import or an earlier restore with a wrong time. It
+ * then gets the clock plus a round lead, so that two restores of it still differ by their time.
  */
 
-/* Chooses the last revision to skip for a state that is at `revision`. Returns false if the clock
- * is implausible; *ret_last is then a guess. Reads the clock, so it must not be called while
- * applying the log. */
-bool restore_bump_revision_choose(uint64_t revision, uint64_t *ret_last);
+/* Fails if the revision clock does not cover this time, which must then be wrong. Returns 0, or -1
+ * with error_text. */
+int restore_clock_check(uint64_t unix_ms, char *error_text, size_t error_text_size);
+/* Returns the last revision to skip for a state that is at `revision`. It is at least `revision`,
+ * even if restore_clock_check() refuses the time. */
+uint64_t restore_bump_revision_choose(uint64_t revision, uint64_t unix_ms);
 
 /* Advances the store's revision, so that the next change gets a revision after `last`. Also
  * advances the applied log index by one. Call it only while no running node uses this data. */

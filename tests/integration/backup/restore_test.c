@@ -165,7 +165,7 @@ static uint64_t expect_later(const struct cluster *cluster, uint64_t last)
     uint64_t revision = 0;
     assert_int_equal(tierkv_put(client, "a", 1, "x", 1, &revision), 0);
     tierkv_client_close(client);
-    assert_in_range(revision, last + 1, (UINT64_C(1) << 53) - 1);
+    assert_in_range(revision, last + 1, UINT64_C(99999999999999)); /* Lua keeps 14 digits */
     expect(NODE(cluster, 0), "GET /watch?prefix=&after=%" PRIu64 "&wait=10s", 410,
            "~'oldest':", last);
     return revision;

@@ -157,6 +157,11 @@ static bool has_other_members(const struct replica *replica)
     return replica->driver.raft.configuration.n > 1 + n_marks;
 }
 
+void cluster_version_raise_alone(struct replica *replica)
+{
+    version_propose(replica, cluster_version_of_release(replica->options.version));
+}
+
 /* Raises a version below CLUSTER_VERSION_OLDEST, without asking the members. */
 static void raise_at_once(struct replica *replica)
 {
@@ -169,7 +174,7 @@ static void raise_at_once(struct replica *replica)
                     cluster_version_first_release(CLUSTER_VERSION_OLDEST), CLUSTER_VERSION_OLDEST);
         return;
     }
-    version_propose(replica, cluster_version_of_release(replica->options.version));
+    cluster_version_raise_alone(replica);
 }
 
 void cluster_version_turn(struct replica *replica)

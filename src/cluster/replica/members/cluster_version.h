@@ -22,6 +22,9 @@ struct replica;
 /* Reports a newly applied cluster version, and on the leader raises the version when possible. Call
  * it once in each iteration of the Raft loop. */
 void cluster_version_turn(struct replica *replica);
+/* Proposes the version of this node's release, without asking the members. Call it only on a leader
+ * whose entries reach no member of an earlier release. */
+void cluster_version_raise_alone(struct replica *replica);
 /* Whether a node of this release is too old to join. An unknown (empty) release is accepted:
  * whoever requests the join need not know it, and the node reports it later. */
 bool cluster_version_refuses(const struct replica *replica, const char *release);

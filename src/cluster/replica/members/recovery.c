@@ -74,6 +74,9 @@ int recovery_open(struct replica *replica, char *error_text, size_t error_text_s
             LOG_TEXT("remedy", "remove the setting; it works again after one start without it"));
         return 0;
     }
+    if (restore_clock_check(clock_wall_ms(), error_text, error_text_size) != 0) {
+        return -1;
+    }
     char who[768];
     if (survivors_find(replica, who, sizeof(who))) {
         snprintf(error_text, error_text_size,
@@ -120,12 +123,10 @@ bool recovery_is_under_way(const struct replica *replica)
 void recovery_propose(struct replica *replica, uint64_t cluster_id)
 {
     struct tiers_position position;
-    uint64_t skipped_last;
     tiers_position_applied(replica->tiers, &position);
-    if (!restore_bump_revision_choose(position.revision, &skipped_last)) {
-        log_warning("the clock is wrong: revisions that clients know may come again",
-                    LOG_TEXT("remedy", "set the clock, make a backup, and restore it"));
-    }
+    const uint64_t skipped_last = restore_bump_revision_choose(position.revision, clock_wall_ms());
+    /* The reset ends locks and sessions only from CLUSTER_VERSION_OF_NEW_BEGINNING on. */
+    cluster_version_raise_alone(replica);
     size_t bytes = 0;
     void *command = command_cluster_reset(cluster_id, replica->identity.raft_id, skipped_last,
                                           clock_wall_ms(), &bytes);

@@ -143,3 +143,43 @@ IN_FOLDER(rolled_back_keys_end_with_their_leases_and_locks_with_their_holders)
     assert_true(exists("released"));
     assert_int_equal(tiers_close(tiers), 0);
 }
+
+#define LUA_LIMIT UINT64_C(100000000000000)
+#define YEAR_MS   UINT64_C(31557600000)
+#define IN_2027   (57 * YEAR_MS)
+
+TEST(revisions_stay_below_what_lua_rounds_for_decades)
+{
+    uint64_t revision = 1000;
+    for (uint64_t unix_ms = IN_2027; unix_ms < IN_2027 + 29 * YEAR_MS; unix_ms += YEAR_MS / 12) {
+        const uint64_t last = restore_bump_revision_choose(revision, unix_ms);
+        assert_in_range(last, revision + 1, LUA_LIMIT - 1);
+        revision = last + 1000000000;
+    }
+}
+
+TEST(a_later_restore_of_one_backup_begins_above_the_writes_of_an_earlier_one)
+{
+    const uint64_t restored_by_0_8 = (IN_2027 - YEAR_MS / 4) * 1000;
+    const uint64_t ahead_of_the_clock = 20500000000000, ahead_of_both = 8000000000000000;
+    const uint64_t revisions[] = {1000, restored_by_0_8, ahead_of_the_clock, ahead_of_both};
+    for (size_t i = 0; i < sizeof(revisions) / sizeof(revisions[0]); i++) {
+        const uint64_t first = restore_bump_revision_choose(revisions[i], IN_2027);
+        const uint64_t second = restore_bump_revision_choose(revisions[i], IN_2027 + 60000);
+        assert_true(first > revisions[i]);
+        assert_true(second >= first + 60 * 100000);
+        assert_true(second < (revisions[i] < LUA_LIMIT ? LUA_LIMIT : UINT64_C(1) << 53));
+    }
+    /* Release 0.8 may have restored the same backup a minute ago. */
+    assert_true(restore_bump_revision_choose(restored_by_0_8, IN_2027) > (IN_2027 - 60000) * 1000);
+}
+
+TEST(a_clock_that_is_plainly_wrong_is_refused)
+{
+    char text[256];
+    assert_int_equal(restore_clock_check(IN_2027, text, sizeof(text)), 0);
+    assert_int_equal(restore_clock_check(5000, text, sizeof(text)), -1);
+    assert_non_null(strstr(text, "1970"));
+    assert_int_equal(restore_clock_check(130 * YEAR_MS, text, sizeof(text)), -1);
+    assert_in_range(restore_bump_revision_choose(1000, 130 * YEAR_MS), 1001, LUA_LIMIT - 1);
+}
