@@ -92,8 +92,13 @@ void engine_fail(struct tiers *tiers, int error, const char *what)
     if (!atomic_compare_exchange_strong(&tiers->stopped, &running, error)) {
         return;
     }
-    engine_event(tiers, TIERS_EVENT_ERROR, "engine_stopped", "%s: %s%s", what,
-                 tiers_strerror(error), site.text);
+    /* A full btrfs can refuse the write of LMDB's meta page. LMDB then fails every later call, and
+     * does not tell the cause. */
+    const bool may_be_full =
+        error == TIERS_IO && tiers->warm != NULL && warm_disk_is_short(tiers->warm);
+    engine_event(tiers, TIERS_EVENT_ERROR, "engine_stopped", "%s: %s%s%s", what,
+                 tiers_strerror(error), site.text,
+                 may_be_full ? "; the disk of the warm tier is nearly full" : "");
     if (tiers->options.on_failed != NULL) {
         tiers->options.on_failed(tiers->options.context, error, what);
     }

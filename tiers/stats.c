@@ -8,6 +8,7 @@
 #include "mover/damaged_segments.h"
 #include "mover/mover.h"
 #include "profiler/profiler.h"
+#include "warm/extents.h"
 #include "warm/written.h"
 
 void tiers_stats(struct tiers *tiers, struct tiers_stats *ret_stats)
@@ -68,7 +69,7 @@ uint64_t tiers_reusable_bytes(struct tiers *tiers, enum tiers_tier tier)
          * out of space. */
         return atomic_load(&tiers->exports) > 0 && atomic_load(&tiers->kept_free_bytes) == 0
                    ? 0
-                   : warm_usage_free_bytes(tiers->warm);
+                   : warm_extents_reusable_bytes(tiers->warm);
     case TIERS_TIER_COLD:
         return cold_dropped_bytes(tiers->cold);
     case TIERS_TIER_HOT:

@@ -29,6 +29,7 @@
 #include "mover/passing.h"
 #include "reader/private.h"
 #include "tiers/room.h"
+#include "warm/extents.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -271,7 +272,7 @@ static bool values_fit(const struct fetcher *fetcher)
     struct warm_usage usage;
     warm_usage(fetcher->tiers->warm, &usage);
     const uint64_t kept_bytes = atomic_load(&fetcher->tiers->kept_free_bytes);
-    const uint64_t reusable_bytes = warm_usage_free_bytes(fetcher->tiers->warm);
+    const uint64_t reusable_bytes = warm_extents_reusable_bytes(fetcher->tiers->warm);
     return usage.used_bytes < usage.map_bytes / 4 * 3 && !tiers_no_space(fetcher->tiers) &&
            ((reusable_bytes > DISK_FREE_BYTES_MIN &&
              reusable_bytes - DISK_FREE_BYTES_MIN / 2 > kept_bytes) ||

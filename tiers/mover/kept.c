@@ -19,6 +19,7 @@
 #include "kept_versions.h"
 #include "mover/private.h"
 #include "warm/block.h"
+#include "warm/extents.h"
 #include "warm/item.h"
 #include "warm/moves.h"
 #include "warm/row.h"
@@ -47,7 +48,7 @@ static uint64_t bytes_allowed(struct tiers *tiers)
     const uint64_t free_bytes = warm_disk_free_bytes(tiers->warm);
     if (atomic_load(&tiers->no_space) ||
         (free_bytes < least_bytes &&
-         free_bytes + warm_usage_free_bytes(tiers->warm) < least_bytes)) {
+         free_bytes + warm_extents_reusable_bytes(tiers->warm) < least_bytes)) {
         return 0;
     }
     return atomic_load(&tiers->kept->bytes_max);

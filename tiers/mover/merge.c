@@ -335,6 +335,21 @@ static bool holes_are_due(struct mover *mover, const struct warm_usage *usage, b
                                         atomic_load(&mover->tiers->no_space)));
 }
 
+/* Punches the next holes. After the last one, makes btrfs give their space back. The results are
+ * those of warm_holes_step. */
+static int space_return_step(struct mover_merges *merges, struct warm *warm)
+{
+    if (merges->rewrite.end != 0) {
+        return warm_extents_rewrite_step(warm, &merges->rewrite);
+    }
+    const int error = warm_holes_step(warm, &merges->holes_hand);
+    if (error != TIERS_NOT_FOUND) {
+        return error;
+    }
+    merges->rewrite = warm_extents_rewrite_begin(warm);
+    return merges->rewrite.end != 0 ? 0 : TIERS_NOT_FOUND;
+}
+
 /* Begins or continues punching holes into the file where pages are free. Returns false if that is
  * not due. */
 static bool holes_step(struct mover *mover, const struct warm_usage *usage, bool calm)
@@ -346,15 +361,19 @@ static bool holes_step(struct mover *mover, const struct warm_usage *usage, bool
             return false;
         }
         merges->holes_hand = 0;
+        merges->rewrite = (struct warm_rewrite){0};
         merges->is_punching_asked = merges->rounds_asked == 0;
     }
-    const int error = warm_holes_step(warm, &merges->holes_hand);
+    const int error = space_return_step(merges, warm);
     merges->is_punching = error == 0;
     if (error == TIERS_CORRUPT || error == TIERS_IO) {
         engine_fail(mover->tiers, error, "free pages of the warm tier could not be given back");
     } else if (error) {
         merges->free_bytes_left = warm_usage_free_bytes(warm);
         merges->are_holes_asked &= !merges->is_punching_asked;
+        if (error != TIERS_NOT_FOUND && merges->is_punching_asked && merges->asked_error == 0) {
+            merges->asked_error = error;
+        }
     }
     return true;
 }

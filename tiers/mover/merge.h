@@ -6,6 +6,7 @@
 #define TIERS_MOVER_MERGE_H
 
 #include "tiers/tiers.h"
+#include "warm/extents.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -30,6 +31,8 @@ struct mover_merges {
     bool is_migrating;
     bool is_punching;
     uint64_t holes_hand;
+    /* On btrfs, the hole punching ends by writing this part of the file again. */
+    struct warm_rewrite rewrite;
     /* Bytes of free pages that the last hole punching could not release. */
     uint64_t free_bytes_left;
     /* Moving values to or within the cold tier rewrites their index entries in key order, which

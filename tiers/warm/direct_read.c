@@ -36,9 +36,7 @@ struct warm_direct_pages {
         [WARM_DIRECT_PAGES_MAX]; /* Page number of each copy. LAYOUT_NO_PAGE: its read has failed */
 };
 
-/* Returns the O_DIRECT descriptor that all threads share, and opens it at the first call. Returns
- * -1 if the file system has no direct reads. */
-static int descriptor_get(struct warm *warm)
+int direct_descriptor(struct warm *warm)
 {
     int fd = atomic_load(&warm->direct_fd), mapped;
     if (fd != WARM_NOT_OPENED || mdb_env_get_fd(warm->env, &mapped) != 0) {
@@ -110,7 +108,7 @@ bool direct_pages_read(struct warm_view *view, void *const pages[], size_t n)
     struct iocb requests[WARM_DIRECT_PAGES_MAX], *list[WARM_DIRECT_PAGES_MAX];
     struct lookup lookup = {0};
     struct layout_tree tree;
-    const int fd = descriptor_get(view->warm);
+    const int fd = direct_descriptor(view->warm);
     if (view->direct == NULL && fd >= 0) {
         view->direct = direct_pages_new(view->warm->page_bytes);
     }

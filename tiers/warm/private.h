@@ -59,6 +59,7 @@ struct warm {
     int lock_fd;
     _Atomic int
         direct_fd; /* The O_DIRECT descriptor of warm/direct_read.c; WARM_NOT_OPENED at first */
+    bool moves_extents; /* The result of warm_extents_move for the file */
     /* The whole file was checked when the index was opened, or the file was new. */
     bool is_checked;
     /* False if opening the index has found that the hashes of all items do not add up to their

@@ -21,6 +21,7 @@
 #include "base/file.h"
 #include "warm/check.h"
 #include "warm/cursor.h"
+#include "warm/extents.h"
 #include "warm/filter.h"
 #include "warm/filter_file.h"
 #include "warm/gaps.h"
@@ -42,6 +43,7 @@
 #include <sys/file.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 /* The smallest map to try. The address space may be limited (ulimit -v, containers, some
@@ -95,6 +97,16 @@ int warm_directory_lock(const char *directory, int *ret_fd, char *error_text,
     return 0;
 }
 
+/* Whether a store into a mapping of the reader table may find no space, although the file has its
+ * blocks. btrfs reserves new ones for each store. */
+static bool reader_table_lacks_space(int fd)
+{
+    enum { FREE_BYTES_MIN = 2 << 20 };
+    struct statvfs disk;
+    return warm_extents_on_btrfs(fd) && fstatvfs(fd, &disk) == 0 &&
+           (uint64_t)disk.f_bavail * disk.f_frsize < FREE_BYTES_MIN;
+}
+
 /* Allocates the disk blocks of lock.mdb. LMDB would map its reader table from a sparse file, and on
  * a full disk touching that table would crash the process. */
 static int reader_table_allocate(const char *directory, char *error_text, size_t error_text_size)
@@ -105,6 +117,9 @@ static int reader_table_allocate(const char *directory, char *error_text, size_t
         return error;
     }
     int cause = file_reserve(fd, 0, READER_TABLE_BYTES) == 0 ? 0 : errno;
+    if (reader_table_lacks_space(fd)) {
+        cause = ENOSPC;
+    }
     close(fd);
     if (cause != 0 && cause != EOPNOTSUPP && cause != EINVAL) {
         error_text_print(error_text, error_text_size, "cannot allocate %s/lock.mdb: %s", directory,
@@ -148,6 +163,7 @@ static int file_pad(struct warm *warm, const char *directory, char *error_text,
         return warm_error(rc);
     }
     warm->page_bytes = stat.ms_psize;
+    warm->moves_extents = warm_extents_move(fd);
     off_t bytes = (off_t)(((uint64_t)info.me_last_pgno + 1) * stat.ms_psize);
     struct stat file;
     if (fstat(fd, &file) != 0 ||

@@ -160,11 +160,13 @@ void warm_position(struct warm *warm, struct tiers_position *ret_position);
 void warm_usage(struct warm *warm, struct warm_usage *ret_usage);
 struct warm_kept warm_kept_totals(struct warm *warm);
 /* Returns the allocated bytes of the file beyond its used pages. LMDB uses them before the file
- * grows. Any thread may call it. */
+ * grows, which saves no space on btrfs (warm/extents.h). Any thread may call it. */
 uint64_t warm_usage_free_bytes(struct warm *warm);
 /* Returns the space that this process may still use on the index's disk, or UINT64_MAX if that is
  * unknown. Any thread may call it. */
 uint64_t warm_disk_free_bytes(const struct warm *warm);
+/* Whether so little is free that the file system may refuse a transaction. Any thread may call it. */
+bool warm_disk_is_short(const struct warm *warm);
 /* Whether the index is of an earlier format, and needs a transaction to get its first run. Any
  * thread may call it. */
 bool warm_runs_due(struct warm *warm);

@@ -47,7 +47,7 @@ uint64_t warm_disk_free_bytes(const struct warm *warm)
     return (uint64_t)disk.f_bavail * disk.f_frsize;
 }
 
-static bool disk_short(const struct warm *warm)
+bool warm_disk_is_short(const struct warm *warm)
 {
     return warm_disk_free_bytes(warm) < DISK_FREE_BYTES_MIN;
 }
@@ -76,8 +76,8 @@ static bool quota_short(struct warm *warm)
 
 int warm_write_error_at(const struct warm_write *write, int lmdb_error, const char *file, int line)
 {
-    if (lmdb_error == EIO &&
-        (write->disk_short || disk_short(write->view.warm) || quota_short(write->view.warm))) {
+    if (lmdb_error == EIO && (write->disk_short || warm_disk_is_short(write->view.warm) ||
+                              quota_short(write->view.warm))) {
         return TIERS_NO_SPACE;
     }
     return warm_error_at(lmdb_error, file, line);
@@ -99,7 +99,7 @@ static int write_open(struct warm *warm, struct warm_write **ret_write)
     }
     write->view.warm = warm;
     write->view.runs = runs;
-    write->disk_short = disk_short(warm);
+    write->disk_short = warm_disk_is_short(warm);
     write->position = warm->position;
     write->usage = warm->usage;
     write->kept = warm->kept;
