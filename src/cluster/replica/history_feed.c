@@ -17,6 +17,7 @@
 #include "cluster/replica/history_leftover.h"
 #include "cluster/replica/replica_private.h"
 #include "runtime/log.h"
+#include "runtime/scrub_rates.h"
 #include "state/command/compression.h"
 #include "state/command/outline.h"
 #include "tiers/backlog.h"
@@ -133,7 +134,7 @@ int history_feed_open(struct replica *replica)
         .age_ms_max = options->history_age_ms,
         .memory_bytes = options->history_memory_bytes,
         .scrub_interval_ms = options->scrub_interval_ms,
-        .scrub_bytes_per_second_max = options->scrub_bytes_per_second_max,
+        .scrub_bytes_per_second_max = scrub_rates_of(options->scrub_bytes_per_second_max).history,
         .free_bytes_min = room.least_bytes,
         .log_free_bytes_min = room.log_least_bytes,
         .command_type = RAFT_COMMAND,

@@ -108,8 +108,8 @@ struct replica_options {
     const char *history_directory;
     uint64_t history_bytes, history_age_ms;
     uint64_t history_memory_bytes; /* What the history may take while it has much to delete */
-    /* How often the files of history and log are verified (0: never), and the rate limit for that
-     * (0: none). */
+    /* How often the files of history and log are verified (0: never), and the node's rate limit, of
+     * which each gets a part (runtime/scrub_rates.h). */
     uint64_t scrub_interval_ms, scrub_bytes_per_second_max;
     uint64_t rebuilds;          /* How often this process has replaced a damaged state */
     struct tiers *tiers;        /* The storage engine; borrowed */

@@ -14,6 +14,7 @@
 #include "cluster/replica/replica_private.h"
 
 #include "base/disk.h"
+#include "runtime/scrub_rates.h"
 
 #include <sys/statvfs.h>
 
@@ -320,7 +321,7 @@ void truncate_scrub_turn(struct replica *replica)
     const bool history_fails = replica->status.published.history_failing;
     const struct log_scrub_options options = {
         .interval_ms = replica->options.scrub_interval_ms,
-        .bytes_per_second_max = replica->options.scrub_bytes_per_second_max,
+        .bytes_per_second_max = scrub_rates_of(replica->options.scrub_bytes_per_second_max).log,
         .is_suspected = history_fails || replica->driver.stored_unreadable};
     const raft_index last_old = log_scrub(replica->backend.log, &options, replica_now_ms(replica));
     if (last_old == 0 || last_old > log_last(replica->backend.log)) {

@@ -5,6 +5,7 @@
 #include "core/storage/cold_watch.h"
 #include "core/storage/salvage.h"
 #include "runtime/log.h"
+#include "runtime/scrub_rates.h"
 #include "runtime/settings/config_prefixes.h"
 #include "tiers/resize.h"
 
@@ -181,7 +182,7 @@ static struct tiers_options options_make(struct storage *storage, const struct c
     options.cold_read_permille_max = (uint32_t)(10 * config->cold_read_percent_max);
     options.cold_write_bytes_per_second_max = config->cold_write_bytes_per_second_max;
     options.compact_bytes_per_second_max = config->compact_bytes_per_second_max;
-    options.scrub_bytes_per_second_max = config->scrub_bytes_per_second_max;
+    options.scrub_bytes_per_second_max = scrub_rates_of(config->scrub_bytes_per_second_max).tiers;
     options.scrub_interval_ms = config->scrub_interval;
     options.policy = config->policy;
     options.placement_rule = place->placement;
