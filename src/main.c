@@ -129,6 +129,9 @@ static int sizes_choose(struct node *node)
     if (capacity_compute(config, &limits, &node->capacity, error_text, sizeof(error_text)) != 0) {
         return node_fail("too few file descriptors", error_text);
     }
+    if (memory_check(config, node->capacity.loops, error_text, sizeof(error_text)) != 0) {
+        return node_fail("too little memory", error_text);
+    }
     memory_share(config, node->capacity.loops, &node->memory);
     if (node->capacity.connections_max < config->connections_max) {
         log_warning("connections_max lowered to what the limit of open files allows",

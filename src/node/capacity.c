@@ -26,15 +26,10 @@
 #define LOOP_DESCRIPTORS      32
 /* If connections_max has its default, event loops may take 1/LOOPS_DIVISOR of all descriptors, even
  * if fewer connections then fit. */
-#define LOOPS_DIVISOR 8
-/* By default, a node runs at most one event loop for each this many bytes of memory, but this limit
- * is never below LOOPS_RESERVED. A busy loop can keep several MiB in spare buffers and in the
- * allocator's cache. Those must fit into the eighth of the node's memory that is not assigned to
- * other uses. */
-#define MEMORY_BYTES_PER_LOOP (128u << 20)
-#define LOOPS_MAX             256 /* Also the maximum of the setting http_loops */
-#define CONNECTIONS_MIN       64
-#define CORES_MAX             8192 /* The most cores that Linux supports */
+#define LOOPS_DIVISOR   8
+#define LOOPS_MAX       256 /* Also the maximum of the setting http_loops */
+#define CONNECTIONS_MIN 64
+#define CORES_MAX       8192 /* The most cores that Linux supports */
 
 uint64_t capacity_cores(const char *root)
 {
@@ -52,7 +47,7 @@ static uint64_t without(uint64_t whole, uint64_t part)
 static uint64_t loops_default(const struct capacity_limits *limits, uint64_t descriptors)
 {
     const uint64_t by_memory =
-        number_most(limits->memory_bytes / MEMORY_BYTES_PER_LOOP, LOOPS_RESERVED);
+        number_most(limits->memory_bytes / CAPACITY_LOOP_MEMORY_BYTES, LOOPS_RESERVED);
     const uint64_t by_descriptors = LOOPS_RESERVED + descriptors / LOOP_DESCRIPTORS;
     return number_least(number_least(limits->cores, LOOPS_MAX),
                         number_least(by_memory, by_descriptors));

@@ -5,6 +5,12 @@
 
 #include "runtime/settings/config.h"
 
+/* By default, a node runs at most one event loop for each this many bytes of memory, but this limit
+ * is never below two. A busy loop can keep several MiB in spare buffers and in the
+ * allocator's cache. Those must fit into the eighth of the node's memory that is not assigned to
+ * other uses. */
+#define CAPACITY_LOOP_MEMORY_BYTES (128u << 20)
+
 /* The resources that the process may use. */
 struct capacity_limits {
     uint64_t cores;

@@ -3,6 +3,7 @@
 
 #include "base/number.h"
 #include "node/allocator.h"
+#include "node/capacity.h"
 #include "runtime/log.h"
 #include "tiers/tiers.h"
 
@@ -23,13 +24,60 @@ uint64_t memory_bytes_of(const struct config *config)
     return memory_budget_default(container_bytes, machine_bytes, config->hot_bytes != 0);
 }
 
+/* Returns a budget in which only the parts that the user has set have their sizes. */
+static struct memory_budget budget_set(const struct config *config)
+{
+    return (struct memory_budget){.hot = memory_part(config->hot_bytes),
+                                  .buffers = memory_part(config->buffers_bytes_max),
+                                  .operations = memory_part(config->operations_bytes_max),
+                                  .log_cache = memory_part(config->log_cache_bytes)};
+}
+
+/* Returns a memory in which the settings hold, even if it gives the node more event loops. */
+static uint64_t memory_bytes_needed(const struct config *config, unsigned loops)
+{
+    enum { STEP_BYTES = 32 << 20 };
+    uint64_t bytes = STEP_BYTES;
+    while (!memory_budget_holds(bytes, config_write_bytes_max(config),
+                                number_most(loops, bytes / CAPACITY_LOOP_MEMORY_BYTES),
+                                budget_set(config))) {
+        bytes += (bytes / 64 / STEP_BYTES + 1) * STEP_BYTES;
+    }
+    return bytes;
+}
+
+/* Returns the largest max_value_bytes and max_body_bytes, in MiB, that hold in the node's memory. */
+static uint64_t write_mib_allowed(const struct config *config, unsigned loops)
+{
+    const uint64_t bytes = memory_bytes_of(config);
+    uint64_t write_bytes = MEMORY_BUDGET_WRITE_BYTES_USUAL;
+    while (memory_budget_holds(bytes, write_bytes + (1 << 20), loops, budget_set(config))) {
+        write_bytes += 1 << 20;
+    }
+    return write_bytes >> 20;
+}
+
+int memory_check(const struct config *config, unsigned loops, char *error_text,
+                 size_t error_text_size)
+{
+    const uint64_t bytes = memory_bytes_of(config);
+    if (memory_budget_holds(bytes, config_write_bytes_max(config), loops, budget_set(config))) {
+        return 0;
+    }
+    snprintf(error_text, error_text_size,
+             "the largest write that max_value_bytes and max_body_bytes allow does not fit into "
+             "%llu MiB%s. Raise memory_bytes, and any limit of the container, to %lluMiB, or lower "
+             "those two settings to at most %lluMiB",
+             (unsigned long long)(bytes >> 20), config->hot_bytes != 0 ? " beside hot_bytes" : "",
+             (unsigned long long)(memory_bytes_needed(config, loops) >> 20),
+             (unsigned long long)write_mib_allowed(config, loops));
+    return -1;
+}
+
 void memory_share(const struct config *config, unsigned loops, struct memory_budget *ret_budget)
 {
     const uint64_t bytes = memory_bytes_of(config);
-    *ret_budget = (struct memory_budget){.hot = memory_part(config->hot_bytes),
-                                         .buffers = memory_part(config->buffers_bytes_max),
-                                         .operations = memory_part(config->operations_bytes_max),
-                                         .log_cache = memory_part(config->log_cache_bytes)};
+    *ret_budget = budget_set(config);
     const uint64_t needed =
         memory_budget_share(bytes, config_write_bytes_max(config), loops, ret_budget);
     allocator_tune(bytes);

@@ -10,6 +10,10 @@
 /* Returns the memory budget of the whole process: the setting memory_bytes, or a default derived
  * from the container or machine. */
 uint64_t memory_bytes_of(const struct config *config);
+/* Checks that the memory holds the largest write that the settings allow. Returns 0, or -1 with
+ * error_text, which names settings that would hold. */
+int memory_check(const struct config *config, unsigned loops, char *error_text,
+                 size_t error_text_size);
 /* Divides the memory budget when the node starts. Parts whose setting is `auto` share the memory
  * that the others leave. Logs the result, and tunes the allocator. */
 void memory_share(const struct config *config, unsigned loops, struct memory_budget *ret_budget);

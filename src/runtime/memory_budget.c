@@ -1,6 +1,7 @@
 /* Splits the memory of the process among its parts:
  *
  *   memory = the program itself
+ *          + copies of the largest write
  *          + an eighth for the kernel, the page cache, and what the allocator cannot return
  *          + more page cache for the index
  *          + hot tier + buffers + waiting writes + cached log + recent changes + event loops
@@ -18,6 +19,14 @@
 
 /* Memory for code, background threads, flushes and the transactions of the warm index. */
 #define PROGRAM_BYTES (64 * MIB)
+/* A write is copied whole on its way, outside the limits of the parts. Each queue takes one write
+ * beyond its limit: the waiting writes, the log cache, the hot tier's unflushed records and the
+ * recent changes. A follower also receives the write, and forwards those of its clients. The flush,
+ * the cold tier and the history each read, compress and write it. PROGRAM_BYTES covers the copies of
+ * a write of MEMORY_BUDGET_WRITE_BYTES_USUAL. */
+#define WRITE_COPIES 12
+/* A request holds its body in several forms among the buffers: as received, parsed and decoded. */
+#define BODY_COPIES 4
 /* Memory of each event loop: its stack, spare buffers, and the allocator's cache for its thread. */
 #define LOOP_BYTES (3 * MIB / 2)
 /* The memory that the other parts leave goes to the hot tier, except for one seventh. That seventh
@@ -34,7 +43,7 @@
 #define RECENT_BYTES_MAX (8 * MIB)
 
 struct share {
-    /* A part's share, in thousandths, of the memory that is left after subtracting PROGRAM_BYTES
+    /* A part's share, in thousandths, of the memory that is left after subtracting the program
      * and the eighth that is set aside for the kernel. For the hot tier, the other parts and the
      * seventh for the index are subtracted too. */
     uint64_t permille;
@@ -49,6 +58,13 @@ static const struct share hot_share = {1000, 8 * MIB, UINT64_MAX};
 static uint64_t without(uint64_t whole, uint64_t part)
 {
     return whole > part ? whole - part : 0;
+}
+
+static struct share share_raised(struct share share, uint64_t least)
+{
+    share.least = number_most(share.least, least);
+    share.most = number_most(share.most, least);
+    return share;
 }
 
 static void part_fill(struct memory_part *part, const struct share *share, uint64_t left)
@@ -77,13 +93,13 @@ uint64_t memory_budget_recent(uint64_t log_cache_bytes)
 uint64_t memory_budget_share(uint64_t memory_bytes, uint64_t write_bytes_max, uint64_t loops,
                              struct memory_budget *budget)
 {
-    const uint64_t left = without(without(memory_bytes, PROGRAM_BYTES), memory_bytes / 8);
-    struct share operations = operations_share;
-    if (operations.least < write_bytes_max) {
-        operations.least = write_bytes_max;
-        operations.most = operations.most > write_bytes_max ? operations.most : write_bytes_max;
-    }
-    part_fill(&budget->buffers, &buffers_share, left);
+    const uint64_t excess = without(write_bytes_max, MEMORY_BUDGET_WRITE_BYTES_USUAL);
+    const uint64_t program = PROGRAM_BYTES + WRITE_COPIES * excess;
+    const uint64_t left = without(without(memory_bytes, program), memory_bytes / 8);
+    const struct share buffers =
+        share_raised(buffers_share, buffers_share.least + BODY_COPIES * excess);
+    const struct share operations = share_raised(operations_share, write_bytes_max);
+    part_fill(&budget->buffers, &buffers, left);
     part_fill(&budget->operations, &operations, left);
     uint64_t others = budget->buffers.bytes + budget->operations.bytes + loops * LOOP_BYTES;
     struct share log_cache = log_cache_share;
@@ -97,5 +113,12 @@ uint64_t memory_budget_share(uint64_t memory_bytes, uint64_t write_bytes_max, ui
     others += budget->hot.fixed ? 0 : memory_budget_recent(budget->log_cache.bytes);
     const uint64_t rest = without(left, others);
     part_fill(&budget->hot, &hot_share, rest - rest / INDEX_DIVISOR);
-    return (PROGRAM_BYTES + others + budget->hot.bytes) / 7 * 8;
+    return (program + others + budget->hot.bytes) / 7 * 8;
+}
+
+bool memory_budget_holds(uint64_t memory_bytes, uint64_t write_bytes_max, uint64_t loops,
+                         struct memory_budget budget)
+{
+    return write_bytes_max <= MEMORY_BUDGET_WRITE_BYTES_USUAL ||
+           memory_budget_share(memory_bytes, write_bytes_max, loops, &budget) <= memory_bytes;
 }

@@ -5,6 +5,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* The largest write of the default settings, rounded up. A larger one needs more memory. */
+#define MEMORY_BUDGET_WRITE_BYTES_USUAL ((4u << 20) + (128u << 10))
+
 /* The memory of one part of the process. `fixed` means that `bytes` is already decided, usually by
  * a setting. Parts that are not fixed share the remaining memory. */
 struct memory_part {
@@ -31,10 +34,15 @@ uint64_t memory_budget_default(uint64_t container_bytes, uint64_t machine_bytes,
 uint64_t memory_budget_recent(uint64_t log_cache_bytes);
 
 /* Sets the size of each part that is not fixed. `write_bytes_max` is the largest write, which must
- * fit into `operations`. `loops` is the number of event loops. Their memory comes out of the hot
+ * fit into `buffers` and `operations`, and whose other copies take memory from all parts. `loops` is the number of event loops. Their memory comes out of the hot
  * tier's share, so that no limit on requests depends on that number. Returns the memory that all
  * parts need, which exceeds `memory_bytes` if they do not fit. */
 uint64_t memory_budget_share(uint64_t memory_bytes, uint64_t write_bytes_max, uint64_t loops,
                              struct memory_budget *budget);
+
+/* Whether a node can take writes of `write_bytes_max`. Copies of an unusually large write appear
+ * faster than the hot tier can yield, so all parts must fit beside them. */
+bool memory_budget_holds(uint64_t memory_bytes, uint64_t write_bytes_max, uint64_t loops,
+                         struct memory_budget budget);
 
 #endif

@@ -237,8 +237,8 @@
     X(ms, scrub_interval, "168h", 0, 31536000000, DISKS, MORE,                                     \
       "Time in which tiers, history and log are verified once; 0 means never.",                    \
       "Shorten it to find damaged data earlier.")                                                  \
-    X(bytes, scrub_bytes_per_second_max, "8MiB", 0, 1125899906842624, DISKS, MORE,                 \
-      "Limit on reads of the verification; 0 means no limit.",                                     \
+    X(bytes, scrub_bytes_per_second_max, "16MiB", 0, 1125899906842624, DISKS, MORE,                \
+      "Limit on reads of the verification, of which the tiers get half; 0 means no limit.",        \
       "Raise it if the disks hold more than can be verified in scrub-interval.")                   \
     X(ms, cold_disk_timeout, "8s", 100, 3600000, DISKS, MORE,                                      \
       "Time without an answer after which the disk of cold-dir counts as hanging.",                \
@@ -247,7 +247,7 @@
       "Bypasses the page cache for the cold tier where the file system allows it.",                \
       "Turn it off if the machine has memory to spare for the page cache.")                        \
     X(bytes, max_value_bytes, "1536KiB", 1, 16777216, LIMITS, MAIN, "Largest size of a value.",    \
-      "Raise it for larger values. A larger value is refused with 413.")                           \
+      "Raise it, with memory-bytes, for larger values. A larger value is refused with 413.")       \
     X(bytes, max_body_bytes, "4MiB", 64, 67108864, LIMITS, MORE,                                   \
       "Largest size of the body of POST /key and POST /txn.",                                      \
       "Raise it to set more keys in one request. A larger body is refused with 413.")              \

@@ -143,6 +143,25 @@ TEST_WITH(the_largest_writes_that_the_settings_allow_are_taken, NULL, cluster_te
     cluster_stop(cluster);
 }
 
+TEST_WITH(values_too_large_for_the_memory_are_refused_with_sizes_that_fit, NULL, cluster_teardown)
+{
+    struct cluster *cluster = cluster_new(1, (const char *const[]){"--http-loops=2", NULL});
+    const char *path = textf("%s/node.yaml", cluster_folder(cluster));
+    cluster_node_flag(cluster, 0, textf("--config=%s", path));
+    whole_file_write_text(path, "memory_bytes: 256MiB\nmax_value_bytes: 16MiB\n");
+    cluster_node_start(cluster, 0);
+    assert_int_equal(cluster_node_wait_exit(cluster, 0, WAIT_MS_MAX), 1);
+    assert_int_equal(cluster_logged(cluster, 0, "to 384MiB, or lower those two settings"), 1);
+    assert_int_equal(cluster_logged(cluster, 0, "to at most 11MiB"), 1);
+
+    whole_file_write_text(path, "memory_bytes: 256MiB\nmax_value_bytes: 11MiB\n");
+    cluster_node_run(cluster, 0);
+    cluster_node_stop(cluster, 0);
+    whole_file_write_text(path, "memory_bytes: 384MiB\nmax_value_bytes: 16MiB\n");
+    cluster_node_run(cluster, 0);
+    cluster_stop(cluster);
+}
+
 TEST(the_ready_line_names_the_port_that_was_chosen)
 {
     char folder[TEMP_FOLDER_PATH_BYTES], flag[TEMP_FOLDER_PATH_BYTES + 32],

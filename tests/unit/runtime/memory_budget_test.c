@@ -66,3 +66,17 @@ TEST(the_log_gives_way_to_a_fixed_hot_tier)
         assert_in_range(budget.log_cache.bytes, (hot == 1200 ? 64 : 8) * MIB, 64 * MIB);
     }
 }
+
+TEST(a_large_write_needs_memory_for_its_copies)
+{
+    const struct memory_budget none = {0};
+    assert_true(memory_budget_holds(64 * MIB, WRITE_BYTES, 2, none));
+    assert_false(memory_budget_holds(256 * MIB, 16 * MIB, 2, none));
+    assert_true(memory_budget_holds(512 * MIB, 16 * MIB, 2, none));
+    assert_false(memory_budget_holds(512 * MIB, 16 * MIB, 2,
+                                     (struct memory_budget){.hot = {200 * MIB, true}}));
+    struct memory_budget budget = {0};
+    memory_budget_share(512 * MIB, 16 * MIB, 2, &budget);
+    assert_true(sum(&budget) + 10 * 16 * MIB <= 512 * MIB / 8 * 7);
+    assert_true(budget.buffers.bytes >= 3 * 16 * MIB);
+}
