@@ -151,7 +151,7 @@ TEST(keys_may_have_any_bytes)
     memset(key, 0xff, sizeof(key));
     key_path(key, sizeof(key), "", path);
     put(path, "long", 4);
-    expect(AT(address), "GET %s", 200, "", path);
+    expect(AT(address), "GET %s?raw", 200, "=long", path);
     key_path(key, sizeof(key), "x", path);
     expect_error(AT(address), "PUT %s v", 400, path);
 }

@@ -73,7 +73,7 @@ static size_t keys_failing(struct cluster *cluster, size_t node)
     size_t n = 0;
     eventually(NODE(cluster, node), "GET /readyz", 200, "");
     eventually(NODE(cluster, node, .headers = {"TierKV-Forward: true"}),
-               "GET /key/k0?level=consistent", 200, ""); /* It has caught up */
+               "GET /key/k0?raw&level=consistent", 200, ""); /* It has caught up */
     for (int i = 0; i < KEYS; i++) {
         if (ask(NODE(cluster, node), "GET /key/k%d?raw&level=stale", i) == 500) {
             n++;

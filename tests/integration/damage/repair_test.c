@@ -139,7 +139,7 @@ static long read_by(enum way way, size_t node, const struct victim *victim)
     base64_encode(end, textf("%s~", victim->key), strlen(victim->key) + 1);
     switch (way) {
     case NATIVE_KEY:
-        return ask(at, "GET /key/%s?level=stale", victim->key);
+        return ask(at, "GET /key/%s?meta&level=stale", victim->key);
     case NATIVE_LIST:
         return ask(at, "GET /key?prefix=%s&level=stale", victim->key);
     case NATIVE_TXN:
@@ -471,7 +471,7 @@ TEST_WITH(a_value_is_lost_only_when_no_member_is_left_to_answer, NULL, cluster_t
     expect(node, "GET /key/%s", 503, "~try again", late.key);
     expect(node, "POST /v3/kv/range {'key':'%s'}", 503, "~try again", late.key_base64);
     cluster_node_signal(cluster, 1, SIGCONT);
-    eventually(node, "GET /key/%s", 200, "", late.key);
+    eventually(node, "GET /key/%s?raw", 200, "", late.key);
     assert_int_equal(cluster_logged(cluster, 0, "values_lost"), 0);
 
     cluster_node_stop(cluster, 1);

@@ -142,7 +142,7 @@ TEST_WITH(a_lone_node_whose_cold_disk_hangs_takes_writes_and_stops_when_told, NU
     disk_thaw(); /* The kernel keeps a process until its last thread has come back */
     assert_int_equal(cluster_node_wait_exit(cluster, 0, WAIT_MS_MAX), EXIT_FAILURE);
     cluster_node_run(cluster, 0);
-    expect(NODE(cluster, 0), "GET /key/a79", 200, "");
+    expect(NODE(cluster, 0), "GET /key/a79?raw", 200, "");
     nodes_stop();
 }
 
@@ -209,7 +209,7 @@ TEST_WITH(a_lone_node_whose_cold_disk_fails_names_it_in_every_api, NULL, teardow
     assert_true(strstr(result.errors, "the cold disk ") != NULL ||
                 strstr(result.errors, "answered") == NULL);
     process_result_free(&result);
-    expect(NODE(cluster, 0), "GET /key/b19", 200, "");
+    expect(NODE(cluster, 0), "GET /key/b19?raw", 200, "");
     nodes_stop();
 }
 

@@ -52,7 +52,7 @@ static void all_files_are_written_and_read(const char *mount_script)
     cluster_node_stop(cluster, 0);
     cluster_node_run(cluster, 0);
     for (int i = 0; i < VALUES; i++) {
-        expect(AT(address), "GET /key/%d", 200, "", i);
+        expect(AT(address), "GET /key/%d?raw", 200, "", i);
     }
     expect(AT(address), "GET /history/0", 200, "~'revision'");
     cluster_node_stop(cluster, 0);

@@ -147,7 +147,7 @@ TEST(a_peek_is_neither_listed_nor_timed)
 
 TEST(reads_of_all_apis_count)
 {
-    read_often("/key/%FF", NULL);
+    read_often("/key/%FF?raw", NULL);
     assert_in_range(top_reads("/tiers/top", "key_base64", "/w=="), 1, 3 * N_READS);
     read_often("/v1/kv/consul/k", NULL);
     assert_in_range(top_reads("/tiers/top?by=key", "key", "consul/k"), 1, 3 * N_READS);

@@ -317,7 +317,7 @@ static int load_make(void **state)
     static char encoded[VALUE_BYTES / 3 * 4 / 4 * 4 + 1];
 
     load.seed = random_seed();
-    random_mix_fill(load.seed, load.value, VALUE_BYTES);
+    random_text(load.seed, load.value, VALUE_BYTES);
     memset(encoded, 'Q', sizeof(encoded) - 1);
     assert_true(asprintf(&load.large_put, "{\"key\":\"Yg==\",\"value\":\"%s\"}", encoded) > 0);
     /* A small request with a large tree */

@@ -45,9 +45,10 @@ static void http1_and_leave(const char *address, struct random *random, enum goo
         memset(request + length, 'v', VALUE_BYTES);
         length += VALUE_BYTES;
     } else {
-        length = (size_t)snprintf(
-            request, sizeof(request), "GET /key/data/%llu?level=%s HTTP/1.1\r\nHost: x\r\n\r\n",
-            (unsigned long long)key, random_below(random, 2) == 0 ? "default" : "consistent");
+        length = (size_t)snprintf(request, sizeof(request),
+                                  "GET /key/data/%llu?meta&level=%s HTTP/1.1\r\nHost: x\r\n\r\n",
+                                  (unsigned long long)key,
+                                  random_below(random, 2) == 0 ? "default" : "consistent");
     }
     if (random_below(random, 8) == 0) {
         length = random_below(random, length);

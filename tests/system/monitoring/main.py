@@ -106,7 +106,7 @@ def check_dashboard(stage: Monitored) -> None:
         ask(stage.main.nodes[0].address, "PUT", key, os.urandom(32 * 1024), FORWARD)
     stage.expect("values reach the cold tier", lambda: len(stage.query("tierkv_tiers_cold_keys > 0")), 3)
     for key in keys + keys[:1] * 50:
-        ask(stage.main.nodes[0].address, "GET", key + "?level=consistent", None, FORWARD)
+        ask(stage.main.nodes[0].address, "GET", key + "?raw&level=consistent", None, FORWARD)
 
     def has_data(target: dict[str, str]) -> bool:
         result = stage.query(target["expr"])

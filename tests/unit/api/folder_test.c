@@ -182,9 +182,9 @@ COLD_TEST(repeated_scans_show_in_the_hits_and_move_nothing)
 
 COLD_TEST(head_and_peek_move_nothing)
 {
-    static const char *const paths[] = {"/key?prefix=cold/00", "/key/cold/0001?raw",
-                                        "/key/cold/0002?level=consistent",
-                                        "/key/cold/0003?revision=1", "/key/cold/0004?after=0"};
+    static const char *const paths[] = {
+        "/key?prefix=cold/00", "/key/cold/0001?raw", "/key/cold/0002?level=consistent&raw",
+        "/key/cold/0003?revision=1&raw", "/key/cold/0004?after=0&raw"};
     struct fixture *f = *test_state;
     char path[64];
 
@@ -197,7 +197,7 @@ COLD_TEST(head_and_peek_move_nothing)
     }
     assert_true(cold_disk.reads > 0);
     assert_int_equal(stats_of(f).promoted_hot_keys + stats_of(f).promoted_warm_keys, 0);
-    expect_counted(f, "GET", "/key/cold/0001", NULL, 1);
+    expect_counted(f, "GET", "/key/cold/0001?raw", NULL, 1);
 }
 
 COLD_TEST(a_folder_counts_whole_if_its_bytes_need_several_answers)

@@ -25,7 +25,7 @@ static void others_are_answered(struct fixture *f)
         snprintf(path, sizeof(path), "/key?prefix=warm/00%d", i);
         expect_status(f, "GET", path, NULL, 200);
         expect_status(f, "GET", "/key?prefix=cold/&values=false&level=consistent", NULL, 200);
-        expect_status(f, "GET", "/key/warm/0001?level=consistent", NULL, 200);
+        expect_status(f, "GET", "/key/warm/0001?raw&level=consistent", NULL, 200);
         expect_status(f, "PUT", "/key/new", "1", 200);
     }
 }

@@ -144,7 +144,7 @@ TEST_WITH(clients_that_leave_during_disk_reads_do_no_harm, set_up_small, tear_do
         raw_http2_begin(fd);
         for (uint32_t i = 0; i < KEYS / ROUNDS_OF_LEAVING; i++) {
             char path[32];
-            snprintf(path, sizeof(path), "/key/%u",
+            snprintf(path, sizeof(path), "/key/%u?meta",
                      (unsigned)round * (KEYS / ROUNDS_OF_LEAVING) + i);
             raw_http2_request(fd, 2 * i + 1, "GET", path);
             if (i % 3 == 0) {
