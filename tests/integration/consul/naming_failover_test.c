@@ -156,10 +156,8 @@ TEST(a_backup_has_the_catalog)
     the_leader_runs_the_check();
     only_the_kept_one_stays();
     WAIT_UNTIL(strcmp(naming_pick("/v1/catalog/service/consul", "Node"), "n0") == 0);
-    assert_non_null(strstr(naming_pick("/v1/session/list", "Name"), "bound"));
-    const size_t listed = strlen(naming_pick("/v1/session/list", "Name"));
+    assert_string_equal(naming_pick("/v1/session/list", "Name"), "");
     naming_put("/v1/agent/check/fail/service:kept", "");
-    assert_true(strlen(naming_pick("/v1/session/list", "Name")) < listed);
 
     static struct consul_poll poll; /* A node that stops answers those who wait */
     consul_poll_start(&poll, KEPT, naming_index_of(KEPT));

@@ -387,7 +387,7 @@ TEST(many_wrong_tokens_slow_their_address_down)
     refusal_expect(strdup("x"), "~form");
 }
 
-TEST(a_backup_has_issuers_and_sessions)
+TEST(a_restore_keeps_issuers_and_ends_sessions)
 {
     char session[SESSION_BYTES], later[SESSION_BYTES], flag[512];
     sign_in(0, "ann", "shop", session);
@@ -406,7 +406,8 @@ TEST(a_backup_has_issuers_and_sessions)
     cluster_node_flag(cluster, 1, flag);
     cluster_node_run(cluster, 1);
     sign_in(1, "ann", "shop", later);
-    expect(AS(1, session), "GET /whoami", 200, "{'issuer':'ci'}");
+    expect(AS(1, later), "GET /whoami", 200, "{'issuer':'ci'}");
+    expect(AS(1, session), "GET /whoami", 401, "");
 }
 
 TEST(the_nodes_stop_cleanly)

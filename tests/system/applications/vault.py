@@ -104,7 +104,7 @@ def run(stage: Stage, cluster: Store, storage: str) -> None:
     cluster.backup()
     vaults.put("lost")
     del vaults.secrets["lost"]
-    # Vault caches its storage, so it must start again after a restore. The backup holds its lock.
+    # Vault caches its storage, so it must start again after a restore.
     for number in (0, 1):
         stage.kill(f"vault{number}")
     cluster.restore()
