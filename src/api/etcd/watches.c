@@ -542,7 +542,8 @@ static void failed(struct subscriber *subscriber, int reason, uint64_t oldest)
     struct watches *watches = watch->watches;
 
     if (reason == HUB_COMPACTED) {
-        watch_cancel(watch, oldest != 0 ? oldest : subscriber_applied(watches->loop));
+        /* A client may resume at compact_revision. Without a history, only the next one works. */
+        watch_cancel(watch, oldest != 0 ? oldest : subscriber_applied(watches->loop) + 1);
         watches_go_on(watches);
     } else if (reason != SUBSCRIBER_UNKNOWN && reason != SUBSCRIBER_DENIED) {
         watches->form->fail(watches, reason == REPLICA_COLD_DISK ? ETCD_COLD_DISK : ETCD_BUSY);

@@ -86,3 +86,19 @@ TEST_WITH(without_a_history_a_watch_from_now_begins_among_writes, NULL, cluster_
     assert_true(was_told);
     cluster_stop(cluster);
 }
+
+TEST_WITH(without_a_history_a_watch_can_resume_at_its_compact_revision, NULL, cluster_teardown)
+{
+    cluster = cluster_start(1, (const char *const[]){"--history-bytes=0", NULL});
+    expect(NODE(cluster, 0), "PUT /key/a 1", 200, "");
+    const uint64_t revision = answered_number("revision");
+    cluster_node_stop(cluster, 0);
+    cluster_node_run(cluster, 0);
+    eventually(NODE(cluster, 0), "GET /key/a", 200, "");
+    expect(NODE(cluster, 0), "GET /key?prefix=", 200, "");
+    const uint64_t next = answered_number("revision") + 1;
+    expect(NODE(cluster, 0),
+           "POST /v3/watch {'create_request':{'key':'YQ==','start_revision':%" PRIu64 "}}", 200,
+           textf("~'compact_revision':'%" PRIu64 "'", next), revision);
+    cluster_stop(cluster);
+}
