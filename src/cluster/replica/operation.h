@@ -107,6 +107,12 @@ enum operation_state {
     OPERATION_STATES
 };
 
+/* A range of keys with both bounds. An empty `first` means no keys, and an empty `last` no upper
+ * bound. The exclusive end of a deleted range counts as its last key. */
+struct replica_reach {
+    struct tiers_key first, last;
+};
+
 /* The requester creates and frees an operation. From replica_submit until it returns through
  * `reply`, it belongs to the Raft loop. */
 struct replica_operation {
@@ -125,6 +131,9 @@ struct replica_operation {
      * operations. A write or read index returns once this node has applied the result, so a `stale`
      * read here sees the write. */
     bool forward;
+    /* The requester may set this at any time, if nobody waits for the result any more. A write that
+     * waits in this node is then dropped, because it could overwrite its client's later writes. */
+    _Atomic bool is_abandoned;
     /* Tells how recent the permission check was. The value is the sum of 1 and two version counters
      * at the time of the check: that of the users and roles, and that of the rules (the constraints
      * and quotas on keys). 0 if the operation needs no check. The leader refuses a forwarded
@@ -166,7 +175,8 @@ struct replica_operation {
             /* For the replica's use */
             uint64_t until_ms; /* Deadline for waiting in the current queue; 0: none */
             uint64_t lock_until_ms, paced_until_ms, arrival;
-            uint32_t deleted_keys; /* How many keys the write will delete (write/deletion.h) */
+            struct replica_reach reach; /* Valid while the write is paced (write/overlap.h) */
+            uint32_t deleted_keys;      /* How many keys the write will delete (write/deletion.h) */
             /* The stage (enum write_stage) at which the write goes on after a wait. */
             uint8_t stage;
             bool is_charged;

@@ -103,6 +103,15 @@ void request_let_go(struct request *request)
     request_release(request);
 }
 
+/* Nobody waits for the request's write any more, so it should not be sent on. */
+static void write_give_up(struct request *request)
+{
+    write_gate_withdraw(request);
+    if (request->write != NULL) {
+        request->write->is_abandoned = true;
+    }
+}
+
 void request_leave(struct request *request)
 {
     if (request->waits) {
@@ -111,7 +120,7 @@ void request_leave(struct request *request)
             request->vanished(request);
         }
     }
-    write_gate_withdraw(request);
+    write_give_up(request);
     request->waits = false;
     request->req = NULL;
     request_unlist(request);
@@ -185,7 +194,7 @@ h2o_req_t *request_take(struct request *request)
 
 static void give_up(struct request *request, int status, const char *cause)
 {
-    write_gate_withdraw(request);
+    write_give_up(request);
     request_stop(request);
     request->cause = cause;
     request->refused(request, status);
@@ -206,6 +215,10 @@ int request_outgoing_add(struct loop *loop, struct replica_operation *operation)
 
     if (status != 0) {
         return status;
+    }
+    if (operation->type == REPLICA_WRITE) {
+        struct request *request = operation->owner;
+        request->write = operation;
     }
     if (loop->outgoing_first == NULL) {
         loop->outgoing_first = operation;
@@ -451,6 +464,7 @@ static void replies_deliver(struct loop *loop, struct unsent *unsent)
             batch_replied(loop, operation->owner, operation, unsent);
         } else {
             struct request *request = operation->owner;
+            request->write = NULL;
             if (request->passage != NULL && !write_gate_returned(request, operation)) {
                 continue;
             }
@@ -731,6 +745,24 @@ static void look_at_all(struct loop *loop)
     }
 }
 
+/* Ends the slow writes whose clients have disconnected, unless this node leads. Such a write could
+ * otherwise reach the next leader after its client's later writes. */
+static void deserted_writes_end(struct loop *loop, uint64_t now_us)
+{
+    if (replica_is_leader(loop->server->options.replica)) {
+        return;
+    }
+    for (struct request *request = loop->waiting_oldest, *next;
+         request != NULL && request->began_us + CUT_OFF_LOOK_US <= now_us; request = next) {
+        next = request->newer;
+        if (request->write != NULL && !request->no_timeout && request_is_abandoned(request)) {
+            next = next_retain(request);
+            request_abandon(request);
+            next = next_release(next);
+        }
+    }
+}
+
 /* Fails a request that has timed out. The error names the checks of its values or a hanging cold
  * disk as the likely cause. */
 static void time_out(struct request *request)
@@ -820,6 +852,7 @@ void request_expire(struct loop *loop)
     }
     if (now >= loop->cut_off_look_us && loop->waiting_oldest != NULL) {
         loop->cut_off_look_us = now + CUT_OFF_LOOK_US;
+        deserted_writes_end(loop, now);
         fail_if_cut_off(loop, now);
     }
     for (request = loop->waiting_oldest; request != NULL && now - request->began_us >= limit;

@@ -44,6 +44,10 @@ struct request {
     /* The client's request id, which makes the writes idempotent; or NULL. Valid while `req` is not
      * NULL. */
     const unsigned char *id;
+    /* The request's write while the replica has it, or NULL. */
+    struct replica_operation *write;
+    /* A hash of the first key in the last wait of overdue.h. */
+    uint64_t overdue_hash;
     /* How many of this request's writes carried `id` and ended with REPLICA_REFUSED. */
     unsigned n_refused;
     bool id_is_added; /* The operation in flight carries `id` */

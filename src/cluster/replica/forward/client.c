@@ -164,7 +164,7 @@ bool forward_client_take(struct replica *replica, struct replica_operation *oper
     bool elsewhere = status == REPLICA_NOT_LEADER || status == REPLICA_NO_LEADER;
     if ((!elsewhere && !open) || !forward_is_possible(operation->type) ||
         (write && open && !command_has_request(operation->command)) || replica->driver.closing ||
-        replica->driver.failed) {
+        replica->driver.failed || operation->is_abandoned) {
         return false;
     }
     struct forward_client *client = &replica->client;
@@ -191,11 +191,11 @@ bool forward_client_take(struct replica *replica, struct replica_operation *oper
 
 /* ---- Sending and repeating requests ---- */
 
-/* Queues the request to be sent again. Fails it instead if it has timed out, or if it could be
- * carried out twice. */
+/* Queues the request to be sent again. Fails it instead if it has timed out, if its client has
+ * gone, or if it could be carried out twice. */
 static void request_repeat(struct replica *replica, struct request *request)
 {
-    bool late = is_late(replica, request, 0);
+    bool late = is_late(replica, request, 0) || request->operation->is_abandoned;
     if (request->may_be_in_log && (request->is_unrepeatable || late)) {
         request_return(replica, request, REPLICA_UNKNOWN);
     } else if (late) {
@@ -326,6 +326,7 @@ bool forward_client_turn(struct replica *replica)
         client->leader = leader;
         client->term = replica->driver.raft.current_term;
         client->again_ms = 0;
+        waiting_expire(replica);
     }
     if (now - client->looked_ms >= AGAIN_MS) {
         client->looked_ms = now;

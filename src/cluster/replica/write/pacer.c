@@ -1,9 +1,10 @@
 /* Paces large deletes. pacer.h explains the design.
  *
- * 1. A write that may be large (deletion.h) becomes a step at once, if no other one waits or is
+ * 1. A write first waits for the earlier writes of its keys (overlap.h).
+ * 2. A write that may be large (deletion.h) becomes a step at once, if no other one waits or is
  *    unflushed. So a lone delete costs nothing extra.
- * 2. Otherwise its keys are counted. It passes if they are few.
- * 3. Otherwise it waits for a step, and then until its part of the index is in memory.
+ * 3. Otherwise its keys are counted. It passes if they are few.
+ * 4. Otherwise it waits for a step, and then until its part of the index is in memory.
  */
 #include "cluster/replica/write/pacer.h"
 
@@ -11,6 +12,7 @@
 #include "cluster/replica/operation_private.h"
 #include "cluster/replica/replica_private.h"
 #include "cluster/replica/write/deletion.h"
+#include "cluster/replica/write/overlap.h"
 
 #include "state/machine/store.h"
 #include "tiers/backlog.h"
@@ -111,7 +113,32 @@ static void step_begin(struct replica *replica, const struct replica_operation *
     replica->pacer.step_ms = replica_now_ms(replica);
 }
 
-int pacer_take(struct replica *replica, struct replica_operation *write)
+/* Whether a client's write changes a key of a client's write in one of the lists before `end`. */
+static bool would_overtake(const struct pacer *pacer, const struct replica_operation *write,
+                           enum pacer_list end)
+{
+    for (enum pacer_list list = 0; list < end; list++) {
+        for (const struct replica_operation *earlier = pacer->lists[list].first;
+             earlier != NULL && list != PACER_OWN; earlier = queue_next(earlier)) {
+            if (overlap_exists(earlier, write)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static int hold(struct replica *replica, struct replica_operation *write, enum pacer_list list)
+{
+    /* A write that comes again, as after the state machine has postponed it, keeps its deadline. */
+    if (write->paced_until_ms == 0) {
+        write->paced_until_ms = replica_now_ms(replica) + replica->options.delete_wait_ms_max;
+    }
+    queue_push(&replica->queue, &replica->pacer.lists[list], write, OPERATION_WAITS_FOR_PACE);
+    return STAGE_HOLD;
+}
+
+static int hold_if_large(struct replica *replica, struct replica_operation *write)
 {
     /* A contender (precedence.h) does not wait, because other writes wait for it. */
     if (!deletion_may_be_large(write) || write->contender != 0 || is_off(replica)) {
@@ -124,13 +151,25 @@ int pacer_take(struct replica *replica, struct replica_operation *write)
     if (!queue_may_hold(&replica->queue, NULL, OPERATION_WAITS_FOR_PACE)) {
         return STAGE_PASS;
     }
-    /* A write that the state machine has postponed comes again, and keeps its deadline. */
-    if (write->paced_until_ms == 0) {
-        write->paced_until_ms = replica_now_ms(replica) + replica->options.delete_wait_ms_max;
+    if (!operation_is_own(write)) {
+        overlap_prepare(write);
     }
-    queue_push(&replica->queue, &replica->pacer.lists[PACER_UNCOUNTED], write,
-               OPERATION_WAITS_FOR_PACE);
-    return STAGE_HOLD;
+    return hold(replica, write, PACER_UNCOUNTED);
+}
+
+int pacer_take(struct replica *replica, struct replica_operation *write)
+{
+    if (waiting_count(replica) == 0 || operation_is_own(write)) {
+        return hold_if_large(replica, write);
+    }
+    overlap_prepare(write);
+    if (!would_overtake(&replica->pacer, write, PACER_LISTS)) {
+        return hold_if_large(replica, write);
+    }
+    if (!queue_may_hold(&replica->queue, NULL, OPERATION_WAITS_FOR_PACE)) {
+        return REPLICA_BUSY;
+    }
+    return hold(replica, write, PACER_BEHIND);
 }
 
 /* ---- Releasing writes ---- */
@@ -221,15 +260,8 @@ static void step_release(struct replica *replica, enum pacer_list list)
     }
 }
 
-void pacer_turn(struct replica *replica)
+static void step_release_if_due(struct replica *replica)
 {
-    if (flushed_index(replica) < replica->pacer.flush_index) {
-        truncate_flush_ask(replica, &replica->pacer.flush_asked);
-    }
-    if (waiting_count(replica) == 0) {
-        return;
-    }
-    writes_count(replica);
     if (!step_is_over(replica)) {
         return;
     }
@@ -241,6 +273,29 @@ void pacer_turn(struct replica *replica)
     } else if (are_own_due) {
         step_release(replica, PACER_OWN);
     }
+}
+
+/* Lets the writes go on, in their order, whose earlier writes have left. */
+static void behind_release(struct replica *replica)
+{
+    struct replica_queue *behind = &replica->pacer.lists[PACER_BEHIND];
+    while (behind->n > 0 && !would_overtake(&replica->pacer, behind->first, PACER_BEHIND)) {
+        struct replica_operation *write = queue_pop(&replica->queue, behind);
+        stage_end(replica, write, WRITE_PACE, hold_if_large(replica, write));
+    }
+}
+
+void pacer_turn(struct replica *replica)
+{
+    if (flushed_index(replica) < replica->pacer.flush_index) {
+        truncate_flush_ask(replica, &replica->pacer.flush_asked);
+    }
+    if (waiting_count(replica) == 0) {
+        return;
+    }
+    writes_count(replica);
+    step_release_if_due(replica);
+    behind_release(replica);
 }
 
 uint64_t pacer_due_ms(const struct replica *replica)

@@ -15,7 +15,10 @@
  * for a follower that is silent or far behind. A delete that has waited for `delete_wait_ms_max` gets a step
  * whatever the debts are, so that its client does not time out.
  *
- * The pace changes no command and no result. Runs on the Raft loop.
+ * A client may give up a delete that waits, and then write a key in its range. The leader cannot
+ * know that the client has gone. So no client's write passes a waiting write of the same key.
+ *
+ * The pace changes no command. Runs on the Raft loop.
  */
 #ifndef TIERKV_CLUSTER_REPLICA_WRITE_PACER_H
 #define TIERKV_CLUSTER_REPLICA_WRITE_PACER_H
@@ -27,8 +30,9 @@
 #include <uv.h>
 
 /* The lists of waiting writes. Clients' deletes and the replica's own, which expire keys and
- * leases, take turns for the steps. */
-enum pacer_list { PACER_UNCOUNTED, PACER_CLIENTS, PACER_OWN, PACER_LISTS };
+ * leases, take turns for the steps. PACER_BEHIND has the writes that wait for an earlier write of
+ * one of their keys. */
+enum pacer_list { PACER_UNCOUNTED, PACER_CLIENTS, PACER_OWN, PACER_BEHIND, PACER_LISTS };
 
 /* Starts zeroed. Only the functions below write it. */
 struct pacer {
@@ -50,7 +54,8 @@ struct pacer {
 };
 
 /* Runs the pace stage for a write. Returns STAGE_HOLD or STAGE_PASS. If too many writes wait, or
- * the disk is full, the write passes at once. */
+ * the disk is full, the write passes at once, unless it would pass a write of the same key. Such a
+ * write gets REPLICA_BUSY if too many wait. */
 int pacer_take(struct replica *replica, struct replica_operation *write);
 /* Asks for a flush if one is due, and releases the writes whose turn has come. Call it in each
  * iteration of the loop. */

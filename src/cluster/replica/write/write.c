@@ -3,6 +3,7 @@
 #include "cluster/replica/write/write.h"
 
 #include "cluster/replica/replica_private.h"
+#include "cluster/replica/write/result.h"
 
 #include "base/cluster_version_table.h"
 #include "state/command/codec.h"
@@ -122,12 +123,17 @@ static void stages_run(struct replica *replica, struct replica_operation *write,
     }
 }
 
-/* Continues the writes that a stage has released, each with its next stage. */
+/* Continues the writes that a stage has released, each with its next stage. Drops a write whose
+ * client has gone meanwhile, unless others wait for its result: for a lock, or for reserved keys. */
 static void released_run(struct replica *replica)
 {
     while (replica->released.n > 0) {
         struct replica_operation *write = queue_pop(&replica->queue, &replica->released);
-        stages_run(replica, write, write->stage);
+        if (write->is_abandoned && write->wait_ms == 0 && write->contender == 0) {
+            write_failed(replica, write, REPLICA_UNKNOWN);
+        } else {
+            stages_run(replica, write, write->stage);
+        }
     }
 }
 

@@ -7,7 +7,8 @@
  *   lock         queues the write behind others that wait for the same lock (locks.h)
  *   precedence   holds the write while its keys are reserved for another (precedence.h)
  *   erasures     refuses an erasure if too many are unfinished (eraser.h)
- *   pace         holds a large delete until the earlier ones are flushed (pacer.h)
+ *   pace         holds a large delete until the earlier ones are flushed, and the later writes of
+ *                its keys behind it (pacer.h)
  *   quota        refuses a write over a quota, and may hold it near a limit (quota/quotas.h)
  *
  * A write that has passed all stages goes into a log entry (batch.h), and result.h delivers its

@@ -107,3 +107,27 @@ NODES_TEST(a_first_try_with_an_old_index_is_sent_again)
     assert_true(index > forgotten_index);
     assert_int_equal(version_of_key(*test_state, follower), 1);
 }
+
+NODES_TEST(a_write_that_was_given_up_does_not_reach_the_next_leader)
+{
+    struct fixture *fixture = *test_state;
+    uint64_t index;
+    struct node *follower = follower_ready(fixture, &index), *leader = wait_for_leader(fixture);
+    struct node *third = other_voter(fixture, leader, follower);
+    node_stop(third);
+    node_stop(leader);
+
+    struct replica_operation *write = replica_put_new(&(struct replica_put){KEY, 3, "x", 1}, 1);
+    assert_non_null(write);
+    write->forward = true;
+    write->reply = leader->reply;
+    assert_int_equal(replica_submit(follower->replica, write), 0);
+    assert_int_not_equal(put(follower, "other", ""), 0); /* So the loop has taken the write */
+    write->is_abandoned = true;
+    node_start(third, false);
+    WAIT_UNTIL(inbox_take(leader->reply) != NULL);
+    assert_int_not_equal(write->status, 0);
+    replica_operation_free(write);
+    WAIT_UNTIL(put_anywhere(follower, "other", &index) == 0);
+    assert_int_equal(version_of_key(fixture, follower), 0);
+}

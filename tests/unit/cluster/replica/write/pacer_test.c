@@ -73,22 +73,24 @@ static void folder_put(struct node *node, char folder, size_t n, struct command_
 
 static bool folder_exists(struct node *node, char folder)
 {
-    const char key[] = {folder, '/', '0'};
-    const struct command_op guard = {.type = COMMAND_OP_GUARD,
-                                     .options = COMMAND_GUARD(COMMAND_VERSION, COMMAND_NOT_EQUAL),
-                                     .key = key,
-                                     .key_len = sizeof(key)};
-    return finish(node, replica_command_new(COMMAND_TXN, &guard, 1)) == 0;
+    /* A guard on the key itself would have an expired key deleted. */
+    const char key[] = {folder, '/', '0', '\0'};
+    const struct command_op is_empty = {.type = COMMAND_OP_GUARD_RANGE,
+                                        .key = key,
+                                        .key_len = sizeof(key) - 1,
+                                        .value = key,
+                                        .value_len = sizeof(key)};
+    return finish(node, replica_command_new(COMMAND_TXN, &is_empty, 1)) == REPLICA_REFUSED;
 }
 
 static struct replica_operation *folder_delete_new(char folder)
 {
-    const char end = (char)(folder + 1);
+    const char end[] = {folder, '0'};
     const struct command_op op = {.type = COMMAND_OP_DELETE_RANGE,
                                   .key = &folder,
                                   .key_len = 1,
-                                  .value = &end,
-                                  .value_len = 1};
+                                  .value = end,
+                                  .value_len = sizeof(end)};
     return replica_command_new(COMMAND_TXN, &op, 1);
 }
 
@@ -216,6 +218,49 @@ NODES_TEST(small_ranges_and_leases_pass_the_large_ones)
     flushes_resume(leader);
     expect_ended(fixture, 1);
     assert_false(folder_exists(leader, 'c'));
+}
+
+static struct replica_operation *two_puts_new(const char *one, const char *other)
+{
+    const struct replica_put puts[] = {{one, strlen(one), "", 0}, {other, strlen(other), "", 0}};
+    return replica_put_new(puts, 2);
+}
+
+NODES_TEST(no_write_passes_a_waiting_write_of_its_key)
+{
+    struct fixture *fixture = *test_state;
+    struct node *leader = one_node(fixture, options_patient);
+    for (char folder = 'A'; folder <= 'C'; folder++) {
+        folder_put(leader, folder, FOLDER_KEYS, (struct command_op){0});
+    }
+    debt_fill(fixture, leader);
+    begin(fixture, leader, folder_delete_new('C'));
+    begin(fixture, leader, two_puts_new("C/0", "y/0"));
+    begin(fixture, leader, replica_delete_new("y/0", 3));
+    /* These keys lie around and between the waiting ones. */
+    assert_int_equal(finish(leader, two_puts_new("A/0", "z/0")), 0);
+    expect_waiting(fixture, leader, leader);
+    flushes_resume(leader);
+    expect_ended(fixture, 3);
+    assert_true(folder_exists(leader, 'C'));
+    assert_false(folder_exists(leader, 'y'));
+}
+
+NODES_TEST(a_waiting_write_is_dropped_if_its_client_has_gone)
+{
+    struct fixture *fixture = *test_state;
+    struct node *leader = one_node(fixture, options_patient);
+    for (char folder = 'A'; folder <= 'C'; folder++) {
+        folder_put(leader, folder, FOLDER_KEYS, (struct command_op){0});
+    }
+    debt_fill(fixture, leader);
+    struct replica_operation *write = folder_delete_new('C');
+    begin(fixture, leader, write);
+    expect_waiting(fixture, leader, leader);
+    write->is_abandoned = true;
+    flushes_resume(leader);
+    WAIT_UNTIL(ended_take(fixture, REPLICA_UNKNOWN) == 1);
+    assert_true(folder_exists(leader, 'C'));
 }
 
 NODES_TEST(many_expired_keys_wait_for_the_flush)
