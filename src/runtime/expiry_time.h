@@ -18,4 +18,10 @@ void expiry_time_reached_set(uint64_t unix_ms);
  * that deletes data by age uses this as the current time. */
 uint64_t expiry_time_at_most(uint64_t wall_ms);
 
+/* Records the time of the cluster's clock, or 0 if this node does not know it. */
+void expiry_time_now_set(uint64_t time_ms);
+/* Returns the last recorded time of the cluster's clock, or else an estimate from the wall clock.
+ * Delete nothing because of it. */
+uint64_t expiry_time_now(void);
+
 #endif

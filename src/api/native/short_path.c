@@ -11,6 +11,7 @@
 #include "core/kv/level.h"
 #include "front/http/forward.h"
 #include "front/http/respond.h"
+#include "front/loop/overdue.h"
 #include "state/damage/hidden_keys.h"
 
 /* ---- GET ---- */
@@ -29,11 +30,31 @@ static bool is_still_permitted(struct request *request)
     return verdict == GRANTS_VERDICT_ALLOWED;
 }
 
+/* Reads the key after the operation that the read has waited for. */
+static void confirmed(struct request *request, const struct replica_operation *operation)
+{
+    if (operation->status != 0) {
+        respond_replica_error(request, operation->status, false);
+    } else if (is_still_permitted(request)) {
+        request_read(request);
+    }
+}
+
+static bool is_overdue(const struct value_asked *asked, int status,
+                       const struct tiers_record *record)
+{
+    return status == 0 && overdue_is_past(tiers_record_meta(record)->expires_ms) &&
+           native_freshness(&asked->query).level != KV_STALE;
+}
+
 static void read_replied(struct request *request, int status, const struct tiers_record *record)
 {
     const struct value_asked *asked = request->own;
     struct loop *loop = request->loop;
 
+    if (is_overdue(asked, status, record) && overdue_record_await(request, record, confirmed)) {
+        return;
+    }
     if (asked->room == NULL || is_still_permitted(request)) {
         value_answer(request_take(request), loop, asked, status, record);
     } else if (status == 0) {
@@ -52,15 +73,6 @@ static void read_await(struct request *request, const struct value_asked *asked)
     request->key_len = asked->key_len;
     request->peeks = asked->head || asked->query.peek;
     request->read_replied = read_replied;
-}
-
-static void confirmed(struct request *request, const struct replica_operation *operation)
-{
-    if (operation->status != 0) {
-        respond_replica_error(request, operation->status, false);
-    } else if (is_still_permitted(request)) {
-        request_read(request);
-    }
 }
 
 static void confirm(h2o_req_t *req, struct loop *loop, const struct value_asked *asked)
@@ -102,7 +114,11 @@ void short_path_get(h2o_req_t *req, struct loop *loop, const struct value_asked 
     }
     const int status =
         request_get(loop, asked->key, asked->key_len, asked->head || asked->query.peek, &record);
-    if (status != TIERS_PENDING) {
+    if (is_overdue(asked, status, record)) {
+        /* Only a waiting request can have the key deleted. */
+        tiers_record_release(record);
+        confirm(req, loop, asked);
+    } else if (status != TIERS_PENDING) {
         value_answer(req, loop, asked, status, record);
     } else if ((request = request_new_reading(req, loop)) != NULL) {
         read_await(request, asked);

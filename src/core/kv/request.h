@@ -83,6 +83,7 @@ struct kv_page {
     struct kv_bytes next;
     uint64_t revision; /* The rows are as of this revision */
     uint64_t present;  /* The store's current revision; may differ from a requested `revision` */
+    uint64_t expires_first_ms; /* In a shared page: no row expires before this time; 0: never */
     bool is_exact;
     bool may_hide;   /* The caller's rights do not cover the whole range */
     bool has_folded; /* With kv_list.folds_last, at least one subfolder row was encoded */

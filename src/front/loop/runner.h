@@ -38,6 +38,8 @@ struct runner {
     bool has_cold_turn;
     bool scans; /* The call counts toward the limit on concurrent scans: see runner_scan_admit() */
     size_t page_bytes; /* Memory reserved while call.range is being read; otherwise 0 */
+    /* The earliest expires_ms in the pages that the call has read; 0: none. */
+    uint64_t expires_first_ms;
     /* Link in one of the loop's queues of runners, or among the runners that wait for the result of
      * an identical list request. */
     h2o_linklist_t queued;

@@ -16,6 +16,7 @@
 #include "base/clock.h"
 #include "core/kv/list_accesses.h"
 #include "front/loop/caller.h"
+#include "front/loop/overdue.h"
 #include "front/loop/range_cache.h"
 #include "runtime/metrics.h"
 
@@ -59,7 +60,7 @@ static bool page_give(struct kv_call *call, const struct kv_page *page, uint64_t
 {
     const bool is_past = call->page.revision != 0;
     const uint64_t least = call->page.present;
-    if (!is_past && page->revision < least) {
+    if (!is_past && (page->revision < least || overdue_is_past(page->expires_first_ms))) {
         return false;
     }
     const char *next = arena_copy(&call->arena, page->next.at, page->next.n);
@@ -198,6 +199,8 @@ static void reading_end(struct runner *reader, const struct kv_page *page)
 
 void runner_shared_range_publish(struct runner *runner)
 {
+    runner->call.page.expires_first_ms = runner->expires_first_ms;
+    runner->expires_first_ms = 0;
     reading_end(runner, &runner->call.page);
 }
 

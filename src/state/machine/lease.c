@@ -228,6 +228,12 @@ int lease_left(struct store *store, const struct command_op *op, struct state_le
     if (error != 0) {
         return error == TIERS_NOT_FOUND ? 0 : error;
     }
+    if (store->ends_are_final && ret_lease->left_ms == STATE_LEASE_ENDS) {
+        /* A renewal was on its way when a client revoked the lease. */
+        *ret_lease = (struct state_lease){0};
+        *ret_status = STATE_NO_LEASE;
+        return 0;
+    }
     ret_lease->left_ms = op->flags;
     error = row_write(store, ret_lease);
     ret_lease->text = NULL;

@@ -39,6 +39,11 @@ struct store {
      * secondary indexes. */
     bool bound;
     bool has_limits; /* Work limits apply: the cluster version is 2 or higher */
+    /* No transaction sees an expired key, and nothing revives a lease whose end has begun: the
+     * cluster version is 7 or higher. */
+    bool ends_are_final;
+    /* A put without flags keeps the key's format flags: the cluster version is 7 or higher. */
+    bool keeps_format_flags;
     /* The cluster has exactly one member. Results of commands depend on this flag, so it must be
      * derived from the log alone. */
     bool is_only_state;

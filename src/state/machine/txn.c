@@ -4,6 +4,9 @@
  *    before the transaction. The first failed check refuses the transaction.
  * 2. Apply all changes with one revision. An error here is fatal.
  *
+ * A transaction that depends on a key whose TTL has ended is postponed. The leader deletes the key
+ * in a command of its own, and then proposes the transaction again.
+ *
  * If damage makes a checked key unreadable, the sole member of a cluster refuses with STATE_HIDDEN.
  * While it replays its log after a restart, the transaction becomes *doubtful* instead: its
  * original result is unknown, and pass 2 makes its keys unreadable (see replay_doubts.h).
@@ -110,6 +113,26 @@ static bool is_doubtful(const struct store *store, const struct command_op *op,
                                      op->flags - (op->options >> 4 == COMMAND_LESS))));
 }
 
+static bool has_expired(const struct store *store, const struct tiers_meta *meta)
+{
+    return store->ends_are_final && meta->expires_ms != 0 && meta->expires_ms <= store->time_ms;
+}
+
+/* Checks a delete, which reports whether its key existed, or a put that keeps its expiry. */
+static int check_expiry(struct store *store, const struct command_op *op, int *ret_status)
+{
+    if (!store->bound || !store->ends_are_final || *ret_status != 0) {
+        return 0;
+    }
+    struct tiers_meta meta;
+    const int error =
+        tiers_lookup_meta(store->tiers, TIERS_SPACE_USER, op->key, op->key_len, &meta);
+    if (error == 0 && has_expired(store, &meta)) {
+        *ret_status = STATE_POSTPONED;
+    }
+    return error == TIERS_NOT_FOUND || store_tolerates(store, error) ? 0 : error;
+}
+
 /* Checks a guard, lock or unlock against its key. A refusal is reported in `result`. Returns
  * TIERS_CORRUPT if the key is unreadable, unless this is a replay. */
 static int check_key(struct store *store, const struct command_op *op, struct state_result *result)
@@ -128,6 +151,10 @@ static int check_key(struct store *store, const struct command_op *op, struct st
     }
     if (key.is_hidden) {
         return TIERS_CORRUPT;
+    }
+    if (error == 0 && has_expired(store, &key.meta)) {
+        result->status = STATE_POSTPONED;
+        return 0;
     }
     result->present = key.meta.mod_revision;
     if (op->type == COMMAND_OP_GUARD) {
@@ -167,10 +194,17 @@ static int check(struct store *store, struct ranges *ranges, const struct comman
     case COMMAND_OP_UNLOCK:
         return check_key(store, op, result);
     case COMMAND_OP_PUT:
+        if ((op->options & COMMAND_KEEP_EXPIRY) != 0) {
+            error = check_expiry(store, op, &result->status);
+        }
+        if (error != 0) {
+            return error;
+        }
         return check_lease(store, op->lease, &result->status);
+    case COMMAND_OP_DELETE:
+        return check_expiry(store, op, &result->status);
     case COMMAND_OP_GUARD_RANGE:
     case COMMAND_OP_DELETE_RANGE:
-    case COMMAND_OP_DELETE:
     case COMMAND_OP_REQUEST:
     case COMMAND_OP_AUTHOR:
     case COMMAND_OP_NOTE:

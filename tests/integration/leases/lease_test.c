@@ -2,6 +2,7 @@
  * ends with all its keys, and a lock has one holder at a time. */
 #include "lib/expect.h"
 
+#include <inttypes.h>
 #include <jansson.h>
 #include <pthread.h>
 #include <stdatomic.h>
@@ -290,5 +291,48 @@ TEST_WITH(a_rollback_keeps_a_lease_and_leaves_no_earlier_end, NULL, cluster_tear
     expect(node, "PUT /key/timed?from=%zu", 200, "~revision", timed);
     expect(node, "GET /key/timed?meta", 200, "~expires_ms");
     assert_true(answered_number("expires_ms") > early_ms + 600000);
+    cluster_stop(cluster);
+}
+
+/* ---- Keys with their own TTL ---- */
+
+#define BACKLOG_WRITES 12
+#define BACKLOG_KEYS   4000 /* In each write. The leader deletes about as many in 100 ms */
+
+static void backlog_put(struct http_request node, int number)
+{
+    static char puts[BACKLOG_KEYS * 48];
+    size_t n = 0;
+    for (int i = 0; i < BACKLOG_KEYS; i++) {
+        n += (size_t)sprintf(puts + n, "%s{\"put\":\"z%d/%d\",\"value\":\"\",\"ttl\":\"2s\"}",
+                             i > 0 ? "," : "", number, i);
+    }
+    expect(node, "POST /txn {'then':[%s]}", 200, "", puts);
+}
+
+TEST_WITH(after_an_outage_expired_keys_are_absent_in_spite_of_a_backlog, NULL, cluster_teardown)
+{
+    struct cluster *cluster = cluster_start(1, flags);
+    const struct http_request node = NODE(cluster, 0);
+    for (int i = 0; i < BACKLOG_WRITES; i++) {
+        backlog_put(node, i);
+    }
+    for (char key = 'a'; key <= 'g'; key++) {
+        expect(node, "PUT /key/%c?ttl=2s 1", 200, "", key);
+    }
+    const uint64_t last = answered_number("revision");
+    cluster_node_stop(cluster, 0);
+    test_sleep_ms(2400); /* Time must pass while the node is down */
+    cluster_node_run(cluster, 0);
+
+    expect(node, "PUT /key/g?ttl=1h\nIf-Match: '%" PRIu64 "'\n\n2", 412, "", last);
+    expect(node, "PUT /key/f\nIf-None-Match: *\n\n2", 200, "");
+    expect(node, "GET /key/a", 404, "");
+    expect(node, "GET /key?prefix=b", 200, "{'keys':[]}");
+    expect(node, "GET /v1/kv/c", 404, "");
+    expect(node, "POST /v3/kv/range {'key':'ZA=='}", 200, "");
+    assert_false(answered("~kvs"));
+    expect(node, "POST /txn {'if':[{'key':'e','value':'1'}],'then':[{'put':'e','value':'2'}]}", 200,
+           "{'succeeded':false}");
     cluster_stop(cluster);
 }

@@ -12,6 +12,7 @@
 #include "base/array.h"
 #include "cluster/replica/operation_private.h"
 #include "cluster/replica/replica_private.h"
+#include "cluster/replica/write/deletion.h"
 
 #include "state/command/codec.h"
 
@@ -180,7 +181,8 @@ static int entry_load(void *context, const struct state_lease *lease)
                                .ends_ms = deadline_after(
                                    replica, lease->left_ms + replica->options.election_timeout_ms),
                                .noted_ms = lease->left_ms,
-                               .ending = lease->left_ms == STATE_LEASE_ENDS});
+                               .ending = lease->left_ms == STATE_LEASE_ENDS,
+                               .has_ended = lease->left_ms == STATE_LEASE_ENDS});
 }
 
 /* Loads the leases from the state into the table, once this node leads and has applied the entries
@@ -316,23 +318,59 @@ static void keys_expire(struct replica *replica)
     free(expired);
 }
 
+void leases_expire_named(struct replica *replica, const struct replica_operation *write)
+{
+    struct command_view command = command_view_of(write->command, write->command_bytes);
+    if (command.type != COMMAND_TXN || !timekeeper_is_ready(replica)) {
+        return;
+    }
+    struct command_op *ops = malloc(command.n_ops * sizeof(*ops));
+    if (ops == NULL) {
+        return;
+    }
+    const uint64_t now_ms = timekeeper_now(replica).time_ms;
+    size_t n = 0;
+    /* So few keys do not wait for the pacer. The others follow when the write is postponed again. */
+    for (size_t i = 0; i < command.n_ops && n < DELETION_FEW_KEYS; i++) {
+        struct command_op op;
+        struct tiers_meta meta;
+        command_view_next(&command, &op);
+        const bool names_key =
+            op.type == COMMAND_OP_GUARD || op.type == COMMAND_OP_DELETE || command_op_puts(&op);
+        if (names_key &&
+            tiers_lookup_meta(replica->tiers, TIERS_SPACE_USER, op.key, op.key_len, &meta) == 0 &&
+            meta.expires_ms != 0 && meta.expires_ms <= now_ms) {
+            ops[n++] = (struct command_op){.type = COMMAND_OP_DELETE,
+                                           .key = op.key,
+                                           .key_len = op.key_len,
+                                           .flags = meta.mod_revision,
+                                           .expires_ms = meta.expires_ms};
+        }
+    }
+    if (n > 0) {
+        command_propose(replica, COMMAND_EXPIRE, ops, n);
+    }
+    free(ops);
+}
+
 /* ---- Answering renewals of leases, and queries about them ---- */
 
-/* Returns the lease's entry, or NULL if the lease is unknown or is ending. */
+/* Returns the lease's entry, or NULL if the lease is unknown or its end is applied. */
 static struct leases_entry *find_live_entry(const struct leases *leases, uint64_t id)
 {
     struct leases_entry *entry = entry_find(leases, id);
-    return entry->id != 0 && !entry->ending ? entry : NULL;
+    return entry->id != 0 && !entry->has_ended ? entry : NULL;
 }
 
 bool leases_renew(struct replica *replica, uint64_t id)
 {
     const struct leases *leases = &replica->leases;
     struct leases_entry *entry = leases->entries != NULL ? find_live_entry(leases, id) : NULL;
-    if (entry != NULL) {
-        entry->ends_ms = deadline_after(replica, entry->ttl_ms);
+    if (entry == NULL || entry->ending) {
+        return false;
     }
-    return entry != NULL;
+    entry->ends_ms = deadline_after(replica, entry->ttl_ms);
+    return true;
 }
 
 bool leases_last(const struct replica *replica, uint64_t id)
@@ -349,7 +387,8 @@ static void lease_return(struct replica *replica, struct replica_operation *oper
 }
 
 /* Gives a lease its full TTL again. If a shorter remaining time was logged, proposes the full TTL,
- * and delays the response until that command is applied. */
+ * and delays the response until that command is applied. The renewal of an expired lease fails when
+ * the end is applied. */
 static void answer_renewal(struct replica *replica, struct replica_operation *operation)
 {
     struct leases *leases = &replica->leases;
@@ -359,7 +398,10 @@ static void answer_renewal(struct replica *replica, struct replica_operation *op
         lease_return(replica, operation, REPLICA_NO_LEASE);
         return;
     }
-    entry->ends_ms = deadline_after(replica, entry->ttl_ms);
+    if (!leases_renew(replica, lease->id)) {
+        queue_push(&replica->queue, &leases->renewing, operation, OPERATION_WAITS_FOR_LEASES);
+        return;
+    }
     lease->ttl_ms = lease->left_ms = entry->ttl_ms;
     if (entry->noted_ms == entry->ttl_ms) {
         lease_return(replica, operation, 0);
@@ -451,7 +493,7 @@ static void answer_get(struct replica *replica, struct replica_operation *operat
         return;
     }
     uint64_t now = replica->leases.clock_ms;
-    uint64_t left_ms = entry->ends_ms > now ? entry->ends_ms - now : 0;
+    uint64_t left_ms = !entry->ending && entry->ends_ms > now ? entry->ends_ms - now : 0;
     lease->ttl_ms = entry->ttl_ms;
     lease->left_ms = left_ms < entry->ttl_ms ? left_ms : entry->ttl_ms;
     int error = state_lease_find(replica->state, lease->id, text_copy, lease);
@@ -547,9 +589,10 @@ void leases_changed(struct replica *replica, const struct state_lease *lease)
         renewals_return(replica, lease->id, REPLICA_NO_LEASE);
     } else if (lease->left_ms == STATE_LEASE_ENDS) {
         if (entry->id != 0) {
-            entry->ending = true;
+            entry->ending = entry->has_ended = true;
             entry->ends_ms = leases->first_ms = leases->clock_ms;
         }
+        renewals_return(replica, lease->id, REPLICA_NO_LEASE);
     } else if (entry->id == 0) {
         struct leases_entry added = {.id = lease->id,
                                      .ttl_ms = lease->ttl_ms,
@@ -559,7 +602,7 @@ void leases_changed(struct replica *replica, const struct state_lease *lease)
             /* If memory runs out, drop the table. The next turn loads all leases again. */
             leases_forget(replica, REPLICA_NO_MEMORY);
         }
-    } else if (lease->left_ms == entry->ttl_ms) {
+    } else if (lease->left_ms == entry->ttl_ms && !entry->ending) {
         entry->noted_ms = entry->ttl_ms;
         renewals_return(replica, lease->id, 0);
     }

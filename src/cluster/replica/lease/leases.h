@@ -9,6 +9,8 @@
  * - Once a minute, the leader logs the remaining time of long leases. Before it acknowledges the
  *   renewal of such a lease, it logs the full TTL again, so that a later leader does not end the
  *   lease too early.
+ * - A client hears that a lease has ended only after the end is applied, because the next leader
+ *   would start the lease anew. Until then a renewal waits, and a query finds no time left.
  *
  * So a lease that is renewed in time never expires. Any other lease expires after its TTL, plus the
  * time that failovers add. Time in which the leader's process was paused does not count.
@@ -29,6 +31,7 @@ struct leases_entry {
     uint64_t ends_ms;  /* Deadline, on the clock leases.clock_ms */
     uint64_t noted_ms; /* The remaining time in the log, from which the next leader would start */
     bool ending;       /* COMMAND_LEASE_END is proposed; it is proposed again at ends_ms */
+    bool has_ended;    /* The end is applied, and further commands delete the remaining keys */
 };
 
 /* The leader's lease timers. Starts zeroed. Only leases.c writes it. */
@@ -52,7 +55,7 @@ struct leases {
     /* Renewals and queries that wait for data from the SSD. For each of them, a majority has
      * already confirmed that this node leads. */
     struct replica_queue questions;
-    /* Renewals that wait until the full TTL of their lease is logged again. */
+    /* Renewals that wait for the log: for the full TTL of their lease, or for its end. */
     struct replica_queue renewing;
 };
 
@@ -68,6 +71,9 @@ void leases_changed(struct replica *replica, const struct state_lease *lease);
 /* Call this when the state machine has postponed `write` to a later log entry. If the write ends a
  * lease, its retry timer restarts, so that the end is not proposed twice. */
 void leases_postponed(struct replica *replica, const struct replica_operation *write);
+/* Proposes the deletion of the expired keys that a postponed transaction names. Call it before the
+ * transaction is queued again, while its keys are in memory. */
+void leases_expire_named(struct replica *replica, const struct replica_operation *write);
 /* Whether `write` is the replica's own command to end a lease that is not ending. A client may have
  * revoked the expired lease, and made a new one with the same id, while the write waited. */
 bool leases_end_is_outdated(const struct replica *replica, const struct replica_operation *write);

@@ -75,6 +75,7 @@ void timekeeper_publish(struct replica *replica)
     const uint64_t time_ms = time_of(replica, clocks_read());
     const uint64_t reached_ms = time_ms != 0 ? time_ms : note->time_ms;
     expiry_time_unix_ahead_set(note->unix_ahead_ms);
+    expiry_time_now_set(time_ms);
     expiry_time_reached_set(note->time_ms != 0 ? reached_ms + (uint64_t)note->unix_ahead_ms
                                                : UINT64_MAX);
 }

@@ -18,6 +18,7 @@ void write_applied(struct replica *replica, struct replica_operation *write, uin
      * entry at a time. */
     if (result->status == STATE_POSTPONED) {
         leases_postponed(replica, write);
+        leases_expire_named(replica, write);
         write_requeue(replica, write);
         return;
     }

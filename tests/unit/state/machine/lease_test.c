@@ -138,3 +138,34 @@ IN_FOLDER(a_key_ends_only_if_it_was_not_written_again)
     assert_int_equal(expiring_revision, 0);
     node_close(node);
 }
+
+IN_FOLDER(a_transaction_waits_until_its_expired_key_is_deleted)
+{
+    struct node *node = node_new();
+    struct command_op op = put("t", "1"), keeping = put("t", "2");
+    op.expires_ms = 5000;
+    keeping.options = COMMAND_KEEP_EXPIRY;
+    assert_int_equal(apply_one(node, COMMAND_TXN, op).revision, 1);
+    const struct command_op dependent[] = {guard("t", COMMAND_VERSION, 1), keeping,
+                                           about(COMMAND_OP_DELETE, "t")};
+    assert_int_equal(apply_one(node, COMMAND_TXN, dependent[0]).status, 0);
+    clock_ahead_ms = 5000;
+    for (size_t i = 0; i < 3; i++) {
+        assert_int_equal(apply_one(node, COMMAND_TXN, dependent[i]).status, STATE_POSTPONED);
+    }
+    clock_ahead_ms = 0;
+    assert_int_equal(revision_of(node, "t"), 1);
+    node_close(node);
+}
+
+IN_FOLDER(a_late_renewal_does_not_revive_a_lease_that_is_ending)
+{
+    struct node *node = node_new();
+    assert_int_equal(apply_one(node, COMMAND_LEASE_SET, lease_op(COMMAND_OP_PUT, 1, 9000)).status,
+                     0);
+    /* This leaves the row as the first part of a long end does. */
+    apply_one(node, COMMAND_LEASE_LEFT, lease_op(COMMAND_OP_PUT, 1, STATE_LEASE_ENDS));
+    assert_int_equal(apply_one(node, COMMAND_LEASE_LEFT, lease_op(COMMAND_OP_PUT, 1, 9000)).status,
+                     STATE_NO_LEASE);
+    node_close(node);
+}

@@ -20,6 +20,7 @@ static struct command_op proposed; /* The last operation that was proposed */
 static enum command_type proposed_type;
 static unsigned n_proposed;
 static int returned; /* Status of the last operation that was returned */
+static uint64_t returned_left_ms;
 
 /* ---- What is around leases.c ---- */
 
@@ -106,6 +107,8 @@ int state_expiring(struct state *state, uint64_t until_ms, size_t n_max, state_e
 void operation_return(struct replica *replica, struct replica_operation *operation, int status)
 {
     returned = status;
+    returned_left_ms = operation->lease->left_ms;
+    free(operation->lease->text);
     free(operation->lease);
     free(operation);
 }
@@ -142,22 +145,27 @@ static void pass(uint64_t ms)
 
 static void lease_make(uint64_t ttl_ms)
 {
-    stored = (struct state_lease){.id = LEASE, .ttl_ms = ttl_ms, .left_ms = ttl_ms};
+    stored = (struct state_lease){.id = LEASE, .ttl_ms = ttl_ms, .left_ms = ttl_ms, .text = ""};
     leases_changed(tested, &stored);
 }
 
-static int renew(void)
+static int ask(enum replica_operation_type type)
 {
     struct replica_operation *operation = calloc(1, sizeof(*operation));
     struct replica_lease *lease = calloc(1, sizeof(*lease));
     assert_true(operation != NULL && lease != NULL);
     lease->id = LEASE;
-    operation->type = REPLICA_LEASE_RENEW;
+    operation->type = type;
     operation->lease = lease;
     returned = 1;
     queue_activate(operation);
     leases_take(tested, operation);
     return returned;
+}
+
+static int renew(void)
+{
+    return ask(REPLICA_LEASE_RENEW);
 }
 
 static void leader_change(void)
@@ -200,6 +208,37 @@ TEST_WITH(a_lease_ends_after_its_time, set_up, tear_down)
     pass(200);
     assert_int_equal(n_proposed, 1);
     assert_int_equal(proposed_type, COMMAND_LEASE_END);
+    applied();
+    assert_int_equal(renew(), REPLICA_NO_LEASE);
+}
+
+TEST_WITH(nobody_hears_of_an_end_before_it_is_applied, set_up, tear_down)
+{
+    lease_make(2000);
+    pass(2500);
+    assert_int_equal(ask(REPLICA_LEASE_GET), 0);
+    assert_int_equal(returned_left_ms, 0);
+    assert_int_equal(renew(), 1); /* No answer yet */
+    leader_change();
+    assert_int_equal(returned, REPLICA_NO_LEADER);
+    assert_int_equal(renew(), 0);
+
+    pass(2500 + ELECTION_MS);
+    assert_int_equal(renew(), 1);
+    applied();
+    assert_int_equal(returned, REPLICA_NO_LEASE);
+    assert_int_equal(ask(REPLICA_LEASE_GET), REPLICA_NO_LEASE);
+}
+
+TEST_WITH(a_lease_has_ended_with_the_first_part_of_its_keys, set_up, tear_down)
+{
+    lease_make(2000);
+    pass(2500);
+    assert_int_equal(renew(), 1);
+    stored.left_ms = STATE_LEASE_ENDS;
+    leases_changed(tested, &stored);
+    assert_int_equal(returned, REPLICA_NO_LEASE);
+    leader_change();
     assert_int_equal(renew(), REPLICA_NO_LEASE);
 }
 
