@@ -134,6 +134,12 @@ static bool is_unguarded(const struct kv_call *call, const struct txn_key *key)
                : key->need < NEEDS_REVISION && call->txn.is_contended;
 }
 
+/* Consul's clients send the flags 0 if their user has set none. */
+static uint64_t flags_after(const struct txn_op *op, const struct kv_row *now)
+{
+    return write_flags_after(&(struct kv_change){.flags = op->flags}, now->flags);
+}
+
 /* Whether the operation must be included in the write that command() builds. An operation that
  * would change nothing is left out, but only if its key has a guard and the caller may read the
  * key. */
@@ -146,7 +152,7 @@ static bool writes(const struct kv_call *call, const struct txn_op *op, const st
     }
     return txn_verb_writes(op->verb) &&
            (op->verb == TXN_LOCK || op->verb == TXN_UNLOCK || key->is_hidden ||
-            is_unguarded(call, key) || !exists(now) || now->flags != op->flags ||
+            is_unguarded(call, key) || !exists(now) || now->flags != flags_after(op, now) ||
             key_compare(now->value.at, now->value.n, op->value, op->value_len) != 0);
 }
 
@@ -159,7 +165,7 @@ static void row_change(const struct txn_op *op, struct kv_row *now, uint64_t rev
     now->create_revision = exists(now) ? now->create_revision : revision;
     now->mod_revision = revision;
     now->value = (struct kv_bytes){op->value, op->value_len};
-    now->flags = op->flags;
+    now->flags = flags_after(op, now);
     if (op->verb == TXN_LOCK) {
         now->claims.lock_index += now->claims.holder != op->lease;
         now->claims.holder = op->lease;

@@ -108,7 +108,8 @@ static enum kv_error decide(struct kv_call *call)
             return KV_OK;
         }
         const struct kv_row row = kv_read_row(put->read);
-        put->is_equal = row.mod_revision != 0 && row.flags == change->flags &&
+        put->is_equal = row.mod_revision != 0 &&
+                        row.flags == write_flags_after(change, row.flags) &&
                         kv_bytes_compare(row.value, change->value) == 0 &&
                         (!put->has_cas || put->cas == row.mod_revision) &&
                         (!locks || (row.claims.holder == change->lease && call->conflicts == 0));
@@ -273,6 +274,7 @@ void consul_kv_put(h2o_req_t *req, struct loop *loop, h2o_iovec_t key)
     struct kv_call *call = &put->runner.call;
     put->session = query_value(req, acquires ? "acquire" : "release");
     change.lease = put->session.len > 0 ? session_id_read(put->session.base, put->session.len) : 0;
+    change.names_flags = query_has(req, "flags");
     put->change = change;
     put->has_cas = query_has(req, "cas");
     put->cas = cas;

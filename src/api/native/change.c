@@ -156,6 +156,9 @@ static void op_complete(const struct write_query *query, struct kv_change *op)
 {
     op->lease = query->lease;
     op->expires_ms = change_expires_ms(query->ttl_ms);
+    /* A rollback names the flags of the earlier version. */
+    op->names_flags =
+        (query->given & CHANGE_GIVEN_FLAGS) != 0 || (query->from != 0 && !query->keep);
     if (query->keep) {
         /* The query parameter ?keep preserves those of the key's current flags, lease and expiry
          * that the request does not set. So discard any flags that a rollback has taken from the

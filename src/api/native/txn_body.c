@@ -230,7 +230,8 @@ static bool put_read(const struct place *place, const struct body_object *object
                           number_find(place, object, "lease", &lease) &&
                           ttl_find(place, object, &ttl_ms) &&
                           flag_find(place, object, "keep", &keeps);
-    put->sets_flags = !keeps || body_object_find(object, "flags") != NULL;
+    put->names_flags = body_object_find(object, "flags") != NULL;
+    put->sets_flags = !keeps || put->names_flags;
     put->keeps_lease = keeps && body_object_find(object, "lease") == NULL;
     put->keeps_expiry = keeps && ttl_ms == 0;
     put->lease = (int64_t)lease;
@@ -280,6 +281,7 @@ static bool row_read(const struct place *place, const struct body_object *object
     struct kv_put *put = &op->put;
 
     *op = (struct kv_op){.type = KV_PUT, .put.sets_flags = true};
+    put->names_flags = body_object_find(object, "flags") != NULL;
     if (!bytes_find(place, object, "key", true, &put->key) || !key_valid(place, put->key) ||
         !number_find(place, object, "flags", &put->flags) ||
         !bytes_find(place, object, "value", false, &put->value)) {

@@ -54,6 +54,12 @@ static inline bool format_flags_are_foreign(uint64_t flags)
     return flags != 0 && !format_flags_are_wide(flags) && flags >> 32 != FORMAT_FLAGS_FORMER_MARK;
 }
 
+/* Returns the flags of a key after a put that names none: its format flags stay. */
+static inline uint64_t format_flags_kept(uint64_t flags)
+{
+    return format_flags_are_foreign(flags) ? 0 : flags;
+}
+
 /* These two functions extract the shape and the place from flags of any layout. They return 0 for
  * an application's own flags. */
 uint32_t format_flags_of_key(uint64_t flags, const char *name, size_t name_len);

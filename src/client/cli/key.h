@@ -25,7 +25,7 @@ const char *cli_key_condition(uint64_t revision, char room[static CLI_CONDITION_
 
 /* Reads the key's flags, and writes "?flags=N" to `query` so that a put preserves them. This
  * applies only to format flags, in which an import records the key's type and its position in the
- * imported file; a plain put would clear them. Leaves `query` unchanged if the key has no such
+ * imported file. The server would keep them too, but would not fit them to the new value. Leaves `query` unchanged if the key has no such
  * flags, or if the user may not read it. */
 int cli_key_shape_keep(struct cli *cli, const struct cli_key_write *write, char *query,
                        size_t capacity);

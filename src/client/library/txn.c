@@ -185,7 +185,8 @@ static bool operation_encode(json_t *object, const struct tierkv_operation *oper
     if (keeps && !is_permanent && json_object_set_new(object, "keep", json_true()) != 0) {
         return false;
     }
-    if ((operation->flags != 0 || keeps) && !number_set(object, "flags", operation->flags)) {
+    /* Also send the flags 0, or the key would keep its format flags. */
+    if (!number_set(object, "flags", operation->flags)) {
         return false;
     }
     if (operation->lease != 0 && !number_set(object, "lease", operation->lease)) {

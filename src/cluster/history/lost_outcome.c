@@ -11,6 +11,7 @@
 #include "cluster/history/volume_series.h"
 
 #include "base/damage_site.h"
+#include "base/syntax/format_flags.h"
 #include "state/command/compression.h"
 
 #include <errno.h>
@@ -40,7 +41,7 @@ static int newest_seen(void *context, const struct volume_series_change *change)
     *key = (struct known){
         .is_found = true,
         .known = deleted || (put->version != 0 && put->claims.holder == 0),
-        .meta = {.create_revision = put->created, .version = put->version},
+        .meta = {.create_revision = put->created, .version = put->version, .flags = put->flags},
     };
     return 1;
 }
@@ -117,7 +118,8 @@ static void put_derive(struct volume_series *journal, struct entry_puts *all, si
     meta->create_revision = meta->version == 0 ? revision : meta->create_revision;
     meta->mod_revision = revision;
     meta->version = key.known ? meta->version + 1 : 0;
-    meta->flags = op->flags;
+    /* The journal does not know the entry's cluster version, so it assumes today's rule. */
+    meta->flags = op->flags != 0 ? op->flags : format_flags_kept(meta->flags);
     all->known[i] = key;
     outcome_add_put(outcome, meta, NULL);
 }

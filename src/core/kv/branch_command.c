@@ -92,6 +92,7 @@ struct kv_change branch_put_change(const struct branch_op *op)
                               .lease = put->ignore_lease ? kv_read_row(op->read).claims.lease
                                                          : (uint64_t)put->lease,
                               .keeps_flags = !put->sets_flags,
+                              .names_flags = put->names_flags,
                               .keeps_lease = put->keeps_lease,
                               .keeps_expiry = put->keeps_expiry};
 }

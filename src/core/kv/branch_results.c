@@ -30,7 +30,7 @@ static bool apply_put(struct kv_call *call, struct kv_rows *rows, size_t n_sorte
     row.value = put.value;
     row.mod_revision = call->revision;
     row.version++;
-    row.flags = put.keeps_flags ? row.flags : put.flags;
+    row.flags = write_flags_after(&put, row.flags);
     row.expires_ms = put.keeps_expiry ? row.expires_ms : expiry_time_from_unix(put.expires_ms);
     row.claims.lease = put.keeps_lease ? row.claims.lease : put.lease;
     if (old != NULL) {

@@ -99,7 +99,8 @@ struct kv_put {
     struct kv_bytes key, value;
     int64_t lease;
     bool prev_kv, ignore_value, ignore_lease;
-    bool sets_flags; /* Store `flags`. If false, the key keeps its flags. */
+    bool sets_flags;  /* Store `flags`. If false, the key keeps its flags. */
+    bool names_flags; /* As in struct kv_change */
     /* Keep the key's current lease, or its expiry time. The option ignore_lease also keeps the
      * lease, but it reads the key, which must exist. These two options need no read, and the key
      * need not exist. */

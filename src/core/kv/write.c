@@ -1,6 +1,8 @@
 /* Encodes conditions ("guards") and changes of keys as commands for the Raft log. */
 #include "core/kv/write.h"
 
+#include "base/syntax/format_flags.h"
+
 #include <assert.h>
 #include <stdlib.h>
 
@@ -47,6 +49,14 @@ struct command_op write_guard(const struct kv_guard *guard)
                                .flags = guard->number};
 }
 
+uint64_t write_flags_after(const struct kv_change *put, uint64_t flags)
+{
+    if (put->keeps_flags) {
+        return flags;
+    }
+    return put->names_flags || put->flags != 0 ? put->flags : format_flags_kept(flags);
+}
+
 struct command_op write_change(const struct kv_change *change)
 {
     static const enum command_op_type types[] = {[KV_CHANGE_PUT] = COMMAND_OP_PUT,
@@ -55,10 +65,12 @@ struct command_op write_change(const struct kv_change *change)
                                                  [KV_CHANGE_LOCK] = COMMAND_OP_LOCK,
                                                  [KV_CHANGE_UNLOCK] = COMMAND_OP_UNLOCK};
     const bool from_first = change->type == KV_CHANGE_DELETE_RANGE && change->key.n == 0;
+    const bool clears_flags = change->names_flags && change->flags == 0;
 
     return (struct command_op){
         .type = types[change->type],
         .options = (uint8_t)((change->keeps_flags ? COMMAND_KEEP_FLAGS : 0) |
+                             (clears_flags ? COMMAND_CLEAR_FLAGS : 0) |
                              (change->keeps_lease ? COMMAND_KEEP_LEASE : 0) |
                              (change->keeps_expiry ? COMMAND_KEEP_EXPIRY : 0) |
                              (change->ends_with_holder ? COMMAND_LOCK_ENDS : 0) |

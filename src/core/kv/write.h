@@ -36,11 +36,16 @@ struct kv_change {
     struct kv_bytes value;
     uint64_t flags, expires_ms, lease;
     bool keeps_flags, keeps_lease, keeps_expiry;
+    /* `flags` replaces the key's format flags even if it is 0, because the client has named it. */
+    bool names_flags;
     bool ends_with_holder;
     /* Skip the state machine's check of the lock's holder. Used when earlier changes in the command
      * alter the holder; a guard then replaces the check. */
     bool is_holder_checked;
 };
+
+/* Returns the flags that a put gives to a key which has `flags`. */
+uint64_t write_flags_after(const struct kv_change *put, uint64_t flags);
 
 /* The author and the note that a client attaches to its write. Either may be empty. */
 struct kv_origin {

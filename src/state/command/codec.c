@@ -94,20 +94,18 @@ static bool guard_valid(const struct command_op *op)
 
 static bool op_of_txn(const struct command_op *op)
 {
-    const uint8_t keeps = COMMAND_KEEP_FLAGS | COMMAND_KEEP_LEASE | COMMAND_KEEP_EXPIRY;
+    const uint8_t flags = COMMAND_KEEP_FLAGS | COMMAND_CLEAR_FLAGS;
     switch (op->type) {
     case COMMAND_OP_PUT:
-        return (op->options & ~keeps) == 0 &&
+        return (op->options & ~(flags | COMMAND_KEEP_LEASE | COMMAND_KEEP_EXPIRY)) == 0 &&
                ((op->options & COMMAND_KEEP_LEASE) == 0 || op->lease == 0) &&
                ((op->options & COMMAND_KEEP_EXPIRY) == 0 || op->expires_ms == 0) &&
-               ((op->options & COMMAND_KEEP_FLAGS) == 0 || op->flags == 0);
+               ((op->options & flags) == 0 || op->flags == 0);
     case COMMAND_OP_LOCK:
-        return (op->options & ~(COMMAND_KEEP_FLAGS | COMMAND_LOCK_ENDS | COMMAND_HOLDER_CHECKED)) ==
-                   0 &&
+        return (op->options & ~(flags | COMMAND_LOCK_ENDS | COMMAND_HOLDER_CHECKED)) == 0 &&
                op->lease != 0;
     case COMMAND_OP_UNLOCK:
-        return (op->options & ~(COMMAND_KEEP_FLAGS | COMMAND_HOLDER_CHECKED)) == 0 &&
-               op->lease != 0;
+        return (op->options & ~(flags | COMMAND_HOLDER_CHECKED)) == 0 && op->lease != 0;
     case COMMAND_OP_DELETE:
         return op_has_only_key(op);
     case COMMAND_OP_DELETE_RANGE:
@@ -474,6 +472,21 @@ void command_time_set(void *command, uint64_t time_ms, uint64_t start_ms)
         if (op.expires_ms != 0 && command_op_puts(&op)) {
             const uint64_t ttl_ms = op.expires_ms > view.time_ms ? op.expires_ms - view.time_ms : 1;
             bytes_little_endian_put(at + 16, start_ms + ttl_ms, 8);
+        }
+    }
+}
+
+void command_put_option_drop(void *command, enum command_option option)
+{
+    unsigned char *bytes = command;
+    size_t n_ops = bytes[0] == COMMAND_TXN ? bytes_little_endian_get(bytes + 2, 2) : 0;
+    struct command_view view = {.next_op = bytes + HEAD_BYTES};
+    for (size_t i = 0; i < n_ops; i++) {
+        unsigned char *at = bytes + (view.next_op - bytes);
+        struct command_op op;
+        command_view_next(&view, &op);
+        if (command_op_puts(&op)) {
+            at[1] &= (unsigned char)~option;
         }
     }
 }

@@ -204,6 +204,9 @@ enum command_option {
      * check, and has added a guard (a condition) on the key. */
     COMMAND_HOLDER_CHECKED = 16,
     COMMAND_KEEP_EXPIRY = 32, /* The key keeps its expires_ms */
+    /* From cluster version 7 on, a put with the flags 0 keeps the key's format flags
+     * (base/syntax/format_flags.h), unless it has this option. */
+    COMMAND_CLEAR_FLAGS = 64,
 };
 
 /* An option of COMMAND_OP_REQUEST, from cluster version 3 on: if the command is refused, that

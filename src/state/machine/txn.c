@@ -13,6 +13,7 @@
  */
 #include "state/machine/txn.h"
 
+#include "base/syntax/format_flags.h"
 #include "state/machine/ranges.h"
 #include "state/machine/session.h"
 
@@ -220,7 +221,9 @@ static int check(struct store *store, struct ranges *ranges, const struct comman
 static int put(struct store *store, const struct command_op *op)
 {
     struct store_key old = {0};
-    if (!store->bound && op->lease == 0 && op->options == 0 &&
+    const bool keeps_format =
+        store->keeps_format_flags && op->flags == 0 && (op->options & COMMAND_CLEAR_FLAGS) == 0;
+    if (!store->bound && !keeps_format && op->lease == 0 && op->options == 0 &&
         !(store->replays && store->is_only_state)) {
         return store_put(store, op, op->flags, &old.claims, NULL);
     }
@@ -246,7 +249,10 @@ static int put(struct store *store, const struct command_op *op)
         claims.lease = old.claims.lease != op->lease ? old.claims.lease : 0;
         claims.holder = claims.lock_token = 0;
     }
-    uint64_t flags = (op->options & COMMAND_KEEP_FLAGS) != 0 ? old.meta.flags : op->flags;
+    uint64_t flags = keeps_format ? format_flags_kept(old.meta.flags) : op->flags;
+    if ((op->options & COMMAND_KEEP_FLAGS) != 0) {
+        flags = old.meta.flags;
+    }
     struct command_op timed = *op;
     timed.expires_ms =
         (op->options & COMMAND_KEEP_EXPIRY) != 0 ? old.meta.expires_ms : op->expires_ms;

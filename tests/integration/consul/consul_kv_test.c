@@ -36,6 +36,39 @@ TEST(flags_have_64_bits)
     assert_true(answered("~'Flags':18446744073709551615,"));
 }
 
+/* The format flags of a quoted field. */
+#define QUOTED "7529455643787265"
+
+static void expect_flags(const char *put, const char *before, const char *after)
+{
+    expect(AT_CONSUL, "PUT /v1/kv/f?flags=%s old", 200, "=true", before);
+    expect(AT_CONSUL, "%s", 200, "", put);
+    expect(AT_CONSUL, "GET /v1/kv/f", 200, textf("~'Flags':%s,'Value':'bmV3'", after));
+}
+
+TEST(a_put_without_flags_keeps_only_format_flags)
+{
+    static const char *const without[] = {
+        "PUT /v1/kv/f new",
+        "PUT /v1/txn [{\"KV\":{\"Verb\":\"set\",\"Key\":\"f\",\"Value\":\"bmV3\",\"Flags\":0}}]",
+        "PUT /key/f\ntierkv-forward: true\n\nnew",
+        "PUT /key/f?ttl=1h\ntierkv-forward: true\n\nnew",
+        "POST /key\ntierkv-forward: true\n\n{\"f\":\"new\"}",
+        "POST /txn\ntierkv-forward: true\n\n{\"then\":[{\"put\":\"f\",\"value\":\"new\"}]}"};
+    static const char *const with_zero[] = {
+        "PUT /v1/kv/f?flags=0 new", "PUT /key/f?flags=0\ntierkv-forward: true\n\nnew",
+        "POST /txn\ntierkv-forward: true\n\n"
+        "{\"then\":[{\"put\":\"f\",\"value\":\"new\",\"flags\":0}]}"};
+
+    for (size_t i = 0; i < sizeof(without) / sizeof(without[0]); i++) {
+        expect_flags(without[i], QUOTED, QUOTED);
+        expect_flags(without[i], "42", "0");
+    }
+    for (size_t i = 0; i < sizeof(with_zero) / sizeof(with_zero[0]); i++) {
+        expect_flags(with_zero[i], QUOTED, "0");
+    }
+}
+
 TEST(an_absent_key_has_an_index_and_no_body)
 {
     assert_true(consul_index("GET /v1/kv/absent", 404, "=") > 0);

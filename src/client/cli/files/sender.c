@@ -22,9 +22,7 @@ static void put_write(struct text *body, const struct tierkv_operation *put, boo
     if (keeps && !is_permanent) {
         json_put_bool(body, "keep", true);
     }
-    if (keeps || put->flags != 0) {
-        json_put_u64(body, "flags", put->flags);
-    }
+    json_put_u64(body, "flags", put->flags);
     if (put->ttl_ms != 0 && !is_permanent) {
         char ttl[32];
         snprintf(ttl, sizeof(ttl), "%" PRIu64 "ms", put->ttl_ms);

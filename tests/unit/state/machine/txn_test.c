@@ -2,6 +2,7 @@
 #include "node_fixture.h"
 
 #include "base/cluster_version_table.h"
+#include "base/syntax/format_flags.h"
 
 IN_FOLDER(all_changes_happen_with_one_revision_or_none)
 {
@@ -193,4 +194,21 @@ IN_FOLDER(a_compaction_is_known_after_a_restart)
     state_hooks_set(node->state, &hooks);
     assert_int_equal(compacted, 2);
     node_close(node);
+}
+
+IN_FOLDER(a_log_of_version_6_replays_by_its_rules_for_flags_and_expired_keys)
+{
+    struct node node = {0};
+    struct tiers_meta meta;
+    node_open(&node, "a");
+    apply_one(&node, COMMAND_CLUSTER_VERSION, lease_op(COMMAND_OP_PUT, 6, 0));
+    struct command_op field = put("a", "1");
+    field.flags = FORMAT_FLAGS_FORMER_MARK << 32 | SETTING_QUOTED;
+    field.expires_ms = 1;
+    assert_int_equal(apply_one(&node, COMMAND_TXN, field).status, 0);
+    assert_int_equal(apply_one(&node, COMMAND_TXN, guard("a", COMMAND_VERSION, 1)).status, 0);
+    assert_int_equal(apply_one(&node, COMMAND_WRITE, put("a", "2")).status, 0);
+    assert_int_equal(tiers_lookup_meta(node.tiers, TIERS_SPACE_USER, "a", 1, &meta), 0);
+    assert_int_equal(meta.flags, 0);
+    node_close(&node);
 }
