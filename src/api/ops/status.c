@@ -6,6 +6,7 @@
 #include "api/ops/quotas.h"
 #include "base/clock.h"
 #include "base/utf8.h"
+#include "core/storage/leftovers.h"
 #include "core/storage/policy_guard.h"
 #include "core/watch/host_counts.h"
 #include "front/http/respond.h"
@@ -134,6 +135,15 @@ static void hung_policy_add(json_t *object)
     }
 }
 
+static void leftovers_add(json_t *object)
+{
+    json_t *paths = leftovers_json();
+
+    if (paths != NULL) {
+        json_object_set_new(object, "leftovers", paths);
+    }
+}
+
 static void copy_add(void *object, const struct replica_copy *copy)
 {
     if (json_object_get(object, "copies") == NULL) {
@@ -182,6 +192,7 @@ static json_t *status_json(const struct report *report)
     agreement_add(object, &status);
     import_add(object, &status);
     hung_policy_add(object);
+    leftovers_add(object);
     replica_copies(server->options.replica, copy_add, object);
     json_object_set_new(object, "erasures", json_integer(status.erasures));
     json_object_set_new(object, "erasures_pending", json_integer(status.erasures_pending));

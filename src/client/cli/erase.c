@@ -8,6 +8,7 @@
 #include "client/library/call.h"
 #include "client/library/row.h"
 
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -139,6 +140,31 @@ static size_t members_count(const struct survey *survey, uint64_t serial, enum p
     return n;
 }
 
+/* Names the folders and files that recoveries have kept on the members. No erasure reaches them.
+ * Returns whether there are any. */
+static bool leftovers_tell(const struct survey *survey)
+{
+    bool has_any = false;
+    for (size_t i = 0; i < survey->n_members; i++) {
+        const struct survey_member *member = &survey->members[i];
+        const json_t *paths = json_object_get(member->node->status, "leftovers");
+        for (size_t k = 0; k < json_array_size(paths); k++) {
+            const json_t *path = json_array_get(paths, k);
+            fprintf(stderr, "tierkv: the bytes may still be on %s, in ",
+                    row_text(member->row, "id"));
+            cli_write_line(stderr, json_string_value(path), json_string_length(path), PATH_MAX);
+            fputc('\n', stderr);
+            has_any = true;
+        }
+    }
+    if (has_any) {
+        fputs("tierkv: a recovery has kept this old data, and the node does not use it. Remove it "
+              "once you need no lost value from it, then erase again\n",
+              stderr);
+    }
+    return has_any;
+}
+
 /* Waits until all members have removed the erased bytes from their files. There is no time limit
  * for members that answer. Once these are done, it waits at most --timeout longer for members that
  * do not answer. Returns an exit code. */
@@ -172,8 +198,12 @@ static int members_wait(const struct cli *cli, uint64_t serial)
                           "answer: ");
             code = CLI_UNAVAILABLE;
         }
+        const bool is_over = code != CLI_OK || n_pending + n_silent == 0;
+        if (is_over && leftovers_tell(&survey) && code == CLI_OK) {
+            code = CLI_FAILED;
+        }
         survey_close(&survey);
-        if (code != CLI_OK || n_pending + n_silent == 0) {
+        if (is_over) {
             return code;
         }
     }

@@ -13,6 +13,7 @@
 
 #include "base/clock.h"
 #include "base/thread.h"
+#include "core/storage/leftovers.h"
 #include "runtime/log.h"
 #include "runtime/metrics_system.h"
 #include "runtime/service.h"
@@ -37,6 +38,7 @@
 struct cold_watch {
     struct cold_watch_options options;
     struct thread checker, judge;
+    bool has_leftovers; /* The checker then looks whether the operator has removed them */
 
     /* These fields are protected by the checker thread's lock. */
     bool checking;
@@ -79,6 +81,9 @@ static void checker_run(void *argument)
         thread_unlock(&watch->checker);
         int error = tiers_cold_check(options->tiers, options->writes, text, sizeof(text));
         space_measure(options->directory, error == TIERS_NOT_FOUND);
+        if (watch->has_leftovers && error == 0) {
+            watch->has_leftovers = leftovers_find(options->warm_path, options->directory);
+        }
         if (!is_done && error == 0) {
             is_done = options->chore(options->chore_context);
         }
@@ -181,6 +186,7 @@ struct cold_watch *cold_watch_start(const struct cold_watch_options *options)
     }
     watch->options = *options;
     space_measure(options->directory, false);
+    watch->has_leftovers = leftovers_find(options->warm_path, options->directory);
     tiers_cold_watch(options->tiers);
     if (thread_start(&watch->judge, "cold judge", judge_run, watch) != 0 ||
         thread_start(&watch->checker, "cold check", checker_run, watch) != 0) {

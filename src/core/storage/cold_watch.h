@@ -11,6 +11,7 @@ struct cold_watch;
 struct cold_watch_options {
     struct tiers *tiers;   /* The storage engine; borrowed */
     const char *directory; /* The engine's cold_dir. Borrowed */
+    const char *warm_path; /* Its warm_dir, for leftovers.h. Borrowed */
     uint64_t timeout_ms;   /* A disk that completes no I/O for this long counts as hanging */
     bool writes;           /* Each check also writes to the disk; see tiers_cold_check() */
     /* Called on a monitoring thread whenever the disk's state changes. Must not block. */

@@ -94,6 +94,7 @@ static int cold_watch_open(struct storage *storage, const struct config *config,
 {
     const struct cold_watch_options options = {.tiers = storage->tiers,
                                                .directory = place->cold_path,
+                                               .warm_path = place->warm_path,
                                                .timeout_ms = config->cold_disk_timeout,
                                                .writes = !shares_disk(place),
                                                .changed = on_cold_disk,

@@ -336,6 +336,32 @@ TEST_WITH(an_erased_value_does_not_return_with_an_older_cold_snapshot, NULL, clu
     cluster_stop(cluster);
 }
 
+static void erase_expect(const struct cluster *cluster, int status, const char *text)
+{
+    struct process_result result = process_run_list(
+        WAIT_MS_MAX, TIERKV_PATH, "-e", cluster_endpoints(cluster), "erase", "a", "--wait", NULL);
+    if (result.status != status || strstr(result.errors, text) == NULL) {
+        fail_msg("status %d: %s", result.status, result.errors);
+    }
+    process_result_free(&result);
+}
+
+TEST_WITH(an_erasure_fails_while_a_member_keeps_old_data, NULL, cluster_teardown)
+{
+    struct cluster *cluster = start(2);
+    cluster_node_stop(cluster, 1);
+    shell(cluster, 1,
+          "mkdir $0.cold/set-aside.1 $0.cold/kept.17; cd $0/state/*/warm; touch data.mdb.damaged");
+    cluster_node_run(cluster, 1);
+    erase_expect(cluster, 6, "n1.cold/set-aside.1\n");
+    expect(NODE(cluster, 1), "GET /status", 200, "~.cold/kept.17");
+    assert_true(answered("~warm/data.mdb.damaged"));
+    shell(cluster, 1, "rm -r $0.cold/set-aside.1 $0.cold/kept.17 $0/state/*/warm/*.damaged");
+    WAIT_UNTIL(!says(NODE(cluster, 1), "GET /status", 200, "~leftovers"));
+    erase_expect(cluster, 0, "");
+    cluster_stop(cluster);
+}
+
 /* Takes snapshots of all nodes with a restart between, so that no pair passes as one. */
 static void snapshots_of_all_take(struct cluster *cluster, size_t n)
 {

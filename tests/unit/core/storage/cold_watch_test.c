@@ -77,7 +77,7 @@ static void changed(void *context, const struct replica_cold_disk *cold)
 static struct cold_watch *watch_start(uint64_t timeout_ms)
 {
     struct cold_watch *watch = cold_watch_start(&(struct cold_watch_options){
-        .directory = "cold", .timeout_ms = timeout_ms, .changed = changed});
+        .directory = "cold", .warm_path = ".", .timeout_ms = timeout_ms, .changed = changed});
     assert_non_null(watch);
     return watch;
 }
