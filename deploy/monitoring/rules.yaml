@@ -261,7 +261,7 @@ groups:
         expr: tierkv_tls_revoked{job="tierkv"} == 1
         labels: {severity: warning}
         annotations:
-          summary: "The certificate of {{ $labels.instance }} is revoked. Peers refuse its next connection."
+          summary: "The certificate of {{ $labels.instance }} is revoked. Peers refuse it."
 
       - alert: TierKVCertificateNotLoaded
         expr: increase(tierkv_tls_reloads_total{job="tierkv", result="failed"}[15m]) > 0

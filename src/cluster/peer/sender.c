@@ -197,7 +197,7 @@ static void plain_write(struct sender *sender)
     }
 }
 
-/* Encrypts the next part of the message. Returns NULL if out of memory. */
+/* Encrypts the next part of the message. Returns NULL if TLS fails, or memory runs out. */
 static struct piece *piece_new(struct tls_channel *channel, struct send_item *sending)
 {
     size_t left = 0;
@@ -334,7 +334,8 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buffer)
     }
     /* Log damage only if the bytes should have been a receipt. First bytes of another size are a
      * rejection, or come from a program that is not a peer. */
-    if (n == SLICE_RECEIPT_BYTES || (n > 0 && sender->backlog.is_accepted)) {
+    const bool is_trusted = sender->channel == NULL || tls_channel_is_trusted(sender->channel);
+    if (is_trusted && (n == SLICE_RECEIPT_BYTES || (n > 0 && sender->backlog.is_accepted))) {
         connection_log_write(&sender->senders->calls.connection_log, uv_now(sender->loop),
                              CONNECTION_LOG_DAMAGED, sender->address, "they are no receipt");
     }

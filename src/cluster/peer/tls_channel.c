@@ -216,6 +216,15 @@ const char *tls_channel_failure(const struct tls_channel *channel)
     return channel->failure;
 }
 
+bool tls_channel_is_trusted(struct tls_channel *channel)
+{
+    if (tls_still_trusts(channel->tls, channel->ssl)) {
+        return true;
+    }
+    snprintf(channel->failure, sizeof(channel->failure), "its certificate is no longer valid");
+    return false;
+}
+
 /* ---- Receiving ---- */
 
 void tls_channel_feed(struct tls_channel *channel, const void *bytes, size_t n)
@@ -243,6 +252,9 @@ struct tls_names *tls_channel_names(struct tls_channel *channel)
 
 ssize_t tls_channel_read(struct tls_channel *channel, void *ret_bytes, size_t n)
 {
+    if (!tls_channel_is_trusted(channel)) {
+        return -1;
+    }
     size_t n_read;
     const int result = SSL_read_ex(channel->ssl, ret_bytes, n, &n_read);
     if (result != 1) {
@@ -262,6 +274,9 @@ int tls_channel_reserve(struct tls_channel *channel, size_t n)
 
 static int record_write(struct tls_channel *channel, const void *bytes, size_t n)
 {
+    if (!tls_channel_is_trusted(channel)) {
+        return -1;
+    }
     size_t n_written;
     int result = 1;
     if (++channel->n_records == RECORDS_PER_KEY) {

@@ -36,6 +36,8 @@ int tls_channel_handshake(struct tls_channel *channel);
 /* Returns the names in the peer's verified certificate, or NULL if there are none. Call it after
  * the handshake. The caller frees the result. */
 struct tls_names *tls_channel_names(struct tls_channel *channel);
+/* Whether the peer's certificate is still valid. If not, all reads and writes fail. */
+bool tls_channel_is_trusted(struct tls_channel *channel);
 /* Decrypts at most `n` bytes, and returns their number. Returns 0 if more input is needed, and -1
  * on failure or at the end of the connection. */
 ssize_t tls_channel_read(struct tls_channel *channel, void *ret_bytes, size_t n);

@@ -8,6 +8,7 @@
 #include "front/loop/tls_socket.h"
 
 #include "base/text.h"
+#include "security/tls/tls.h"
 
 #include <errno.h>
 #include <openssl/err.h>
@@ -26,6 +27,7 @@
 #define UNASKED_BYTES_MAX 1024
 
 struct tls_socket_room {
+    struct tls *certificates;
     BIO_METHOD *method;
     struct text output;
     size_t input_at, input_n;
@@ -143,12 +145,20 @@ static bool output_flush(struct tls_socket *tls)
 
 /* ---- Decrypting input ---- */
 
+bool tls_socket_is_trusted(const struct tls_socket *tls)
+{
+    return tls_still_trusts(tls->room->certificates, tls->ssl);
+}
+
 /* Decrypts the shared input buffer into libh2o's input buffer. Returns NULL, or the error that ends
  * the input. */
 static const char *input_decrypt(struct tls_socket *tls)
 {
     const struct tls_socket_room *room = tls->room;
     h2o_buffer_t **plain = &tls->socket->input;
+    if (!tls_socket_is_trusted(tls)) {
+        return h2o_socket_error_closed;
+    }
     ERR_clear_error();
     while (room->input_at < room->input_n || SSL_pending(tls->ssl) > 0) {
         const h2o_iovec_t space = h2o_buffer_reserve(plain, 4096);
@@ -208,6 +218,7 @@ void tls_socket_read(struct tls_socket *tls, size_t bytes_max)
 static void bytes_encrypt(struct tls_socket *tls, const void *bytes, size_t n)
 {
     size_t written;
+    tls->is_broken = tls->is_broken || !tls_socket_is_trusted(tls);
     if (n > 0 && !tls->is_broken && SSL_write_ex(tls->ssl, bytes, n, &written) != 1) {
         ERR_clear_error();
         tls->is_broken = true;
@@ -358,13 +369,14 @@ enum tls_socket_step tls_socket_shake(struct tls_socket *tls, const char **ret_c
 
 /* ---- Creating and freeing ---- */
 
-struct tls_socket_room *tls_socket_room_new(void)
+struct tls_socket_room *tls_socket_room_new(struct tls *certificates)
 {
     struct tls_socket_room *room = calloc(1, sizeof(*room));
     if (room == NULL || (room->method = BIO_meth_new(BIO_TYPE_SOURCE_SINK, "tls_socket")) == NULL) {
         free(room);
         return NULL;
     }
+    room->certificates = certificates;
     BIO_meth_set_read_ex(room->method, on_bio_read);
     BIO_meth_set_write_ex(room->method, on_bio_write);
     BIO_meth_set_ctrl(room->method, on_bio_control);

@@ -16,9 +16,9 @@
 
 #include <openssl/ssl.h>
 
-/* Allocates the scratch buffers that all TLS sockets of one loop share. Returns NULL if out of
- * memory. */
-struct tls_socket_room *tls_socket_room_new(void);
+/* Allocates the scratch buffers that all TLS sockets of one loop share. Borrows
+ * `certificates`. Returns NULL if out of memory. */
+struct tls_socket_room *tls_socket_room_new(struct tls *certificates);
 void tls_socket_room_free(struct tls_socket_room *room);
 
 /* Creates the server side of a TLS connection. h2o_socket_dont_read() must be set on the socket.
@@ -29,6 +29,8 @@ struct tls_socket *tls_socket_new(struct tls_socket_room *room, h2o_socket_t *so
  * before the socket is closed. */
 void tls_socket_free(struct tls_socket *tls);
 SSL *tls_socket_ssl(const struct tls_socket *tls);
+/* Whether the client's certificate, if any, is still valid. If not, all reads and writes fail. */
+bool tls_socket_is_trusted(const struct tls_socket *tls);
 /* Encrypted bytes that the kernel has not taken yet. */
 size_t tls_socket_unsent_bytes(const struct tls_socket *tls);
 

@@ -23,6 +23,7 @@
 #include "front/loop/tls_socket.h"
 #include "front/server/handshake.h"
 #include "front/server/socket_memory.h"
+#include "runtime/log.h"
 
 #include <h2o/http2_internal.h>
 
@@ -36,6 +37,8 @@
 #define CHECK_MS         20
 #define CHECK_MANY_MS    100
 #define MANY_CONNECTIONS 1000
+/* After a reload, one check verifies client certificates for at most this long. */
+#define VERIFY_MS_MAX 5
 /* Below this many bytes per second a connection is stalled, so an occasional PING does not count as
  * progress. */
 #define MOVED_PER_S_MIN 1024
@@ -363,12 +366,18 @@ static bool is_idle(struct loop_connection *connection, uint64_t now)
 
 /* ---- Aborting connections ---- */
 
-static void connection_abort(struct loop_connection *connection, const char *reason)
+static void connection_shut(struct loop_connection *connection)
 {
-    buffers_tell_cut(connection, reason);
+    connection->cut = true;
     socket_memory_drop_at_close(connection);
     shutdown(h2o_socket_get_fd(connection->socket), SHUT_RDWR);
     intake_abandon(connection);
+}
+
+static void connection_abort(struct loop_connection *connection, const char *reason)
+{
+    buffers_tell_cut(connection, reason);
+    connection_shut(connection);
 }
 
 /* Aborts the connection, or only those of its HTTP/2 streams that wait for the client. */
@@ -401,6 +410,33 @@ static void stuck_cut(struct loop *loop)
     }
     if (freed > 0) {
         sockets_publish(loop);
+    }
+}
+
+/* Aborts the connections whose client certificate is no longer valid. They carry no data meanwhile,
+ * so those that this call does not reach can wait for the next. */
+static void distrusted_cut(struct loop *loop)
+{
+    const uint64_t until_ms = clock_now_ms() + VERIFY_MS_MAX;
+    size_t n = 0;
+
+    for (struct loop_connection *connection = loop->connections, *next; connection != NULL;
+         connection = next) {
+        next = connection->next;
+        if (connection->cut || connection->certificate == NULL || connection->tls == NULL) {
+            continue;
+        }
+        if (!tls_socket_is_trusted(connection->tls)) {
+            connection_shut(connection);
+            n++;
+        }
+        if (clock_now_ms() >= until_ms) {
+            break;
+        }
+    }
+    if (n > 0) {
+        log_info("connections closed: their certificate is revoked, expired or without authority",
+                 LOG_U64("connections", n));
     }
 }
 
@@ -526,6 +562,7 @@ void connection_monitor_check(struct loop *loop)
     if (now < loop->buffers.check_ms) {
         return;
     }
+    distrusted_cut(loop);
     connection_monitor_look(loop, now);
     largest_cut(loop);
     stuck_cut(loop);

@@ -611,7 +611,7 @@ int server_loop_open(struct loop *loop, struct front_server *server,
     }
     if ((etcd_listeners->n > 0 && grpc_open(loop, connection_adopt) != 0) ||
         (tls_mode(server->options.tls, TLS_CLIENTS) != TLS_OFF &&
-         (loop->handshakes.room = tls_socket_room_new()) == NULL)) {
+         (loop->handshakes.room = tls_socket_room_new(loop->server->options.tls)) == NULL)) {
         snprintf(error_text, error_text_size, "out of memory");
         goto fail;
     }

@@ -20,6 +20,7 @@
 /* The certificate authorities that one context trusts. Freed with that context. */
 struct trust {
     enum tls_use use;
+    uint64_t generation; /* Of the material that has the authorities */
     struct verifier verifiers[TLS_SIDES];
 };
 
@@ -27,6 +28,7 @@ struct trust {
  * can read or make those tickets. */
 struct proof {
     int64_t until_s;
+    uint64_t generation; /* Of the trust that has made the check */
     enum { PROVED_NOBODY, PROVED_CLIENT, PROVED_NODE } kind;
 };
 
@@ -51,6 +53,7 @@ static int proof_make(const struct trust *trust, X509_STORE_CTX *check, struct p
     const bool names_node = names != NULL;
     free(names);
     const bool is_for_peers = context_side(trust->use) == TLS_PEERS;
+    proof->generation = trust->generation;
     if (names_node || is_for_peers) {
         const int result = verify_by(trust, TLS_PEERS, check, proof);
         if (result == X509_V_OK && names_node) {
@@ -92,6 +95,11 @@ static bool proof_of(SSL_SESSION *session, struct proof *ret_proof)
     return true;
 }
 
+static bool proof_has_expired(const struct proof *proof)
+{
+    return (int64_t)(clock_wall_ms() / 1000) >= proof->until_s;
+}
+
 /* Decides whether a session ticket may be used. After its certificate has expired, the ticket is
  * ignored, which leads to a full handshake. */
 static SSL_TICKET_RETURN on_ticket(SSL *connection, SSL_SESSION *session,
@@ -101,7 +109,7 @@ static SSL_TICKET_RETURN on_ticket(SSL *connection, SSL_SESSION *session,
     (void)connection, (void)key_name, (void)key_name_len, (void)unused;
     struct proof proof;
     if ((status != SSL_TICKET_SUCCESS && status != SSL_TICKET_SUCCESS_RENEW) ||
-        (proof_of(session, &proof) && (int64_t)(clock_wall_ms() / 1000) >= proof.until_s)) {
+        (proof_of(session, &proof) && proof_has_expired(&proof))) {
         return SSL_TICKET_RETURN_IGNORE_RENEW;
     }
     return status == SSL_TICKET_SUCCESS ? SSL_TICKET_RETURN_USE : SSL_TICKET_RETURN_USE_RENEW;
@@ -145,6 +153,7 @@ static bool trust_set(SSL_CTX *context, const struct material *material, enum tl
         return false;
     }
     trust->use = use;
+    trust->generation = material->generation;
     int mode = SSL_VERIFY_NONE;
     for (enum tls_side side = 0; side < TLS_SIDES; side++) {
         if (!verifier_copy(&material->sides[side].verifier, &trust->verifiers[side])) {
@@ -158,6 +167,54 @@ static bool trust_set(SSL_CTX *context, const struct material *material, enum tl
     SSL_CTX_set_verify(context, mode, NULL);
     SSL_CTX_set_cert_verify_callback(context, on_certificate, trust);
     return true;
+}
+
+/* ---- Checking the certificate of an open connection again ---- */
+
+enum tls_use context_use_of(const SSL *connection)
+{
+    const struct trust *trust = SSL_CTX_get_ex_data(SSL_get_SSL_CTX(connection), trust_index);
+    return trust->use;
+}
+
+bool context_proof_is_outdated(const SSL *connection, uint64_t generation)
+{
+    struct proof proof;
+    return proof_of(SSL_get_session(connection), &proof) && proof.kind != PROVED_NOBODY &&
+           (proof.generation < generation || proof_has_expired(&proof));
+}
+
+/* Gives `check` the remote certificates, and the demands that OpenSSL makes in a handshake.
+ *
+ * A resumed session lacks the intermediates that the client has sent. If the node lacks them too,
+ * the check fails, and the client sends them again with its next connection. */
+static bool check_prepare(X509_STORE_CTX *check, SSL *connection)
+{
+    const char *purpose = SSL_is_server(connection) ? "ssl_client" : "ssl_server";
+    if (X509_STORE_CTX_init(check, NULL, SSL_get0_peer_certificate(connection),
+                            SSL_get_peer_cert_chain(connection)) != 1 ||
+        X509_STORE_CTX_set_default(check, purpose) != 1) {
+        return false;
+    }
+    X509_VERIFY_PARAM *demands = X509_STORE_CTX_get0_param(check);
+    X509_VERIFY_PARAM_set_auth_level(demands, SSL_get_security_level(connection));
+    return X509_VERIFY_PARAM_set1(demands, SSL_get0_param(connection)) == 1;
+}
+
+bool context_proof_renew(const SSL_CTX *current, SSL *connection)
+{
+    SSL_SESSION *session = SSL_get_session(connection);
+    X509_STORE_CTX *check = X509_STORE_CTX_new();
+    struct proof former, proof;
+    memset(&proof, 0, sizeof(proof));
+    const bool holds =
+        check != NULL && proof_of(session, &former) && check_prepare(check, connection) &&
+        proof_make(SSL_CTX_get_ex_data(current, trust_index), check, &proof) == X509_V_OK &&
+        proof.kind == former.kind &&
+        SSL_SESSION_set1_ticket_appdata(session, &proof, sizeof(proof)) == 1;
+    X509_STORE_CTX_free(check);
+    ERR_clear_error();
+    return holds;
 }
 
 /* ---- Options of the context that serves clients ---- */

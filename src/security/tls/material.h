@@ -19,6 +19,7 @@ struct material_of_side {
 
 struct material {
     struct material_of_side sides[TLS_SIDES];
+    uint64_t generation; /* Rises with each reload. The owner sets it */
 };
 
 /* Reads and checks the files that `options` names. `previous` is the material in use; it is all

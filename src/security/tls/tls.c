@@ -12,6 +12,7 @@
 #include "security/tls/names.h"
 
 #include <errno.h>
+#include <stdatomic.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -33,6 +34,7 @@ struct tls {
     struct tls_side_options sides[TLS_SIDES];
     char *paths[TLS_SIDES][FILES_OF_SIDE];
     char hosts[TLS_SIDES][HOST_BYTES];
+    _Atomic uint64_t generation; /* That of the material of `contexts`; read without the lock */
 
     /* The thread's lock guards the following fields. Only the thread changes `material` and
      * `contexts`, so it reads them without the lock. */
@@ -128,6 +130,9 @@ static int contexts_renew(struct tls *tls, const struct material *material,
         tls->contexts[use] = contexts[use];
         contexts[use] = former;
     }
+    if (ok) {
+        tls->generation = material->generation;
+    }
     thread_unlock(&tls->thread);
     for (enum tls_use use = 0; use < TLS_USES; use++) {
         SSL_CTX_free(contexts[use]);
@@ -138,8 +143,10 @@ static int contexts_renew(struct tls *tls, const struct material *material,
 static int files_load(struct tls *tls, struct tls_problem *problem)
 {
     struct material material;
-    if (material_read(tls->sides, &tls->material, &material, problem) != 0 ||
-        node_check(tls, &material, problem) != 0 || contexts_renew(tls, &material, problem) != 0) {
+    const int result = material_read(tls->sides, &tls->material, &material, problem);
+    material.generation = tls->material.generation + 1;
+    if (result != 0 || node_check(tls, &material, problem) != 0 ||
+        contexts_renew(tls, &material, problem) != 0) {
         material_free(&material);
         return -1;
     }
@@ -382,6 +389,17 @@ struct tls_names *tls_names_of(struct tls *tls, SSL *connection)
         return NULL;
     }
     return context_names_of(connection);
+}
+
+bool tls_still_trusts(struct tls *tls, SSL *connection)
+{
+    if (!context_proof_is_outdated(connection, tls->generation)) {
+        return true;
+    }
+    SSL_CTX *current = tls_context(tls, context_use_of(connection));
+    const bool is_trusted = context_proof_renew(current, connection);
+    SSL_CTX_free(current);
+    return is_trusted;
 }
 
 int64_t tls_expiry_s(struct tls *tls)

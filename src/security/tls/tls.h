@@ -1,7 +1,8 @@
 /* This node's certificates and certificate authorities, as OpenSSL contexts.
  *
- * A thread reads the files again when they change. New connections then get new contexts, and open
- * ones keep theirs. Files that do not fit together change nothing, and are reported in the log.
+ * A thread reads the files again when they change. New connections then get new contexts. Open ones
+ * keep theirs, and go on only while tls_still_trusts() says so. Files that do not fit together
+ * change nothing, and are reported in the log.
  *
  * A certificate is a node's if the peers' authority has signed it and it has the DNS name
  * NAME.node.tierkv. So a client's certificate never passes for a node's, even if both come from one
@@ -74,6 +75,13 @@ struct ssl_ctx_st *tls_context(struct tls *tls, enum tls_use use);
 /* Returns the names that the remote certificate has proved in the handshake. The caller frees them.
  * Returns NULL if there are none, or no memory. */
 struct tls_names *tls_names_of(struct tls *tls, struct ssl_st *connection);
+/* Whether the remote certificate of an open connection would still pass the handshake. It does not
+ * after its revocation or expiry, or the removal of its authority. The connection must then carry
+ * no further data. True if there is no such certificate.
+ *
+ * The first call after a reload verifies the certificate; all others only read the clock. Only the
+ * thread that uses `connection` may call. */
+bool tls_still_trusts(struct tls *tls, struct ssl_st *connection);
 /* Whether `names` belong to a node and include `name`. `names` may be NULL. */
 bool tls_names_have_node(const struct tls_names *names, const char *name);
 /* The Unix time at which the first certificate or authority expires. INT64_MAX: there is none. */

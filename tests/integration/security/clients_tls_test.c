@@ -78,6 +78,45 @@ TEST(a_certificate_is_an_identity)
     expect(AT(address, .as = "n1"), "GET /whoami", 200, "~'by':'node'");
 }
 
+static SSL *client_served(const char *address, const char *name, const char *request,
+                          const char *response)
+{
+    SSL *client = tls_client_open((struct tls_client_options){
+        .address = address, .folder = cluster_folder(cluster), .as = name});
+    tls_client_send(client, request);
+    assert_true(tls_client_hears(client, response));
+    return client;
+}
+
+TEST(a_revocation_closes_only_the_connections_of_its_certificate)
+{
+    static const char probe[] = "GET /livez HTTP/1.1\r\nhost: a\r\n\r\n";
+    const char *address = cluster_address(cluster, cluster_wait_leader(cluster));
+    certificates_client(cluster_folder(cluster), "eve");
+    SSL *other = client_served(address, "ann", probe, "ok\n");
+    SSL *revoked[] = {
+        client_served(address, "eve", probe, "ok\n"),
+        client_served(
+            address, "eve",
+            "GET /watch?prefix=c HTTP/1.1\r\nhost: a\r\naccept: text/event-stream\r\n\r\n",
+            "200 OK"),
+        client_served(
+            etcd, "eve",
+            "GET /v3/watch HTTP/1.1\r\nhost: a\r\nupgrade: websocket\r\nconnection: upgrade\r\n"
+            "sec-websocket-version: 13\r\nsec-websocket-key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n",
+            " 101 ")};
+    certificates_revoke(cluster_folder(cluster), "ca", "eve");
+    assert_false(tls_client_hears(revoked[0], "later")); /* Returns once the node has closed it */
+    expect(AT(address, .follow = true), "PUT /key/c later", 200, "");
+    for (size_t i = 0; i < 3; i++) {
+        assert_false(tls_client_hears(revoked[i], "later"));
+        tls_client_close(revoked[i]);
+    }
+    tls_client_send(other, probe);
+    assert_true(tls_client_hears(other, "ok\n"));
+    tls_client_close(other);
+}
+
 TEST(tokens_take_turns_on_one_connection)
 {
     static const char *const users[] = {"ann", "ann", "bob", "bob", "ann"};

@@ -670,8 +670,7 @@ static void member_judge(struct judge *judge, const json_t *row, const struct su
         expiry_judge(judge, node, FINDING_CERTIFICATE, "certificate");
         expiry_judge(judge, node, FINDING_AUTHORITY, "authority");
         if (metric(node, "tierkv_tls_revoked", "") > 0) {
-            note(judge, FINDING_REVOKED,
-                 "its certificate is revoked, so peers refuse its next connection");
+            note(judge, FINDING_REVOKED, "its certificate is revoked, so peers refuse it");
         }
         history_judge(judge, json_object_get(status, "history"));
         clock_judge(judge, status);

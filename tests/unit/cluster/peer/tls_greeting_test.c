@@ -199,22 +199,50 @@ WIRES_TEST(a_silent_handshake_ends_on_both_sides_and_leads_to_no_plain_call)
     close(listener);
 }
 
-WIRES_TEST(new_files_count_for_new_connections_and_open_ones_stay)
+#define REVOKED "its certificate is not valid: certificate revoked"
+
+/* Waits until `end` has another context than `before`, and releases that one. */
+static void reload_await(const struct end *end, SSL_CTX *before)
+{
+    SSL_CTX *now = NULL;
+    RUN_UNTIL((SSL_CTX_free(now), (now = tls_context(end->tls, TLS_CALL_PEERS)) != before));
+    SSL_CTX_free(now);
+    SSL_CTX_free(before);
+}
+
+/* Sends one message after the other, until the log has `line`. */
+static void call_until_refused(struct end *from, struct end *to, const char *line)
+{
+    for (int i = 0; i < 100 && logged(line) == 0; i++) {
+        const size_t n_done = from->n_done;
+        send_term(from, to, 1);
+        RUN_UNTIL(from->n_done > n_done || logged(line) > 0);
+    }
+    assert_true(logged(line) > 0);
+}
+
+WIRES_TEST(a_reload_ends_only_the_connections_of_a_revoked_node)
 {
     end_open(&ann, TLS_REQUIRED);
     end_open(&bob, TLS_REQUIRED);
     expect_delivery(&ann, &bob);
-    SSL_CTX *before = tls_context(bob.tls, TLS_CALL_PEERS), *now = NULL;
-    certificates_revoke(temp_folder, "ca", "ann");
-    RUN_UNTIL((SSL_CTX_free(now), (now = tls_context(bob.tls, TLS_CALL_PEERS)) != before));
-    SSL_CTX_free(now);
-    SSL_CTX_free(before);
+    SSL_CTX *before = tls_context(bob.tls, TLS_CALL_PEERS);
+    certificates_node(temp_folder, "bob");
+    reload_await(&bob, before);
     expect_delivery(&ann, &bob);
+    expect_delivery(&bob, &ann);
     assert_int_equal(bob.n_asked, 1);
-    send_term(&bob, &ann, 1);
-    wait_for_line("peer cannot be called", "", "its certificate is not valid: certificate revoked");
+
+    before = tls_context(bob.tls, TLS_CALL_PEERS);
+    certificates_revoke(temp_folder, "ca", "ann");
+    reload_await(&bob, before);
+    const size_t n_to_ann = ann.n_received, n_to_bob = bob.n_received;
+    call_until_refused(&bob, &ann, "event=\"peer cannot be called\" reason=\"" REVOKED);
+    call_until_refused(&ann, &bob, "event=\"peer connection refused\" reason=\"" REVOKED);
+    assert_int_equal(ann.n_received, n_to_ann);
+    assert_int_equal(bob.n_received, n_to_bob);
+
     certificates_node(temp_folder, "ann");
     expect_delivery(&bob, &ann);
     expect_delivery(&ann, &bob);
-    assert_int_equal(bob.n_asked, 1);
 }

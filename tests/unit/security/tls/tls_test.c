@@ -114,6 +114,7 @@ struct visit {
     int version;
     const char *ciphers;
     SSL_SESSION **session; /* Is offered if there is one, and replaced */
+    SSL **ret_server;      /* Gets the server's end, which stays open */
 };
 
 static char served[64]; /* The common name of the server in the last handshake */
@@ -172,6 +173,10 @@ static const char *visit(struct visit how)
             *how.session = SSL_get1_session(client);
         }
         SSL_shutdown(client);
+    }
+    if (how.ret_server != NULL) {
+        assert_true(SSL_up_ref(server));
+        *how.ret_server = server;
     }
     SSL_free(client), SSL_free(server);
     return result;
@@ -547,4 +552,45 @@ TEST_WITH(expiry_is_a_metric_and_a_warning, set_up, tear_down)
     assert_true(warns(-300 * DAY_S, 29 * DAY_S));
     assert_false(warns(-5 * DAY_S, 4 * DAY_S));
     assert_true(warns(-7 * DAY_S, 2 * DAY_S));
+}
+
+TEST_WITH(an_open_connection_is_trusted_while_its_certificate_is, set_up, tear_down)
+{
+    enum { KEPT, CHAINED, PLAIN, REVOKED, RESUMED, ORPHAN, EXPIRED, N };
+    SSL *open[N];
+    SSL_SESSION *session = NULL;
+    MAKE(.kind = CERTIFICATE_AUTHORITY, .name = "middle", .authority = "ca");
+    MAKE(.name = "low", .authority = "middle");
+    files_join("low.pem", "low.pem", "middle.pem");
+    MAKE(.name = "eve");
+    MAKE(.name = "bob", .authority = "other");
+    files_join("both.pem", "ca.pem", "other.pem");
+    assert_opens("n1.pem", "n1.key", "both.pem", "ca.pem");
+    MAKE(.name = "brief", .until_s = 2);
+    /* On a busy machine, the handshake itself may come too late. */
+    const bool is_brief_in =
+        strcmp(visit((struct visit){.file = "brief", .ret_server = &open[EXPIRED]}), "refused") !=
+        0;
+    assert_visit("client ann", .file = "ann", .ret_server = &open[KEPT]);
+    assert_visit("client low", .file = "low", .ret_server = &open[CHAINED]);
+    assert_visit("nobody", .ret_server = &open[PLAIN]);
+    assert_visit("client eve", .file = "eve", .session = &session, .ret_server = &open[REVOKED]);
+    assert_visit("resumed client eve", .session = &session, .ret_server = &open[RESUMED]);
+    assert_visit("client bob", .file = "bob", .ret_server = &open[ORPHAN]);
+    for (size_t i = 0; i < EXPIRED; i++) {
+        assert_true(tls_still_trusts(tls, open[i]));
+    }
+    WAIT_UNTIL(!is_brief_in || !tls_still_trusts(tls, open[EXPIRED]));
+
+    certificates_revoke(temp_folder, "ca", "eve");
+    files_join("both.pem", "ca.pem", NULL);
+    WAIT_UNTIL(!tls_still_trusts(tls, open[ORPHAN]));
+    for (size_t i = 0; i < EXPIRED; i++) {
+        assert_int_equal(tls_still_trusts(tls, open[i]), i < REVOKED);
+    }
+    assert_visit("refused", .file = "eve", .session = &session);
+    for (size_t i = 0; i < N; i++) {
+        SSL_free(open[i]);
+    }
+    SSL_SESSION_free(session);
 }
