@@ -10,6 +10,7 @@
 #include "api/access/form.h"
 #include "api/access/rule_body.h"
 #include "base/cluster_version_table.h"
+#include "base/form/secrecy.h"
 #include "base/text.h"
 #include "front/http/call_error.h"
 #include "front/http/parameters.h"
@@ -84,25 +85,30 @@ static void etag_add(h2o_req_t *req, uint64_t version)
 
 /* ---- Listing the rules, and reading one rule ---- */
 
-static bool may_use(h2o_req_t *req, struct loop *loop, const char *prefix, size_t n)
+struct viewer {
+    const struct grants *grants;
+    const struct grants_identity *identity;
+};
+
+static bool may_use(const void *context, const char *prefix, size_t n)
 {
-    unsigned char end[FORM_STAGE_BYTES + RULE_PREFIX_BYTES_MAX];
+    const struct viewer *viewer = context;
+    unsigned char end[RULE_PREFIX_BYTES_MAX + SECRECY_ADDED_BYTES_MAX];
     struct grants_scope scope =
         grants_scope_keys(prefix, n, end, grants_prefix_end(prefix, n, end));
-    return authorize_part(loop_grants(loop), &caller_of(req)->identity,
-                          GRANTS_RIGHT_READ | GRANTS_RIGHT_WRITE, &scope);
+    return authorize_part(viewer->grants, viewer->identity, GRANTS_RIGHT_READ | GRANTS_RIGHT_WRITE,
+                          &scope);
 }
 
 /* Whether the client may see the rule: the client must be allowed to read or write some key with
- * the rule's prefix. A rule that marks keys as secret also covers the keys below .rollout/PREFIX.
- * These hold new values while the values are being rolled out gradually. For such a rule, a right
- * on some key below .rollout/PREFIX is enough too. */
+ * the rule's prefix. A secret rule reaches further keys, and a right on one of those is enough too. */
 static bool is_visible(h2o_req_t *req, struct loop *loop, const struct rule *rule)
 {
-    char staged[FORM_STAGE_BYTES + RULE_PREFIX_BYTES_MAX];
-    memcpy(mempcpy(staged, FORM_STAGE, FORM_STAGE_BYTES), rule->prefix, rule->prefix_len);
-    return may_use(req, loop, rule->prefix, rule->prefix_len) ||
-           (rule->is_secret && may_use(req, loop, staged, FORM_STAGE_BYTES + rule->prefix_len));
+    const struct viewer viewer = {loop_grants(loop), &caller_of(req)->identity};
+    if (rule->is_secret) {
+        return secrecy_any_prefix(rule->prefix, rule->prefix_len, may_use, &viewer);
+    }
+    return may_use(&viewer, rule->prefix, rule->prefix_len);
 }
 
 static int quota_order(const void *rule, const void *quota)

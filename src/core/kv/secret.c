@@ -2,6 +2,7 @@
  * from callers who lack GRANTS_RIGHT_ADMIN. */
 #include "core/kv/secret.h"
 
+#include "base/form/secrecy.h"
 #include "state/rules/change.h"
 
 #include <string.h>
@@ -14,23 +15,14 @@ bool secret_hides(struct kv_call *call, struct kv_bytes key)
            !kv_has(call, GRANTS_RIGHT_ADMIN, cluster);
 }
 
-static bool prefix_overlaps(struct kv_bytes prefix, const struct kv_span *span)
+static bool prefix_overlaps(const void *context, const char *bytes, size_t n)
 {
+    const struct kv_span *span = context;
+    const struct kv_bytes prefix = {bytes, n};
     const struct kv_bytes head = {span->from.at, span->from.n < prefix.n ? span->from.n : prefix.n};
 
     return kv_bytes_compare(head, prefix) <= 0 &&
            (span->to.n == 0 || kv_bytes_compare(prefix, span->to) < 0);
-}
-
-/* Returns whether `span` overlaps the rule's prefix, or the same prefix under FORM_STAGE
- * (".rollout/"). New values are staged there before they replace those of the real keys. */
-static bool overlaps(const struct rule *rule, const struct kv_span *span)
-{
-    char staged[FORM_STAGE_BYTES + RULE_PREFIX_BYTES_MAX];
-
-    memcpy(mempcpy(staged, FORM_STAGE, FORM_STAGE_BYTES), rule->prefix, rule->prefix_len);
-    return prefix_overlaps((struct kv_bytes){rule->prefix, rule->prefix_len}, span) ||
-           prefix_overlaps((struct kv_bytes){staged, FORM_STAGE_BYTES + rule->prefix_len}, span);
 }
 
 bool secret_hides_some(struct kv_call *call, const struct kv_span *span)
@@ -38,7 +30,9 @@ bool secret_hides_some(struct kv_call *call, const struct kv_span *span)
     const struct rules *rules = call->host->rules(call);
 
     for (size_t i = 0; (rules->kinds & RULE_SECRET) != 0 && i < rules->n; i++) {
-        if (rules->items[i]->is_secret && overlaps(rules->items[i], span)) {
+        const struct rule *rule = rules->items[i];
+        if (rule->is_secret &&
+            secrecy_any_prefix(rule->prefix, rule->prefix_len, prefix_overlaps, span)) {
             return !kv_has(call, GRANTS_RIGHT_ADMIN, cluster);
         }
     }

@@ -5,6 +5,7 @@
  */
 #include "state/rules/rules.h"
 
+#include "base/form/secrecy.h"
 #include "base/key.h"
 #include "base/text.h"
 
@@ -183,22 +184,12 @@ size_t rule_place(const struct rule *const *sorted, size_t n, const struct rule 
     return n;
 }
 
-static bool is_among(const struct rule *rule, const struct rule *const *rules, size_t n)
-{
-    while (n > 0 && rules[n - 1] != rule) {
-        n--;
-    }
-    return n > 0;
-}
-
-/* Appends the rules of these kinds that match the key to `matches`, which has `n_known` elements
- * already. Skips duplicates, and returns the new count. */
-static size_t matches_add(const struct rules *rules, unsigned kinds, const void *key,
-                          size_t key_len, const struct rule **matches, size_t n_known)
+size_t rules_match(const struct rules *rules, unsigned kinds, const void *key, size_t key_len,
+                   const struct rule *ret_matches[static RULES_MAX])
 {
     const unsigned char *bytes = key;
     const bool is_staged = text_begins(key, key_len, FORM_STAGE);
-    size_t n = n_known;
+    size_t n = 0;
     if ((rules->kinds & kinds) == 0) {
         return n;
     }
@@ -212,9 +203,8 @@ static size_t matches_add(const struct rules *rules, unsigned kinds, const void 
         for (size_t i = 0; i < node->n; i++) {
             if ((items[i]->kinds & wanted) != 0 &&
                 (rule_has_suffix(items[i], key, key_len) ||
-                 ((kinds & RULE_SETTINGS) != 0 && items[i]->schema != NULL)) &&
-                !is_among(items[i], matches, n_known)) {
-                matches[n++] = items[i];
+                 ((kinds & RULE_SETTINGS) != 0 && items[i]->schema != NULL))) {
+                ret_matches[n++] = items[i];
             }
         }
         if (node->depth == key_len) {
@@ -230,19 +220,14 @@ static size_t matches_add(const struct rules *rules, unsigned kinds, const void 
     return n;
 }
 
-size_t rules_match(const struct rules *rules, unsigned kinds, const void *key, size_t key_len,
-                   const struct rule *ret_matches[static RULES_MAX])
+static bool matches_secret_rule(const void *rules, const char *name, size_t n)
 {
-    const size_t n = matches_add(rules, kinds, key, key_len, ret_matches, 0);
-    if (!text_begins(key, key_len, FORM_STAGE)) {
-        return n;
-    }
-    return matches_add(rules, kinds & RULE_SECRET, (const char *)key + FORM_STAGE_BYTES,
-                       key_len - FORM_STAGE_BYTES, ret_matches, n);
+    const struct rule *matches[RULES_MAX];
+    return rules_match(rules, RULE_SECRET, name, n, matches) > 0;
 }
 
 bool rules_is_secret(const struct rules *rules, const void *key, size_t key_len)
 {
-    const struct rule *matches[RULES_MAX];
-    return rules_match(rules, RULE_SECRET, key, key_len, matches) > 0;
+    return (rules->kinds & RULE_SECRET) != 0 &&
+           secrecy_any_name(key, key_len, matches_secret_rule, rules);
 }

@@ -124,13 +124,13 @@ const struct rule *rules_find(const struct rules *rules, const char *name);
  * returns their number. A key without rules costs one look-up.
  *
  * Keys under FORM_STAGE are special. That folder holds the plans of rollouts (gradual changes of a
- * value), and their new values. The new value for key K is stored at FORM_STAGE + K, and also
- * matches the secrecy rules of K. A format rule applies in the folder only if its prefix lies
- * within FORM_STAGE, because a plan is not a user's document, and writes to K itself are checked
- * anyway.
+ * value), and their new values. A format rule applies in the folder only if its prefix lies
+ * within FORM_STAGE, because a plan is not a user's document, and writes to the real keys are
+ * checked anyway.
  */
 size_t rules_match(const struct rules *rules, unsigned kinds, const void *key, size_t key_len,
                    const struct rule *ret_matches[static RULES_MAX]);
+/* Whether a secret rule reaches the key; see base/form/secrecy.h. */
 bool rules_is_secret(const struct rules *rules, const void *key, size_t key_len);
 
 /* Why a write was refused. */

@@ -150,6 +150,24 @@ TEST(no_read_returns_an_earlier_value)
     eventually(WEB(0), "GET /key/a/db.key?raw", 200, "=new");
 }
 
+TEST(a_rule_covers_the_further_documents_of_a_file)
+{
+    write_text("PUT /rules/documents {\"prefix\":\"m/db/\",\"secret\":true}");
+    const uint64_t at = write_text("PUT /key/m/---2/db/p " LEAKED);
+    write_text("PUT /key/m/---2/db/p new");
+    expect_withheld(0, "GET /key/m/---2/db/p?revision=@", at, 403, "~of a secret key");
+    expect_withheld(0, "GET /history?prefix=m/&before=@", at + 1, 200, "~'secret':true");
+    /* The administrator's result must not come from the cache. The range is m/- to m/. */
+    expect_withheld(0, "GET /key?prefix=m/---2/&revision=@", at, 410, "");
+    expect_withheld(0, "POST /v3/kv/range {'key':'bS8t','range_end':'bS8u','revision':@}", at, 400,
+                    "~compacted");
+
+    /* A client masks a value only if it sees the rule. */
+    const char *prod =
+        rights_user(&rights, "prod", "{'grants':[{'prefix':'m/---2/','allow':['read']}]}");
+    eventually(AS(prod, 0), "GET /rules", 200, "~documents");
+}
+
 TEST(a_list_in_pages_ends_only_at_a_replaced_secret)
 {
     char next[256];

@@ -4,7 +4,7 @@
  * *field* of a file that was split into keys. */
 #include "client/cli/rules/rulebook.h"
 
-#include "base/syntax/syntax.h"
+#include "base/form/secrecy.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "client/cli/access/access.h"
@@ -12,7 +12,6 @@
 #include "client/library/call.h"
 #include "client/library/row.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -36,53 +35,15 @@ const json_t *rulebook_read(struct cli *cli)
     return json_object_get(cli->rules, "rules");
 }
 
-static bool is_secret(const json_t *rules, const char *key, size_t key_len)
+static bool matches_secret_rule(const void *rules, const char *name, size_t n)
 {
-    const size_t staged = text_begins(key, key_len, FORM_STAGE) ? FORM_STAGE_BYTES : 0;
-
     for (size_t i = 0; i < json_array_size(rules); i++) {
         const json_t *rule = json_array_get(rules, i);
-        if (json_is_true(json_object_get(rule, "secret")) &&
-            (rulebook_matches(rule, key, key_len) ||
-             rulebook_matches(rule, key + staged, key_len - staged))) {
+        if (json_is_true(json_object_get(rule, "secret")) && rulebook_matches(rule, name, n)) {
             return true;
         }
     }
     return false;
-}
-
-/* Returns the length of the folder of a further document, such as ---2/, that begins at byte `at`
- * of the key, or 0. Such a folder follows the prefix of an import, which ends with punctuation. */
-static size_t document_folder_len(const char *key, size_t key_len, size_t at)
-{
-    const char *slash = memchr(key + at, '/', key_len - at);
-
-    if (slash == NULL || (at > 0 && isalnum((unsigned char)key[at - 1]))) {
-        return 0;
-    }
-    const size_t n = (size_t)(slash - key) - at;
-    return syntax_document(key + at, n) != 0 ? n + 1 : 0;
-}
-
-/* Whether the key lies in a further document, and would be secret in the first one. Also true if
- * there is no memory to find that out. */
-static bool is_secret_in_first_document(const json_t *rules, const char *key, size_t key_len)
-{
-    struct text first = {0};
-    bool is_found = false;
-
-    for (size_t at = 0; at < key_len && !is_found; at++) {
-        const size_t n = document_folder_len(key, key_len, at);
-        if (n == 0 || n == key_len) {
-            continue;
-        }
-        first.n = 0;
-        text_add(&first, key, at);
-        text_add(&first, key + at + n, key_len - at - n);
-        is_found = first.failed || is_secret(rules, first.bytes, first.n);
-    }
-    free(first.bytes);
-    return is_found;
 }
 
 bool rulebook_hides(struct cli *cli, const void *key, size_t key_len)
@@ -91,8 +52,7 @@ bool rulebook_hides(struct cli *cli, const void *key, size_t key_len)
         return false;
     }
     const json_t *rules = rulebook_read(cli);
-    return rules == NULL || is_secret(rules, key, key_len) ||
-           is_secret_in_first_document(rules, key, key_len);
+    return rules == NULL || secrecy_any_name(key, key_len, matches_secret_rule, rules);
 }
 
 bool rulebook_matches(const json_t *rule, const void *key, size_t key_len)
