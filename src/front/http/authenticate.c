@@ -8,6 +8,7 @@
 #include "front/http/authenticate.h"
 
 #include "front/http/api.h"
+#include "front/http/origin.h"
 #include "front/http/respond.h"
 #include "front/loop/credentials.h"
 #include "front/loop/newcomer.h"
@@ -37,6 +38,10 @@ static void route(h2o_req_t *req, struct loop *loop, const struct passing *passi
     if (route_is_shut(loop, row)) {
         respond_unavailable(req, loop, "no_leader", loop->view.shut_cause,
                             RESPOND_OUTCOME_NOT_APPLIED);
+        return;
+    }
+    if (caller_of(req)->identity.kind == GRANTS_IDENTITY_NONE &&
+        row->rights != ROUTE_RIGHTS_PUBLIC && !origin_admit_anonymous(req, loop)) {
         return;
     }
     const h2o_iovec_t path = h2o_iovec_init(req->path.base, path_length(req));

@@ -92,20 +92,9 @@ static bool is_own(const struct front_server_options *options, h2o_iovec_t host)
            is_listed(options->etcd_listen, host) || is_listed(options->etcd_address, host);
 }
 
-/* Whether the Host header must be checked. Over TLS it never is. With authentication enabled, an
- * attacking web page gets only the rights of the user "anonymous". The header is then checked only
- * if http-allowed-hosts is set. */
-static bool is_checked(const h2o_req_t *req, struct loop *loop)
+static bool check(h2o_req_t *req, struct loop *loop)
 {
-    const char *allowed = loop->server->options.allowed_hosts;
-
-    return !connection_of(req)->is_encrypted &&
-           (!loop_grants(loop)->enabled || (allowed != NULL && *allowed != '\0'));
-}
-
-bool host_admit(h2o_req_t *req, struct loop *loop)
-{
-    if (!is_from_browser(req) || !is_checked(req, loop)) {
+    if (connection_of(req)->is_encrypted || !is_from_browser(req)) {
         return true;
     }
     const h2o_iovec_t host = host_of(req->input.authority.base, req->input.authority.len);
@@ -118,4 +107,24 @@ bool host_admit(h2o_req_t *req, struct loop *loop)
              (int)(host.len < 100 ? host.len : 100), host.base);
     respond_error(req, loop, 421, "host_not_allowed", message, RESPOND_OUTCOME_NOT_APPLIED);
     return false;
+}
+
+bool host_admit(h2o_req_t *req, struct loop *loop)
+{
+    const char *allowed = loop->server->options.allowed_hosts;
+
+    if (loop_grants(loop)->enabled && (allowed == NULL || *allowed == '\0')) {
+        return true;
+    }
+    return check(req, loop);
+}
+
+bool host_admit_anonymous(h2o_req_t *req, struct loop *loop)
+{
+    const struct grants *grants = loop_grants(loop);
+
+    if (!grants->enabled || grants_user(grants, GRANTS_ANONYMOUS) == NULL) {
+        return true;
+    }
+    return check(req, loop);
 }

@@ -135,7 +135,7 @@ static long browser_status(const struct cluster *cluster, const char *token, con
 }
 
 /* The last test: it adds users. */
-TEST(with_users_hosts_are_checked_only_if_some_are_named)
+TEST(with_users_hosts_are_checked_for_anonymous_or_if_some_are_named)
 {
     static struct rights rights, named_rights;
     struct cluster *named =
@@ -144,6 +144,15 @@ TEST(with_users_hosts_are_checked_only_if_some_are_named)
     assert_int_equal(browser_status(consul_cluster, NULL, "Host: kv.example"), 421);
     rights_open(&rights, consul_address());
     assert_int_equal(browser_status(consul_cluster, rights.root, "Host: kv.example"), 200);
+    assert_int_equal(browser_status(consul_cluster, NULL, "Host: kv.example"), 401);
+    rights_do(&rights, "PUT", "/users/anonymous", "{}");
+    assert_int_equal(browser_status(consul_cluster, NULL, "Host: kv.example"), 421);
+    assert_int_equal(browser_status(consul_cluster, NULL, "Host: localhost"), 401);
+    assert_int_equal(browser_status(consul_cluster, rights.root, "Host: kv.example"), 200);
+    /* A page can send a header that looks like credentials, and is none. */
+    expect(NODE(consul_cluster, 0,
+                .headers = {"Host: kv.example", "Accept-Language: de", "X-Consul-Token;"}),
+           "GET /v1/kv/a", 421, "");
     cluster_wait_leader(named);
     rights_open(&named_rights, cluster_address(named, 0));
     assert_int_equal(browser_status(named, named_rights.root, "Host: kv.example"), 200);
