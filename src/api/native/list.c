@@ -32,7 +32,7 @@ enum { GIVEN_PREFIX = 4, GIVEN_NEXT = 8, GIVEN_LIMIT = 16, GIVEN_VALUES = 32 };
 
 static bool is_search(const struct list_query *query)
 {
-    return query->contains.n > 0 || query->in.n > 0 || query->cold;
+    return query->contains.n > 0 || query->in.n > 0;
 }
 
 static bool query_parse(h2o_req_t *req, struct loop *loop, struct list_query *query,
@@ -50,11 +50,10 @@ static bool query_parse(h2o_req_t *req, struct loop *loop, struct list_query *qu
         LIST_PEEK,
         {"contains", PARAMETER_TEXT, LIST_MEMBER(contains), 1, TIERS_CONTAINS_BYTES_MAX, NULL},
         {"in", PARAMETER_TEXT, LIST_MEMBER(in), 1, 64, NULL},
-        {.name = "cold", .kind = PARAMETER_FLAG, .at = LIST_MEMBER(cold)},
         {.name = "details", .kind = PARAMETER_FLAG, .at = LIST_MEMBER(details)},
     };
     static const struct parameter_list parameters = {
-        "prefix, next, limit, values, delimiter, revision, details, contains, in, cold, peek, "
+        "prefix, next, limit, values, delimiter, revision, details, contains, in, peek, "
         "level and max_stale",
         list, sizeof(list) / sizeof(list[0])};
 

@@ -15,7 +15,7 @@ struct list_query {
     struct uri_query usual;
     struct parameter_text prefix, except, next, delimiter, contains, in;
     uint64_t limit, revision, lease;
-    bool values, details, cold;
+    bool values, details;
 };
 
 #define LIST_MEMBER(name) offsetof(struct list_query, name)

@@ -43,7 +43,6 @@ static void search_answer(struct runner *runner)
     }
     json_array_end(&text);
     json_put_u64(&text, "examined", found->examined);
-    json_put_u64(&text, "skipped", found->skipped);
     list_next_write(&text, &search->scan);
     native_call_answer(runner, h2o_iovec_init("{", 1), kv_call_blob(&runner->call, &text),
                        h2o_iovec_init("}\n", 2));
@@ -56,10 +55,9 @@ static const char *scan_from_query(h2o_req_t *req, const struct list_query *quer
     const bool in_values = h2o_memis(query->in.bytes, query->in.n, H2O_STRLIT("values"));
 
     *scan = (struct kv_scan){.kind = in_values ? KV_SCAN_VALUES : KV_SCAN_KEYS,
-                             .contains = {query->contains.bytes, query->contains.n},
-                             .reads_cold = in_values && query->cold};
+                             .contains = {query->contains.bytes, query->contains.n}};
     if (query->contains.n == 0) {
-        return "in and cold belong to a search: add contains=TEXT";
+        return "in belongs to a search: add contains=TEXT";
     }
     if (query->in.n > 0 && !in_values &&
         !h2o_memis(query->in.bytes, query->in.n, H2O_STRLIT("keys"))) {

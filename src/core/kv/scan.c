@@ -57,7 +57,6 @@ static bool row_examine(struct kv_call *call, struct kv_scan *scan, const struct
     struct kv_found *found = &scan->found;
 
     found->examined++;
-    found->skipped += scan->kind == KV_SCAN_VALUES && row->value == NULL;
     found->usage[row->tier].keys++;
     found->usage[row->tier].bytes += row->key_len + row->value_len;
     if (scan->kind == KV_SCAN_LOCKS ? row->claims.holder == 0 : !row->matches) {
@@ -116,11 +115,10 @@ static enum kv_step page_ask(struct kv_call *call, struct kv_bytes from)
         .from_len = from.n,
         .to = part->to.at,
         .to_len = part->to.n,
-        .keys_max = scan->reads_cold || scan->hints != NULL ? PAGE_KEYS_FEW : PAGE_KEYS,
+        .keys_max = scan->kind == KV_SCAN_VALUES || scan->hints != NULL ? PAGE_KEYS_FEW : PAGE_KEYS,
         .bytes_max = PAGE_BYTES,
         .values = scan->kind == KV_SCAN_VALUES,
         .options = {.details = scan->kind != KV_SCAN_LOCKS,
-                    .skips_cold = scan->kind == KV_SCAN_VALUES && !scan->reads_cold,
                     .contains = {scan->contains.at, scan->contains.n}}};
     return kv_go(call, page_taken, KV_STEP_READ);
 }

@@ -28,7 +28,6 @@ struct kv_scan {
     struct kv_bytes prefix;
     struct kv_bytes from; /* found.next of the previous call, or empty for the first call */
     struct kv_bytes contains;
-    bool reads_cold;
     size_t limit; /* Most rows to return */
 
     struct kv_found {
@@ -38,7 +37,6 @@ struct kv_scan {
             uint64_t keys, bytes; /* `bytes` counts the keys and the uncompressed values */
         } usage[TIERS_TIER_COLD + 1];
         uint64_t examined;
-        uint64_t skipped;     /* Examined keys whose value was skipped because it is cold */
         size_t bytes;         /* Bytes of keys and values that were read */
         struct kv_bytes next; /* Cursor for the next call; empty if the scan is complete */
     } found;

@@ -167,16 +167,16 @@ TEST(a_key_that_was_deleted_since_lies_in_no_tier)
     assert_null(part("keys.0.tier"));
 }
 
-TEST(a_search_ignores_case_and_reads_the_cold_disk_only_if_asked)
+TEST(a_search_ignores_case_and_includes_cold_values)
 {
     assert_int_equal(sum("/key?prefix=&contains=hOST&limit=1", "keys", 1), 2);
     get(200, "/key?prefix=app/&contains=hell&in=values");
     assert_string_equal(text("keys.0.excerpt"), "Hello");
 
-    get(200, "/key?prefix=large/&contains=needle&in=values&limit=1000");
-    assert_int_equal(json_array_size(part("keys")) + number("skipped"), number("examined"));
-    assert_true(sum("/key?prefix=large/&contains=needle&in=values", "skipped", LARGE_N) > 0);
-    assert_int_equal(sum("/key?prefix=large/&contains=needle&in=values&cold&limit=1000", "keys",
+    get(200, "/tiers/usage?prefix=large/");
+    assert_true(number("cold.keys") > 0);
+    get(400, "/key?prefix=large/&contains=needle&in=values&cold");
+    assert_int_equal(sum("/key?prefix=large/&contains=needle&in=values&limit=1000", "keys",
                          (16 << 20) / LARGE_BYTES),
                      LARGE_N);
     assert_non_null(strstr(text("keys.0.excerpt"), "NeeDle"));
@@ -202,7 +202,7 @@ TEST(looking_counts_as_no_access_and_moves_nothing)
     for (size_t i = 0; i < 20; i++) {
         get(200, "/lock");
         get(200, "/lease");
-        get(200, "/key?prefix=large/%03zu&contains=needle&in=values&cold", cold);
+        get(200, "/key?prefix=large/%03zu&contains=needle&in=values", cold);
         get(200, "/tiers/usage?prefix=large/%03zu", cold);
         assert_int_equal(number("cold.bytes"), strlen("large/000") + LARGE_BYTES);
         get(200, "/key?prefix=large/%03zu&details", cold);

@@ -8,10 +8,10 @@ import {plural} from './format.js';
 import {Source, empty, panel} from './panel.js';
 import {rules} from './rules/known.js';
 import {keyLink} from './session.js';
-import {icon, segments, spelled, visible, warning} from './widgets.js';
+import {icon, segments, spelled, visible} from './widgets.js';
 
-/** @typedef {{contains: string, prefix: string, in: 'keys' | 'values', cold: boolean}} Question */
-/** @typedef {{keys: {secret?: boolean}[], examined: number, skipped: number, next?: string}} Found */
+/** @typedef {{contains: string, prefix: string, in: 'keys' | 'values'}} Question */
+/** @typedef {{keys: {secret?: boolean}[], examined: number, next?: string}} Found */
 
 await stylesheet('search.css');
 
@@ -19,7 +19,7 @@ const TYPING_PAUSE_MS = 250;
 const MATCHES_AT_ONCE = 50;
 const REQUESTS_AT_ONCE = {keys: 10, values: 2};
 /** @type {Found} */
-const NOTHING = {keys: [], examined: 0, skipped: 0};
+const NOTHING = {keys: [], examined: 0};
 
 /** @param {Question} question @param {Found} earlier @param {AbortSignal} signal */
 async function find(question, earlier, signal) {
@@ -30,7 +30,6 @@ async function find(question, earlier, signal) {
     found = {
       keys: found.keys.concat(page.keys),
       examined: found.examined + page.examined,
-      skipped: found.skipped + (page.skipped ?? 0),
       next: page.next,
     };
     if (!page.next || page.keys.length) break;
@@ -81,7 +80,7 @@ export function search(typed) {
   if (document.querySelector('dialog')) return;
   const open = new AbortController();
   /** @type {Question} */
-  const question = {contains: typed, prefix: '', in: 'keys', cold: false};
+  const question = {contains: typed, prefix: '', in: 'keys'};
   let earlier = NOTHING;
   const source = new Source(open.signal, async signal => {
     if (question.contains) await new Promise(resolve => setTimeout(resolve, TYPING_PAUSE_MS));
@@ -101,7 +100,7 @@ export function search(typed) {
   }
   /** @param {Found} found */
   function render(found) {
-    const {keys, examined, skipped, next} = found;
+    const {keys, examined, next} = found;
     if (!question.contains) return empty('Type a part of a name or of a value. Searching moves no data between tiers.');
     return [
       keys.length ? h('ul', null, keys.map(row => match(row, question.contains)))
@@ -109,8 +108,6 @@ export function search(typed) {
           && h('button.link', {click: () => places.querySelectorAll('button')[1].click()}, 'Search the values')]),
       h('div.tools.small', null,
         h('span.muted', {role: 'status'}, `${plural(keys.length, 'match', 'matches')} in ${plural(examined, 'key')}`),
-        skipped > 0 && [warning(`Skipped ${plural(skipped, 'value')} on the hard disk.`),
-          h('button.link', {click: () => ask({cold: true})}, 'Include them')],
         next && h('button.push', {'data-id': 'next', click: () => goOn(found)}, 'Search further')),
     ];
   }
