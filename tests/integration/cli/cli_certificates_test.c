@@ -194,6 +194,16 @@ TEST_WITH(revocations_add_up_and_leave_other_authorities_alone, set_up, temp_fol
     MAKE(0, "Wrote", "node", "a", "--renew");
     VERIFY(0, "OK", "certificates/a.pem");
 
+    /* A replaced certificate can be revoked alone, and is revoked with its holder's name. */
+    SHELL("replaced/e/", "\"$0\" certificates client e; cp certificates/e.pem first.pem; "
+                         "\"$0\" certificates client e --renew");
+    SHELL("Revoked", "\"$0\" certificates revoke certificates/replaced/e/*.pem");
+    VERIFY(2, "certificate revoked", "first.pem");
+    VERIFY(0, "OK", "certificates/e.pem");
+    SHELL("Wrote", "cp certificates/e.pem second.pem; \"$0\" certificates client e --renew");
+    MAKE(0, "and 2 that it has replaced", "revoke", "e");
+    VERIFY(2, "certificate revoked", "second.pem");
+
     MAKE(1, "no certificate certificates/d.pem", "revoke", "d");
     MAKE(1, "another authority", "revoke", "other/x.pem");
     MAKE(1, "the authority itself", "revoke", "certificates/ca.pem");

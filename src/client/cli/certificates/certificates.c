@@ -1,6 +1,7 @@
 /* tierkv certificates: a small certificate authority (CA) that keeps its files in one folder. The
  * command needs no server. A "holder" is the node or client for which a certificate is issued. */
 #include "client/cli/certificates/files.h"
+#include "client/cli/certificates/replaced.h"
 #include "client/cli/certificates/revoke.h"
 #include "client/cli/options.h"
 
@@ -31,6 +32,7 @@ struct job {
     char authority_name[NAME_BYTES_MAX];
     /* The holder's name, with _ in place of each byte that is_plain() rejects. */
     char file_name[NAME_BYTES_MAX + 1];
+    char kept_path[PATH_MAX]; /* Where a renewal has kept the former certificate, or "" */
 };
 
 /* ---- Checking the holder's name, and collecting its host names ---- */
@@ -230,9 +232,10 @@ static int json_print(const struct job *job, const char *end)
             json_array_append_new(hosts, json_string(host));
         }
     }
-    return object_print(json_pack(
-        "{s:s,s:s,s:s,s:s,s:o*}", "certificate", job->paths.certificate, "key", job->paths.key,
-        "authority", job->authority_paths.certificate, "expires", end, "hosts", hosts));
+    return object_print(json_pack("{s:s,s:s,s:s,s:s,s:o*,s:s*}", "certificate",
+                                  job->paths.certificate, "key", job->paths.key, "authority",
+                                  job->authority_paths.certificate, "expires", end, "hosts", hosts,
+                                  "replaced", *job->kept_path != '\0' ? job->kept_path : NULL));
 }
 
 static void node_advice_print(const struct job *job)
@@ -264,6 +267,11 @@ static int result_print(const struct job *job)
         return json_print(job, end);
     }
     printf("Wrote %s and %s, valid until %.10s.\n", job->paths.certificate, job->paths.key, end);
+    if (*job->kept_path != '\0') {
+        printf("The replaced certificate is kept. To end it before its time:\n"
+               "  tierkv certificates revoke %s\n",
+               job->kept_path);
+    }
     if (job->order.kind == ISSUE_AUTHORITY) {
         printf("Keep %s secret, and away from all nodes. Next, make the other certificates:\n"
                "  tierkv certificates node NAME HOST...   for each node, with its addresses\n"
@@ -285,15 +293,20 @@ static int result_print(const struct job *job)
     return cli_print_finish();
 }
 
-static int revocation_print(const struct job *job)
+static int revocation_print(const struct job *job, int n_replaced)
 {
     const char *path = job->paths.certificate, *authority = job->authority_paths.certificate;
     if (job->cli->json) {
-        return object_print(json_pack("{s:s,s:s}", "revoked", path, "authority", authority));
+        return object_print(json_pack("{s:s,s:i,s:s}", "revoked", path, "revoked_replaced",
+                                      n_replaced, "authority", authority));
     }
-    printf("Revoked %s. The revocation list is in %s.\n"
-           "Copy that file to every node, which reads it again by itself. Open connections stay.\n",
-           path, authority);
+    printf("Revoked %s", path);
+    if (n_replaced > 0) {
+        printf(", and %d that it has replaced", n_replaced);
+    }
+    printf(". The revocation list is in %s.\n"
+           "Copy that file to every node, which reads it again by itself.\n",
+           authority);
     return cli_print_finish();
 }
 
@@ -373,6 +386,13 @@ static int holder_make(struct job *job, char **hosts, int n)
             return code;
         }
     }
+    if (job->former.certificate != NULL) {
+        code = replaced_keep(job->paths.folder, job->file_name, job->former.certificate,
+                             job->kept_path);
+        if (code != CLI_OK) {
+            return code;
+        }
+    }
     return job_finish(job, &job->authority);
 }
 
@@ -410,6 +430,28 @@ static const char *revocation_obstacle(const struct issue_key_pair *authority, X
     return NULL;
 }
 
+/* Revokes job->former and, for a holder's name, each certificate of this authority that a renewal
+ * has replaced. `certificates` is empty, and takes them all. */
+static int all_revoke(struct job *job, STACK_OF(X509) * certificates)
+{
+    if (*job->file_name != '\0') {
+        const int code =
+            replaced_read(job->paths.folder, job->file_name, job->authority.key, certificates);
+        if (code != CLI_OK) {
+            return code;
+        }
+    }
+    const int n_replaced = sk_X509_num(certificates);
+    if (X509_add_cert(certificates, job->former.certificate, X509_ADD_FLAG_UP_REF) != 1) {
+        return cli_no_memory();
+    }
+    const int code = revoke_certificates(&job->authority_paths, &job->authority, certificates);
+    if (code != CLI_OK) {
+        return code;
+    }
+    return revocation_print(job, n_replaced);
+}
+
 static int holder_revoke(struct job *job)
 {
     int code = authority_read(job);
@@ -426,11 +468,13 @@ static int holder_revoke(struct job *job)
         fprintf(stderr, "tierkv: %s cannot be revoked: %s\n", job->paths.certificate, obstacle);
         return CLI_NO;
     }
-    code = revoke_certificate(&job->authority_paths, &job->authority, certificate);
-    if (code != CLI_OK) {
-        return code;
+    STACK_OF(X509) *certificates = sk_X509_new_null();
+    if (certificates == NULL) {
+        return cli_no_memory();
     }
-    return revocation_print(job);
+    code = all_revoke(job, certificates);
+    sk_X509_pop_free(certificates, X509_free);
+    return code;
 }
 
 int cli_run_certificates(struct cli *cli, char **arguments, int n)

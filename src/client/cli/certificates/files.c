@@ -175,6 +175,9 @@ int certificates_pair_write(const struct certificates_pair_paths *paths,
                             const struct issue_key_pair *pair, bool replaces)
 {
     struct draft drafts[] = {{.path = paths->key, .is_key = true}, {.path = paths->certificate}};
+    if (pair->key == NULL) {
+        return drafts_commit(paths, &drafts[1], 1, pair, replaces);
+    }
     return drafts_commit(paths, drafts, sizeof(drafts) / sizeof(drafts[0]), pair, replaces);
 }
 

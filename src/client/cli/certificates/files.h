@@ -24,7 +24,8 @@ const char *certificates_pair_existing(const struct certificates_pair_paths *pat
 int certificates_pair_read(const struct certificates_pair_paths *paths, bool with_key,
                            struct issue_key_pair *ret_pair);
 /* Writes both files durably, and each of them atomically. An existing file is an error unless
- * `replaces` is set. A replaced file keeps its owner and its group permissions. */
+ * `replaces` is set. A replaced file keeps its owner and its group permissions. A pair
+ * without a key has only one file. */
 int certificates_pair_write(const struct certificates_pair_paths *paths,
                             const struct issue_key_pair *pair, bool replaces);
 /* Replaces only the certificate file, with `text`. Gives the same guarantees as

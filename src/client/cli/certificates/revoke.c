@@ -122,8 +122,18 @@ static bool list_sign(const struct successor *next)
     return good;
 }
 
+static bool entries_add(const struct successor *next, const STACK_OF(X509) * certificates)
+{
+    for (int i = 0; i < sk_X509_num(certificates); i++) {
+        if (!entry_add(next->list, entry_new(sk_X509_value(certificates, i), next->date))) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static int file_rewrite(const struct certificates_pair_paths *paths, const char *text,
-                        const struct issue_key_pair *authority, X509 *certificate)
+                        const struct issue_key_pair *authority, const STACK_OF(X509) * certificates)
 {
     struct successor next = {.authority = authority,
                              .list = X509_CRL_new(),
@@ -131,7 +141,7 @@ static int file_rewrite(const struct certificates_pair_paths *paths, const char 
                              .text = BIO_new(BIO_s_mem())};
     int code = CLI_FAILED;
     if (next.list != NULL && next.date != NULL && next.text != NULL && file_inherit(&next, text) &&
-        entry_add(next.list, entry_new(certificate, next.date)) && list_sign(&next) &&
+        entries_add(&next, certificates) && list_sign(&next) &&
         PEM_write_bio_X509_CRL(next.text, next.list) == 1 && BIO_write(next.text, "", 1) == 1) {
         char *written;
         BIO_get_mem_data(next.text, &written);
@@ -146,8 +156,8 @@ static int file_rewrite(const struct certificates_pair_paths *paths, const char 
     return code;
 }
 
-int revoke_certificate(const struct certificates_pair_paths *paths,
-                       const struct issue_key_pair *authority, X509 *certificate)
+int revoke_certificates(const struct certificates_pair_paths *paths,
+                        const struct issue_key_pair *authority, const STACK_OF(X509) * certificates)
 {
     char *text = NULL;
     size_t n;
@@ -165,7 +175,7 @@ int revoke_certificate(const struct certificates_pair_paths *paths,
     if (text == NULL) {
         goto done;
     }
-    code = file_rewrite(paths, text, authority, certificate);
+    code = file_rewrite(paths, text, authority, certificates);
 done:
     free(text);
     close(lock);

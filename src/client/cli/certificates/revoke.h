@@ -5,9 +5,10 @@
 
 #include "client/cli/certificates/files.h"
 
-/* Adds the certificate to the revocation list, unless it is already listed. `paths` names the
+/* Adds the certificates to the revocation list, unless they are already listed. `paths` names the
  * authority's files. Prints any error, and returns an exit code. */
-int revoke_certificate(const struct certificates_pair_paths *paths,
-                       const struct issue_key_pair *authority, X509 *certificate);
+int revoke_certificates(const struct certificates_pair_paths *paths,
+                        const struct issue_key_pair *authority,
+                        const STACK_OF(X509) * certificates);
 
 #endif
